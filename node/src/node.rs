@@ -335,6 +335,12 @@ impl NodeHandle {
         self.core.ledger.raft_view().voters.into_iter().collect()
     }
 
+    /// Whether a change of voters has begun and not ended, as far as this node knows.
+    #[must_use]
+    pub fn is_changing_voters(&self) -> bool {
+        self.core.ledger.raft_view().voter_sets.len() > 1
+    }
+
     /// The nodes that gossip takes for alive, this one included.
     #[must_use]
     pub fn hears(&self) -> BTreeSet<NodeId> {

@@ -138,6 +138,10 @@ async fn keep_voters(core: &Core, reign: &mut Reign, raft: &RaftView, now: Durat
     if core.fleet.peers.fabric().is_none() {
         return Ok(());
     }
+    if let Some(voters) = voters::completing(&raft.voter_sets, core.node) {
+        tracing::debug!(?voters, "completing an interrupted change of voters");
+        return core.ledger.change_voters(voters).await;
+    }
     let members: Vec<Member> = core.ledger.read(|state| state.members().values().cloned().collect());
     if let Some(gone) = removed(&members, raft, core.now()) {
         let mut voters = raft.voters.clone();
@@ -167,19 +171,14 @@ async fn keep_voters(core: &Core, reign: &mut Reign, raft: &RaftView, now: Durat
 }
 
 /// Makes these the voters. A leader that is none of them lets another one lead first, which then takes its vote.
-///
-/// If it took its own vote, and were restarted before others had that entry, it could not be elected, and they would need its vote for that.
 async fn change_voters(
     core: &Core,
     reign: &mut Reign,
     raft: &RaftView,
-    mut voters: BTreeSet<NodeId>,
+    wanted: BTreeSet<NodeId>,
     now: Duration,
 ) -> Result<(), LedgerError> {
-    if !voters.is_subset(&raft.voters) {
-        voters.insert(core.node);
-    }
-    if voters.contains(&core.node) {
+    if let Some(voters) = voters::proposed(&raft.voters, wanted, core.node) {
         tracing::info!(?voters, "other voters");
         core.metrics.count(|stats| stats.voter_changes += 1);
         return core.ledger.change_voters(voters).await;

@@ -16,7 +16,7 @@ use super::{Ledger, LedgerError};
 
 /// A current read waits so long for a quorum and for this node.
 const READ_DEADLINE: Duration = Duration::from_secs(10);
-/// A change of the membership takes at most so long; what takes longer goes on by itself and is looked at again.
+/// A change of the membership takes at most so long; the leader completes one that stopped half-way.
 const CHANGE_DEADLINE: Duration = Duration::from_secs(10);
 
 /// Another voter leads within this time: it waits for two election timeouts, and then needs an answer.
@@ -31,6 +31,8 @@ pub struct RaftView {
     pub term: u64,
     /// Who votes.
     pub voters: BTreeSet<NodeId>,
+    /// The sets of which each needs a majority: one, or the old and the new one during a change.
+    pub voter_sets: Vec<BTreeSet<NodeId>>,
     /// Who learns.
     pub learners: BTreeSet<NodeId>,
     /// How far peers are: the last entry that each is known to have. Only a leader knows.
@@ -50,11 +52,13 @@ impl<F: Fold> Ledger<F> {
         let metrics = self.0.raft.metrics();
         let seen = metrics.borrow();
         let membership = &seen.membership_config;
+        let sets = membership.membership().get_joint_config().iter();
         let matched = seen.replication.iter().flatten();
         RaftView {
             leader: seen.current_leader.map(NodeId),
             term: seen.current_term,
             voters: membership.voter_ids().map(NodeId).collect(),
+            voter_sets: sets.map(|set| set.iter().copied().map(NodeId).collect()).collect(),
             learners: membership.membership().learner_ids().map(NodeId).collect(),
             matched: matched.map(|(node, log)| (NodeId(*node), log.map_or(0, |log| log.index))).collect(),
             last_log: seen.last_log_index.unwrap_or_default(),

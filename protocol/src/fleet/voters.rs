@@ -91,6 +91,27 @@ pub fn next(fleet: &[Candidate], leader: NodeId, rules: Rules) -> Option<Change>
     new.map(|node| node.node).min().map(Change::AddLearner)
 }
 
+/// The voters that complete an interrupted change; `None` unless `sets` is a joint configuration, the old set first.
+///
+/// A change takes two entries. A leader that times out or is replaced between them leaves both sets in force, and the fleet then
+/// depends on a majority of each. A leader that is only in the old set goes back to it, because it never removes its own vote.
+#[must_use]
+pub fn completing(sets: &[BTreeSet<NodeId>], leader: NodeId) -> Option<BTreeSet<NodeId>> {
+    sets.iter().rfind(|set| sets.len() > 1 && set.contains(&leader)).cloned()
+}
+
+/// The voters that `leader` proposes on the way from `present` to `wanted`; `None` if it must hand over leadership first.
+///
+/// A leader never removes its own vote. If it restarted before others had that entry, it could not be elected, and they would still
+/// need its vote.
+#[must_use]
+pub fn proposed(present: &BTreeSet<NodeId>, mut wanted: BTreeSet<NodeId>, leader: NodeId) -> Option<BTreeSet<NodeId>> {
+    if !wanted.is_subset(present) {
+        wanted.insert(leader);
+    }
+    wanted.contains(&leader).then_some(wanted)
+}
+
 struct Choice<'a> {
     fleet: &'a [Candidate],
     leader: NodeId,

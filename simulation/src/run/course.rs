@@ -228,12 +228,14 @@ impl Course {
         }
     }
 
-    /// Whether all migrations are at an end, and all machines know it.
+    /// Whether all migrations and changes of voters are at an end, and all machines know it.
     fn is_done(&self) -> bool {
         let mut indexes = Vec::new();
         for machine in &self.fleet.machines {
             let Some(node) = machine.node() else { return false };
-            if !node.read(|state| state.migrations().values().all(|one| one.phase.is_end())) {
+            if node.is_changing_voters()
+                || !node.read(|state| state.migrations().values().all(|one| one.phase.is_end()))
+            {
                 return false;
             }
             indexes.push(node.status().applied_index);

@@ -23,8 +23,12 @@ fn dead(candidate: Candidate, silent_millis: u64) -> Candidate {
     Candidate { alive: false, stable_millis: 0, silent_millis, caught_up: false, ..candidate }
 }
 
+fn set(nodes: &[u64]) -> BTreeSet<NodeId> {
+    nodes.iter().copied().map(NodeId).collect()
+}
+
 fn voters(nodes: &[u64]) -> Option<Change> {
-    Some(Change::Voters(nodes.iter().copied().map(NodeId).collect()))
+    Some(Change::Voters(set(nodes)))
 }
 
 fn ask(fleet: &[Candidate]) -> Option<Change> {
@@ -204,4 +208,18 @@ proptest! {
         settle(&mut fleet, NodeId(1), Rules { most, ..RULES });
         prop_assert_eq!(voting(&fleet).len(), wanted(fleet.len(), most));
     }
+}
+
+#[test]
+fn an_interrupted_change_is_completed_with_the_newest_set_in_which_the_leader_votes() {
+    assert_eq!(completing(&[set(&[1]), set(&[1, 2, 3])], NodeId(1)), Some(set(&[1, 2, 3])));
+    assert_eq!(completing(&[set(&[1, 2, 3]), set(&[1, 2, 4])], NodeId(3)), Some(set(&[1, 2, 3])));
+    assert_eq!(completing(&[set(&[1, 2, 3])], NodeId(1)), None);
+}
+
+#[test]
+fn a_leader_that_leaves_adds_its_successor_and_then_hands_over() {
+    assert_eq!(proposed(&set(&[1, 2, 3]), set(&[2, 3, 4]), NodeId(1)), Some(set(&[1, 2, 3, 4])));
+    assert_eq!(proposed(&set(&[1, 2, 3, 4]), set(&[2, 3, 4]), NodeId(1)), None);
+    assert_eq!(proposed(&set(&[1, 2, 3, 4]), set(&[2, 3, 4]), NodeId(2)), Some(set(&[2, 3, 4])));
 }
