@@ -10,6 +10,8 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Timer;
+import java.util.TimerTask;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 import java.util.logging.StreamHandler;
@@ -36,7 +38,9 @@ public class Oracle {
     /** An answer's frames: the row's type, a row, an error in place of a row, the end. */
     static final int TYPE = 'T', ROW = 'R', ERROR = 'E', END = '.';
     /** A reader that fails this often without a row between is broken for good. */
-    static final int MOST_ERRORS = 100_000;
+    static final int MOST_ERRORS = 2_000;
+    /** An order that takes longer ends the process, so that a test fails and does not hang. */
+    static final long ORDER_MILLIS = 180_000;
 
     /** Held here, because loggers that nobody holds are forgotten with their levels. */
     private static final Logger PARQUET = Logger.getLogger("org.apache.parquet");
@@ -54,6 +58,7 @@ public class Oracle {
         PARQUET.setLevel(Level.OFF);
         PARQUET.addHandler(new StreamHandler());
         CONF.setBoolean("mapreduce.input.fileinputformat.input.dir.recursive", true);
+        Timer timer = new Timer(true);
         while (true) {
             String order;
             try {
@@ -61,6 +66,8 @@ public class Oracle {
             } catch (EOFException end) {
                 return;
             }
+            TimerTask deadline = deadline(order);
+            timer.schedule(deadline, ORDER_MILLIS);
             try {
                 switch (order) {
                     case "read" -> read(new Orders(in), out);
@@ -72,9 +79,24 @@ public class Oracle {
             } catch (Throwable error) {
                 frame(out, ERROR, said(error));
             }
+            deadline.cancel();
             frame(out, END, new byte[0]);
             out.flush();
         }
+    }
+
+    /** Prints where the calling thread stands, and ends the process. */
+    private static TimerTask deadline(String order) {
+        Thread working = Thread.currentThread();
+        return new TimerTask() {
+            @Override
+            public void run() {
+                Error late = new Error("Hive did not finish the order '" + order + "' within " + ORDER_MILLIS + " ms");
+                late.setStackTrace(working.getStackTrace());
+                late.printStackTrace();
+                Runtime.getRuntime().halt(1);
+            }
+        };
     }
 
     private static void read(Orders table, DataOutputStream out) throws Exception {

@@ -13,6 +13,7 @@ const EXPONENT_DIGITS: usize = 2;
 /// `None` if it is no number or has more digits before the point than the type has room for.
 pub(in crate::source) fn decimal(text: &[u8], precision: u8, scale: u8, version: HiveVersion) -> Option<Read<i128>> {
     let newer = matches!(version, HiveVersion::V4 | HiveVersion::Any);
+    let ends_in_blank = newer && text.last().is_some_and(is_blank);
     let text = if newer { without_blanks(text) } else { text };
     let (negative, rest) = match text {
         [b'-', rest @ ..] => (true, rest),
@@ -32,6 +33,8 @@ pub(in crate::source) fn decimal(text: &[u8], precision: u8, scale: u8, version:
     }
     let exponent = match rest {
         [] => 0,
+        // Hive 4 wants something behind the mark of an exponent, and a blank is enough.
+        [b'e' | b'E'] | [b'e' | b'E', b'+' | b'-'] if ends_in_blank => 0,
         [b'e' | b'E', power @ ..] => exponent(power)?,
         _ => return None,
     };
@@ -57,8 +60,12 @@ pub(in crate::source) fn decimal(text: &[u8], precision: u8, scale: u8, version:
 }
 
 /// Hive 4 trims these, and no others.
+fn is_blank(byte: &u8) -> bool {
+    matches!(byte, b'\t' | 0x0b | 0x0c | b' ')
+}
+
 fn without_blanks(text: &[u8]) -> &[u8] {
-    let plain = |byte: &u8| !matches!(byte, b'\t' | 0x0b | 0x0c | b' ');
+    let plain = |byte: &u8| !is_blank(byte);
     let start = text.iter().position(plain).unwrap_or(text.len());
     let end = text.iter().rposition(plain).map_or(start, |last| last + 1);
     &text[start..end]

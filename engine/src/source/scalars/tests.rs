@@ -235,3 +235,10 @@ fn binary_is_base64_where_it_can_be() {
         assert_eq!(binary(text, HiveVersion::V4).as_ref(), *newer, "{text:?}");
     }
 }
+
+#[test]
+fn hive_4_takes_a_blank_for_the_digits_of_an_exponent() {
+    let read = |text: &str| VERSIONS.map(|version| decimal(text.as_bytes(), 5, 0, version).map(|read| read.value));
+    assert_eq!(read("8e "), [None, None, Some(8), Some(8)]);
+    assert_eq!(read("8e"), [None; 4]);
+}

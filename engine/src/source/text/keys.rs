@@ -42,8 +42,9 @@ impl TextColumn {
             Values::SmallInt(_) => whole(i16::MIN.into(), i16::MAX.into())?,
             Values::Int(_) => whole(i32::MIN.into(), i32::MAX.into())?,
             Values::BigInt(_) => whole(i64::MIN, i64::MAX)?,
-            Values::Float(_) => scalars::float(text)?.to_bits().into(),
-            Values::Double(_) => scalars::double(text)?.to_bits().into(),
+            // Zero has two forms, and a sum only one.
+            Values::Float(_) => (scalars::float(text)? + 0.0).to_bits().into(),
+            Values::Double(_) => (scalars::double(text)? + 0.0).to_bits().into(),
             Values::Decimal(_, precision, scale) => scalars::decimal(text, *precision, *scale, version)?.value,
             Values::Date(_) => scalars::date(text, version)?.value.into(),
             Values::Timestamp(_) => scalars::timestamp(text, version)?.value.into(),

@@ -10,6 +10,8 @@ use skein_protocol::inspection::OpenCsvFormat;
 
 /// Before this many characters a quote is never kept.
 const FIRST_KEPT_QUOTE: usize = 2;
+/// A byte that no UTF-8 text has.
+const NEVER_UTF8: u8 = 0xff;
 
 /// Fields of the line that was cut last.
 #[derive(Debug, Default)]
@@ -89,7 +91,9 @@ impl CsvFields {
                 self.ends.push(self.text.len());
                 in_field = false;
             } else {
-                self.text.push(byte);
+                // Dropping a quote or an escape must not join broken bytes into a character that Hive does not show.
+                let is_stray = java_characters(byte) == 0 && at > 1 && line[at - 2].is_ascii();
+                self.text.push(if is_stray { NEVER_UTF8 } else { byte });
                 in_field = true;
             }
         }
@@ -131,6 +135,13 @@ mod tests {
         fields.cut(line.as_bytes(), &OpenCsvFormat::default());
         assert_eq!(fields.left_open().is_some(), line.contains("open"), "{line}");
         (0..fields.len()).map(|index| String::from_utf8(fields.get(index).unwrap().to_vec()).unwrap()).collect()
+    }
+
+    #[test]
+    fn bytes_around_an_escape_are_not_joined_into_a_character() {
+        let mut fields = CsvFields::default();
+        fields.cut(b"\xc3\\\xa9", &OpenCsvFormat::default());
+        assert!(std::str::from_utf8(fields.get(0).unwrap()).is_err());
     }
 
     #[test]
