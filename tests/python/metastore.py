@@ -176,7 +176,10 @@ def start_metastore(folder: Path, port: int) -> subprocess.Popen:
 
 
 def session(folder: Path, uri: str) -> SparkSession:
+    here = Path(__file__).parent
+    jars = subprocess.check_output([here / "jars", here / "hive_jars.txt"], text=True).strip()
     options = {
+        "spark.driver.extraClassPath": jars,
         "spark.sql.warehouse.dir": f"{folder}/warehouse", "spark.hadoop.hive.metastore.uris": uri,
         "spark.hadoop.hive.exec.dynamic.partition.mode": "nonstrict",
         "spark.sql.hive.convertMetastoreParquet": "false", "spark.sql.hive.convertMetastoreOrc": "false",
@@ -273,7 +276,7 @@ class Client:
         self.client.alter_table(DATABASE, "widened", table)
 
     def lined(self) -> None:
-        """Lets the class that reads JSON lines in Hive read `lined`; Spark does not have it."""
+        """Lets the class that reads JSON lines in Hive read `lined`."""
         table = self.client.getTable(DATABASE, "lined")
         self.spark.sql("SELECT id, word, fee, tags FROM types").write.mode("append").json(table.getSd().getLocation())
         frame = self.spark.read.schema("id INT, word STRING, fee DECIMAL(12,3), tags ARRAY<STRING>").json(table.getSd().getLocation())

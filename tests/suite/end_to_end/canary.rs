@@ -1,5 +1,5 @@
 //! Secrets stand in every place where one may stand, and come out nowhere: not in the log at any level, not in the ledger or its documents,
-//! not in an answer, on a page, in a report or in what `skein` says.
+//! not in an answer, on a page, in a report, in the arguments of a process or in what `skein` says.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader, Read, Write};
@@ -258,6 +258,10 @@ fn no_secret_comes_out_anywhere() {
     secrets.insert("the node's token", own);
     assert!(*calls.lock().unwrap_or_else(PoisonError::into_inner) > 3, "the secrets were used");
 
+    for pid in node.workers().into_iter().chain([i32::try_from(node.pid()).expect("it is an id")]) {
+        // An idle worker may have ended meanwhile.
+        found.add(format!("the arguments of {pid}"), std::fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default());
+    }
     let log = node.log();
     assert!(log.contains("TRACE") && log.contains("DEBUG"), "it logged at every level");
     node.stop();

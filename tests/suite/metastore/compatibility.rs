@@ -74,6 +74,7 @@ fn the_page_on_compatibility_says_what_was_seen() {
     let (metastore, world, store) = (Metastore::shared(), World::empty(), Store::start());
     let written = write_tables(metastore);
     let further = json!({
+        "hs2": metastore.engine(),
         "rest": store.lake(),
         "metastore": { "kind": "iceberg", "hive": { "uris": [metastore.uri()] }, "warehouse": world.root().join("hive") },
     });
@@ -83,7 +84,9 @@ fn the_page_on_compatibility_says_what_was_seen() {
         let include =
             format!("include: [\"{DATABASE}.*\", \"hub.*\"], exclude: [hub.moving, hub.wandering, hub.leaving]");
         let target = format!("target: {{ connection: {connection}, name: \"{connection}_{{database}}.{{table}}\" }}");
-        let text = policy(connection, "-", "approval: { required: false }")
+        // What the witness says does not depend on the catalog.
+        let witness = if connection == "lake" { "validate: { witness: { connection: hs2 } }" } else { "" };
+        let text = policy(connection, "-", &format!("approval: {{ required: false }}\n{witness}"))
             .replace("include: [\"-\"]", &include)
             .replace("target: { connection: lake }", &target);
         node.cli.apply(&text);
@@ -144,7 +147,7 @@ fn cell(seen: &Seen, dataset: &str) -> String {
 fn page(written: &BTreeMap<(usize, usize), bool>, seen: &Seen) -> String {
     let mut page = String::from(
         "# What migrates\n\nThis page is made by a test (`tests/suite/metastore/compatibility.rs`), from what it saw: Spark writes a table of each type in \
-         each format into a\nreal Hive Metastore, and a node migrates all of them into each catalog. A code is why a table is refused by name; its page is in \
+         each format into a\nreal Hive Metastore, and a node migrates all of them into each catalog, into the first with Spark as the witness. A code is why a table is refused by name; its page is in \
          [errors](errors/README.md).\n\nCatalogs: ",
     );
     let names: Vec<&str> = CATALOGS.iter().map(|(_, name)| *name).collect();
