@@ -18,16 +18,17 @@ use parquet::arrow::ArrowWriter;
 use parquet::basic::Compression;
 use parquet::file::properties::WriterProperties;
 use skein_engine::checksum::RowHasher;
-use skein_engine::engine::{Engine, EngineSettings};
+use skein_engine::engine::Engine;
 use skein_engine::files::Files;
+use skein_engine::settings::EngineSettings;
 use skein_engine::source::read_input;
 use skein_engine::types::source_schema;
 use skein_protocol::connection::{Connection, HiveFiles, IcebergTarget};
 use skein_protocol::data_plane::{BatchRequest, DataPlane, InspectRequest};
-use skein_protocol::evidence::{RowSum, judge};
+use skein_protocol::evidence::RowSum;
 use skein_protocol::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName};
 use skein_protocol::plan::{Plan, Planned};
-use skein_protocol::{planner, policy};
+use skein_protocol::{judge, planner, policy};
 
 mod cpu;
 

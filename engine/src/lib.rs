@@ -3,7 +3,9 @@
 //! In: requests of the control plane. Out: staged files, evidence, tables. Not here: decisions, the ledger, clusters.
 
 pub mod batch;
+mod blocking;
 pub mod checksum;
+mod encode;
 pub mod engine;
 mod expression;
 pub mod failure;
@@ -14,9 +16,12 @@ mod hiveserver2;
 pub mod iceberg;
 mod io_runtime;
 mod metastore;
+pub mod metrics;
 mod outgoing;
+mod progress;
 pub mod sample;
 pub mod script;
+pub mod settings;
 mod sockets;
 pub mod source;
 mod tls;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
-use skein_node::env::memory::NoDataPlane;
+use skein_node::env::NoDataPlane;
 use skein_node::env::system::SystemEnv;
 use skein_node::ledger::{Ledger, LedgerConfig, LedgerStats};
 use skein_protocol::ledger::fold::{Fold, Proposal};

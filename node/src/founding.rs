@@ -8,9 +8,10 @@ use std::net::SocketAddr;
 
 use skein_protocol::ids::NodeId;
 
-use crate::env::{Env, FileMode};
+use crate::env::Env;
 use crate::fabric::quic::{self, JoinError};
 use crate::fleet::{JOIN_TOKEN_FILE, PEERS_FILE};
+use crate::host::FileMode;
 use crate::ledger::{Boot, LedgerError};
 use crate::pki::{self, Authority, JoinToken, PkiError};
 
@@ -110,7 +111,7 @@ pub async fn join(env: &Env, to: SocketAddr, token: &JoinToken, advertise: Socke
         let written = files.write(PEERS_FILE, (peers.join("\n") + "\n").as_bytes(), FileMode::Shared);
         written.map_err(|source| FoundingError::File { name: PEERS_FILE, source })?;
         boot.join(&installing)?;
-        let signed = skein_protocol::peer::Signed { chain: joined.chain.clone(), ca: joined.ca.clone() };
+        let signed = skein_protocol::rpc::peer::Signed { chain: joined.chain.clone(), ca: joined.ca.clone() };
         // The last step: with the certificate the node belongs to the fleet.
         pki::install(files, &signed, node, installing.clock.wall_millis())?;
         Ok(())

@@ -20,13 +20,15 @@ pub mod env;
 pub mod fabric;
 pub mod fleet;
 pub mod founding;
+pub mod host;
 mod journal;
 pub mod ledger;
 pub mod metrics;
 mod node;
 pub mod pki;
-mod report;
-pub mod scripted;
+mod task;
+#[cfg(feature = "testing")]
+pub mod testing;
 
 pub use actors::TreeError;
 pub use node::{Node, NodeError, NodeHandle};

@@ -16,19 +16,23 @@ use skein_protocol::invariant::Violation;
 use skein_protocol::ledger::State;
 use tokio::time::timeout;
 
-use crate::actors::{Task, Tree, TreeError};
+use crate::actors::{Tree, TreeError};
 use crate::alert::Alerts;
 use crate::api::{self, Server, TOKEN_FILE};
 use crate::checks::Broken;
 use crate::config::{ApiCertificate, Config};
+use crate::core::membership::Fleet;
+use crate::core::membership::gossip::inbox;
+use crate::core::membership::session::SessionState;
 use crate::core::{Core, Credentialed};
 use crate::env::Env;
 use crate::fabric::FabricSetup;
-use crate::fleet::{self, Fleet, PEERS_FILE, SessionState, Switchboard};
+use crate::fleet::{self, PEERS_FILE, Switchboard};
 use crate::journal::Journal;
 use crate::ledger::{Boot, Ledger, LedgerError, Peers, Subscription};
 use crate::metrics::NodeStats;
 use crate::pki::{self, Authority, Identity};
+use crate::task::Task;
 
 /// Handing over takes one entry of the ledger for each other node.
 const HAND_OVER: Duration = Duration::from_secs(10);
@@ -95,7 +99,7 @@ impl Node {
     /// Opens fabric and ledger. A member of a fleet whose ledger is lost gets a new identity instead.
     async fn open(config: &Config, env: &Env) -> Result<Opened, NodeError> {
         let (config, env) = (config.clone(), env.clone());
-        let (gossip, inbox) = fleet::inbox();
+        let (gossip, inbox) = inbox();
         let switchboard = Switchboard::new(gossip);
         let standing = credentials(&env).await?;
         let peers = match &config.fleet {

@@ -12,13 +12,13 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
+use crate::evidence::testimonies::testimony::Answer;
 use crate::evidence::{BatchEvidence, RuleCheck};
 use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId, ConnectionName, Epoch, MigrationId, Run, TableName, TableUuid};
 use crate::inspection::{Inspection, SourceFile};
 use crate::plan::Plan;
 use crate::problem::{Code, Problem};
-use crate::witness::Answer;
 
 /// Whether an effect that failed may have happened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,11 +7,11 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::calls::{BatchAnswer, BatchCall, Heartbeat, LogCall, LogLine, Pulse, StealAnswer, StealRequest};
 use crate::ledger::fold::{Folded, Proposal};
 use crate::ledger::{Entry, State};
-use crate::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
 use crate::problem::Problem;
+use crate::rpc::calls::{BatchAnswer, BatchCall, Heartbeat, LogCall, LogLine, Pulse, StealAnswer, StealRequest};
+use crate::rpc::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
 use crate::wire::{self, Format, HEADER_BYTES, Kind, VERSION, WireError};
 
 /// One target: its name, and the function.

@@ -5,17 +5,19 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use skein_protocol::calls::{
-    BatchAnswer, BatchCall, Heartbeat, LogCall, LogLevel, LogLine, Pulse, StealAnswer, StealRequest,
-};
 use skein_protocol::fleet::load::PeerLoad;
 use skein_protocol::fuzzing::TARGETS;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, NodeId, Run, SessionNo, StageNo};
 use skein_protocol::ledger::fold::{Folded, Proposal};
 use skein_protocol::ledger::{Entry, State};
-use skein_protocol::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, Secret, SignRequest, Signed};
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::rpc::calls::{
+    BatchAnswer, BatchCall, Heartbeat, LogCall, LogLevel, LogLine, Pulse, StealAnswer, StealRequest,
+};
+use skein_protocol::rpc::peer::{
+    ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, Secret, SignRequest, Signed,
+};
 use skein_protocol::wire::{self, HEADER_BYTES, Kind};
 
 fn folder() -> PathBuf {

@@ -6,15 +6,17 @@ use proptest::option;
 use proptest::prelude::*;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use skein_protocol::calls::{
-    BatchAnswer, BatchCall, Heartbeat, LogCall, LogLevel, LogLine, Pulse, StealAnswer, StealRequest,
-};
 use skein_protocol::fleet::load::PeerLoad;
 use skein_protocol::fuzzing::TARGETS;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, NodeId, Run, SessionNo, StageNo};
-use skein_protocol::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, Secret, SignRequest, Signed};
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::rpc::calls::{
+    BatchAnswer, BatchCall, Heartbeat, LogCall, LogLevel, LogLine, Pulse, StealAnswer, StealRequest,
+};
+use skein_protocol::rpc::peer::{
+    ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, Secret, SignRequest, Signed,
+};
 use skein_protocol::wire::{self, Kind};
 
 fn survives<T: Serialize + DeserializeOwned + PartialEq + std::fmt::Debug>(kind: Kind, value: &T) {

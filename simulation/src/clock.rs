@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use skein_node::env::Clock;
+use skein_node::host::Clock;
 use tokio::time::Instant;
 
 use crate::shim;

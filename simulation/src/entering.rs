@@ -8,13 +8,14 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use skein_node::env::memory::MemoryFabric;
-use skein_node::env::{Env, FileMode};
+use skein_node::env::Env;
 use skein_node::fleet::PEERS_FILE;
 use skein_node::founding;
+use skein_node::host::FileMode;
 use skein_node::ledger::Boot;
 use skein_node::pki::{self, JoinToken};
-use skein_protocol::peer::{JoinRequest, Joined, Signed};
+use skein_node::testing::memory::MemoryFabric;
+use skein_protocol::rpc::peer::{JoinRequest, Joined, Signed};
 use skein_protocol::wire::{self, Kind};
 
 use crate::net::Net;

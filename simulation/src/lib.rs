@@ -20,6 +20,7 @@ mod client;
 mod clock;
 pub mod command;
 pub mod crash_points;
+pub mod defect;
 mod entering;
 mod fleet;
 pub mod hunt;

@@ -10,12 +10,13 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use skein_node::config::{Config, FleetConfig};
-use skein_node::env::memory::MemoryHost;
-use skein_node::env::{Env, Network};
+use skein_node::env::Env;
 use skein_node::fabric::Fabrics;
 use skein_node::fabric::quic::QuicFabrics;
+use skein_node::host::Network;
 use skein_node::ledger::{LEDGER_NAME, Notice};
-use skein_node::scripted::{ScriptedPlane, World, connections};
+use skein_node::testing::memory::MemoryHost;
+use skein_node::testing::scripted::{ScriptedPlane, World, connections};
 use skein_node::{Node, NodeHandle, founding};
 use tokio::runtime::{Builder, RngSeed, Runtime};
 use tokio::time::{Instant, advance, sleep_until};

@@ -5,9 +5,9 @@ use std::fmt::Write as _;
 use serde_json::json;
 
 use crate::arrow_writer::ArrowWriter;
-use crate::avro;
-use crate::files::{Made, Writer};
 use crate::findings::{Findings, general, kind};
+use crate::generators::avro;
+use crate::generators::files::{Made, Writer};
 use crate::lines::fewer;
 use crate::site::{Site, everybody, other_types};
 use crate::skein::Read;
@@ -66,7 +66,7 @@ fn lay(site: &mut Site, arrow: &mut ArrowWriter, made: &Made) -> Result<(), Stri
         Writer::Hive(version) => {
             let columns = made.columns.iter().map(|column| (column.name.clone(), column.data_type.to_string()));
             let table = Table { columns: columns.collect(), ..Table::new(made.table.classes, &[]) };
-            let row = |row: &Vec<crate::value::Value>| {
+            let row = |row: &Vec<crate::generators::value::Value>| {
                 let mut bytes = Vec::new();
                 row.iter().for_each(|value| value.write(&mut bytes));
                 bytes
@@ -85,7 +85,7 @@ fn lay(site: &mut Site, arrow: &mut ArrowWriter, made: &Made) -> Result<(), Stri
             let fields: Vec<_> =
                 made.columns.iter().map(|column| json!({ "name": column.name, "type": column.form })).collect();
             let schema = json!({ "type": "record", "name": "writer", "fields": fields }).to_string();
-            let record = |row: &Vec<crate::value::Value>| {
+            let record = |row: &Vec<crate::generators::value::Value>| {
                 let fields = made.columns.iter().zip(row);
                 let fields = fields.map(|(column, value)| (column.name.clone(), avro::json(value, &column.form)));
                 serde_json::Value::Object(fields.collect()).to_string()

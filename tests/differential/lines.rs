@@ -3,11 +3,11 @@
 use std::fmt::Write as _;
 
 use crate::findings::{Findings, general, kind};
+use crate::generators::text::Text;
 use crate::hive::Shown;
 use crate::site::{Site, everybody, other_types};
 use crate::skein::Read;
 use crate::table::Table;
-use crate::text::Text;
 use crate::values::hex;
 
 /// Most attempts at making one input smaller.

@@ -4,31 +4,28 @@
 //! read what it finds.
 
 mod arrow_writer;
-mod avro;
 mod blocks;
-mod files;
 mod findings;
+mod generators;
 mod hive;
-mod json;
 mod lines;
 mod partitions;
 mod random;
 mod site;
 mod skein;
 mod table;
-mod text;
-mod value;
 mod values;
 
 use std::sync::{LazyLock, Mutex, PoisonError};
 
 use arrow_writer::ArrowWriter;
-use files::Made;
 use findings::Findings;
+use generators::files::{self, Made};
+use generators::json;
+use generators::text::{self, Text};
 use hive::{Hive, VERSIONS};
 use random::Random;
 use site::Site;
-use text::Text;
 
 /// Rows of each kind of text unless somebody wants more.
 const ROWS: u64 = 5_000;

@@ -1,12 +1,12 @@
 //! Tables of text whose partitions have columns and properties of their own, as a metastore tells of them.
 
 use crate::findings::{Findings, general, kind};
+use crate::generators::text::{self, Text, any_type};
 use crate::lines::fewer;
 use crate::random::Random;
 use crate::site::{Site, everybody, other_types};
 use crate::skein::Read;
 use crate::table::{CSV, Partition, Table};
-use crate::text::{self, Text, any_type};
 
 /// Lines of a partition.
 const LINES: usize = 40;

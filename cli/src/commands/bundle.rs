@@ -14,7 +14,7 @@ use crate::output;
 /// Bytes that are copied at once.
 const BUFFER_BYTES: usize = 64 << 10;
 
-pub(super) fn run(client: &Client, arguments: &BundleArgs) -> Result<Exit> {
+pub(crate) fn run(client: &Client, arguments: &BundleArgs) -> Result<Exit> {
     let (path, name) = match (&arguments.policy, &arguments.migration) {
         (Some(policy), _) => (format!("/v1/policies/{policy}/bundle"), policy),
         (None, Some(migration)) => (format!("/v1/migrations/{migration}/bundle"), migration),

@@ -9,7 +9,7 @@ use crate::client::Client;
 use crate::exit::Exit;
 use crate::output::{self, Table};
 
-pub(super) fn run(client: &Client, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, format: Format) -> Result<Exit> {
     let rows: Vec<ConnectionRow> = client.get("/v1/connections", &[])?;
     if output::document(format, &rows)? {
         return Ok(Exit::Success);
@@ -24,7 +24,7 @@ pub(super) fn run(client: &Client, format: Format) -> Result<Exit> {
     Ok(Exit::Success)
 }
 
-pub(super) fn tables(
+pub(crate) fn tables(
     client: &Client,
     connection: &str,
     (text, free): (Option<String>, bool),

@@ -12,7 +12,7 @@ use crate::output;
 /// Where events are.
 const PATH: &str = "/v1/events";
 
-pub(super) fn run(client: &Client, events: &EventsArgs, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, events: &EventsArgs, format: Format) -> Result<Exit> {
     let filters = [("policy", &events.policy), ("migration", &events.migration), ("kind", &events.kind)];
     let filters = filters.into_iter().filter_map(|(key, value)| Some((key, value.clone()?)));
     let filters: Vec<(&str, String)> = filters.collect();

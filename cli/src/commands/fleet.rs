@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use skein_protocol::api::{FleetView, JoinToken, RevokedToken, TokenRequest, TokenRow};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::NodeId;
-use skein_protocol::peer::Secret;
+use skein_protocol::rpc::peer::Secret;
 
 use super::node;
 use crate::args::{FleetCommand, FleetInit, Format};
@@ -39,7 +39,7 @@ pub(crate) struct Founded {
     pub(crate) expires_at: u64,
 }
 
-pub(super) fn run(client: impl Fn() -> Result<Client>, command: &FleetCommand, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &FleetCommand, format: Format) -> Result<Exit> {
     match command {
         FleetCommand::Init(init) => found(init, format),
         FleetCommand::Token { valid, reason } => token(&client()?, *valid, reason, format),

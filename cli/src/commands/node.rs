@@ -4,13 +4,14 @@ use anyhow::{Result, bail};
 use skein_protocol::api::{DrainRequest, NodeDetail, NodeRow};
 use skein_protocol::ledger::Standing;
 
-use super::{confirm, fleet, list};
+use super::migrations::list;
+use super::{confirm, fleet};
 use crate::args::{Format, NodeCommand};
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::output::{self, Cell, Table};
 
-pub(super) fn run(client: &Client, command: &NodeCommand, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, command: &NodeCommand, format: Format) -> Result<Exit> {
     match command {
         NodeCommand::List { all } => {
             let mut rows = fleet::view(client)?.nodes;

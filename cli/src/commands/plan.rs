@@ -13,7 +13,7 @@ use crate::exit::Exit;
 use crate::output::{self, Cell, Table};
 use crate::progress::Progress;
 
-pub(super) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: Format) -> Result<Exit> {
     let (planned, totals) = self::planned(client, &read_policy(file)?)?;
     let code = match (totals.ready, totals.refused) {
         (0, 0) => Exit::Success,

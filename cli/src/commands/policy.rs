@@ -8,14 +8,15 @@ use anyhow::{Context, Result};
 use skein_protocol::api::{ApplyAnswer, LintAnswer, Page, PolicyDetail, PolicyRow};
 use skein_protocol::ledger::Phase;
 
-use super::{pages, read_document, read_policy, wait};
+use super::migrations::wait;
+use super::{pages, read_document, read_policy};
 use crate::args::{Format, PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::output::{self, Cell, Table};
 
 /// Checks a document here; no node is needed for that.
-pub(super) fn lint(file: &Path, format: Format) -> Result<Exit> {
+pub(crate) fn lint(file: &Path, format: Format) -> Result<Exit> {
     let text = read_document(file)?;
     let answer = match skein_protocol::policy::parse(&text) {
         Ok(policy) => LintAnswer { policy: Some(policy.metadata.name), errors: Vec::new() },
@@ -36,13 +37,13 @@ pub(super) fn lint(file: &Path, format: Format) -> Result<Exit> {
 }
 
 /// How a policy is applied.
-pub(super) struct Options<'a> {
-    pub(super) wait: bool,
-    pub(super) key: Option<&'a str>,
-    pub(super) reason: &'a str,
+pub(crate) struct Options<'a> {
+    pub(crate) wait: bool,
+    pub(crate) key: Option<&'a str>,
+    pub(crate) reason: &'a str,
 }
 
-pub(super) fn apply(client: &Client, file: &Path, options: &Options<'_>, format: Format) -> Result<Exit> {
+pub(crate) fn apply(client: &Client, file: &Path, options: &Options<'_>, format: Format) -> Result<Exit> {
     let text = read_policy(file)?;
     let Options { wait, key, reason } = *options;
     // With a key the request may go on to another node, whatever became of it at the first.
@@ -86,7 +87,7 @@ fn show_applied(answer: &ApplyAnswer, format: Format) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn look(client: &Client, arguments: &PoliciesArgs, format: Format) -> Result<Exit> {
+pub(crate) fn look(client: &Client, arguments: &PoliciesArgs, format: Format) -> Result<Exit> {
     match &arguments.command {
         Some(PoliciesCommand::Show { policy }) => show(client, policy, format),
         None => list(client, &arguments.filter, arguments.limit, format),

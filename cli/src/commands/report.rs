@@ -11,7 +11,7 @@ use crate::client::Client;
 use crate::exit::Exit;
 use crate::output::{self, Table};
 
-pub(super) fn run(client: &Client, migration: &str, batches: bool, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, migration: &str, batches: bool, format: Format) -> Result<Exit> {
     let report: Report = client.get(&format!("/v1/migrations/{migration}/report"), &[])?;
     if !output::document(format, &report)? {
         output::print(&render(&report, batches))?;

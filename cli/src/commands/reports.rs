@@ -9,7 +9,7 @@ use crate::client::Client;
 use crate::exit::Exit;
 use crate::output::{self, Table};
 
-pub(super) fn run(client: &Client, arguments: &ReportArgs, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, arguments: &ReportArgs, format: Format) -> Result<Exit> {
     let ReportArgs { policy, team, from, to, details, .. } = arguments;
     let all = [("policy", policy), ("team", team), ("from", from), ("to", to)];
     let given = all.into_iter().filter_map(|(name, value)| Some((name, value.clone()?)));

@@ -8,12 +8,8 @@ use crate::args::Format;
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::output::{self, Cell, Table};
-use crate::watch;
 
-pub(super) fn run(client: &Client, policy: Option<&str>, watched: bool, format: Format) -> Result<Exit> {
-    if watched {
-        return watch::run(client, policy, format);
-    }
+pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Result<Exit> {
     let status = get(client, policy)?;
     if !output::document(format, &status)? {
         output::print(&text(&status))?;

@@ -11,7 +11,7 @@ use crate::client::Client;
 use crate::exit::Exit;
 use crate::output::{self, Table};
 
-pub(super) fn run(client: &Client, command: &TokenCommand, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, command: &TokenCommand, format: Format) -> Result<Exit> {
     match command {
         TokenCommand::Create(create) => self::create(client, create, format),
         TokenCommand::List { all } => list(client, *all, format),
@@ -91,7 +91,7 @@ fn revoke(client: &Client, named: &str, reason: &str, format: Format) -> Result<
 }
 
 /// Who the caller is.
-pub(super) fn who_am_i(client: &Client, format: Format) -> Result<Exit> {
+pub(crate) fn who_am_i(client: &Client, format: Format) -> Result<Exit> {
     let who: WhoAmI = client.get("/v1/whoami", &[])?;
     if output::document(format, &who)? {
         return Ok(Exit::Success);

@@ -12,6 +12,7 @@ use super::files::Layout;
 use super::node::{self, Joining, Node};
 use crate::args::{Connection, DemoArgs, FleetInit};
 use crate::client::Client;
+use crate::commands::migrations::wait;
 use crate::commands::{self, fleet};
 use crate::output::{self, Table};
 
@@ -122,7 +123,7 @@ impl Fleet {
                 }
             }
             let status = commands::status::get(&self.client, Some(policy))?;
-            if commands::wait::at_rest(&status) {
+            if wait::at_rest(&status) {
                 return Ok(None);
             }
             std::thread::sleep(ASK_INTERVAL);

@@ -17,10 +17,10 @@ use skein_protocol::ledger::Phase;
 
 use crate::args::DemoArgs;
 use crate::client::Client;
-use crate::commands::{self, wait};
+use crate::commands::migrations::wait;
 use crate::exit::Exit;
-use crate::node_program;
 use crate::output::{self, Table};
+use crate::{commands, node_program};
 use files::Layout;
 use fleet::Fleet;
 

@@ -12,17 +12,16 @@ use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 use parquet::file::properties::WriterProperties;
 use skein_protocol::connection::HiveFiles;
 use skein_protocol::data_plane::{BatchRequest, BatchResult, Failure, StagedFile};
-use skein_protocol::evidence::judge;
 use skein_protocol::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName};
 use skein_protocol::inspection::TargetState;
 use skein_protocol::plan::{Batch, BatchInput, Plan, Planned, Stage, StageKind};
-use skein_protocol::{planner, policy};
+use skein_protocol::{judge, planner, policy};
 
 use super::{Cancel, Counters, Work, run_batch};
 use crate::checksum::RowHasher;
 use crate::files::Files;
+use crate::progress::Telling;
 use crate::source::HiveSource;
-use crate::worker::Telling;
 
 /// Working memory of batches.
 pub(crate) const MEMORY: u64 = 64 << 20;

@@ -9,36 +9,21 @@
 //! may lie anywhere have two stages before: `identify` and `resolve`.
 
 mod cancel;
-mod duplicates;
-mod encode;
-mod extremes;
+mod dedup;
+mod failures;
 #[cfg(test)]
 pub(crate) mod fixture;
-mod identify;
-mod identity;
-mod layout;
-mod losers;
-mod order;
-mod read_back;
-mod resolve;
-mod rows;
-mod scratch;
-mod sink;
-mod sorter;
+mod input;
 #[cfg(test)]
 mod tests;
-mod witness;
 mod work;
 mod write;
 
 use skein_protocol::data_plane::{BatchResult, Failure};
 use skein_protocol::plan::StageKind;
 
-#[cfg(test)]
-pub(crate) use encode::nan_entry;
-pub(crate) use encode::nan_value_counts;
-
 pub use cancel::{Cancel, CancelOnDrop};
+use dedup::{identify, resolve};
 pub use work::{Counters, Work};
 
 /// Rows of a record batch, where nothing else is asked for: its columns stay in a processor's cache from decoding to

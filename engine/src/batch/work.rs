@@ -10,7 +10,7 @@ use super::cancel::Cancel;
 use crate::failure::internal;
 use crate::files::Files;
 use crate::iceberg::names::{Handout, staged_path};
-use crate::worker::Telling;
+use crate::progress::Telling;
 
 /// What the engine has done since it was made.
 #[derive(Debug, Default)]

@@ -66,7 +66,7 @@ impl LegacyServer {
             }
             let (server, asked) = (Arc::clone(&self), request.clone());
             let answer =
-                crate::engine::blocking("asking the legacy engine", move |cancel| Ok(server.compute(&asked, cancel)));
+                crate::blocking::blocking("asking the legacy engine", move |cancel| Ok(server.compute(&asked, cancel)));
             let error = match answer.await? {
                 Ok(answer) => {
                     *self.silence() = None;

@@ -20,15 +20,16 @@ use skein_protocol::ids::{
     TableUuid,
 };
 use skein_protocol::inspection::{DescribedBy, SourceFormat};
+use skein_protocol::partitioning::PartitionField;
 use skein_protocol::plan::{
-    Conversion, Dialect, OrderBy, Origin, PartitionField, Plan, PlanSource, PlanTarget, PlannedChecks, Strategy,
-    StrategyKind, TargetColumn,
+    Conversion, Dialect, OrderBy, Origin, Plan, PlanSource, PlanTarget, PlannedChecks, Strategy, StrategyKind,
+    TargetColumn,
 };
 
 use super::names::{Handout, staged_path};
 use super::partition::Partitioner;
 use super::schema::writer_schema;
-use crate::batch::nan_entry;
+use crate::encode::nan_entry;
 use crate::files::Files;
 
 /// A target at `/nowhere` with these columns.

@@ -11,7 +11,8 @@ use arrow::row::{RowConverter, SortField};
 use iceberg::spec::PrimitiveType;
 use serde_json::Value;
 use skein_protocol::data_plane::Failure;
-use skein_protocol::plan::{PlanTarget, Transform};
+use skein_protocol::partitioning::Transform;
+use skein_protocol::plan::PlanTarget;
 use skein_protocol::problem::Code;
 
 use super::schema::TableShape;

@@ -16,7 +16,8 @@ use iceberg::spec::{
 };
 use parquet::arrow::PARQUET_FIELD_ID_META_KEY;
 use skein_protocol::data_plane::Failure;
-use skein_protocol::plan::{PlanTarget, TargetColumn, Transform};
+use skein_protocol::partitioning::Transform;
+use skein_protocol::plan::{PlanTarget, TargetColumn};
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::types::{DataType, StructField};
 
@@ -205,6 +206,7 @@ fn iceberg_primitive(data_type: &DataType) -> Result<PrimitiveType, String> {
 /// Iceberg's type in the terms of plans; none if there is no type for one of its parts.
 pub(crate) fn plan_type(kind: &Type) -> Option<DataType> {
     Some(match kind {
+        Type::Variant(_) => return None,
         Type::Primitive(primitive) => match primitive {
             PrimitiveType::Boolean => DataType::Boolean,
             PrimitiveType::Int => DataType::Int,

@@ -16,10 +16,9 @@ use parquet::errors::ParquetError;
 use parquet::file::metadata::{ColumnChunkMetaData, ParquetMetaData, ParquetMetaDataReader, RowGroupMetaData};
 use parquet::schema::types::ColumnDescriptor;
 
-use crate::batch::nan_value_counts;
-use crate::files::Opened;
-
 use super::{bounds, value};
+use crate::encode::nan_value_counts;
+use crate::files::Opened;
 
 /// What a footer tells, by field id.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

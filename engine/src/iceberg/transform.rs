@@ -14,7 +14,7 @@ use arrow::datatypes::{
     Int64Type, TimeUnit, TimestampMicrosecondType,
 };
 use arrow::error::ArrowError;
-use skein_protocol::plan::Transform;
+use skein_protocol::partitioning::Transform;
 
 use super::calendar::{self, MICROS_PER_DAY, MICROS_PER_HOUR};
 use super::value::shortest_big_endian;

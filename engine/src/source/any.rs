@@ -8,7 +8,7 @@ use skein_protocol::inspection::{Inspection, SourceFile, TargetState};
 use skein_protocol::plan::Plan;
 
 use super::{HiveSource, IcebergSource};
-use crate::worker::Telling;
+use crate::progress::Telling;
 
 /// A connection that is read.
 #[derive(Debug)]

@@ -11,9 +11,10 @@ use skein_protocol::ids::TableName;
 use skein_protocol::inspection::{SourceColumn, SourceFile};
 
 use super::findings::Findings;
+use super::inspection::seen_files;
+use super::listing::{self, described_partitions};
 use super::location::Roots;
-use super::places::Places;
-use super::{described_partitions, listing, seen_files};
+use super::location::places::Places;
 
 /// Lists the files of the table in `folder`, sorted by path; rows are absent.
 ///

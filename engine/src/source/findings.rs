@@ -9,7 +9,7 @@ use skein_protocol::ids::TableName;
 use skein_protocol::problem::{Code, Problem};
 
 use super::location;
-use crate::worker::Telling;
+use crate::progress::Telling;
 
 /// Most problems of one code that are listed: a broken table of 10,000 files should still have a readable plan.
 const MAX_OF_ONE_CODE: usize = 20;
@@ -25,7 +25,7 @@ pub(super) fn whole(mut problems: Vec<Problem>) -> Result<Vec<Problem>, Failure>
 
 /// Problems and notes of one dataset.
 #[derive(Debug)]
-pub(super) struct Findings {
+pub(crate) struct Findings {
     dataset: TableName,
     problems: Vec<Problem>,
     seen: BTreeMap<Code, usize>,
@@ -112,4 +112,16 @@ impl Findings {
         }
         (self.problems, self.notes)
     }
+}
+
+/// Refuses a table whose files have a format that is not supported.
+pub(crate) fn unsupported(name: &str, why: &str, findings: &mut Findings) {
+    findings.problem(
+        Code::FormatUnsupported,
+        format!("The table's format is {name}"),
+        format!(
+            "{why}; Parquet, ORC, Avro, delimited text (LazySimpleSerDe), OpenCSVSerde and JsonSerDe can be migrated"
+        ),
+        "Copy the table to Parquet in Hive first, or leave it out",
+    );
 }

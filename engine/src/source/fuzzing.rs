@@ -12,8 +12,8 @@ use skein_protocol::evidence::ColumnReading;
 use skein_protocol::inspection::{JsonLinesFormat, OpenCsvFormat, SourceColumn, TextFormat};
 use skein_protocol::types::DataType;
 
-use super::text::{self, Record, TextReader};
-use super::{avro, orc};
+use super::formats::text::{self, Record, TextReader};
+use super::formats::{avro, orc};
 use crate::files::Opened;
 use crate::types::source_schema;
 

@@ -191,7 +191,7 @@ fn changed_bytes_fail_with_a_code_or_are_read_and_never_panic() {
             let mut plan = plan.clone();
             std::fs::write(folder.path().join("f"), &bytes).unwrap();
             plan.source.location = folder.path().display().to_string();
-            let identity = super::fingerprint::Identity::at(&folder.path().join("f")).unwrap();
+            let identity = super::location::fingerprint::Identity::at(&folder.path().join("f")).unwrap();
             let file = &mut plan.source.files[0];
             file.path = "f".to_owned();
             (file.bytes, file.modified_nanos, file.version) =

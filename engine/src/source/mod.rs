@@ -5,53 +5,19 @@
 //!
 //! Start at [`Source`] and [`read_input`]. Everything blocks; callers hold threads for it.
 
-mod adapted;
-mod adapter;
 mod any;
 mod at;
-mod avro;
-mod calendar;
-mod column_order;
-mod columns;
-mod decimals;
-mod decoding;
-mod described_partitions;
 mod description;
-mod file_schema;
 mod findings;
-mod fingerprint;
-mod format;
+mod formats;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;
 mod iceberg;
-mod inspect;
-mod inspect_avro;
-mod inspect_text;
-mod known;
+mod inspection;
 mod listing;
 mod location;
-mod map_keys;
-mod metastore;
-mod misfits;
-mod orc;
-mod own_format;
-mod parquet;
-mod partitions;
-mod places;
-mod properties;
 mod read;
-mod read_failures;
-mod reading;
-mod scalars;
-mod seen_files;
-mod table_reading;
-mod tables;
-mod tails;
-mod text;
-mod tree;
-mod views;
-mod watched;
-mod writers;
+mod schema;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -66,20 +32,20 @@ use skein_protocol::plan::Plan;
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::zone::Zone;
 
-use description::{Description, TableDescription};
-use findings::Findings;
-use fingerprint::Identity;
-use location::{Located, Roots, unreadable};
-use metastore::MetastoreTables;
-use places::{Places, is_below_its_table};
-
 use crate::files::Files;
-use crate::worker::Telling;
-
+use crate::progress::Telling;
 pub use any::Source;
 pub(crate) use at::list_at;
+use description::metastore::{self, MetastoreTables};
+use description::{Description, TableDescription};
+use findings::Findings;
 pub use iceberg::IcebergSource;
 pub(crate) use iceberg::table_at;
+use inspection::{avro_table, seen_files};
+use listing::described_partitions;
+use location::fingerprint::Identity;
+use location::places::{Places, is_below_its_table};
+use location::{Located, Roots, tables, unreadable};
 pub use read::{DEFAULT_BATCH_ROWS, InputReader, read_input};
 
 /// A connection of kind `hive-files` or `hive-metastore`.
@@ -149,7 +115,7 @@ impl HiveSource {
     pub fn inspect(&self, dataset: &TableName, target: TargetState) -> Result<Inspection, Failure> {
         let (description, described_by) = self.told(dataset)?;
         let mut findings = Findings::new(dataset).with_telling(self.telling.clone());
-        let look = inspect::Look {
+        let look = inspection::Look {
             source: self,
             dataset,
             description: description.as_deref(),
@@ -203,7 +169,7 @@ impl HiveSource {
         }
         if let (Some(table), SourceFormat::Avro(AvroFormat { schema: Some(planned), .. })) = (described, &source.format)
         {
-            let schema = inspect_avro::schema_text(table, &roots, &self.description_folder());
+            let schema = avro_table::schema_text(table, &roots, &self.description_folder());
             if schema.map_err(|problem| location::failure(problem.of(dataset)))?.as_ref() != Some(planned) {
                 return Err(changed(dataset, "its Avro schema has changed"));
             }

@@ -17,7 +17,7 @@ const LENGTH_BYTES: usize = 4;
 const MAX_MESSAGE_BYTES: usize = 1 << 30;
 
 /// A message as a frame.
-pub(super) fn encode<T: Serialize>(message: &T) -> io::Result<Vec<u8>> {
+pub(crate) fn encode<T: Serialize>(message: &T) -> io::Result<Vec<u8>> {
     let mut frame = vec![0; LENGTH_BYTES];
     serde_json::to_writer(&mut frame, message)?;
     let bytes = frame.len() - LENGTH_BYTES;
@@ -30,7 +30,7 @@ pub(super) fn encode<T: Serialize>(message: &T) -> io::Result<Vec<u8>> {
 }
 
 /// The message in the bytes of a frame without its length.
-pub(super) fn decode<T: DeserializeOwned>(message: &[u8]) -> io::Result<T> {
+pub(crate) fn decode<T: DeserializeOwned>(message: &[u8]) -> io::Result<T> {
     serde_json::from_slice(message).map_err(|error| io::Error::new(ErrorKind::InvalidData, error))
 }
 
@@ -43,7 +43,7 @@ fn length_of(length: [u8; LENGTH_BYTES]) -> io::Result<u64> {
 }
 
 /// The next message's bytes from a stream that blocks; `None` at its end.
-pub(super) fn read(stream: &mut impl Read) -> io::Result<Option<Vec<u8>>> {
+pub(crate) fn read(stream: &mut impl Read) -> io::Result<Option<Vec<u8>>> {
     let mut length = [0; LENGTH_BYTES];
     let first = loop {
         match stream.read(&mut length) {

@@ -24,7 +24,7 @@ pub(super) fn limit_of_batch(memory_bytes: u64) -> u64 {
 }
 
 /// Settles what never changes: no core dumps, which would hold rows and credentials, and the first to go when memory is short.
-pub(super) fn begin() -> io::Result<()> {
+pub(crate) fn begin() -> io::Result<()> {
     setrlimit(Resource::Core, Rlimit { current: Some(0), maximum: Some(0) })?;
     // Systems without the file have other ways, and the worker runs there as well.
     let _ = std::fs::write("/proc/self/oom_score_adj", OOM_SCORE);
@@ -32,14 +32,14 @@ pub(super) fn begin() -> io::Result<()> {
 }
 
 /// Lets the process have `bytes` of data, or as many as its own starter allows.
-pub(super) fn set_memory(bytes: u64) -> io::Result<()> {
+pub(crate) fn set_memory(bytes: u64) -> io::Result<()> {
     let maximum = getrlimit(Resource::Data).maximum;
     let current = maximum.map_or(bytes, |maximum| maximum.min(bytes));
     Ok(setrlimit(Resource::Data, Rlimit { current: Some(current), maximum })?)
 }
 
 /// Bytes of data that the process holds; 0 where the system does not tell.
-pub(super) fn held_bytes() -> u64 {
+pub(crate) fn held_bytes() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmData:"));
     let kib = line.and_then(|line| line.trim().strip_suffix("kB")).and_then(|kib| kib.trim().parse::<u64>().ok());

@@ -12,13 +12,14 @@ use skein_protocol::ids::{Attempt, BatchId, ConnectionName, Epoch, Run, TableNam
 use skein_protocol::inspection::{Inspection, TargetState};
 use skein_protocol::plan::Plan;
 
-use crate::engine::{EngineMetrics, EngineSettings};
 use crate::files::Vended;
+use crate::metrics::EngineMetrics;
+use crate::settings::EngineSettings;
 
 /// From the engine to a worker.
 #[expect(clippy::large_enum_variant, reason = "there is one at a time, and the large one is borrowed where it is sent")]
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Order<'a> {
+pub(crate) enum Order<'a> {
     /// The first: what the worker's engine is made of. Credentials come this way, where nobody else sees them.
     Begin { connections: Cow<'a, Connections>, settings: EngineSettings },
     /// The plan of the batches that follow.
@@ -35,20 +36,20 @@ pub(super) enum Order<'a> {
 
 /// A batch of the plan that was told before.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct BatchOrder {
-    pub(super) run: Run,
-    pub(super) epoch: Epoch,
-    pub(super) batch: BatchId,
-    pub(super) attempt: Attempt,
+pub(crate) struct BatchOrder {
+    pub(crate) run: Run,
+    pub(crate) epoch: Epoch,
+    pub(crate) batch: BatchId,
+    pub(crate) attempt: Attempt,
     /// Working memory that the batch plans with.
-    pub(super) memory_bytes: u64,
+    pub(crate) memory_bytes: u64,
     /// Memory that the worker cannot go beyond.
-    pub(super) limit_bytes: u64,
+    pub(crate) limit_bytes: u64,
 }
 
 /// From a worker to the engine.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Report {
+pub(crate) enum Report {
     /// A reader turned to a file.
     Reading { reader: usize, path: String },
     /// The order is done.
@@ -57,17 +58,17 @@ pub(super) enum Report {
 
 /// The answer to an order.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Done {
-    pub(super) outcome: Result<Answer, Failure>,
+pub(crate) struct Done {
+    pub(crate) outcome: Result<Answer, Failure>,
     /// What this order made the worker's engine count.
-    pub(super) moved: EngineMetrics,
+    pub(crate) moved: EngineMetrics,
     /// Memory that the worker still holds.
-    pub(super) held_bytes: u64,
+    pub(crate) held_bytes: u64,
 }
 
 /// What an order was for.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Answer {
+pub(crate) enum Answer {
     Inspection(Box<Inspection>),
     Batch(Box<BatchResult>),
 }

@@ -4,22 +4,18 @@
 //! processes, the frames between them and the engine, their limits. Not here: the work itself, which a worker does with
 //! an engine of its own (`engine`).
 //!
-//! The two sides: [`Workers`] in the node (`pool`, `process`, `death`), [`serve`] in the worker (`serve`, `limits`).
+//! The two sides: [`Workers`] in the node (`pool`, `process`, `death`), [`crate::engine::serve()`] in the worker (`limits`).
 //! Both speak `frame`s that hold a `message`.
 
 mod death;
-mod frame;
-mod limits;
-mod message;
+pub(crate) mod frame;
+pub(crate) mod limits;
+pub(crate) mod message;
 mod pool;
 mod process;
 mod program;
-mod serve;
-mod telling;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use pool::Workers;
 pub use program::WorkerProgram;
-pub use serve::serve;
-pub use telling::Telling;

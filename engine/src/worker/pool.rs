@@ -6,10 +6,9 @@
 //! it; the files that it was writing are in no result, and are collected like those of any attempt that ended.
 
 use std::borrow::Cow;
-use std::fmt;
-use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+use std::{fmt, io};
 
 use skein_protocol::connection::Connections;
 use skein_protocol::data_plane::{BatchRequest, BatchResult, Failure};
@@ -23,9 +22,10 @@ use super::limits::{LIMIT_OF_INSPECTION, limit_of_batch};
 use super::message::{Answer, BatchOrder, Done, Order};
 use super::process::WorkerProcess;
 use super::program::WorkerProgram;
-use crate::engine::{EngineMetrics, EngineSettings};
 use crate::failure::{internal, of_io};
 use crate::files::Vended;
+use crate::metrics::EngineMetrics;
+use crate::settings::EngineSettings;
 
 /// A worker that has had nothing to do for so long is let go: between two batches of a busy node there are milliseconds.
 const IDLE: Duration = Duration::from_secs(30);

@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-/// How a worker is started: a program that calls [`serve`](super::serve).
+/// How a worker is started: a program that calls [`serve`](crate::engine::serve()).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WorkerProgram {
     /// The program.

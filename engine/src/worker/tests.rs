@@ -13,7 +13,8 @@ use super::pool::Workers;
 use super::process::WorkerProcess;
 use super::{WorkerProgram, frame};
 use crate::batch::fixture::{self, FIRST, Warehouse};
-use crate::engine::{EngineMetrics, EngineSettings};
+use crate::metrics::EngineMetrics;
+use crate::settings::EngineSettings;
 
 /// A folder with frames for scripts, and a request to be done.
 struct Scripts {

@@ -10,7 +10,7 @@ use anyhow::{Context, Result, bail};
 use clap::Args;
 use serde_json::json;
 use skein_node::config::parse;
-use skein_node::env::memory::NoDataPlane;
+use skein_node::env::NoDataPlane;
 use skein_node::env::system::SystemEnv;
 use skein_node::founding::{Founded, found};
 use skein_node::pki::AUTHORITY;

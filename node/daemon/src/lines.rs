@@ -10,9 +10,9 @@ use std::fmt::{Debug, Write};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Instant, SystemTime};
 
-use skein_node::env::LogLines;
-use skein_protocol::calls::{LogLevel, LogLine};
+use skein_node::host::LogLines;
 use skein_protocol::ids::MigrationId;
+use skein_protocol::rpc::calls::{LogLevel, LogLine};
 use skein_protocol::shown;
 use tracing::field::{Field, Visit};
 use tracing::level_filters::LevelFilter;

@@ -3,7 +3,8 @@
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use skein_engine::engine::{Engine, EngineSettings};
+use skein_engine::engine::Engine;
+use skein_engine::settings::EngineSettings;
 use skein_node::config::{Config, Isolation};
 use skein_noded::worker_program;
 

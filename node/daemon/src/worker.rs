@@ -28,5 +28,5 @@ pub fn worker_program() -> Result<WorkerProgram> {
 /// Is a worker until the node that started it goes away.
 pub(crate) fn work(log: &str) -> Result<ExitCode> {
     crate::run::start_log(log, None, None)?;
-    Ok(skein_engine::worker::serve())
+    Ok(skein_engine::engine::serve())
 }

@@ -10,7 +10,8 @@ use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use skein_protocol::defects::{self, Defect};
-use skein_protocol::fleet::{self, load::PeerLoad};
+use skein_protocol::fleet;
+use skein_protocol::fleet::load::PeerLoad;
 use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::entry::Fence;
 use skein_protocol::ledger::{Entry, State};
@@ -19,11 +20,11 @@ use tokio::sync::oneshot;
 use tokio::time::sleep;
 
 use super::caution::Caution;
-use super::door::Gift;
 use super::job::Job;
 use super::supervisor::SupervisorMessage;
-use super::task::Task;
 use crate::core::Core;
+use crate::core::door::Gift;
+use crate::task::Task;
 
 /// Longest sleep until a time comes: wall clocks jump.
 const LONGEST_NAP: Duration = Duration::from_secs(60);

@@ -20,9 +20,9 @@ use skein_protocol::problem::{Code, Problem};
 use super::brief::{Brief, PlanCell, PriorCell};
 use super::job::{End, Job, JobError};
 use super::supervisor::SupervisorMessage;
-use super::task::Task;
 use super::work::Worker;
 use crate::core::{Core, Recorded, panic_text};
+use crate::task::Task;
 
 /// One migration's actor.
 pub(super) struct MigrationActor;

@@ -15,28 +15,24 @@
 mod brief;
 mod caution;
 mod dispatcher;
-mod door;
 mod job;
 mod listener;
 mod migration;
 mod supervisor;
-mod task;
-mod waiting;
 mod work;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use ractor::{Actor, ActorRef};
+use skein_protocol::fleet::load::PeerLoad;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use crate::core::Core;
-pub(crate) use door::Door;
+use crate::core::door::{Door, Gift, SupervisorMailbox};
 use supervisor::{Supervisor, SupervisorMessage};
-pub(crate) use task::Task;
-pub(crate) use waiting::Waiting;
 
 /// Work under way may take this long to end when the node stops; what is longer is done again after the next start.
 const DRAIN: Duration = Duration::from_secs(30);
@@ -81,5 +77,17 @@ impl Tree {
         if timeout(ENDING, self.ended).await.is_err() {
             tracing::error!("the actors did not end in time");
         }
+    }
+}
+
+impl SupervisorMailbox for ActorRef<SupervisorMessage> {
+    fn steal(&self, thief: PeerLoad, reply: oneshot::Sender<Gift>) {
+        // If the supervisor has stopped, `reply` is dropped, and the caller sees that.
+        let _ = self.cast(SupervisorMessage::Steal(thief, reply));
+    }
+
+    fn wake(&self) {
+        // Actors that have stopped need no wake.
+        let _ = self.cast(SupervisorMessage::Wake);
     }
 }

@@ -19,13 +19,13 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::sleep;
 
 use super::dispatcher::{Dispatcher, DispatcherMessage, Handover};
-use super::door::Gift;
 use super::job::{End, Job};
 use super::listener::listen;
 use super::migration::{MigrationActor, MigrationMessage};
-use super::task::Task;
 use crate::core::Core;
-use crate::fleet::SessionState;
+use crate::core::door::Gift;
+use crate::core::membership::session::SessionState;
+use crate::task::Task;
 
 /// Keeps the others alive.
 pub(super) struct Supervisor;

@@ -9,7 +9,7 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::secret::Secrets;
 
 use crate::config::AlertConfig;
-use crate::env::{Outbound, OutboundCall};
+use crate::host::{Outbound, OutboundCall};
 
 /// `t=SECONDS,v1=HEX`: HMAC-SHA256 with the shared secret over `SECONDS.BODY`.
 pub const SIGNATURE_HEADER: &str = "Skein-Signature";

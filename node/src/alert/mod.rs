@@ -17,11 +17,10 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
-use crate::api::fleet_source;
 use crate::core::{Core, Recorded};
-use delivery::{Delivery, Failed};
-
+use crate::fleet::view::source;
 pub use delivery::{DELIVERY_HEADER, SIGNATURE_HEADER};
+use delivery::{Delivery, Failed};
 
 /// How often it is looked whether there is something to tell.
 const LOOK: Duration = Duration::from_secs(1);
@@ -39,7 +38,7 @@ impl Alerts {
     pub(crate) fn start(core: &Arc<Core>) -> Option<Self> {
         let config = core.config.alerts.clone()?;
         let (stopping, stops) = watch::channel(false);
-        let fleet = fleet_source::name(core);
+        let fleet = source::name(core);
         let teller = Teller {
             delivery: Delivery::new(core.env.outbound.clone(), config, fleet.clone()),
             quorum: QuorumWatch::new(fleet, core.node),
@@ -91,7 +90,7 @@ impl Teller {
     }
 
     async fn look(&mut self) {
-        self.quorum.look(fleet_source::has_quorum(&self.core), self.core.now());
+        self.quorum.look(source::has_quorum(&self.core), self.core.now());
         if self.core.env.clock.monotonic() < self.rests_until {
             return;
         }

@@ -14,10 +14,10 @@ use skein_protocol::ids::NodeId;
 
 use super::delivery::Delivery;
 use crate::config::{AlertConfig, Secret};
-use crate::env::memory::MemoryOutbound;
-use crate::env::memory::NoDataPlane;
+use crate::env::NoDataPlane;
 use crate::env::system::SystemEnv;
-use crate::env::{Outbound, OutboundCall};
+use crate::host::{Outbound, OutboundCall};
+use crate::testing::memory::MemoryOutbound;
 
 const SECRET: &str = "a secret of a test";
 

@@ -15,7 +15,7 @@ pub(super) const PROBLEM_MEDIA_TYPE: &str = "application/problem+json";
 
 /// A refused or failed call.
 #[derive(Debug)]
-pub(super) struct ApiError {
+pub(crate) struct ApiError {
     pub(super) status: StatusCode,
     problem: Problem,
     errors: Vec<PolicyError>,

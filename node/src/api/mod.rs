@@ -4,67 +4,37 @@
 //! handlers share. One table ([`routes`]) makes the router and the OpenAPI document. Not here: types (the protocol's
 //! `api`), anything that decides.
 
-mod actions;
-mod approvals;
-mod audit;
-mod auth;
-mod bulk;
-mod bundle;
-mod certificate;
-mod connections;
 mod console;
-mod counting;
-mod entrance;
 mod error;
-mod events;
-mod extract;
-mod fleet;
-pub(crate) mod fleet_source;
-mod handling;
-mod in_phase;
-mod listing;
-mod logs;
-mod matching;
-mod merging;
-mod migrations;
+mod handlers;
+mod lists;
 mod openapi;
-mod overview;
-mod paging;
-mod plans;
-mod policies;
-mod quarantine;
-mod reports;
-mod roster;
+mod report;
+mod request;
 mod routes;
 mod rows;
 mod selecting;
-mod serve;
-mod sight;
+mod server;
 mod streaming;
-mod tokens;
-mod unencrypted;
-mod views;
 
 use std::sync::{Arc, OnceLock};
 
-pub use actions::MAX_ITEMS;
-pub use auth::{NODE_TOKEN_NAME, TOKEN_FILE};
-use auth::{Tokens, Uses};
 use axum::Router;
 use axum::middleware::{from_fn, from_fn_with_state};
-pub(crate) use certificate::entrance;
-use console::SignIns;
-pub use console::{Needs, Place, places};
-pub(crate) use overview::status_of;
-pub(crate) use rows::migration_detail;
-pub(crate) use selecting::iceberg;
-pub(crate) use serve::Server;
-
-use handling::Guard;
-use roster::Roster;
-use streaming::Streams;
 
 use crate::core::Core;
+use console::SignIns;
+pub use console::{Needs, Place, places};
+use handlers::connections;
+pub use handlers::migrations::actions::MAX_ITEMS;
+pub(crate) use handlers::overview::status_of;
+use lists::roster::Roster;
+pub use request::auth::TOKEN_FILE;
+use request::auth::{Tokens, Uses};
+use request::middleware::{self, Guard};
+pub(crate) use server::certificate::entrance;
+pub(crate) use server::serve::Server;
+use streaming::Streams;
 
 /// What handlers share.
 pub(crate) struct Api {
@@ -111,13 +81,13 @@ pub(crate) async fn router(core: Arc<Core>) -> std::io::Result<Router> {
             // The last layer is the outermost: nobody without the right makes the leader be asked.
             Some(permission) => {
                 let guard = Guard { api: api.clone(), permission, what: route.summary };
-                let dated = route.handler.layer(from_fn_with_state(api.clone(), handling::date));
-                dated.layer(from_fn_with_state(guard, handling::authorize))
+                let dated = route.handler.layer(from_fn_with_state(api.clone(), middleware::date));
+                dated.layer(from_fn_with_state(guard, middleware::authorize))
             }
         };
         all = all.route(route.path, handler);
     }
     let all = all.merge(console::router(&api));
-    let all = all.layer(from_fn_with_state(api.clone(), handling::handle)).layer(from_fn(console::guarded));
+    let all = all.layer(from_fn_with_state(api.clone(), middleware::handle)).layer(from_fn(console::guarded));
     Ok(all.with_state(api))
 }

@@ -1,13 +1,18 @@
 //! The OpenAPI 3.1 document, generated from the table of routes and the protocol's types.
 
-use axum::http::Method;
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::{Method, header};
+use axum::response::{IntoResponse, Response};
 use schemars::SchemaGenerator;
 use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
 use skein_protocol::api::{AGE_HEADER, APPLIED_INDEX_HEADER, CURRENT_PARAMETER, ProblemDocument};
 
+use super::Api;
 use super::error::PROBLEM_MEDIA_TYPE;
-use super::plans;
+use super::handlers::plans;
 use super::routes::{self, Media, Route};
 
 /// Where schemas stand in the document.
@@ -141,4 +146,9 @@ fn content(media: Media, generator: &mut SchemaGenerator) -> Option<Value> {
         Media::AnyJson => json!({ "application/json": { "schema": {} } }),
         Media::File(kind) => json!({ kind: {} }),
     })
+}
+
+pub(super) async fn serve(State(api): State<Arc<Api>>) -> Response {
+    let document = api.document.get_or_init(|| document().to_string());
+    ([(header::CONTENT_TYPE, "application/json")], document.clone()).into_response()
 }

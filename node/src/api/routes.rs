@@ -19,11 +19,11 @@ use skein_protocol::audit::{Head, Record};
 use skein_protocol::plan::difference::PlanDifference;
 use skein_protocol::policy::Policy;
 
-use super::overview::StatusQuery;
-use super::{
-    Api, actions, approvals, audit, bulk, bundle, connections, events, fleet, logs, migrations, overview, plans,
-    policies, quarantine, reports, tokens, views,
-};
+use super::console::bundle;
+use super::handlers::migrations::{self, actions, approvals, bulk, logs, quarantine};
+use super::handlers::overview::{self, StatusQuery};
+use super::handlers::{audit, connections, events, fleet, plans, policies, reports, tokens, views};
+use super::{Api, openapi};
 
 type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
 
@@ -448,7 +448,7 @@ fn of_node() -> Vec<Route> {
         Route::get("/v1/status", "The node at a glance", json::<Status>(), get(overview::status))
             .query(of::<StatusQuery>),
         Route::get("/v1/blobs/{hash}", "A document by its hash: plans, evidence", Media::AnyJson, get(overview::blob)),
-        Route::get("/v1/openapi.json", "This document", Media::AnyJson, get(overview::document)),
+        Route::get("/v1/openapi.json", "This document", Media::AnyJson, get(openapi::serve)),
         Route::get(
             "/v1/policy-schema.json",
             "JSON Schema of policy documents",

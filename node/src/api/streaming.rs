@@ -26,7 +26,7 @@ use tokio::time::{sleep, timeout};
 
 use super::Api;
 use super::error::ApiError;
-use super::serve::Hangup;
+use super::server::serve::Hangup;
 
 /// Streams at once; a quarter of the connections stays free for other calls.
 const MAX_STREAMS: usize = 768;

@@ -55,7 +55,7 @@ pub(super) fn tokens(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Vec
         if let Err(why) = plain_name(&token.name) {
             errors.push(ConfigError::new(format!("{at}.name"), why, "for example `ci`"));
         }
-        if tokens.iter().any(|other| other.name == token.name) || token.name == crate::api::NODE_TOKEN_NAME {
+        if tokens.iter().any(|other| other.name == token.name) || token.name == super::NODE_TOKEN_NAME {
             errors.push(ConfigError::new(
                 format!("{at}.name"),
                 format!("{:?} is taken", token.name),
@@ -75,3 +75,6 @@ pub(super) fn tokens(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Vec
     }
     tokens
 }
+
+/// What its holder is called in histories.
+pub const NODE_TOKEN_NAME: &str = "admin";

@@ -6,33 +6,18 @@
 //!
 //! Timers are not in here: they are tokio's, on the runtime of the caller, who may pause its time.
 
-mod blocking;
-mod clock;
-mod disk;
-mod entropy;
-mod files;
-mod log;
-pub mod memory;
-mod network;
-mod outbound;
+mod no_data_plane;
 pub mod system;
-mod wall_time;
 
 use std::fmt;
 use std::sync::Arc;
 
-pub use blocking::{Blocking, BlockingError, Work};
-pub use clock::Clock;
-pub use disk::LedgerDisk;
-pub use entropy::Entropy;
-pub use files::{FileMode, MAX_NODE_FILE_BYTES, NodeFiles};
-pub use log::{LogLines, NoLog};
-pub use network::{ByteStream, HttpListener, Network, StreamListener};
-pub use outbound::{MAX_OUTBOUND_ANSWER_BYTES, Outbound, OutboundAnswer, OutboundCall, OutboundError};
 use skein_protocol::data_plane::DataPlane;
-pub(crate) use wall_time::WallTime;
 
 use crate::fabric::Fabrics;
+use crate::fabric::quic::QuicHost;
+use crate::host::{Blocking, Clock, Entropy, LedgerDisk, LogLines, Network, NodeFiles, Outbound};
+pub use no_data_plane::NoDataPlane;
 
 /// What a node has of the world. Cheap to clone; clones are the same world.
 #[derive(Clone)]
@@ -67,5 +52,16 @@ impl fmt::Debug for Env {
             .field("network", &self.network)
             .field("fabrics", &self.fabrics)
             .finish_non_exhaustive()
+    }
+}
+
+impl From<&Env> for QuicHost {
+    fn from(env: &Env) -> Self {
+        Self {
+            network: env.network.clone(),
+            blocking: env.blocking.clone(),
+            entropy: env.entropy.clone(),
+            clock: env.clock.clone(),
+        }
     }
 }

@@ -11,13 +11,13 @@ use serde::Serialize;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::NodeId;
 use skein_protocol::ledger::{Answer, Entry, Standing};
-use skein_protocol::peer::{ApiSignRequest, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::rpc::peer::{ApiSignRequest, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
 use skein_protocol::wire::{self, Kind};
 use tokio::time::sleep;
 
 use crate::core::{ACTOR, Core};
-use crate::env::Entropy;
+use crate::host::Entropy;
 use crate::ledger::{encode_answer, malformed};
 use crate::pki::{self, ApiNames, Authority, JoinToken, PkiError, Renewal};
 

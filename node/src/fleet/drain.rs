@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skein_protocol::defects::{self, Defect};
-use skein_protocol::fleet::placement::{SeatLoad, place};
 use skein_protocol::ids::{MigrationId, NodeId};
 use skein_protocol::ledger::entry::{Fence, TransferReason};
+use skein_protocol::ledger::placement::{SeatLoad, place};
 use skein_protocol::ledger::{Entry, Migration, Phase, State};
 use tokio::time::sleep;
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -17,17 +17,15 @@ use chitchat::{
 use skein_protocol::fleet::load::PeerLoad;
 use skein_protocol::ids::NodeId;
 use skein_protocol::ledger::Standing;
-use skein_protocol::peer;
+use skein_protocol::rpc::peer;
 use skein_protocol::wire::Kind;
-use tokio::sync::mpsc;
 use tokio::time::sleep;
 
 use crate::core::Core;
+use crate::core::membership::gossip::{Inbox, Said};
 use crate::fabric::Fabric;
 use crate::ledger::FormatInUse;
 
-/// Messages that wait to be taken; more are dropped, gossip comes again.
-const INBOX: usize = 256;
 /// A node talks to a few others this often.
 const INTERVAL: Duration = Duration::from_millis(500);
 /// What is forgotten of a dead node, after this time: a restart within it is no news to anybody.
@@ -41,58 +39,10 @@ const LOAD: &str = "load";
 const LEAVING: &str = "leaving";
 const SIGNER: &str = "signer";
 
-/// Where gossip of others comes in.
-pub(crate) type Inbox = mpsc::Receiver<(SocketAddr, Vec<u8>)>;
-
-/// Makes the two ends of an inbox.
-pub(crate) fn inbox() -> (mpsc::Sender<(SocketAddr, Vec<u8>)>, Inbox) {
-    mpsc::channel(INBOX)
-}
-
-/// What is heard of a node.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Said {
-    /// Where it is.
-    pub(crate) address: SocketAddr,
-    /// What it has and has room for.
-    pub(crate) load: Option<PeerLoad>,
-    /// It is about to leave.
-    pub(crate) leaving: bool,
-    /// It can sign certificates.
-    pub(crate) signer: bool,
-}
-
-/// What this node hears.
-pub(crate) struct Gossip {
-    inbox: Mutex<Option<Inbox>>,
-    heard: Mutex<BTreeMap<NodeId, Said>>,
-}
-
-impl Gossip {
-    pub(super) fn new(inbox: Inbox) -> Self {
-        Self { inbox: Mutex::new(Some(inbox)), heard: Mutex::default() }
-    }
-
-    /// The nodes that seem to live, this one included.
-    pub(crate) fn live(&self) -> BTreeMap<NodeId, Said> {
-        self.heard.lock().unwrap_or_else(PoisonError::into_inner).clone()
-    }
-
-    /// What was heard of a node.
-    pub(crate) fn said(&self, node: NodeId) -> Option<Said> {
-        self.heard.lock().unwrap_or_else(PoisonError::into_inner).get(&node).cloned()
-    }
-
-    /// Whether a node said that it leaves.
-    pub(crate) fn is_leaving(&self, node: NodeId) -> bool {
-        self.said(node).is_some_and(|said| said.leaving)
-    }
-}
-
 /// Talks for as long as the node runs.
 pub(super) async fn talk(core: Arc<Core>) {
     let Some(fabric) = core.fleet.peers.fabric().cloned() else { return };
-    let Some(inbox) = core.fleet.gossip.inbox.lock().unwrap_or_else(PoisonError::into_inner).take() else { return };
+    let Some(inbox) = core.fleet.gossip.take_inbox() else { return };
     // One inbox outlives every beginning.
     let inbox = Arc::new(tokio::sync::Mutex::new(inbox));
     loop {
@@ -171,8 +121,9 @@ async fn converse(core: &Core, handle: &ChitchatHandle) {
             core.fleet.peers.learn(*node, said.address);
         }
         let members = core.ledger.read(|state| state.members().len());
-        *core.fleet.gossip.heard.lock().unwrap_or_else(PoisonError::into_inner) =
-            heard.into_iter().filter(|(node, _)| members == 0 || is_member(core, *node)).collect();
+        core.fleet
+            .gossip
+            .set_live(heard.into_iter().filter(|(node, _)| members == 0 || is_member(core, *node)).collect());
         if identities > MAX_IDENTITIES {
             tracing::error!(identities, most = MAX_IDENTITIES, "too many identities in gossip: it is begun anew");
             return;

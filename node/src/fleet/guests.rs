@@ -3,17 +3,16 @@
 //! In: calls of owners. Out: results, which the owner records. Holds: how many slots guests have. This node records nothing
 //! about them: a batch that is not wanted any more, or whose owner is gone, leaves files that nothing refers to.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, PoisonError};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use skein_protocol::calls::{BatchAnswer, BatchCall};
 use skein_protocol::data_plane::{BatchRequest, BatchResult, Failure, Outcome, StagedFile};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::NodeId;
 use skein_protocol::plan::Plan;
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::rpc::calls::{BatchAnswer, BatchCall};
 use skein_protocol::wire::{self, Kind};
 use tracing::{Instrument, field};
 
@@ -24,20 +23,6 @@ use crate::ledger::{encode_answer, malformed};
 /// Plans of other nodes' migrations that are kept: as many as large migrations run at once.
 const PLANS_KEPT: usize = 16;
 
-/// Slots that guests have or will have soon.
-#[derive(Default)]
-pub(crate) struct Guests {
-    slots: Mutex<Slots>,
-    plans: Mutex<BTreeMap<Hash256, Arc<Plan>>>,
-}
-
-#[derive(Debug, Default)]
-struct Slots {
-    running: u32,
-    /// Kept free for batches that were promised.
-    reserved: u32,
-}
-
 /// Slots that are kept free until this is dropped.
 pub(super) struct Reserved<'a> {
     core: &'a Core,
@@ -46,18 +31,6 @@ pub(super) struct Reserved<'a> {
 
 /// A slot that a guest has until this is dropped.
 struct Seated<'a>(&'a Core);
-
-impl Guests {
-    /// Slots that this node's own work cannot have.
-    pub(crate) fn taken(&self) -> u32 {
-        let slots = self.lock();
-        slots.running.saturating_add(slots.reserved)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Slots> {
-        self.slots.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
 
 /// Keeps slots free for guests that are expected.
 pub(super) fn reserve(core: &Core, slots: u32) -> Reserved<'_> {

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use skein_protocol::api::{MAX_LOG_LINES, MigrationLog, NodeLogLine, SilentNode};
-use skein_protocol::calls::{LogCall, LogLine};
 use skein_protocol::ids::{MigrationId, NodeId};
 use skein_protocol::ledger::Standing;
 use skein_protocol::problem::Problem;
+use skein_protocol::rpc::calls::{LogCall, LogLine};
 use skein_protocol::wire::{self, Kind};
 
 use crate::core::Core;

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skein_protocol::ids::NodeId;
-use skein_protocol::peer::{RenewRequest, Signed};
 use skein_protocol::problem::Code;
+use skein_protocol::rpc::peer::{RenewRequest, Signed};
 use skein_protocol::wire::{self, Format, Kind};
 
 use crate::env::Env;

@@ -6,13 +6,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use skein_protocol::calls::{StealAnswer, StealRequest};
 use skein_protocol::fleet::load::PeerLoad;
 use skein_protocol::fleet::stealing;
 use skein_protocol::ids::NodeId;
 use skein_protocol::ledger::entry::TransferReason;
 use skein_protocol::ledger::{Answer, Entry};
 use skein_protocol::problem::Problem;
+use skein_protocol::rpc::calls::{StealAnswer, StealRequest};
 use skein_protocol::wire::{self, Kind};
 use tokio::time::{sleep, timeout};
 

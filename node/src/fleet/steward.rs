@@ -5,7 +5,7 @@
 //! `fleet::voters`).
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use skein_protocol::fleet::expiry::{self, MassDeath, SessionView};
@@ -28,28 +28,6 @@ const TOLD_MILLIS: u64 = 3000;
 const HAND_OVER_PAUSE: Duration = Duration::from_secs(20);
 /// A learner that lacks no more entries than this keeps up.
 const NEARLY: u64 = 512;
-
-/// When nodes were heard last, monotonic.
-#[derive(Debug, Default)]
-pub(crate) struct Heard(Mutex<BTreeMap<NodeId, Duration>>);
-
-impl Heard {
-    pub(super) fn note(&self, node: NodeId, now: Duration) {
-        self.lock().insert(node, now);
-    }
-
-    pub(super) fn at(&self, node: NodeId) -> Option<Duration> {
-        self.lock().get(&node).copied()
-    }
-
-    fn clear(&self) {
-        self.lock().clear();
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, Duration>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
 
 /// What the steward remembers while its node leads.
 struct Reign {

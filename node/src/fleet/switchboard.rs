@@ -8,11 +8,11 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use skein_protocol::calls::Heartbeat;
 use skein_protocol::ids::NodeId;
 use skein_protocol::ledger::{Entry, Member, Standing};
-use skein_protocol::peer::Gossip;
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::rpc::calls::Heartbeat;
+use skein_protocol::rpc::peer::Gossip;
 use skein_protocol::wire::{self, Kind};
 use tokio::sync::mpsc;
 use tokio::time::sleep;

@@ -15,7 +15,7 @@ use skein_protocol::ledger::fold::Fold;
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::wire::{self, Format, Kind, WireError};
 
-use super::funnel::Missed;
+use super::proposals::funnel::Missed;
 use super::raft::{Batch, SnapshotAnswer, Types};
 use super::{Ledger, LedgerError};
 

@@ -15,7 +15,7 @@ use skein_protocol::wire::Kind;
 
 use super::store::{Store, Write};
 use super::{LedgerError, Peers};
-use crate::env::Blocking;
+use crate::host::Blocking;
 
 /// No blob is larger: the plan of a table with a million files has about 200 MB, and a frame holds no more than this and a little.
 pub const MAX_BLOB_BYTES: usize = 240 << 20;

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use skein_protocol::ids::NodeId;
 
 use super::LedgerError;
-use crate::env::{Env, FileMode};
+use crate::env::Env;
+use crate::host::FileMode;
 
 /// The file's name among the node files.
 pub const BOOT_FILE: &str = "boot.json";

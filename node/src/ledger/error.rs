@@ -4,7 +4,7 @@ use skein_protocol::data_plane::Outcome;
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::wire::WireError;
 
-use crate::env::BlockingError;
+use crate::host::BlockingError;
 
 /// A ledger that does not open, or a proposal, read or blob that failed.
 #[derive(Debug, Clone, thiserror::Error)]

@@ -9,9 +9,6 @@ use openraft::{BasicNode, SnapshotMeta, Vote};
 use serde_reflection::{Format as Shape, FormatHolder as _, Samples, Tracer, TracerConfig};
 use skein_protocol::access::{Permission, Role};
 use skein_protocol::audit::Action;
-use skein_protocol::calls::{
-    BatchAnswer, BatchCall, Heartbeat, LogCall, LogLevel, LogLine, Pulse, StealAnswer, StealRequest,
-};
 use skein_protocol::data_plane::Class;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::entry::{Request, TransferReason, Work};
@@ -19,8 +16,11 @@ use skein_protocol::ledger::fold::{Folded, Folding, Proposal};
 use skein_protocol::ledger::migration::WithdrawReason;
 use skein_protocol::ledger::views::Audience;
 use skein_protocol::ledger::{Answer, Entry, Phase, Standing, State};
-use skein_protocol::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::rpc::calls::{
+    BatchAnswer, BatchCall, Heartbeat, LogCall, LogLevel, LogLine, Pulse, StealAnswer, StealRequest,
+};
+use skein_protocol::rpc::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
 use skein_protocol::wire::{Format, Kind};
 
 use super::opening::Identity;

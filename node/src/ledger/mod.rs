@@ -14,14 +14,12 @@ mod error;
 mod format;
 #[cfg(test)]
 mod formats;
-mod funnel;
-mod gather;
 mod keeper;
 mod membership;
 mod metrics;
 mod opening;
 mod peers;
-mod proposer;
+mod proposals;
 mod raft;
 mod store;
 mod subscription;
@@ -30,29 +28,30 @@ mod witness;
 use std::fmt;
 use std::sync::Arc;
 
+use openraft::Raft;
+
 pub(crate) use answering::{encode as encode_answer, malformed};
 pub use blobs::{Blobs, MAX_BLOB_BYTES};
 pub use boot::{BOOT_FILE, Boot};
 pub use error::LedgerError;
 pub(crate) use format::FormatInUse;
-use funnel::Funnel;
 pub use keeper::Keeper;
 pub use membership::RaftView;
 pub use metrics::{Latency, LedgerMetrics, LedgerStats};
-use openraft::Raft;
 pub use peers::Peers;
-pub use proposer::MAX_IN_FLIGHT;
-use proposer::Proposer;
+use proposals::funnel::Funnel;
+pub use proposals::proposer::MAX_IN_FLIGHT;
+use proposals::proposer::Proposer;
 #[cfg(any(test, feature = "defects"))]
 pub use raft::truncation;
-use raft::{Types, View};
 use skein_protocol::ledger::fold::Fold;
-use store::Store;
-pub use subscription::{Applied, Notice, Subscription};
 use tokio::sync::watch;
-pub use witness::Witness;
 
 use crate::env::Env;
+use raft::{Types, View};
+use store::Store;
+pub use subscription::{Applied, Notice, Subscription};
+pub use witness::Witness;
 
 /// The ledger's name on the ledger disk.
 pub const LEDGER_NAME: &str = "ledger.redb";

@@ -16,8 +16,8 @@ use skein_protocol::wire::{self, Kind};
 use tokio::time::{Instant, timeout_at};
 
 use super::blobs::{HOLDERS, Holders};
-use super::funnel::Funnel;
-use super::proposer::{Proposer, Way};
+use super::proposals::funnel::Funnel;
+use super::proposals::proposer::{Proposer, Way};
 use super::raft::{LogStore, Machine, Network, Types, View};
 use super::store::{Store, Stored, Write};
 use super::{Blobs, Boot, FormatInUse, Inner, LedgerConfig, LedgerError, LedgerMetrics, Peers, Witness};

@@ -11,12 +11,12 @@ use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, DnsName, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
-use skein_protocol::peer::Signed;
+use skein_protocol::rpc::peer::Signed;
 use x509_parser::extensions::GeneralName;
 
 use super::certificate::NAME_AFTER;
 use super::{AUTHORITY, NodeKey, PkiError, Renewal, renewal, store};
-use crate::env::{FileMode, NodeFiles};
+use crate::host::{FileMode, NodeFiles};
 
 /// The node file with the API's key, its certificate and the authority's.
 pub const API: &str = "api.pem";

@@ -11,11 +11,11 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::NodeId;
-use skein_protocol::peer::{MAX_CSR_BYTES, Signed};
+use skein_protocol::rpc::peer::{MAX_CSR_BYTES, Signed};
 
 use super::certificate::server_name;
 use super::{AUTHORITY, AUTHORITY_KEY, ApiNames, PkiError};
-use crate::env::{Entropy, FileMode, NodeFiles};
+use crate::host::{Entropy, FileMode, NodeFiles};
 
 /// So long a node's certificates are valid; they are renewed when a third of that is left.
 pub const NODE_LIFETIME: Duration = Duration::from_secs(90 * 24 * 3600);

@@ -7,11 +7,11 @@ use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer, UnixTime};
 use skein_protocol::ids::NodeId;
-use skein_protocol::peer::Signed;
+use skein_protocol::rpc::peer::Signed;
 
 use super::authority::text;
 use super::{Certificate, Credentials, NodeKey, PkiError};
-use crate::env::{FileMode, NodeFiles};
+use crate::host::{FileMode, NodeFiles};
 
 /// The authority's certificate, or several while it is replaced; the first one signs.
 pub const AUTHORITY: &str = "ca.pem";

@@ -6,8 +6,9 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::ids::NodeId;
 
 use super::*;
-use crate::env::memory::{MemoryHost, NoDataPlane};
-use crate::env::{Env, FileMode};
+use crate::env::{Env, NoDataPlane};
+use crate::host::FileMode;
+use crate::testing::memory::MemoryHost;
 
 const NOW: u64 = 1_800_000_000_000;
 const NODE_NO: NodeId = NodeId(0xff_ffff_ffff);
@@ -73,7 +74,7 @@ fn a_certificate_that_is_not_ours_is_not_installed() {
     let (env, authority, _) = founded(5);
     let key = prepare_key(&*env.files).unwrap();
     let request = key.request().unwrap();
-    let refused = |signed: &skein_protocol::peer::Signed, now| {
+    let refused = |signed: &skein_protocol::rpc::peer::Signed, now| {
         install(&*env.files, signed, NODE_NO, now).unwrap_err().to_string()
     };
     let other_node = authority.sign(&request, NodeId(7), &*env.entropy, NOW).unwrap();
@@ -85,7 +86,7 @@ fn a_certificate_that_is_not_ours_is_not_installed() {
     let years = NOW + 365 * 24 * 3_600_000;
     assert!(refused(&signed, years).contains("xpired"));
     let (_, stranger, _) = founded(6);
-    let mixed = skein_protocol::peer::Signed { ca: stranger.pem().to_owned(), ..signed.clone() };
+    let mixed = skein_protocol::rpc::peer::Signed { ca: stranger.pem().to_owned(), ..signed.clone() };
     assert!(refused(&mixed, NOW).contains("UnknownIssuer"));
     install(&*env.files, &signed, NODE_NO, NOW).unwrap();
 }

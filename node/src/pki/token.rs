@@ -4,9 +4,9 @@ use std::fmt;
 use std::str::FromStr;
 
 use skein_protocol::hash::Hash256;
-use skein_protocol::peer::Secret;
+use skein_protocol::rpc::peer::Secret;
 
-use crate::env::Entropy;
+use crate::host::Entropy;
 
 const PREFIX: &str = "skein-join";
 

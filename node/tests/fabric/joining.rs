@@ -29,15 +29,14 @@ async fn a_token_makes_a_stranger_a_node() {
     let token = issued(&site, &one);
     // The joiner's own files, and nothing but the token of the fleet.
     let joiner = Site::new(2);
-    joiner.clock.set_wall_millis(skein_node::env::Clock::wall_millis(&*site.clock));
-    let files = skein_node::env::memory::MemoryHost::new(3)
-        .env(std::sync::Arc::new(skein_node::env::memory::NoDataPlane))
-        .files;
+    joiner.clock.set_wall_millis(skein_node::host::Clock::wall_millis(&*site.clock));
+    let files =
+        skein_node::testing::memory::MemoryHost::new(3).env(std::sync::Arc::new(skein_node::env::NoDataPlane)).files;
     let csr = pki::prepare_key(&*files).unwrap().request().unwrap();
     let at = "10.1.2.3:7401".parse().unwrap();
     let joined = join(&joiner.env, one.at(), &token, JOINER, csr, at).await.unwrap();
     assert_eq!(joined.members, [(JOINER, "10.1.2.3:7401".to_owned())]);
-    let signed = skein_protocol::peer::Signed { chain: joined.chain, ca: joined.ca };
+    let signed = skein_protocol::rpc::peer::Signed { chain: joined.chain, ca: joined.ca };
     let now = joiner.env.clock.wall_millis();
     let credentials = pki::install(&*files, &signed, JOINER, now).unwrap();
     let member = joiner.node_with(JOINER.0, LOOPBACK, credentials).await;

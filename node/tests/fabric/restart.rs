@@ -9,8 +9,8 @@ use std::task::{Context, Poll};
 use async_trait::async_trait;
 use quinn::udp::{RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, UdpPoller};
-use skein_node::env::{Network, StreamListener};
 use skein_node::fabric::CallError;
+use skein_node::host::{Network, StreamListener};
 
 use crate::site::Site;
 

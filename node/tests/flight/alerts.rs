@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use serde_json::Value;
 use skein_node::config::{AlertConfig, Secret};
-use skein_node::env::memory::MemoryOutbound;
-use skein_node::scripted::{Call, Effect, Fault};
+use skein_node::testing::memory::MemoryOutbound;
+use skein_node::testing::scripted::{Call, Effect, Fault};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::Code;
 use tokio::time::sleep;
 
 use crate::failures::problem;
-use crate::site::{DAWN, Ground, Site, add_tables, policy, simulate, table};
+use crate::support::site::{DAWN, Ground, Site, add_tables, policy, simulate, table};
 
 fn ground() -> Ground {
     let mut ground = Ground::new(5);
@@ -103,7 +103,7 @@ fn a_webhook_that_refuses_is_tried_again_until_it_takes_the_message() {
         noted(&site, 1, 0).await;
         let calls = ground.host.outbound.calls();
         assert_eq!(told(&ground.host.outbound), vec![event("opened"); 4]);
-        let delivery = |call: &skein_node::env::OutboundCall| {
+        let delivery = |call: &skein_node::host::OutboundCall| {
             let found = call.headers.iter().find(|(name, _)| name == skein_node::alert::DELIVERY_HEADER);
             found.map(|(_, id)| id.clone()).unwrap()
         };

@@ -5,7 +5,7 @@ use std::time::Duration;
 use skein_protocol::ledger::Phase;
 use tokio::time::timeout;
 
-use crate::site::{DAWN, Ground, Site, add_tables, policy, runtime};
+use crate::support::site::{DAWN, Ground, Site, add_tables, policy, runtime};
 
 /// No start takes longer, in virtual time, unless it hangs.
 const LONG: Duration = Duration::from_secs(3600);
@@ -73,7 +73,7 @@ fn run(k: u64) -> (bool, u64) {
             Ended::Crashed => assert!(crashed, "k={k}: the node gave up without a crash"),
         }
     }
-    let name = crate::site::table("a");
+    let name = crate::support::site::table("a");
     assert_eq!(ground.world.visible(&name), Some(ground.world.source(&name)), "k={k}");
     assert_eq!(ground.world.violations(), Vec::<String>::new(), "k={k}");
     (crashed, ground.host.storage.operations())

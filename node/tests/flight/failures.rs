@@ -4,13 +4,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::json;
-use skein_node::env::{Entropy, Env};
-use skein_node::scripted::{Call, Effect, Fault};
+use skein_node::env::Env;
+use skein_node::host::Entropy;
+use skein_node::testing::scripted::{Call, Effect, Fault};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::{Code, Problem};
 
-use crate::site::{DAWN, Ground, Site, add_tables, policy, simulate, table};
+use crate::support::site::{DAWN, Ground, Site, add_tables, policy, simulate, table};
 
 pub(crate) fn problem(code: Code) -> Problem {
     Problem::new(code, "a scripted call", "the script says so", "nothing")

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use skein_node::scripted::{Call, Effect, Fault};
+use skein_node::testing::scripted::{Call, Effect, Fault};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ids::TableUuid;
 use skein_protocol::ledger::Phase;
@@ -10,7 +10,7 @@ use skein_protocol::machine::publishing::TOMBSTONE_MILLIS;
 use skein_protocol::problem::Code;
 
 use crate::failures::problem;
-use crate::site::{DAWN, Site, policy, simulate, table};
+use crate::support::site::{DAWN, Site, policy, simulate, table};
 
 fn unknown() -> Failure {
     Failure::unknown(problem(Code::CatalogUnavailable))

@@ -1,12 +1,12 @@
 //! What people ask for while work is under way.
 
-use skein_node::scripted::{Call, Effect, Fault};
+use skein_node::testing::scripted::{Call, Effect, Fault};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::Code;
 
 use crate::failures::problem;
-use crate::site::{DAWN, Ground, Site, add_tables, policy, simulate, table};
+use crate::support::site::{DAWN, Ground, Site, add_tables, policy, simulate, table};
 
 #[test]
 fn a_pause_ends_work_under_way_and_a_resume_begins_it_anew() {

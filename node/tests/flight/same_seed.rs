@@ -4,13 +4,13 @@ use std::fmt::Write as _;
 use std::process::Command;
 
 use skein_node::ledger::Notice;
-use skein_node::scripted::{Call, Effect, Fault};
+use skein_node::testing::scripted::{Call, Effect, Fault};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::Code;
 
 use crate::failures::problem;
-use crate::site::{DAWN, Ground, add_tables, policy, runtime, table};
+use crate::support::site::{DAWN, Ground, add_tables, policy, runtime, table};
 
 /// Says which seed the other process runs.
 const SEED: &str = "SKEIN_TEST_SEED";

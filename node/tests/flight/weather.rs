@@ -1,11 +1,11 @@
 //! Bad weather of every kind, and sources that others change: what takes effect is counted, and nothing bad comes of it.
 
-use skein_node::scripted::{Change, Poison, Recipe, Storm, Weather};
+use std::time::Duration;
+
+use skein_node::testing::scripted::{Change, Poison, Recipe, Storm, Weather};
 use skein_protocol::ledger::Phase;
 
-use crate::site::{DAWN, Ground, Site, policy, simulate, table};
-
-use std::time::Duration;
+use crate::support::site::{DAWN, Ground, Site, policy, simulate, table};
 
 /// Storms last this long from the beginning.
 const STORM: Duration = Duration::from_secs(5);
@@ -104,7 +104,7 @@ fn every_change_of_a_source_before_the_publication_is_seen() {
         simulate(async {
             let recipe = Recipe::default();
             let site = site(&recipe).await;
-            let mut hold = site.world.hold(skein_node::scripted::Call::ReadStaged, None);
+            let mut hold = site.world.hold(skein_node::testing::scripted::Call::ReadStaged, None);
             site.apply(&policy("")).await;
             hold.entered(1).await;
             assert!(site.world.change(&table("a"), &change));

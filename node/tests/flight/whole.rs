@@ -4,10 +4,10 @@ use axum::body::Body;
 use axum::http::Method;
 use serde_json::json;
 use skein_node::Node;
-use skein_node::scripted::Call;
+use skein_node::testing::scripted::Call;
 use skein_protocol::ledger::Phase;
 
-use crate::site::{DAWN, Ground, Site, add_tables, named_policy, policy, simulate, table};
+use crate::support::site::{DAWN, Ground, Site, add_tables, named_policy, policy, simulate, table};
 
 #[test]
 fn a_policy_becomes_published_tables_with_every_row_once() {

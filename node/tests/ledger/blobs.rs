@@ -1,7 +1,7 @@
 //! Blobs: hashes, durability, sharing of commits, limits.
 
-use skein_node::env::memory::MemoryHost;
 use skein_node::ledger::{LedgerError, MAX_BLOB_BYTES};
+use skein_node::testing::memory::MemoryHost;
 use skein_protocol::hash::Hash256;
 
 use crate::support::{open, run};

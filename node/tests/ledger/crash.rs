@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use skein_node::env::memory::MemoryHost;
+use skein_node::testing::memory::MemoryHost;
 use skein_protocol::hash::Hash256;
 
 use crate::support::{Registry, open, propose_all, run};

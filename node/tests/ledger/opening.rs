@@ -1,8 +1,8 @@
 //! Opening: identity, restarts, snapshots, neighbours, damage.
 
-use skein_node::env::FileMode;
-use skein_node::env::memory::MemoryHost;
+use skein_node::host::FileMode;
 use skein_node::ledger::{BOOT_FILE, LEDGER_NAME, LedgerError};
+use skein_node::testing::memory::MemoryHost;
 use skein_protocol::problem::Code;
 
 use crate::support::{env, open, propose_all, run};

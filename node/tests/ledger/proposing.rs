@@ -4,9 +4,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use skein_node::env::memory::MemoryHost;
-use skein_node::env::{Blocking, Work};
+use skein_node::host::{Blocking, Work};
 use skein_node::ledger::{Ledger, LedgerConfig, LedgerError};
+use skein_node::testing::memory::MemoryHost;
 use skein_protocol::data_plane::Outcome;
 use skein_protocol::wire::Kind;
 

@@ -5,9 +5,9 @@ use std::future::Future;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use skein_node::env::Env;
-use skein_node::env::memory::{MemoryHost, NoDataPlane};
+use skein_node::env::{Env, NoDataPlane};
 use skein_node::ledger::{Ledger, LedgerConfig, LedgerError};
+use skein_node::testing::memory::MemoryHost;
 use skein_protocol::ledger::fold::{Fold, Proposal};
 
 /// Remembers under which indexes each text was applied, and in which session.

@@ -1,7 +1,7 @@
 //! One seed, one history: every disk operation with its bytes, and every applied proposal.
 
-use skein_node::env::memory::MemoryHost;
 use skein_node::ledger::Notice;
+use skein_node::testing::memory::MemoryHost;
 use skein_protocol::hash::Hash256;
 
 use crate::support::{open, propose_all, run};

@@ -3,8 +3,8 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::calls::LogLine;
 use crate::ids::NodeId;
+use crate::rpc::calls::LogLine;
 
 /// Log lines of an answer, unless asked otherwise.
 pub const DEFAULT_LOG_LINES: u32 = 200;

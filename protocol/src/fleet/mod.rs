@@ -8,7 +8,6 @@ pub mod breaker;
 pub mod expiry;
 pub mod load;
 pub mod outlook;
-pub mod placement;
 pub mod stealing;
 pub mod voters;
 

@@ -1,11 +1,12 @@
 //! The list of all invariants.
 
-use super::audit::Audited;
-use super::requests::Keyed;
+use super::Verdict;
+use super::rules::audit::{self, Audited};
+use super::rules::requests::Keyed;
+use super::rules::whole::{self, Whole};
+use super::rules::{counts, failures, history, order, ownership, publishing, transitions};
 use super::step::Step;
-use super::whole::Whole;
-use super::world::WorldView;
-use super::{Verdict, audit, counts, failures, history, order, ownership, publishing, transitions, whole, world};
+use super::world::{self, WorldView};
 
 /// One sentence that must always be true, and where it is checked.
 #[derive(Debug, Clone, Copy)]
@@ -219,7 +220,7 @@ pub const ALL: &[Invariant] = &[
     ),
     other(
         KEYS_HONOURED,
-        Check::Keyed(super::requests::keys_are_honoured),
+        Check::Keyed(super::rules::requests::keys_are_honoured),
         "The same request under the same key is done once and gets its first answer; another request under that key is refused.",
     ),
     other(

@@ -4,23 +4,14 @@
 //! `docs/invariants.md` shows. Written from the specification: nothing in here asks `apply`, the scheduler or the machine
 //! what they would do. Not here: whoever calls it (a node, the simulation), what is done about a violation.
 
-mod audit;
-mod counts;
 pub mod end;
-mod failures;
 mod follower;
-mod history;
 mod list;
-mod order;
-mod ownership;
-mod publishing;
-mod requests;
+mod rules;
 mod step;
-mod transitions;
 mod view;
 mod waiting;
 mod watch;
-mod whole;
 pub mod world;
 
 #[cfg(test)]
@@ -28,16 +19,15 @@ pub(crate) mod tests;
 
 use std::fmt;
 
-pub use audit::Audited;
+use crate::ids::MigrationId;
 pub use follower::{Fed, Follower};
 pub use list::{ALL, Check, Invariant, Level};
-pub use requests::{Applied, Keyed};
+pub use rules::audit::Audited;
+pub use rules::requests::{Applied, Keyed};
+pub use rules::whole::Whole;
 pub use step::{Fleet, Step};
 pub use view::{BatchGlimpse, Glimpse, IntentGlimpse, Seen};
 pub use watch::Watch;
-pub use whole::Whole;
-
-use crate::ids::MigrationId;
 
 /// Holds, or why it does not.
 pub type Verdict = Result<(), String>;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::order::PATIENCE_MILLIS;
+use super::rules::order::PATIENCE_MILLIS;
 use super::view::Glimpse;
 use crate::ids::{BatchId, Generation, MigrationId, NodeId, PolicyName};
 use crate::ledger::entry::Entry;

@@ -6,13 +6,13 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use super::audit::{Audited, changes_are_audited};
 use super::list::{APPLIED_ONCE, CHANGES_AUDITED, KEYS_HONOURED, steps, wholes};
-use super::requests::{Applied, Keyed, keys_are_honoured};
+use super::rules::audit::{Audited, changes_are_audited};
+use super::rules::requests::{Applied, Keyed, keys_are_honoured};
+use super::rules::whole::Whole;
 use super::step::{Fleet, Step, is_about_nodes, named};
 use super::view::{Glimpse, Seen};
 use super::waiting::Waiting;
-use super::whole::Whole;
 use super::{Verdict, Violation, ensure};
 use crate::audit::Head;
 use crate::hash::Hash256;
@@ -230,7 +230,7 @@ impl Watch {
             ensure(index >= self.index, || format!("after entry {} came a state of entry {index}", self.index)),
         );
         let whole = Whole { state, known: &self.known, generations: &self.generations };
-        found.note("submits-survive", None, super::whole::submits_survive(&whole));
+        found.note("submits-survive", None, super::rules::whole::submits_survive(&whole));
         for (id, known) in &self.known {
             let Some(migration) = state.migration(*id) else { continue };
             let grows = (migration.run, migration.epoch) >= (known.run, known.epoch) && migration.epoch >= known.epoch;

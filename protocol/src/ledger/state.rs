@@ -4,19 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::access::Access;
+use super::audit::AuditLog;
+use super::due::{Due, Queue};
+use super::entry::{Answer, RequestKey};
+use super::members::{JoinToken, Member, Standing};
+use super::migration::{Migration, Phase, Tombstone};
+use super::migrations::Migrations;
+use super::policies::PolicyRecord;
+use super::tally::Tally;
+use super::views::{View, ViewId};
 use crate::hash::Hash256;
 use crate::ids::{ConnectionName, Generation, MigrationId, NodeId, PolicyName, TableName};
-use crate::ledger::access::Access;
-use crate::ledger::audit::AuditLog;
-use crate::ledger::due::{Due, Queue};
-use crate::ledger::entry::{Answer, Entry, RequestKey};
-use crate::ledger::fold::{Fold, Proposal};
-use crate::ledger::members::{JoinToken, Member, Standing};
-use crate::ledger::migration::{Migration, Phase, Tombstone};
-use crate::ledger::migrations::Migrations;
-use crate::ledger::policies::PolicyRecord;
-use crate::ledger::tally::Tally;
-use crate::ledger::views::{View, ViewId};
 use crate::wire::Format;
 
 /// Everything that is known, except for the documents that blobs hold.
@@ -262,18 +261,5 @@ impl Claim {
         let mut short = [0; 16];
         short.copy_from_slice(&hash.0[..16]);
         Self(short)
-    }
-}
-
-impl Fold for State {
-    type Entry = Entry;
-    type Answer = Answer;
-
-    fn apply(&mut self, index: u64, proposal: &Proposal<Entry>) -> Answer {
-        super::apply::apply(self, index, proposal)
-    }
-
-    fn format(&self) -> Format {
-        self.raised_to.unwrap_or(Format::OLDEST)
     }
 }

@@ -3,10 +3,11 @@
 use super::source;
 use crate::data_plane::{BatchResult, Class, Failure, StagedTable};
 use crate::defects::{self, Defect};
-use crate::evidence::{TableEvidence, judge};
+use crate::evidence::TableEvidence;
 use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId};
 use crate::inspection::SourceFile;
+use crate::judge;
 use crate::ledger::entry::{BatchTotals, Entry, Fence, PlanSummary, Work};
 use crate::plan::{Plan, Planned, StrategyKind};
 use crate::policy::IfUnavailable;

@@ -8,8 +8,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use similar::{ChangeTag, TextDiff};
 
-use super::{Conversion, OrderBy, Origin, PartitionField, Plan, Rule, TargetColumn};
+use super::{Conversion, OrderBy, Origin, Plan, Rule, TargetColumn};
 use crate::hash::Hash256;
+use crate::partitioning::PartitionField;
 
 /// Equal lines that are shown before and after changed ones.
 const CONTEXT_LINES: usize = 3;

@@ -3,13 +3,13 @@
 //! In: the policy and an inspection. Out: columns, partition fields, notes, problems. Names are compared as Hive
 //! does, ignoring case.
 
+use super::conversion;
 use crate::inspection::{Inspection, SourceColumn};
-use crate::plan::{Conversion, OrderBy, Origin, PartitionField, TargetColumn, Transform};
+use crate::partitioning::{PartitionField, Transform};
+use crate::plan::{Conversion, OrderBy, Origin, TargetColumn};
 use crate::policy::{self, IfExists, IfMissing, PartitionBy, Partitioning, PartitioningMode, Policy, SchemaRules};
 use crate::problem::{Code, Problem};
 use crate::types::DataType;
-
-use super::conversion;
 
 /// Names that Iceberg's readers give to columns of their own: a file's name, a row's place in it, and so on.
 const RESERVED: [&str; 7] =

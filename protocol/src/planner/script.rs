@@ -225,9 +225,9 @@ fn iceberg_ddl(plan: &Plan) -> String {
             .partitioning
             .iter()
             .map(|field| match field.transform {
-                crate::plan::Transform::Identity => quoted(&field.column),
-                crate::plan::Transform::Bucket(n) => format!("bucket({n}, {})", quoted(&field.column)),
-                crate::plan::Transform::Truncate(w) => format!("truncate({w}, {})", quoted(&field.column)),
+                crate::partitioning::Transform::Identity => quoted(&field.column),
+                crate::partitioning::Transform::Bucket(n) => format!("bucket({n}, {})", quoted(&field.column)),
+                crate::partitioning::Transform::Truncate(w) => format!("truncate({w}, {})", quoted(&field.column)),
                 other => format!("{other}s({})", quoted(&field.column)),
             })
             .collect();

@@ -1,7 +1,8 @@
 use super::*;
 use crate::ids::PolicyName;
 use crate::inspection::{SourceColumn, SourceFile, SourceFormat, TargetState};
-use crate::plan::{PartitionField, Rule, StageKind, Transform};
+use crate::partitioning::{PartitionField, Transform};
+use crate::plan::{Rule, StageKind};
 use crate::types::DataType;
 
 fn policy(spec: &str) -> Policy {
@@ -270,12 +271,12 @@ fn partition_fields_of_an_iceberg_source_are_kept_over_renamed_columns() {
         .map(|field| format!("{} = {} of {}", field.name, field.transform, field.column))
         .collect();
     assert_eq!(kept, ["i_bucket = bucket[4] of number", "when = day of ts", "day = identity of day"]);
-    let planned = super::tests::planned("  schema: { drop: [{ column: ts }] }\n", &of_iceberg());
+    let planned = self::planned("  schema: { drop: [{ column: ts }] }\n", &of_iceberg());
     let Planned::Ready(plan) = planned else { panic!("{planned:?}") };
     assert_eq!(plan.target.partitioning.len(), 2);
     assert!(plan.notes.iter().any(|note| note.contains("day of ts, which is dropped")), "{:?}", plan.notes);
     let none = "  target: { connection: lake, partitioning: none }\n";
-    let Planned::Ready(plan) = super::tests::planned(none, &of_iceberg()) else { panic!("it can be done") };
+    let Planned::Ready(plan) = self::planned(none, &of_iceberg()) else { panic!("it can be done") };
     assert!(plan.target.partitioning.is_empty() && plan.notes.iter().any(|note| note.contains("the target is not")));
 }
 

@@ -5,12 +5,12 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::decode::{BadText, Decode, Decoder};
 use super::error::PolicyCode;
-use super::names::MAX_COLUMN_CHARS;
 use super::selection::Glob;
-use super::tree::Node;
-use super::values::as_text;
+use super::yaml::decode::{BadText, Decode, Decoder};
+use super::yaml::names::MAX_COLUMN_CHARS;
+use super::yaml::tree::Node;
+use super::yaml::values::as_text;
 use crate::ids::TableName;
 
 /// A pattern over `database.table.column`: a pattern over datasets, and the name of a column of the source as it is. Case is

@@ -13,7 +13,7 @@ use super::rules::{CharRule, IfExists, SchemaRules};
 use super::selection::Glob;
 use super::target::{PartitionBy, Partitioning};
 use crate::expr::ColumnRef;
-use crate::plan::Transform;
+use crate::partitioning::Transform;
 
 /// Something that cannot be meant.
 pub(super) struct Finding {

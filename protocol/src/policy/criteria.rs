@@ -6,14 +6,14 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::column_glob::ColumnGlob;
-use super::decode::{Decode, Decoder};
 use super::error::PolicyCode;
-use super::names;
 use super::quantity::{MemorySize, Percent};
 use super::rules::IfMissing;
-use super::tree::Node;
-use super::values::choice;
 use super::witness::Witness;
+use super::yaml::decode::{Decode, Decoder};
+use super::yaml::names;
+use super::yaml::tree::Node;
+use super::yaml::values::choice;
 use crate::expr::{Expression, Kind};
 use crate::ids::PolicyName;
 
@@ -237,9 +237,9 @@ impl Decode for Validate {
         decoder.object(node, |fields| {
             let each_batch = fields.set("eachBatch").unwrap_or_else(each_batch);
             let at_end = fields.with("final", |node, decoder| {
-                let list: Vec<FinalComparison> = super::decode::distinct(node, decoder);
+                let list: Vec<FinalComparison> = super::yaml::decode::distinct(node, decoder);
                 // Broken items are read as `count`, so nothing is said twice.
-                let is_list = matches!(node.value, super::tree::Value::List(_));
+                let is_list = matches!(node.value, super::yaml::tree::Value::List(_));
                 if is_list && !list.contains(&FinalComparison::Count) {
                     let message = "`count` is missing: no table is published uncounted";
                     decoder.report(node.at, PolicyCode::PolicyOutOfRange, message, None);
@@ -331,7 +331,7 @@ impl Decode for Approval {
 
 /// Names of other policies, each once.
 fn after(node: &Node, decoder: &mut Decoder<'_>) -> Vec<PolicyName> {
-    let names: Vec<PolicyName> = super::decode::distinct(node, decoder);
+    let names: Vec<PolicyName> = super::yaml::decode::distinct(node, decoder);
     if names.len() > MAX_AFTER {
         let message = format!("{} policies are named; {MAX_AFTER} are allowed", names.len());
         decoder.report(node.at, PolicyCode::PolicyOutOfRange, message, None);

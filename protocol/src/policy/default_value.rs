@@ -5,10 +5,10 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::decode::{BadText, Decoder};
 use super::error::PolicyCode;
-use super::scalar::Meaning;
-use super::tree::{Node, Value};
+use super::yaml::decode::{BadText, Decoder};
+use super::yaml::scalar::Meaning;
+use super::yaml::tree::{Node, Value};
 use crate::types::DataType;
 
 /// Longest default, in characters: it is written into the plan's script.

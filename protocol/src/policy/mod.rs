@@ -10,25 +10,20 @@ mod clean;
 mod column_glob;
 mod contradictions;
 mod criteria;
-mod decode;
 mod default_value;
 mod document;
 mod draft;
 mod error;
-mod fields;
-mod names;
 mod properties;
 mod quantity;
 mod revision;
 mod rules;
-mod scalar;
 mod selection;
 mod target;
 #[cfg(test)]
 mod tests;
-mod tree;
-mod values;
 mod witness;
+mod yaml;
 
 pub use clean::{CleanRule, Direction, Duplicates, KeepOne, Nulls, OrderBy};
 pub use column_glob::ColumnGlob;
@@ -36,14 +31,12 @@ pub use criteria::{
     Approval, Approver, BatchComparison, Check, FinalComparison, MAX_AFTER, MAX_APPROVALS, MAX_ATTEMPTS, MAX_PARALLEL,
     MAX_PRIORITY, OnDifference, Run, Tolerances, Validate,
 };
-pub use decode::BadText;
 pub use default_value::{DefaultValue, MAX_DEFAULT_CHARS};
 pub use document::{ApiVersion, Kind, Metadata, Policy, Spec, Strategy};
 pub use draft::{
     Addition, ColumnWish, Draft, FIELDS, Field, GENERAL_RULES, Looked, Moved, Selection, Shape, has_remarks,
 };
 pub use error::{PolicyCode, PolicyError};
-pub use names::{MAX_COLUMN_CHARS, MAX_LABEL_CHARS, MAX_NAME_CHARS, MAX_OWNER_CHARS, MAX_PROSE_CHARS, check_owner};
 pub use properties::{MAX_PROPERTIES, MAX_PROPERTY_CHARS};
 pub use quantity::{
     DataSize, FileSize, MAX_DATA_BYTES, MAX_FILE_BYTES, MAX_MEMORY_BYTES, MAX_WAIT_SECONDS, MIN_DATA_BYTES,
@@ -59,10 +52,14 @@ pub use target::{
     MAX_FORMAT_VERSION, MAX_TEMPLATE_CHARS, MAX_ZSTD_LEVEL, MIN_FORMAT_VERSION, MIN_ZSTD_LEVEL, NameTemplate,
     PartitionBy, Partitioning, PartitioningMode, Target,
 };
-pub use tree::{MAX_DOCUMENT_BYTES, MAX_DOCUMENT_DEPTH, MAX_DOCUMENT_VALUES};
 pub use witness::{IfUnavailable, MAX_PARTITIONS, MAX_QUERIES, Witness};
-
-use decode::{Decode as _, Decoder};
+pub use yaml::decode::BadText;
+use yaml::decode::{Decode as _, Decoder};
+pub use yaml::names::{
+    MAX_COLUMN_CHARS, MAX_LABEL_CHARS, MAX_NAME_CHARS, MAX_OWNER_CHARS, MAX_PROSE_CHARS, check_owner,
+};
+use yaml::tree;
+pub use yaml::tree::{MAX_DOCUMENT_BYTES, MAX_DOCUMENT_DEPTH, MAX_DOCUMENT_VALUES};
 
 /// Most errors that are reported of one document; what follows is rarely news.
 pub const MAX_ERRORS: usize = 100;

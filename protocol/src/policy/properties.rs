@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use super::decode::{BadText, Decode, Decoder};
 use super::error::PolicyCode;
-use super::tree::Node;
-use super::values::texts_by_name;
+use super::yaml::decode::{BadText, Decode, Decoder};
+use super::yaml::tree::Node;
+use super::yaml::values::texts_by_name;
 
 /// Most properties of a table: a metadata file is read whole, by every reader.
 pub const MAX_PROPERTIES: usize = 100;

@@ -7,13 +7,13 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::decode::{BadText, Decode, Decoder};
 use super::default_value::DefaultValue;
 use super::error::PolicyCode;
-use super::names;
 use super::selection::Glob;
-use super::tree::{Node, Value};
-use super::values::choice;
+use super::yaml::decode::{BadText, Decode, Decoder};
+use super::yaml::names;
+use super::yaml::tree::{Node, Value};
+use super::yaml::values::choice;
 use crate::types::DataType;
 
 /// What happens to columns.

@@ -10,15 +10,15 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::clean::OrderBy;
-use super::decode::{BadText, Decode, Decoder};
 use super::error::PolicyCode;
 use super::properties::Properties;
 use super::quantity::FileSize;
-use super::tree::{Node, Value};
-use super::values::{as_text, choice};
+use super::yaml::decode::{BadText, Decode, Decoder};
+use super::yaml::tree::{Node, Value};
+use super::yaml::values::{as_text, choice};
 use crate::expr::nearest::nearest;
 use crate::ids::{ConnectionName, TableName};
-use crate::plan::Transform;
+use crate::partitioning::Transform;
 
 /// Longest template; what it renders to is bounded by the catalog.
 pub const MAX_TEMPLATE_CHARS: usize = 255;

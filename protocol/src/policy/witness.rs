@@ -5,11 +5,11 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::decode::{Decode, Decoder};
 use super::quantity::{DataSize, TimeLimit};
 use super::selection::Glob;
-use super::tree::Node;
-use super::values::choice;
+use super::yaml::decode::{Decode, Decoder};
+use super::yaml::tree::Node;
+use super::yaml::values::choice;
 use crate::ids::{ConnectionName, TableName};
 
 /// Most queries at once that a policy may allow: more than any HiveServer2 takes by default.

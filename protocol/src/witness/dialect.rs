@@ -4,11 +4,11 @@
 //! version, and adds up the first 60 bits of the texts' MD5. docs/witness.md has the texts, and the engine's `checksum::hive_text`
 //! computes them.
 
-use super::facts::ColumnFacts;
-use super::value::{Value, has_bounds, has_sum, scale_of, unscaled};
+use super::spark_forms::{Times, hashable};
 use crate::connection::LegacyEngine;
 use crate::evidence::SignedSum;
-use crate::report::spark_query::{Times, hashable};
+use crate::evidence::testimonies::facts::ColumnFacts;
+use crate::evidence::testimonies::value::{Value, has_bounds, has_sum, scale_of, unscaled};
 use crate::types::DataType;
 
 /// Characters of least and greatest texts that are asked for: enough for what is compared, in whatever units an engine counts.

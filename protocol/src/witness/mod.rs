@@ -7,17 +7,14 @@
 //! of the same. `dialect` has the expressions, which must give what `docs/witness.md` says of each type.
 
 mod dialect;
-mod facts;
 mod query;
-mod scope;
-mod testimony;
+pub(crate) mod spark_forms;
 #[cfg(test)]
 mod tests;
-mod value;
 
+pub use crate::evidence::testimonies::facts::{ColumnFacts, Facts, found};
+pub use crate::evidence::testimonies::testimony::{Answer, COMPARED, Pair, Testimony, first_difference, pairs};
+pub use crate::evidence::testimonies::value::{MAX_SHOWN, Value, has_bounds, has_sum, scale_of};
+pub use crate::plan::witness_scope::{Column, Place, Rows, Scope, Witnessed};
 pub use dialect::has_hive_text;
-pub use facts::{ColumnFacts, Facts, found};
 pub use query::{Query, queries};
-pub use scope::{Column, Place, Rows, Scope, Witnessed};
-pub use testimony::{Answer, COMPARED, Pair, Testimony, first_difference, pairs};
-pub use value::{MAX_SHOWN, Value, has_bounds, has_sum, scale_of};

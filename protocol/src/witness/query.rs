@@ -9,13 +9,13 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::dialect;
-use super::facts::{ColumnFacts, Facts};
-use super::scope::{Column, Scope};
-use super::value::Value;
 use crate::connection::LegacyEngine;
+use crate::evidence::testimonies::facts::{ColumnFacts, Facts};
+use crate::evidence::testimonies::value::Value;
 use crate::expr::{legacy_name, legacy_text};
 use crate::inspection::HIVE_NULL_PARTITION;
 use crate::plan::Plan;
+use crate::plan::witness_scope::{Column, Scope};
 use crate::types::DataType;
 
 /// Columns of one query: each gives up to five aggregates.

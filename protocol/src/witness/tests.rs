@@ -1,6 +1,7 @@
 use super::*;
 use crate::connection::LegacyEngine;
-use crate::evidence::{BatchEvidence, SignedSum, TableEvidence, judge};
+use crate::evidence::{BatchEvidence, SignedSum, TableEvidence};
+use crate::judge;
 use crate::plan::Plan;
 use crate::planner::sample;
 

@@ -11,9 +11,8 @@ use clap::Args;
 
 use super::log::{Log, Shown};
 use super::{Summary, again};
-use crate::fleet;
 use crate::plan::Without;
-use crate::{Disks, Outcome, hunt, run};
+use crate::{Disks, Outcome, defect, fleet, run};
 
 /// Which seed, and what of it is shown.
 #[derive(Debug, Args)]
@@ -56,7 +55,7 @@ pub struct Arguments {
 pub fn main(arguments: Arguments) -> Result<ExitCode> {
     let Arguments { seed, without, .. } = &arguments;
     if let Some(defect) = &arguments.defect {
-        hunt::choose(defect)?;
+        defect::choose(defect)?;
     }
     let shown = Shown { machine: arguments.node, text: arguments.migration.clone() };
     if let Some(level) = arguments.log {

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use serde_json::{Value, json};
-use skein_node::scripted::{Call, Hold, World};
+use skein_node::testing::scripted::{Call, Hold, World};
 use skein_protocol::ids::TableName;
 use skein_protocol::ledger::{Phase, Standing};
 

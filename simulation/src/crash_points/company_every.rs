@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use std::process::{Child, Command, Output, Stdio};
 
 use anyhow::{Context, Result, bail};
-use skein_node::scripted::Call;
+use skein_node::testing::scripted::Call;
 
 use super::company::{Blow, CompanyTrial};
 use super::scenario::Scenario;

@@ -20,7 +20,7 @@ use std::process::ExitCode;
 use anyhow::{Context, Result};
 use clap::Args;
 
-use crate::{hunt, shim};
+use crate::{defect, shim};
 use company::CompanyTrial;
 use scenario::Scenario;
 use table::{Kind, Table};
@@ -69,7 +69,7 @@ pub struct Arguments {
 /// When `only` is no trial, or the defect is not known.
 pub fn main(arguments: &Arguments) -> Result<ExitCode> {
     if let Some(defect) = &arguments.defect {
-        hunt::choose(defect)?;
+        defect::choose(defect)?;
     }
     if let Some(only) = &arguments.only {
         let (trace, failures) = if only.starts_with("fleet/") { company(only)? } else { alone(only)? };

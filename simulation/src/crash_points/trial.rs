@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use skein_node::env::memory::MemoryHost;
-use skein_node::scripted::{Call, Effect, Fault, Recipe, World};
+use skein_node::testing::memory::MemoryHost;
+use skein_node::testing::scripted::{Call, Effect, Fault, Recipe, World};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::TableName;

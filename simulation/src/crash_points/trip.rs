@@ -7,8 +7,8 @@ use std::future::pending;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
-use skein_node::env::memory::MemoryStorage;
-use skein_node::scripted::{Call, ScriptedPlane};
+use skein_node::testing::memory::MemoryStorage;
+use skein_node::testing::scripted::{Call, ScriptedPlane};
 use skein_protocol::data_plane::{
     BatchRequest, BatchResult, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable, ReadRequest,
     RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable, TableReading,

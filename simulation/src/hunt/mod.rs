@@ -49,25 +49,6 @@ pub struct Arguments {
     list: bool,
 }
 
-/// Chooses the defect of this process.
-///
-/// # Errors
-/// When there is none of this name, or this program carries none.
-#[cfg(feature = "defects")]
-pub fn choose(name: &str) -> Result<()> {
-    skein_protocol::defects::choose(name)?;
-    Ok(())
-}
-
-/// Chooses the defect of this process.
-///
-/// # Errors
-/// Always: this program carries none.
-#[cfg(not(feature = "defects"))]
-pub fn choose(name: &str) -> Result<()> {
-    bail!("this program has no defect {name}: build it with `--features defects`")
-}
-
 /// A defect as the hunt knows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Known {

@@ -13,8 +13,8 @@ use std::task::{Context, Poll};
 use async_trait::async_trait;
 use quinn::udp::{RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, UdpPoller};
-use skein_node::env::memory::{MemoryNetwork, MemoryStorage};
-use skein_node::env::{Network, StreamListener};
+use skein_node::host::{Network, StreamListener};
+use skein_node::testing::memory::{MemoryNetwork, MemoryStorage};
 use skein_protocol::hash::Hash256;
 use tokio::time::{Sleep, sleep_until};
 

@@ -5,7 +5,7 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use skein_node::scripted::{Poison, Recipe};
+use skein_node::testing::scripted::{Poison, Recipe};
 use skein_protocol::ids::TableName;
 
 use super::{Draw, Profile};

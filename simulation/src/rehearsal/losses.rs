@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skein_node::fleet::PEERS_FILE;
-use skein_node::scripted::ScriptedPlane;
+use skein_node::testing::scripted::ScriptedPlane;
 use skein_protocol::ledger::{Member, Standing};
 
 use super::{Rehearsal, active, rehearse};

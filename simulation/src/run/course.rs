@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use skein_node::scripted::World;
+use skein_node::testing::scripted::World;
 use skein_protocol::api::MAX_PAGE;
 use skein_protocol::ledger::{Standing, State};
 

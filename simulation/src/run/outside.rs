@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use skein_node::scripted::{Change, What, World};
+use skein_node::testing::scripted::{Change, What, World};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{MigrationId, TableName};
 

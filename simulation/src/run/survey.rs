@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use skein_node::scripted::{What, World};
+use skein_node::testing::scripted::{What, World};
 use skein_protocol::ids::TableName;
 use skein_protocol::invariant::world::{Holder, NameChange, SourceView, TargetView, Visible, WorldView};
 use skein_protocol::ledger::State;

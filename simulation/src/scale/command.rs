@@ -10,7 +10,8 @@ use std::process::ExitCode;
 use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
 
-use super::{Outcome, Setting, run as run_setting, svg, table};
+use super::output::table::table;
+use super::{Outcome, Setting, run as run_setting, svg};
 
 /// What `scale` takes.
 #[derive(Debug, Args)]

@@ -16,20 +16,19 @@ mod membership;
 mod model;
 mod node;
 mod outcome;
-mod picture;
+mod output;
 mod process;
 mod random;
 mod setting;
 mod stealing;
-mod table;
 mod warehouse;
 mod work;
 
 pub use membership::Killing;
 pub use outcome::{Moment, Outcome};
-pub use picture::svg;
+pub use output::picture::svg;
+pub use output::table::table;
 pub use setting::Setting;
-pub use table::table;
 
 /// Runs a setting to its end.
 ///

@@ -6,9 +6,9 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 
 use skein_protocol::data_plane::LoadedTable;
-use skein_protocol::evidence::judge;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{Attempt, BatchId, BatchNo, MigrationId, StageNo};
+use skein_protocol::judge;
 use skein_protocol::ledger::entry::Fence;
 use skein_protocol::ledger::{Answer, Entry, Migration, Phase};
 use skein_protocol::machine::publishing::{PublishVerdict, publish_verdict};

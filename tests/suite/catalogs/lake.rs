@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use skein_engine::engine::{Engine, EngineSettings};
+use skein_engine::engine::Engine;
+use skein_engine::settings::EngineSettings;
 use skein_protocol::connection::{Connection, HiveFiles, IcebergTarget};
 use skein_protocol::data_plane::{
     BatchRequest, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable, ReadRequest,

@@ -1,6 +1,6 @@
 //! Registrations that go wrong in every way: each table is published once, whole.
 
-use skein_node::scripted::{Call, Effect};
+use skein_node::testing::scripted::{Call, Effect};
 use skein_protocol::problem::Code;
 use skein_tests::{World, policy, until};
 

@@ -8,10 +8,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use skein_engine::engine::{Engine, EngineSettings};
+use skein_engine::engine::Engine;
+use skein_engine::settings::EngineSettings;
 use skein_node::config::parse;
 use skein_node::env::system::SystemEnv;
-use skein_node::scripted::{Call, Effect, Fault, Faulty};
+use skein_node::testing::scripted::{Call, Effect, Fault, Faulty};
 use skein_node::{Node, NodeHandle};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ids::TableName;

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use skein_node::scripted::{Call, Effect};
+use skein_node::testing::scripted::{Call, Effect};
 use skein_protocol::problem::Code;
 use skein_tests::{World, contents, policy};
 

@@ -1,6 +1,6 @@
 //! Rollbacks whose steps go wrong: nothing of the run stays visible, and nothing late becomes so.
 
-use skein_node::scripted::{Call, Effect};
+use skein_node::testing::scripted::{Call, Effect};
 use skein_protocol::problem::Code;
 use skein_tests::{Options, World, policy, until};
 

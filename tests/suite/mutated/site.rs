@@ -8,16 +8,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use skein_engine::engine::{Engine, EngineSettings};
+use skein_engine::engine::Engine;
+use skein_engine::settings::EngineSettings;
 use skein_engine::worker::WorkerProgram;
 use skein_protocol::connection::{Connection, Connections};
 use skein_protocol::data_plane::{BatchRequest, BatchResult, Class, DataPlane, Failure, InspectRequest};
-use skein_protocol::evidence::judge;
 use skein_protocol::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName};
 use skein_protocol::inspection::Inspection;
 use skein_protocol::plan::{Plan, Planned};
 use skein_protocol::problem::Code;
-use skein_protocol::{planner, policy};
+use skein_protocol::{judge, planner, policy};
 use skein_tests::Program;
 use tempfile::TempDir;
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, Int64Array, RecordBatch, StringArray};
 use parquet::arrow::ArrowWriter;
 use skein_protocol::data_plane::{Class, StagedFile};
-use skein_protocol::evidence::judge;
 use skein_protocol::ids::{BatchId, BatchNo, StageNo};
+use skein_protocol::judge;
 use skein_protocol::problem::Code;
 
 use crate::batch::fixture::{FIRST, Warehouse, request, rows_of, staged, table};

@@ -1,15 +1,14 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-use arrow::array::RecordBatch;
 use arrow::array::{
-    ArrayRef, BooleanArray, Decimal128Array, Float64Array, Int8Array, Int64Array, StringArray,
+    ArrayRef, BooleanArray, Decimal128Array, Float64Array, Int8Array, Int64Array, RecordBatch, StringArray,
     TimestampMicrosecondArray,
 };
 use skein_protocol::plan::{OrderBy, Plan};
 
+use crate::batch::dedup::order::OrderEncoder;
 use crate::batch::fixture::{Warehouse, table};
-use crate::batch::order::OrderEncoder;
 
 fn codes(plan: &Plan, rows: &RecordBatch, order: &[(&str, bool, bool)]) -> Vec<Vec<u8>> {
     let order: Vec<OrderBy> = order

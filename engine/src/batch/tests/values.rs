@@ -8,7 +8,8 @@ use arrow::array::{
 };
 use arrow::datatypes::{DataType, Field, Int32Type, Int64Type};
 use skein_protocol::data_plane::TableReading;
-use skein_protocol::evidence::{BatchEvidence, judge};
+use skein_protocol::evidence::BatchEvidence;
+use skein_protocol::judge;
 use skein_protocol::problem::Code;
 
 use crate::batch::fixture::{Warehouse, hashes, rows_of, table};

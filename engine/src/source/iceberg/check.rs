@@ -10,18 +10,20 @@ use serde_json::Value;
 use skein_protocol::inspection::{IcebergFormat, SourceFile};
 use skein_protocol::problem::Code;
 
-use super::super::adapted::Adapted;
-use super::super::decoding::DecodeFailure;
-use super::super::file_schema::FileSchema;
-use super::super::findings::Findings;
-use super::super::listing::Found;
-use super::super::location::Roots;
-use super::super::reading::Reading;
-use super::super::seen_files::Tails;
-use super::super::tails::{SelfTold, Tail};
 use super::data_files::{DataFiles, Promised};
 use super::table::Table;
-use super::{by_id, text};
+use super::text;
+use crate::source::findings::Findings;
+use crate::source::formats::kind::SelfTold;
+use crate::source::formats::parquet::by_id;
+use crate::source::formats::tail::Tail;
+use crate::source::inspection::seen_files::Tails;
+use crate::source::listing::Found;
+use crate::source::location::Roots;
+use crate::source::schema::adapted::Adapted;
+use crate::source::schema::decoding::DecodeFailure;
+use crate::source::schema::file_schema::FileSchema;
+use crate::source::schema::reading::Reading;
 
 /// Columns that files lack, by what stands there.
 #[derive(Default)]

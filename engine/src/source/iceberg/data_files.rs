@@ -14,13 +14,13 @@ use iceberg::spec::{
 use serde_json::Value;
 use skein_protocol::problem::{Code, Problem};
 
-use super::super::decoding::{DecodeFailure, guarded};
-use super::super::findings::Findings;
-use super::super::fingerprint::Identity;
-use super::super::listing::{Found, Listing, MAX_FILES};
-use super::super::location::{Roots, unreadable};
-use super::super::places::object;
 use super::table::{Table, damaged, locate, read_file};
+use crate::source::findings::Findings;
+use crate::source::listing::{Found, Listing, MAX_FILES};
+use crate::source::location::fingerprint::Identity;
+use crate::source::location::places::object;
+use crate::source::location::{Roots, unreadable};
+use crate::source::schema::decoding::{DecodeFailure, guarded};
 
 /// Data files and what manifests say of them, position by position.
 #[derive(Debug)]

@@ -5,7 +5,6 @@
 //!
 //! What is read is the current snapshot of the main branch. Everything is parsed by iceberg-rust; nothing is ever written.
 
-pub(super) mod by_id;
 mod check;
 mod data_files;
 mod raw;
@@ -30,14 +29,13 @@ use skein_protocol::plan::Plan;
 use skein_protocol::problem::{Code, Problem};
 
 use super::changed;
-use super::columns;
 use super::findings::{Findings, whole};
+use super::inspection::{columns, seen_files};
+use super::location::places::Places;
 use super::location::{self, Roots};
-use super::places::Places;
-use super::seen_files;
 use crate::files::Files;
 use crate::iceberg::catalog::{Catalog, Listed};
-use crate::worker::Telling;
+use crate::progress::Telling;
 use data_files::DataFiles;
 use table::Table;
 

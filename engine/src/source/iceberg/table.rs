@@ -10,19 +10,21 @@ use std::sync::Arc;
 
 use flate2::read::MultiGzDecoder;
 use iceberg::spec::{
-    DEFAULT_SCHEMA_NAME_MAPPING, MappedField, NameMapping, NestedField, PrimitiveType, TableMetadata, Transform, Type,
+    MappedField, NameMapping, NestedField, PrimitiveType, TableMetadata, TableProperties, Transform, Type,
 };
 use serde_json::Value;
 use skein_protocol::hash::Hash256;
 use skein_protocol::inspection::{DescribedBy, Documentation, IcebergField, SourceColumn};
-use skein_protocol::plan::{self, PartitionField};
+use skein_protocol::partitioning::{self, PartitionField};
 use skein_protocol::problem::{Code, Problem};
 
-use super::super::findings::Findings;
-use super::super::location::{self, Roots, forbidden, unreadable};
-use super::super::places::object;
 use super::{raw, text};
 use crate::iceberg::schema::plan_type;
+use crate::source::findings::Findings;
+use crate::source::location::places::object;
+use crate::source::location::{self, Roots, forbidden, unreadable};
+
+const NAME_MAPPING: &str = TableProperties::PROPERTY_DEFAULT_NAME_MAPPING;
 
 /// Longest metadata file: those of tables with tens of thousands of snapshots have tens of megabytes.
 const MAX_METADATA_BYTES: u64 = 1 << 30;
@@ -214,12 +216,12 @@ impl Table {
 }
 
 fn name_mapping(metadata: &TableMetadata) -> Result<Option<NameMapping>, Problem> {
-    let Some(text) = metadata.properties().get(DEFAULT_SCHEMA_NAME_MAPPING) else { return Ok(None) };
+    let Some(text) = metadata.properties().get(NAME_MAPPING) else { return Ok(None) };
     serde_json::from_str(text).map(Some).map_err(|error| {
         Problem::new(
             Code::DescriptionInvalid,
             "The table's name mapping cannot be read",
-            format!("{DEFAULT_SCHEMA_NAME_MAPPING}: {error}"),
+            format!("{NAME_MAPPING}: {error}"),
             "Correct the property in the table's engine",
         )
     })
@@ -230,7 +232,7 @@ fn described(field: &NestedField, level: &[impl std::borrow::Borrow<MappedField>
     let mapped = level.iter().map(std::borrow::Borrow::borrow).find(|mapped| mapped.field_id() == Some(field.id));
     let below = mapped.map_or(&[][..], MappedField::fields);
     let parts = match field.field_type.as_ref() {
-        Type::Primitive(_) => Vec::new(),
+        Type::Primitive(_) | Type::Variant(_) => Vec::new(),
         Type::Struct(parts) => parts.fields().iter().map(|part| described(part, below)).collect(),
         Type::List(list) => vec![described(&list.element_field, below)],
         Type::Map(map) => vec![described(&map.key_field, below), described(&map.value_field, below)],
@@ -242,6 +244,7 @@ fn described(field: &NestedField, level: &[impl std::borrow::Borrow<MappedField>
 fn has_fixed(kind: &Type) -> bool {
     match kind {
         Type::Primitive(primitive) => matches!(primitive, PrimitiveType::Fixed(_)),
+        Type::Variant(_) => false,
         Type::List(list) => has_fixed(&list.element_field.field_type),
         Type::Map(map) => has_fixed(&map.key_field.field_type) || has_fixed(&map.value_field.field_type),
         Type::Struct(parts) => parts.fields().iter().any(|part| has_fixed(&part.field_type)),
@@ -253,13 +256,13 @@ fn partitioning(metadata: &TableMetadata, findings: &mut Findings) -> Vec<Partit
     let mut kept = Vec::new();
     for field in metadata.default_partition_spec().fields() {
         let transform = match field.transform {
-            Transform::Identity => plan::Transform::Identity,
-            Transform::Year => plan::Transform::Year,
-            Transform::Month => plan::Transform::Month,
-            Transform::Day => plan::Transform::Day,
-            Transform::Hour => plan::Transform::Hour,
-            Transform::Bucket(buckets) => plan::Transform::Bucket(buckets),
-            Transform::Truncate(width) => plan::Transform::Truncate(width),
+            Transform::Identity => partitioning::Transform::Identity,
+            Transform::Year => partitioning::Transform::Year,
+            Transform::Month => partitioning::Transform::Month,
+            Transform::Day => partitioning::Transform::Day,
+            Transform::Hour => partitioning::Transform::Hour,
+            Transform::Bucket(buckets) => partitioning::Transform::Bucket(buckets),
+            Transform::Truncate(width) => partitioning::Transform::Truncate(width),
             // What a field becomes that was taken out of the spec.
             Transform::Void => continue,
             Transform::Unknown => {

@@ -5,7 +5,7 @@
 use serde_json::Value;
 use skein_protocol::types::DataType;
 
-use super::super::partitions::is_valid;
+use crate::source::schema::partitions::is_valid;
 
 /// The text of a value; none if there is none that means the same.
 pub(super) fn of_json(value: &Value, data_type: &DataType) -> Option<String> {

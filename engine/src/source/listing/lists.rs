@@ -9,11 +9,10 @@ use std::path::{Path, PathBuf};
 
 use skein_protocol::problem::{Code, Problem};
 
-use super::super::fingerprint::Identity;
-use super::super::location::{self, unreadable};
-use super::super::metastore;
-use super::super::places;
 use super::{MAX_FILES, Walk};
+use crate::source::description::metastore;
+use crate::source::location::fingerprint::Identity;
+use crate::source::location::{self, places, unreadable};
 
 /// Longest list, bytes: the names of half a million files.
 const MAX_BYTES: u64 = 64 << 20;

@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use super::super::known::keepers::Keeper;
-use super::super::places::Places;
 use super::Walk;
+use crate::source::description::known::keepers::Keeper;
+use crate::source::location::places::Places;
 
 /// Folders that formats put into a table's folder, as far as they can be asked for one by one.
 const MARKS: [&str; 4] = ["_delta_log", ".hoodie", "metadata", "snapshot"];

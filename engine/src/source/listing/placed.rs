@@ -10,12 +10,11 @@ use std::path::{Path, PathBuf};
 
 use skein_protocol::problem::{Code, Problem};
 
-use super::super::location::{self, Located, unreadable};
-use super::super::metastore::{self, PlacedPartition};
-use super::super::partitions;
-use super::super::places;
-use super::super::tree::Tree;
 use super::{MAX_FILES, Partitions, Walk};
+use crate::source::description::metastore::{self, PlacedPartition};
+use crate::source::location::tree::Tree;
+use crate::source::location::{self, Located, places, unreadable};
+use crate::source::schema::partitions;
 
 /// What was seen of all partitions.
 #[derive(Default)]

@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
-use skein_protocol::calls::{BatchAnswer, BatchCall};
 use skein_protocol::data_plane::{BatchResult, Failure};
 use skein_protocol::ids::{BatchId, NodeId, StageNo};
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::rpc::calls::{BatchAnswer, BatchCall};
 use skein_protocol::wire::Kind;
 
-use super::super::brief::results_of;
 use super::batch::BatchError;
 use super::{Worker, defect};
+use crate::actors::brief::results_of;
 use crate::core::DocumentError;
 use crate::fabric::CallError;
 

@@ -5,18 +5,19 @@ use std::sync::Arc;
 
 use skein_protocol::data_plane::{Failure, ReadRequest, RegisterRequest, StageRequest, StagedFile};
 use skein_protocol::defects::{self, Defect};
-use skein_protocol::evidence::{BatchEvidence, judge};
+use skein_protocol::evidence::BatchEvidence;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{StageNo, TableUuid};
+use skein_protocol::judge;
 use skein_protocol::ledger::Entry;
 use skein_protocol::ledger::entry::Work;
 use skein_protocol::machine::outcome;
 use skein_protocol::plan::Plan;
 use skein_protocol::problem::Problem;
 
-use super::super::job::{End, JobError};
 use super::witness::Heard;
 use super::{Worker, defect};
+use crate::actors::job::{End, JobError};
 use crate::core::DocumentError;
 
 impl Worker {

@@ -17,12 +17,13 @@ use serde::Deserialize;
 use skein_protocol::api::EventFilter;
 use skein_protocol::ids::{MigrationId, PolicyName};
 
-use super::page::{Oops, encoded};
+use super::parts::page::{Oops, encoded};
 use super::{Visitor, session};
-use crate::api::extract::Params;
-use crate::api::serve::Hangup;
+use crate::api::Api;
+use crate::api::handlers::events;
+use crate::api::request::extract::Params;
+use crate::api::server::serve::Hangup;
 use crate::api::streaming::{self, Tells, Wanted};
-use crate::api::{Api, events};
 
 /// What a live part is about: it is made anew only when something of that happened.
 #[derive(Debug, Clone, Copy)]

@@ -5,30 +5,12 @@
 //!
 //! Pages work without scripts. Where a browser runs them, two vendored libraries bring in what changed since.
 
-mod act;
-mod activity;
-mod approvals;
-mod ask;
 mod assets;
-mod audit;
-mod bulk;
-mod chart;
-mod errors;
-mod filed;
-mod fleet;
-mod form;
-mod highlight;
+pub(crate) mod bundle;
 mod live;
-mod migration;
-mod migrations;
-mod moves;
-mod narrow;
-mod new;
-mod node;
-mod page;
-mod policies;
-mod quarantine;
-mod reports;
+mod pages;
+mod parts;
+mod place;
 mod routes;
 mod session;
 
@@ -46,11 +28,10 @@ use maud::Markup;
 use skein_protocol::access::Permission;
 
 use super::Api;
-use super::auth::Caller;
 use super::error::ApiError;
-pub(super) use filed::{filed_migration, filed_summary, style};
-use page::Oops;
-pub use routes::{Needs, Place};
+use super::request::auth::Caller;
+use parts::page::Oops;
+pub use place::{Needs, Place};
 pub(super) use session::SignIns;
 
 /// Nothing but the console's own files is loaded, run or called, forms go nowhere else, nobody frames it.

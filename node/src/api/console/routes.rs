@@ -12,35 +12,15 @@ use axum::response::Redirect;
 use axum::routing::{MethodRouter, get, post};
 use skein_protocol::access::Permission;
 
-use super::page::Oops;
-use super::{
-    Visitor, act, activity, approvals, assets, audit, bulk, errors, filed, fleet, live, migration, migrations, narrow,
-    new, node, policies, quarantine, reports, session,
-};
+use super::bundle::pages;
+use super::pages::fleet::{self, node};
+use super::pages::migrations::{self, filters};
+use super::pages::{act, activity, approvals, audit, bulk, errors, migration, new, policies, quarantine, reports};
+use super::parts::page::Oops;
+use super::place::{Needs, Place};
+use super::{Visitor, assets, live, session};
 use crate::api::Api;
 use crate::api::error::ApiError;
-
-/// Who may ask.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Needs {
-    /// Anybody.
-    Nothing,
-    /// Somebody who is signed in and has one of these; none named: any of them will do.
-    SignedIn(&'static [Permission]),
-}
-
-/// One page, form or file of the console.
-#[derive(Debug, Clone)]
-pub struct Place {
-    /// How it is asked for.
-    pub method: Method,
-    /// Its path, with `{name}` for what varies.
-    pub path: &'static str,
-    /// Who may ask.
-    pub needs: Needs,
-    /// What it is, for whoever may not have it.
-    pub what: &'static str,
-}
 
 pub(super) type Handler = MethodRouter<Arc<Api>>;
 
@@ -87,7 +67,7 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         page("/console/migrations/{id}", "a migration", get(migration::show)),
         page("/console/migrations/{id}/plan", "a migration's plan", get(migration::plan)),
         page("/console/migrations/{id}/report", "a migration's report", get(migration::report)),
-        page("/console/migrations/{id}/bundle", "a migration's evidence", get(filed::of_migration)),
+        page("/console/migrations/{id}/bundle", "a migration's evidence", get(pages::of_migration)),
         page("/console/migrations/{id}/logs", "a migration's log", get(migration::log)),
         page("/console/migrations/{id}/json", "a migration as JSON", get(migration::json)),
         page("/console/migrations/{id}/json/{document}", "a migration's documents", get(migration::document)),
@@ -113,11 +93,11 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
             &[Operate, Decide],
             post(bulk::confirm).layer(DefaultBodyLimit::max(bulk::MAX_FORM_BYTES)),
         ),
-        form("/console/views", "saving a view", &[], post(narrow::save)),
-        form("/console/views/{id}/delete", "deleting a view", &[], post(narrow::delete)),
+        form("/console/views", "saving a view", &[], post(filters::save)),
+        form("/console/views/{id}/delete", "deleting a view", &[], post(filters::delete)),
         page("/console/policies", "the policies", get(policies::list)),
         page("/console/policies/{name}", "a policy", get(policies::show)),
-        page("/console/policies/{name}/bundle", "a policy's evidence", get(filed::of_policy)),
+        page("/console/policies/{name}/bundle", "a policy's evidence", get(pages::of_policy)),
         page("/console/reports", "the reports", get(reports::show)),
         page("/console/reports.csv", "the reports", get(reports::csv)),
         page("/console/reports.json", "the reports", get(reports::json)),

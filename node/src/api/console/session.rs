@@ -20,13 +20,15 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::{Entry, Phase};
 use skein_protocol::problem::{Code, Problem};
 
-use super::page::{self, MOST_COUNTED, Oops};
+use super::parts::page::{self, MOST_COUNTED, Oops};
 use super::{Needs, Place, Visitor, Waiting, check};
-use crate::api::auth::{self, Caller};
+use crate::api::Api;
 use crate::api::error::ApiError;
-use crate::api::serve::{Encrypted, Peer};
-use crate::api::sight::sees;
-use crate::api::{Api, approvals, fleet_source};
+use crate::api::handlers::migrations::approvals;
+use crate::api::request::auth::{self, Caller};
+use crate::api::request::visibility::sees;
+use crate::api::server::serve::{Encrypted, Peer};
+use crate::fleet::view::source;
 
 /// The cookie's name.
 const COOKIE_NAME: &str = "skein_session";
@@ -45,7 +47,7 @@ const ADDRESSES_KEPT: usize = 10_000;
 
 /// Failed sign-ins by address: when the first was, and how many.
 #[derive(Debug, Default)]
-pub(in crate::api) struct SignIns(Mutex<BTreeMap<IpAddr, (u64, u32)>>);
+pub(crate) struct SignIns(Mutex<BTreeMap<IpAddr, (u64, u32)>>);
 
 impl SignIns {
     /// Whether one more try from this address is allowed.
@@ -218,7 +220,7 @@ pub(super) async fn sign_in(
         token: caller.token,
         expires_at,
     };
-    if let Err(problem) = fleet_source::record(core, entry, &caller.name).await {
+    if let Err(problem) = source::record(core, entry, &caller.name).await {
         return Oops::outside(ApiError::from(problem)).into_response();
     }
     let life = (expires_at - now) / 1000;
@@ -242,7 +244,7 @@ pub(super) async fn sign_out(
     check_form(&visitor, &leaving.csrf)?;
     if let Some(secret) = cookie(&headers) {
         let entry = Entry::SignedOut { session: Hash256::of(secret.as_bytes()) };
-        let recorded = fleet_source::record(&api.core, entry, &visitor.caller.name).await;
+        let recorded = source::record(&api.core, entry, &visitor.caller.name).await;
         recorded.map_err(|problem| Oops::new(&visitor, ApiError::from(problem)))?;
     }
     let gone = [true, false].map(|safe| (SET_COOKIE, kept("", 0, safe)));

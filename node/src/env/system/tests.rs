@@ -47,7 +47,7 @@ fn node_files_are_replaced_whole_and_keep_their_mode() {
     for name in ["", "..", "a/b", ".hidden", "ä"] {
         assert!(files.write(name, b"", FileMode::Secret).is_err(), "{name:?}");
     }
-    assert!(files.write("big", &vec![0; super::super::MAX_NODE_FILE_BYTES + 1], FileMode::Secret).is_err());
+    assert!(files.write("big", &vec![0; crate::host::MAX_NODE_FILE_BYTES + 1], FileMode::Secret).is_err());
 }
 
 #[test]
@@ -91,7 +91,7 @@ async fn axum_serves_on_the_systems_sockets() {
     let listener = SystemNetwork.listen("127.0.0.1:0".parse().unwrap()).await.unwrap();
     let at = listener.local_addr().unwrap();
     let router = axum::Router::new().route("/", axum::routing::get(|| async { "honk" }));
-    let server = tokio::spawn(async move { axum::serve(crate::env::HttpListener(listener), router).await });
+    let server = tokio::spawn(async move { axum::serve(crate::host::HttpListener(listener), router).await });
     let mut stream = tokio::net::TcpStream::connect(at).await.unwrap();
     stream.write_all(b"GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").await.unwrap();
     let mut answer = String::new();

@@ -9,17 +9,16 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::NodeId;
-use skein_protocol::peer::{JoinRequest, Joined};
 use skein_protocol::problem::Problem;
+use skein_protocol::rpc::peer::{JoinRequest, Joined};
 use skein_protocol::wire::{self, Format, Kind};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::call::opened_answer;
-use super::limits::{CLOSE_TIMEOUT, CONNECT_TIMEOUT, FRAMES_KIB, SERVER_NAME};
-use super::world::World;
-use super::{codes, limits, stream, tls};
-use crate::env::Env;
+use super::limits::{self, CLOSE_TIMEOUT, CONNECT_TIMEOUT, FRAMES_KIB, SERVER_NAME};
+use super::world::QuicHost;
+use super::{codes, stream, tls};
 use crate::fabric::CallError;
 use crate::pki::JoinToken;
 
@@ -65,7 +64,7 @@ pub enum JoinError {
 /// # Errors
 /// When the fleet cannot be asked, is another than the token's, refuses, or does not answer.
 pub async fn join(
-    env: &Env,
+    host: impl Into<QuicHost>,
     to: SocketAddr,
     token: &JoinToken,
     node: NodeId,
@@ -73,7 +72,7 @@ pub async fn join(
     advertise: SocketAddr,
 ) -> Result<Joined, JoinError> {
     let unreachable = |why: String| JoinError::Unreachable { to, why };
-    let world = World::of(env);
+    let world = host.into();
     let config = tls::joining(token.authority, world.time()).map_err(|error| unreachable(error.to_string()))?;
     let mut client = ClientConfig::new(Arc::new(config));
     client.transport_config(Arc::new(limits::dialling()));
@@ -107,7 +106,7 @@ pub async fn join(
     }
 }
 
-async fn ask(world: &World, connection: &Connection, request: &JoinRequest) -> Result<Joined, CallError> {
+async fn ask(world: &QuicHost, connection: &Connection, request: &JoinRequest) -> Result<Joined, CallError> {
     let unreachable = |why: String| CallError::Unreachable { why };
     // Whatever format the fleet uses, it reads this one.
     let frame = Format::OLDEST.encode(Kind::Join, request).map_err(|error| unreachable(error.to_string()))?;

@@ -20,31 +20,30 @@ mod tls;
 mod world;
 
 use std::collections::BTreeMap;
-use std::fmt;
-use std::io;
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
+use std::{fmt, io};
 
 use async_trait::async_trait;
-pub use join::{JoinError, join};
 use quinn::{AsyncUdpSocket, ClientConfig, Connection, Endpoint, ServerConfig};
 use skein_protocol::ids::NodeId;
 use tokio::sync::{Semaphore, watch};
 use tokio::task::AbortHandle;
 use tokio::time::{sleep, timeout};
 
-use self::limits::{CLOSE_TIMEOUT, FRAMES_KIB, FREED_LOOK, MAX_HANDSHAKES, MAX_STRANGERS, MAX_STREAMS, RETRY_ABOVE};
-use self::pool::Pool;
-use self::world::World;
 use super::{Answering, CallError, Fabric, FabricSetup, Fabrics};
-use crate::env::{Blocking, Clock, Entropy, Network};
+use crate::host::{Blocking, Clock, Entropy, Network};
+pub use join::{JoinError, join};
+use limits::{CLOSE_TIMEOUT, FRAMES_KIB, FREED_LOOK, MAX_HANDSHAKES, MAX_STRANGERS, MAX_STREAMS, RETRY_ABOVE};
+use pool::Pool;
+pub use world::QuicHost;
 
 /// Opens fabrics over QUIC.
 #[derive(Debug, Clone)]
 pub struct QuicFabrics {
-    world: World,
+    world: QuicHost,
 }
 
 impl QuicFabrics {
@@ -56,7 +55,7 @@ impl QuicFabrics {
         entropy: Arc<dyn Entropy>,
         clock: Arc<dyn Clock>,
     ) -> Self {
-        Self { world: World { network, blocking, entropy, clock } }
+        Self { world: QuicHost { network, blocking, entropy, clock } }
     }
 
     /// Opens a fabric; as [`Fabrics::open`], for callers that also want to see what it holds.
@@ -228,7 +227,7 @@ struct Shared {
     node: NodeId,
     address: SocketAddr,
     client: ClientConfig,
-    world: World,
+    world: QuicHost,
     /// None once it is closed: nothing here keeps the node's core or the socket alive then.
     open: Mutex<Option<Open>>,
     /// Whether it is closed, for tasks that wait for something else.

@@ -11,7 +11,7 @@ use tokio::time::timeout;
 
 use super::codes;
 use super::limits::{HEAD_DEADLINE, LONGEST_FRAME, body_deadline};
-use super::world::World;
+use super::world::QuicHost;
 
 /// A stream is read in pieces of at most this length, so that memory follows what has come.
 const PIECE: usize = 256 << 10;
@@ -68,7 +68,7 @@ pub(super) async fn read(
     allowed: impl Fn(Kind) -> bool,
     begin_by: Duration,
     memory: &Arc<Semaphore>,
-    world: &World,
+    world: &QuicHost,
 ) -> Result<Read, NotRead> {
     let (length, first, head) = timeout(begin_by, begin(stream)).await.map_err(|_| NotRead::Slow)??;
     if !allowed(head.kind) {

@@ -19,7 +19,7 @@ use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, 
 use skein_protocol::hash::Hash256;
 
 use super::limits::ALPN;
-use crate::env::WallTime;
+use crate::host::WallTime;
 use crate::pki::{Credentials, Identity, node_of};
 
 /// The configuration of connections that this node accepts.

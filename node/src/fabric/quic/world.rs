@@ -11,28 +11,19 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::wire::{self, Kind, WireError};
 
 use super::limits::LONG_FRAME;
-use crate::env::{Blocking, Clock, Entropy, Env, Network, WallTime};
+use crate::host::{Blocking, Clock, Entropy, Network, WallTime};
 use crate::pki::Credentials;
 
 /// The parts of an `Env` that the fabric uses.
 #[derive(Debug, Clone)]
-pub(super) struct World {
-    pub(super) network: Arc<dyn Network>,
-    pub(super) blocking: Arc<dyn Blocking>,
-    pub(super) entropy: Arc<dyn Entropy>,
-    pub(super) clock: Arc<dyn Clock>,
+pub struct QuicHost {
+    pub(crate) network: Arc<dyn Network>,
+    pub(crate) blocking: Arc<dyn Blocking>,
+    pub(crate) entropy: Arc<dyn Entropy>,
+    pub(crate) clock: Arc<dyn Clock>,
 }
 
-impl World {
-    pub(super) fn of(env: &Env) -> Self {
-        Self {
-            network: env.network.clone(),
-            blocking: env.blocking.clone(),
-            entropy: env.entropy.clone(),
-            clock: env.clock.clone(),
-        }
-    }
-
+impl QuicHost {
     /// The wall clock, as certificates are judged by.
     pub(super) fn time(&self) -> Arc<WallTime> {
         Arc::new(WallTime::of(self.clock.clone()))

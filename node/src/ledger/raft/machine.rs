@@ -18,7 +18,7 @@ use skein_protocol::wire::{self, Kind, WireError};
 use tokio::sync::watch;
 
 use super::{Batch, Entry, LogId, StorageError, Types};
-use crate::env::Blocking;
+use crate::host::Blocking;
 use crate::ledger::store::{Store, StoredSnapshot, Write};
 use crate::ledger::subscription::{Applied, Notices};
 use crate::ledger::{FormatInUse, LedgerError, LedgerMetrics, Witness};

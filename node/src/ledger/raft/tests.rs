@@ -11,9 +11,10 @@ use skein_protocol::ledger::fold::{Fold, Proposal};
 use skein_protocol::wire::{self, Format, Kind};
 
 use super::*;
-use crate::env::memory::{MemoryHost, NoDataPlane};
+use crate::env::NoDataPlane;
 use crate::ledger::store::Store;
 use crate::ledger::{FormatInUse, LedgerMetrics};
+use crate::testing::memory::MemoryHost;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Sum(u64);

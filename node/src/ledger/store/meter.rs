@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use redb::StorageBackend;
 
-use crate::env::Clock;
+use crate::host::Clock;
 use crate::ledger::LedgerMetrics;
 
 /// Passes everything on, and counts.

@@ -12,11 +12,12 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use redb::{Builder, Database, ReadTransaction, ReadableDatabase, StorageBackend};
 use skein_protocol::hash::Hash256;
-pub(crate) use tables::{Stored, StoredSnapshot};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::{LedgerError, LedgerMetrics};
-use crate::env::{Env, LedgerDisk};
+use crate::env::Env;
+use crate::host::LedgerDisk;
+pub(crate) use tables::{Stored, StoredSnapshot};
 
 /// redb's cache. Log entries and blobs are read rarely; this keeps the upper pages of its trees.
 const CACHE_BYTES: usize = 16 << 20;

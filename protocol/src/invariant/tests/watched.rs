@@ -145,7 +145,7 @@ fn a_key_that_is_not_honoured_is_seen() {
     let keyed = |document: &[u8], answer, changed| {
         let document = Hash256::of(document);
         let keyed = Keyed { key: "key", document, earlier: Some(&earlier), answer, changed };
-        super::super::requests::keys_are_honoured(&keyed)
+        crate::invariant::rules::requests::keys_are_honoured(&keyed)
     };
     assert_eq!(keyed(b"document", &first, false), Ok(()));
     assert!(keyed(b"document", &first, true).is_err());
@@ -197,7 +197,7 @@ fn a_change_that_is_not_recorded_as_it_was_made_is_seen() {
         let after = records.last().map_or(before, Record::head);
         let index = scenario.entries;
         let audited = Audited { index, proposal, answer, new_generation: false, before, records, after };
-        super::super::audit::changes_are_audited(&audited).is_ok()
+        crate::invariant::rules::audit::changes_are_audited(&audited).is_ok()
     };
     assert!(holds(&records, &proposal, &answer));
     assert!(!holds(&[], &proposal, &answer), "it left no record");

@@ -12,20 +12,32 @@ mod publish;
 mod requests;
 mod views;
 
-pub use kept::Kept;
-
+use super::access::SignIn;
+use super::due::Place;
+use super::entry::{Answer, Entry, Fence};
+use super::fold::{Fold, Proposal};
+use super::migration::{HISTORY_LIMIT, HistoryItem, Migration, Phase, WorkState};
+use super::state::{Claim, State};
+use super::tally::Part;
 use crate::defects::{self, Defect};
 use crate::hash::Hash256;
 use crate::ids::{Epoch, MigrationId, Run};
-use crate::ledger::access::SignIn;
-use crate::ledger::due::Place;
-use crate::ledger::entry::{Answer, Entry, Fence};
-use crate::ledger::fold::{Fold, Proposal};
-use crate::ledger::migration::{HISTORY_LIMIT, HistoryItem, Migration, Phase, WorkState};
-use crate::ledger::state::{Claim, State};
-use crate::ledger::tally::Part;
 use crate::problem::{Code, Problem};
 use crate::wire::Format;
+pub use kept::Kept;
+
+impl Fold for State {
+    type Entry = Entry;
+    type Answer = Answer;
+
+    fn apply(&mut self, index: u64, proposal: &Proposal<Entry>) -> Answer {
+        apply(self, index, proposal)
+    }
+
+    fn format(&self) -> Format {
+        self.raised_to.unwrap_or(Format::OLDEST)
+    }
+}
 
 /// Index, time and actor of the entry that is being applied.
 #[derive(Clone, Copy)]

@@ -2,11 +2,11 @@
 
 use super::{Stamp, enter, quarantine};
 use crate::defects::{self, Defect};
-use crate::fleet::placement::{SeatLoad, place};
 use crate::ids::{MigrationId, NodeId, SessionNo};
 use crate::ledger::due::Place;
 use crate::ledger::entry::{Answer, Fence, TransferReason};
 use crate::ledger::migration::{Migration, Phase};
+use crate::ledger::placement::{SeatLoad, place};
 use crate::ledger::state::State;
 use crate::problem::{Code, Problem};
 

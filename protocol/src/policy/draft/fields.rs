@@ -5,7 +5,7 @@
 
 use super::{Draft, Part, steps};
 use crate::policy::error::Step;
-use crate::policy::scalar::{Meaning, meaning};
+use crate::policy::yaml::scalar::{Meaning, meaning};
 
 /// How a part of a document looks as one text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -11,15 +11,14 @@ mod of_policy;
 mod tests;
 mod write;
 
-pub use choice::{Looked, Selection};
-pub use fields::{FIELDS, Field, Moved, Shape};
-pub use mapping::{Addition, ColumnWish, GENERAL_RULES};
-
 use saphyr_parser::{Event, Parser};
 
 use super::error::{PolicyError, Step};
-use super::scalar::Meaning;
-use super::tree::{self, Node, Value};
+use super::yaml::scalar::Meaning;
+use super::yaml::tree::{self, Node, Value};
+pub use choice::{Looked, Selection};
+pub use fields::{FIELDS, Field, Moved, Shape};
+pub use mapping::{Addition, ColumnWish, GENERAL_RULES};
 
 /// A document that is being written.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -140,7 +139,7 @@ impl Part {
     }
 
     fn is_null(&self) -> bool {
-        matches!(self, Self::Value { text, bare: true } if super::scalar::meaning(text) == Meaning::Null)
+        matches!(self, Self::Value { text, bare: true } if super::yaml::scalar::meaning(text) == Meaning::Null)
     }
 
     fn text(&self) -> Option<&str> {

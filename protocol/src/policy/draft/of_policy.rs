@@ -30,7 +30,7 @@ impl Draft {
     /// When the policy cannot be written as JSON, which no parsed one is.
     pub fn of(policy: &Policy) -> Result<Self, serde_json::Error> {
         let mut document = serde_json::to_value(policy)?;
-        let blank = serde_json::to_value(<Policy as crate::policy::decode::Decode>::blank())?;
+        let blank = serde_json::to_value(<Policy as crate::policy::yaml::decode::Decode>::blank())?;
         for section in SECTIONS {
             without(&mut document["spec"][section], &blank["spec"][section]);
         }

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use super::{Draft, Part};
-use crate::policy::scalar::{Meaning, meaning};
+use crate::policy::yaml::scalar::{Meaning, meaning};
 
 impl Draft {
     /// The document's text.

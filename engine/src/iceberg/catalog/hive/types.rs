@@ -14,6 +14,8 @@ pub(super) fn column(field: &NestedField) -> Column {
 fn text(of: &Type) -> String {
     match of {
         Type::Primitive(primitive) => self::primitive(primitive),
+        // Skein writes no such column.
+        Type::Variant(_) => "unknown".to_owned(),
         Type::List(list) => format!("array<{}>", text(&list.element_field.field_type)),
         Type::Map(map) => format!("map<{},{}>", text(&map.key_field.field_type), text(&map.value_field.field_type)),
         Type::Struct(fields) => {
@@ -42,8 +44,9 @@ fn primitive(of: &PrimitiveType) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use iceberg::spec::Schema;
+
+    use super::*;
 
     #[test]
     fn columns_have_the_types_that_hive_shows() {

@@ -1,0 +1,270 @@
+//! `audit`: who changed what; and whether what is recorded of it is as it was written.
+
+use std::fs::File;
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail};
+use serde::Serialize;
+use skein_protocol::access::{Permission, Rights};
+use skein_protocol::api::{AuditPage, MAX_PAGE, WhoAmI};
+use skein_protocol::audit::{Head, Record, follows};
+use skein_protocol::hash::Hash256;
+
+use crate::args::{AuditCommand, AuditFilterArgs, Connection, Format};
+use crate::client::Client;
+use crate::exit::Exit;
+use crate::output::{self, Table};
+use crate::progress::Progress;
+
+/// What takes longer shows how far it is.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// Longest subject and reason in a table.
+const SHOWN_CHARS: usize = 60;
+
+/// `names_nodes`: the nodes of the connection are not the default.
+pub(crate) fn run(connection: &Connection, names_nodes: bool, command: &AuditCommand, format: Format) -> Result<Exit> {
+    match command {
+        AuditCommand::List { filter, limit } => list(&Client::new(connection)?, filter, *limit, format),
+        AuditCommand::Export { filter } => export(&Client::new(connection)?, filter),
+        AuditCommand::Verify { file, heads } => {
+            let named = if file.is_none() || names_nodes { connection.server.as_slice() } else { &[] };
+            verify(connection, named, file.as_deref(), heads, format)
+        }
+    }
+}
+
+fn query(filter: &AuditFilterArgs) -> Vec<(&'static str, String)> {
+    let AuditFilterArgs { actor, action, text, since, until } = filter;
+    let all = [("actor", actor), ("action", action), ("text", text), ("since", since), ("until", until)];
+    all.into_iter().filter_map(|(key, value)| Some((key, value.clone()?))).collect()
+}
+
+fn list(client: &Client, filter: &AuditFilterArgs, limit: u32, format: Format) -> Result<Exit> {
+    let mut gathered = AuditPage { items: Vec::new(), next: None };
+    loop {
+        let mut query = query(filter);
+        let left = limit as usize - gathered.items.len();
+        query.push(("limit", left.clamp(1, MAX_PAGE as usize).to_string()));
+        query.extend(gathered.next.take().map(|cursor| ("cursor", cursor)));
+        let page: AuditPage = client.get("/v1/audit", &query)?;
+        gathered.items.extend(page.items);
+        gathered.next = page.next;
+        if gathered.next.is_none() || gathered.items.len() >= limit as usize {
+            break;
+        }
+    }
+    if output::document(format, &gathered)? {
+        return Ok(Exit::Success);
+    }
+    let mut table = Table::new(&[">NUMBER", "WHEN", "WHO", "WHAT", "SUBJECT", ">MIGRATIONS", "WHY"]);
+    for record in &gathered.items {
+        table.row(vec![
+            record.sequence.to_string().into(),
+            output::time(record.at_millis).into(),
+            record.actor.clone().into(),
+            record.action.as_str().replace('_', " ").into(),
+            output::shortened(&record.subject, SHOWN_CHARS).into(),
+            if record.migrations == 0 { "-".into() } else { output::number(u64::from(record.migrations)).into() },
+            output::shortened(&record.reason, SHOWN_CHARS).into(),
+        ]);
+    }
+    output::print(&table.render())?;
+    if gathered.next.is_some() {
+        eprintln!("there are earlier ones; more with --limit");
+    }
+    Ok(Exit::Success)
+}
+
+fn export(client: &Client, filter: &AuditFilterArgs) -> Result<Exit> {
+    let (mut work, mut count) = (Work::begin(), 0);
+    client.lines("/v1/audit/export", &query(filter), |record: Record| {
+        output::line(&record)?;
+        count += 1;
+        work.show(|| format!("{} records", output::number(count)));
+        Ok(())
+    })?;
+    work.end();
+    Ok(Exit::Success)
+}
+
+/// Shows how far something is, once it takes long.
+struct Work {
+    since: Instant,
+    progress: Progress,
+}
+
+impl Work {
+    fn begin() -> Self {
+        Self { since: Instant::now(), progress: Progress::new() }
+    }
+
+    fn show(&mut self, line: impl FnOnce() -> String) {
+        if self.since.elapsed() >= PATIENCE {
+            self.progress.show(&line());
+        }
+    }
+
+    fn end(&mut self) {
+        if self.since.elapsed() >= PATIENCE {
+            self.progress.end("");
+        }
+    }
+}
+
+/// What `verify` found.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Verdict {
+    /// The last record that fits; it vouches for all before.
+    head: Head,
+    /// Nodes whose newest record was compared.
+    compared: Vec<String>,
+    /// The first thing that does not fit.
+    misfit: Option<String>,
+}
+
+/// What is known of the log from elsewhere, to be compared with the records.
+struct Witnesses {
+    /// The newest record of each node, as it was before the records were read.
+    nodes: Vec<(Client, Head)>,
+    /// Hashes that were kept and not met yet.
+    kept: Vec<Hash256>,
+}
+
+impl Witnesses {
+    /// Compares a record that fits the one before.
+    fn meet(&mut self, head: Head) -> Result<(), String> {
+        self.kept.retain(|kept| *kept != head.hash);
+        match self.nodes.iter().find(|(_, newest)| newest.sequence == head.sequence && newest.hash != head.hash) {
+            None => Ok(()),
+            Some((node, newest)) => Err(differs(head.sequence, head.hash, node, newest.hash)),
+        }
+    }
+
+    /// Compares the end: nothing may be missing there either. Exported records may be older than what nodes have.
+    fn end(&self, head: Head, exported: bool) -> Result<Option<String>> {
+        for (node, newest) in self.nodes.iter().filter(|(_, newest)| newest.sequence > head.sequence) {
+            if !exported {
+                let (server, last) = (node.server(), newest.sequence);
+                let why =
+                    format!("the records end with {}, and {server} has {last}: the last are left out", head.sequence);
+                return Ok(Some(why));
+            }
+            let then: Head = node.get("/v1/audit/head", &[("at", head.sequence.to_string())])?;
+            if then.hash != head.hash {
+                return Ok(Some(differs(head.sequence, head.hash, node, then.hash)));
+            }
+        }
+        let lost = self.kept.first();
+        Ok(lost.map(|lost| format!("no record has the hash {lost}: what was there then was altered or left out")))
+    }
+}
+
+fn differs(sequence: u64, ours: Hash256, node: &Client, theirs: Hash256) -> String {
+    format!("record {sequence} has the hash {ours}, and {theirs} on {}", node.server())
+}
+
+fn verify(
+    connection: &Connection,
+    named: &[String],
+    file: Option<&Path>,
+    kept: &[Hash256],
+    format: Format,
+) -> Result<Exit> {
+    let witness = |server: &String| {
+        let client = Client::new(&Connection { server: vec![server.clone()], ..connection.clone() })?;
+        let head: Head = client.get("/v1/audit/head", &[])?;
+        Ok((client, head))
+    };
+    let nodes = named.iter().map(witness).collect::<Result<Vec<_>>>()?;
+    let compared = nodes.iter().map(|(node, _)| node.server().to_owned()).collect();
+    let all = nodes.iter().map(|(_, head)| head.sequence).max().unwrap_or_default();
+    let mut witnesses = Witnesses { nodes, kept: kept.to_vec() };
+    let (mut head, mut misfit, mut work) = (Head::default(), None, Work::begin());
+    let mut each = |record: Result<Record, String>| {
+        let fits = record.and_then(|record| {
+            follows(head, &record).map_err(|misfit| misfit.to_string())?;
+            head = record.head();
+            witnesses.meet(head)
+        });
+        misfit = fits.err();
+        work.show(|| {
+            format!("{} of {} records fit", output::number(head.sequence), output::number(all.max(head.sequence)))
+        });
+        misfit.is_none()
+    };
+    match file {
+        Some(file) => read_file(file, &mut each)?,
+        None => read_node(&Client::new(connection)?, &mut each)?,
+    }
+    work.end();
+    if misfit.is_none() {
+        misfit = witnesses.end(head, file.is_some())?;
+    }
+    tell(&Verdict { head, compared, misfit }, format)
+}
+
+/// Gives each record of a file to `each`, until that has seen enough.
+fn read_file(file: &Path, each: &mut impl FnMut(Result<Record, String>) -> bool) -> Result<()> {
+    let broken = || format!("{} cannot be read", file.display());
+    let lines: Box<dyn BufRead> = if file == Path::new("-") {
+        Box::new(std::io::stdin().lock())
+    } else {
+        Box::new(BufReader::new(File::open(file).with_context(broken)?))
+    };
+    for (number, line) in lines.lines().enumerate() {
+        let line = line.with_context(broken)?;
+        let record = serde_json::from_str(&line).map_err(|error| format!("line {} is no record: {error}", number + 1));
+        if !each(record) {
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// The same for all records that a node has, or that anybody had when it was asked.
+fn read_node(client: &Client, each: &mut impl FnMut(Result<Record, String>) -> bool) -> Result<()> {
+    let WhoAmI { name, roles, teams, .. } = client.get("/v1/whoami", &[])?;
+    let rights = Rights { roles, teams };
+    if !rights.has_for_all(Permission::Administer) {
+        bail!(
+            "{name} ({rights}) does not see all records, and what is not seen cannot be verified\n\
+             next: use an administrator's token without teams, or a file that was exported with one (--file)"
+        );
+    }
+    let mut fits = true;
+    client.lines("/v1/audit/export", &[("current", "true".to_owned())], |record| {
+        // What follows a misfit is read and not looked at: there is no other way to end the answer.
+        fits = fits && each(Ok(record));
+        Ok(())
+    })
+}
+
+fn tell(verdict: &Verdict, format: Format) -> Result<Exit> {
+    let exit = if verdict.misfit.is_none() { Exit::Success } else { Exit::Altered };
+    if output::document(format, verdict)? {
+        return Ok(exit);
+    }
+    let Verdict { head, compared, misfit } = verdict;
+    if let Some(misfit) = misfit {
+        output::print(&format!("{misfit}\n"))?;
+        eprintln!(
+            "records 1 to {} fit; next: compare another node (--server) or an earlier export (--file)",
+            head.sequence
+        );
+        return Ok(exit);
+    }
+    output::print(&format!(
+        "all {} records fit; the newest has the hash\n{}\n",
+        output::number(head.sequence),
+        head.hash
+    ))?;
+    let with = if compared.is_empty() { "no node".to_owned() } else { compared.join(", ") };
+    eprintln!("compared with {with}; keep the hash: `skein audit verify --head HASH` then finds out if it is missing");
+    Ok(exit)
+}
+
+#[cfg(test)]
+mod tests;

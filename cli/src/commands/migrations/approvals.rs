@@ -1,0 +1,97 @@
+//! `approvals` and `show --diff`: what waits for an approval, and what a plan changes.
+
+use anyhow::Result;
+use skein_protocol::api::{ApprovalRow, Page};
+use skein_protocol::plan::difference::PlanDifference;
+
+use crate::args::{ApprovalArgs, Format};
+use crate::client::Client;
+use crate::commands::pages;
+use crate::exit::Exit;
+use crate::output::{self, Table};
+
+pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Result<Exit> {
+    let mut query = Vec::new();
+    if !wanted.all {
+        query.push(("mine", "true".to_owned()));
+    }
+    query.extend(wanted.policy.iter().map(|policy| ("policy", policy.clone())));
+    let page: Page<ApprovalRow> = pages(client, "/v1/approvals", &query, wanted.limit)?;
+    if output::document(format, &page)? {
+        return Ok(Exit::Success);
+    }
+    output::print(&table(&page.items))?;
+    let whose = if wanted.all { "" } else { " for you" };
+    eprintln!(
+        "{} of {} plans that wait{whose}; look at one: skein show MIGRATION --diff",
+        page.items.len(),
+        page.total
+    );
+    Ok(Exit::Success)
+}
+
+fn table(rows: &[ApprovalRow]) -> String {
+    let mut table = Table::new(&[
+        "DATASET",
+        "POLICY",
+        "TEAM",
+        ">ROWS",
+        ">SIZE",
+        ">NOTES",
+        "BEFORE",
+        "APPROVALS",
+        "NOT YOU, BECAUSE",
+    ]);
+    for waiting in rows {
+        let row = &waiting.row;
+        let by: Vec<&str> = waiting.given.iter().map(|given| given.by.as_str()).collect();
+        table.row(vec![
+            row.dataset.to_string().into(),
+            row.policy.0.clone().into(),
+            waiting.team.clone().into(),
+            row.rows_planned.map(output::number).unwrap_or_default().into(),
+            output::bytes(row.bytes).into(),
+            waiting.notes.to_string().into(),
+            waiting.approved_before.map_or_else(|| "first plan".to_owned(), |plan| plan.short()).into(),
+            format!("{}/{} {}", waiting.given.len(), waiting.wanted, by.join(" ")).trim_end().to_owned().into(),
+            waiting.refused.as_ref().map(|problem| output::shortened(&problem.why, 60)).unwrap_or_default().into(),
+        ]);
+    }
+    table.render()
+}
+
+/// Shows what changed since an earlier plan: by default the one that was approved last.
+pub(crate) fn difference(client: &Client, migration: &str, from: &str, format: Format) -> Result<Exit> {
+    let query: Vec<(&str, String)> = if from.is_empty() { Vec::new() } else { vec![("from", from.to_owned())] };
+    let difference: PlanDifference = client.get(&format!("/v1/migrations/{migration}/difference"), &query)?;
+    if !output::document(format, &difference)? {
+        output::print(&text(&difference))?;
+    }
+    Ok(if difference.is_same() { Exit::Success } else { Exit::Changes })
+}
+
+/// A difference for people: what changed, then the script's lines as patches show them.
+fn text(difference: &PlanDifference) -> String {
+    let mut text = format!("--- plan {}\n+++ plan {}\n", difference.before.short(), difference.after.short());
+    for change in &difference.changes {
+        text.push_str(&format!("{} {}\n", change.part.as_str(), change.name));
+        for (sign, value) in [('-', &change.before), ('+', &change.after)] {
+            if let Some(value) = value {
+                text.push_str(&format!("  {sign} {value}\n"));
+            }
+        }
+    }
+    for part in &difference.script {
+        let first = part.first();
+        let at = |number: Option<u32>| number.unwrap_or_default();
+        let (before, after) = (at(first.and_then(|line| line.before)), at(first.and_then(|line| line.after)));
+        text.push_str(&format!("@@ -{before} +{after} @@\n"));
+        for line in part {
+            text.push_str(&format!("{}{}\n", line.fate.sign(), line.text));
+        }
+    }
+    if difference.is_same() {
+        text.push_str("the same columns, rules, checks and script\n");
+    }
+    text
+}

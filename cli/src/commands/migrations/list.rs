@@ -1,0 +1,135 @@
+//! `list`: migrations, page by page.
+
+use anyhow::Result;
+use serde::de::DeserializeOwned;
+use skein_protocol::api::{Facets, Filter, MAX_PAGE, MigrationRow, Page};
+
+use super::view;
+use crate::args::{FilterArgs, Format};
+use crate::client::Client;
+use crate::exit::Exit;
+use crate::output::{self, Cell, Table};
+
+/// What `list` is asked for.
+pub(crate) struct Wanted<'a> {
+    pub(crate) filter: &'a FilterArgs,
+    pub(crate) view: Option<&'a str>,
+    pub(crate) facets: bool,
+    pub(crate) limit: u32,
+}
+
+pub(crate) fn run(client: &Client, wanted: &Wanted<'_>, format: Format) -> Result<Exit> {
+    let query = filter(wanted.filter).parameters();
+    // What is said here takes the place of what the view says of the same thing.
+    let said = |part: &&str| !query.iter().any(|(name, _)| part.split('=').next() == Some(*name));
+    let view = wanted.view.map(|name| view::find(client, name)).transpose()?;
+    let kept: Vec<&str> = view.iter().flat_map(|view| view.query.split('&')).filter(said).collect();
+    let kept = kept.join("&");
+    if wanted.facets {
+        let facets: Facets = client.get(&format!("/v1/migrations/facets?{kept}"), &query)?;
+        if !output::document(format, &facets)? {
+            output::print(&counts(&facets))?;
+        }
+        return Ok(Exit::Success);
+    }
+    let page: Page<MigrationRow> = pages(client, &format!("/v1/migrations?{kept}"), &query, wanted.limit)?;
+    if output::document(format, &page)? {
+        return Ok(Exit::Success);
+    }
+    output::print(&table(&page.items))?;
+    if (page.items.len() as u64) < page.total {
+        eprintln!("{} of {}; more with --limit", page.items.len(), page.total);
+    }
+    Ok(Exit::Success)
+}
+
+/// The filter as the node takes it.
+pub(crate) fn filter(arguments: &FilterArgs) -> Filter {
+    let FilterArgs { state, phase, team, policy, strategy, connection, label, code, owner, text, superseded, sort } =
+        arguments.clone();
+    let superseded = superseded.then_some(true);
+    let (limit, cursor) = (None, None);
+    Filter {
+        state,
+        phase,
+        team,
+        policy,
+        strategy,
+        connection,
+        label,
+        code,
+        owner,
+        text,
+        superseded,
+        sort,
+        limit,
+        cursor,
+    }
+}
+
+/// One line for each value of each facet.
+fn counts(facets: &Facets) -> String {
+    let mut table = Table::new(&["BY", "VALUE", ">MIGRATIONS"]);
+    for facet in &facets.facets {
+        for value in &facet.values {
+            let name = facet.name.as_str().to_owned();
+            table.row(vec![name.into(), value.value.clone().into(), output::number(value.count).into()]);
+        }
+    }
+    format!("{}{} migrations\n", table.render(), output::number(facets.total))
+}
+
+/// Up to `limit` migrations, over as many pages as it takes.
+pub(crate) fn all(client: &Client, query: &[(&'static str, String)], limit: u32) -> Result<Page<MigrationRow>> {
+    pages(client, "/v1/migrations", query, limit)
+}
+
+/// Up to `limit` items of a list, over as many pages as it takes.
+pub(crate) fn pages<T: DeserializeOwned>(
+    client: &Client,
+    path: &str,
+    query: &[(&'static str, String)],
+    limit: u32,
+) -> Result<Page<T>> {
+    let mut gathered: Option<Page<T>> = None;
+    loop {
+        let have = gathered.as_ref().map_or(0, |page| u32::try_from(page.items.len()).unwrap_or(u32::MAX));
+        let mut query: Vec<(&str, String)> = query.to_vec();
+        query.push(("limit", limit.saturating_sub(have).clamp(1, MAX_PAGE).to_string()));
+        if let Some(cursor) = gathered.as_ref().and_then(|page| page.next.clone()) {
+            query.push(("cursor", cursor));
+        }
+        let page: Page<T> = client.get(path, &query)?;
+        let whole = match gathered.take() {
+            None => page,
+            Some(mut before) => {
+                before.items.extend(page.items);
+                Page { next: page.next, total: page.total, items: before.items }
+            }
+        };
+        if whole.next.is_none() || whole.items.len() >= limit as usize {
+            return Ok(whole);
+        }
+        gathered = Some(whole);
+    }
+}
+
+/// One line for each migration.
+pub(crate) fn table(rows: &[MigrationRow]) -> String {
+    let mut table =
+        Table::new(&["DATASET", "TARGET", "POLICY", ">RUN", "PHASE", ">BATCHES", ">ROWS OUT", "PROBLEM", "SINCE"]);
+    for row in rows {
+        table.row(vec![
+            row.dataset.to_string().into(),
+            row.target.to_string().into(),
+            row.policy.0.clone().into(),
+            row.run.to_string().into(),
+            Cell::phase(row.phase),
+            format!("{}/{}", row.batches_done, row.batches).into(),
+            output::number(row.rows_out).into(),
+            row.problem.map(|code| code.to_string()).unwrap_or_default().into(),
+            output::time(row.changed_at).into(),
+        ]);
+    }
+    table.render()
+}

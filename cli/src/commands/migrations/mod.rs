@@ -1,0 +1,11 @@
+//! Commands that show migrations or act on them.
+
+pub(crate) mod act;
+pub(crate) mod approvals;
+pub(crate) mod decide;
+pub(crate) mod list;
+pub(crate) mod logs;
+pub(crate) mod quarantine;
+pub(crate) mod show;
+pub(crate) mod view;
+pub(crate) mod wait;

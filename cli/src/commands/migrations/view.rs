@@ -1,0 +1,56 @@
+//! `view`: names for filters of the list of migrations.
+
+use anyhow::{Result, bail};
+use skein_protocol::api::{ViewRequest, ViewRow};
+use skein_protocol::ledger::views::Audience;
+
+use super::list;
+use crate::args::{Format, ViewCommand};
+use crate::client::Client;
+use crate::exit::Exit;
+use crate::output::{self, Table};
+
+pub(crate) fn run(client: &Client, command: &ViewCommand, format: Format) -> Result<Exit> {
+    let rows: Vec<ViewRow> = match command {
+        ViewCommand::List => client.get("/v1/views", &[])?,
+        ViewCommand::Save { name, filter, share, everybody } => {
+            let audience = match share {
+                Some(team) => Audience::Team(team.clone()),
+                None if *everybody => Audience::All,
+                None => Audience::Own,
+            };
+            let query = list::filter(filter).query();
+            vec![client.post("/v1/views", &ViewRequest { name: name.clone(), query, audience })?]
+        }
+        ViewCommand::Delete { id } => vec![client.delete(&format!("/v1/views/{id}"), &[])?],
+    };
+    if !output::document(format, &rows)? {
+        output::print(&table(&rows))?;
+    }
+    Ok(Exit::Success)
+}
+
+/// The view of this name; one's own, where others share one that is called the same.
+pub(crate) fn find(client: &Client, name: &str) -> Result<ViewRow> {
+    let mut named: Vec<ViewRow> = client.get("/v1/views", &[])?;
+    named.retain(|view| view.name == name);
+    named.sort_by(|one, other| one.audience.cmp(&other.audience));
+    match named.into_iter().next() {
+        Some(view) => Ok(view),
+        None => bail!("there is no view {name:?}; `skein view list` shows those that there are"),
+    }
+}
+
+fn table(rows: &[ViewRow]) -> String {
+    let mut table = Table::new(&[">NUMBER", "NAME", "FOR", "SAVED BY", "SHOWS"]);
+    for row in rows {
+        let audience = match &row.audience {
+            Audience::Own => "yourself".to_owned(),
+            Audience::Team(team) => team.clone(),
+            Audience::All => "everybody".to_owned(),
+        };
+        let (id, name, by, query) = (row.id.to_string(), row.name.clone(), row.saved_by.clone(), row.query.clone());
+        table.row(vec![id.into(), name.into(), audience.into(), by.into(), query.into()]);
+    }
+    table.render()
+}

@@ -1,0 +1,88 @@
+//! Calls the command that the arguments name.
+
+use anyhow::{Context, Result, bail};
+use clap::CommandFactory;
+
+use crate::args::{Arguments, Command, Format};
+use crate::client::Client;
+use crate::commands::migrations::{act, approvals, decide, list, logs, quarantine, show, view, wait};
+use crate::commands::{
+    audit, bundle, connections, events, explain, fleet, node, plan, policy, report, reports, schema, status, token,
+};
+use crate::exit::Exit;
+use crate::{demo, output, watch};
+
+/// Carries out what the arguments say.
+pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
+    let format = arguments.output;
+    let connection = &arguments.connection;
+    let client = || Client::new(connection);
+    // Said before anything is done.
+    let has_csv = matches!(&arguments.command, Command::Report(report) if report.migration.is_none());
+    if format == Format::Csv && !has_csv {
+        bail!("this has no CSV form\nnext: write -o json; `skein report` without a migration has one");
+    }
+    match arguments.command {
+        Command::Lint { file } => policy::lint(&file, format),
+        Command::Plan { file, dataset } => plan::run(&client()?, &file, dataset.as_deref(), format),
+        Command::Apply { file, wait, idempotency_key, reason } => {
+            let options = policy::Options { wait, key: idempotency_key.as_deref(), reason: &reason };
+            policy::apply(&client()?, &file, &options, format)
+        }
+        Command::Approve { choice, plan, reason, yes } => {
+            let options = decide::Options { approve: true, plan: plan.as_deref(), reason: &reason, yes };
+            decide::run(&client()?, &choice, &options, format)
+        }
+        Command::Reject { choice, reason, yes } => {
+            let options = decide::Options { approve: false, plan: None, reason: &reason, yes };
+            decide::run(&client()?, &choice, &options, format)
+        }
+        Command::Status { policy, watch: true } => watch::run(&client()?, policy.as_deref(), format),
+        Command::Status { policy, watch: false } => status::run(&client()?, policy.as_deref(), format),
+        Command::Connections { connection: None, .. } => connections::run(&client()?, format),
+        Command::Connections { connection: Some(connection), text, free, limit } => {
+            connections::tables(&client()?, &connection, (text, free), limit, format)
+        }
+        Command::Policies(policies) => policy::look(&client()?, &policies, format),
+        Command::List { filter, view, facets, limit } => {
+            let wanted = list::Wanted { filter: &filter, view: view.as_deref(), facets, limit };
+            list::run(&client()?, &wanted, format)
+        }
+        Command::View(command) => view::run(&client()?, &command, format),
+        Command::Show { migration, diff: Some(from), .. } => {
+            approvals::difference(&client()?, &migration, &from, format)
+        }
+        Command::Approvals(wanted) => approvals::run(&client()?, &wanted, format),
+        Command::Explain { code } => explain(&code),
+        Command::Show { migration, plan, script, diff: None } => {
+            show::run(&client()?, &migration, plan, script, format)
+        }
+        Command::Pause(action) => act::run(&client()?, act::PAUSE, &action, format),
+        Command::Resume(action) => act::run(&client()?, act::RESUME, &action, format),
+        Command::Cancel(action) => act::run(&client()?, act::CANCEL, &action, format),
+        Command::Retry(action) => act::run(&client()?, act::RETRY, &action, format),
+        Command::Rollback(action) => act::run(&client()?, act::ROLLBACK, &action, format),
+        Command::Report(report) => match &report.migration {
+            Some(migration) => report::run(&client()?, migration, report.batches, format),
+            None => reports::run(&client()?, &report, format),
+        },
+        Command::Bundle(bundle) => bundle::run(&client()?, &bundle),
+        Command::Wait { policy } => wait::run(&client()?, &policy, format),
+        Command::Events(events) => events::run(&client()?, &events, format),
+        Command::Logs { migration, limit } => logs::run(&client()?, &migration, limit, format),
+        Command::Fleet(command) => fleet::run(client, &command, format),
+        Command::Node(command) => node::run(&client()?, &command, format),
+        Command::Quarantine(command) => quarantine::run(&client()?, &command, format),
+        Command::Token(command) => token::run(&client()?, &command, format),
+        Command::Audit(command) => audit::run(connection, arguments.names_nodes, &command, format),
+        Command::Whoami => token::who_am_i(&client()?, format),
+        Command::Schema => schema(format),
+        Command::Demo(demo) => demo::run(&demo),
+        Command::Completions { shell } => {
+            let mut script = Vec::new();
+            clap_complete::generate(shell, &mut Arguments::command(), "skein", &mut script);
+            output::print(&String::from_utf8(script).context("the completions are no text")?)?;
+            Ok(Exit::Success)
+        }
+    }
+}

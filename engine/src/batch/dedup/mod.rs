@@ -1,0 +1,12 @@
+//! Finds duplicate rows.
+//!
+//! `exact` does it within one batch. Where duplicates may lie in different batches, two stages come before the writing:
+//! `identify` writes the key of each row, `resolve` chooses the rows to drop, and `duplicate_rows` reads that choice.
+
+pub(crate) mod duplicate_rows;
+pub(crate) mod exact;
+pub(crate) mod identify;
+mod identity;
+pub(crate) mod order;
+pub(crate) mod resolve;
+mod scratch;

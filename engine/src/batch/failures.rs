@@ -1,0 +1,40 @@
+//! The failures that several stages of a batch share.
+
+use arrow::buffer::BooleanBuffer;
+use skein_protocol::data_plane::Failure;
+use skein_protocol::plan::Plan;
+use skein_protocol::problem::{Code, Problem};
+
+use super::input::Place;
+use super::work::Work;
+use crate::checksum::ChecksumError;
+use crate::transform::TransformError;
+
+/// The failure of a row that cannot be transformed, with its file and number. `keep` says which rows of the record batch
+/// at `place` the transform was given.
+pub(crate) fn placed(work: &Work<'_>, error: TransformError, place: Place, keep: Option<&BooleanBuffer>) -> Failure {
+    let row = error.row().map(|row| match keep {
+        None => row,
+        Some(keep) => keep.set_indices().nth(row).unwrap_or(row),
+    });
+    let path = work.plan().source.files.get(place.file as usize).map_or("", |file| file.path.as_str());
+    let text = match row {
+        Some(row) => format!("row {} of {path}", place.row + row as u64 + 1),
+        None => format!("in {path}, rows from {}", place.row + 1),
+    };
+    error.into_failure(work.plan(), Some(&text))
+}
+
+/// The failure of a checksum that cannot be computed.
+pub(crate) fn refused(work: &Work<'_>, error: ChecksumError) -> Failure {
+    Failure::permanent(Problem::from(error).of(&work.plan().source.dataset))
+}
+
+/// A staged file is not what was written. Another attempt writes new files.
+pub(crate) fn changed(plan: &Plan, place: &str, why: &str) -> Failure {
+    let next = "The batch is tried again with new files; if it goes on, check the disk below the target's warehouse";
+    Failure::transient(
+        Problem::new(Code::StagedFileChanged, format!("{place} cannot be read back"), why, next)
+            .of(&plan.source.dataset),
+    )
+}

@@ -1,0 +1,109 @@
+//! Reads a batch's source files as record batches, one partition after the other.
+
+use std::collections::BTreeMap;
+
+use arrow::array::RecordBatch;
+use skein_protocol::data_plane::Failure;
+use skein_protocol::evidence::ColumnReading;
+use skein_protocol::plan::BatchInput;
+
+use super::work::{Counters, Work};
+use crate::failure::internal;
+use crate::source::{InputReader, read_input};
+
+/// How values were read, by column of the source.
+pub(crate) type Readings = BTreeMap<String, ColumnReading>;
+
+/// Where a record batch lies in the source.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Place {
+    /// Position in the plan's list of files.
+    pub(super) file: u32,
+    /// The first row's number in the whole file.
+    pub(super) row: u64,
+}
+
+/// The record batches of a batch's inputs, those of one partition together.
+pub(crate) struct Sources<'a> {
+    work: &'a Work<'a>,
+    inputs: std::vec::IntoIter<BatchInput>,
+    reader: Option<(InputReader, Place)>,
+    /// Rows that the footers promise; absent once a file has none.
+    pub(super) footer_rows: Option<u64>,
+    /// How values were read, by column of the source.
+    pub(super) readings: Readings,
+}
+
+impl<'a> Sources<'a> {
+    pub(super) fn new(work: &'a Work<'a>) -> Result<Self, Failure> {
+        let files = &work.plan().source.files;
+        let partition = |input: &BatchInput| files.get(input.file as usize).map(|file| file.partition.as_slice());
+        let mut inputs = work.batch()?.inputs.clone();
+        inputs.sort_by(|one, other| {
+            partition(one)
+                .cmp(&partition(other))
+                .then(one.file.cmp(&other.file))
+                .then(one.row_groups.cmp(&other.row_groups))
+        });
+        Ok(Self { work, inputs: inputs.into_iter(), reader: None, footer_rows: Some(0), readings: Readings::new() })
+    }
+
+    /// The next record batch that has rows.
+    pub(super) fn next(&mut self) -> Result<Option<(RecordBatch, Place)>, Failure> {
+        loop {
+            self.work.cancel.check()?;
+            let Some((reader, place)) = &mut self.reader else {
+                let Some(input) = self.inputs.next() else { return Ok(None) };
+                self.open(input)?;
+                continue;
+            };
+            match reader.next().transpose()? {
+                None => self.close(),
+                Some(batch) if batch.num_rows() == 0 => {}
+                Some(batch) => {
+                    let here = *place;
+                    place.row += batch.num_rows() as u64;
+                    Counters::add(&self.work.counters.rows_read, batch.num_rows() as u64);
+                    return Ok(Some((batch, here)));
+                }
+            }
+        }
+    }
+
+    fn open(&mut self, input: BatchInput) -> Result<(), Failure> {
+        let plan = self.work.plan();
+        if let Some(file) = plan.source.files.get(input.file as usize) {
+            self.work.telling.reading(0, &file.path);
+        }
+        let reader = read_input(self.work.files, plan, &input, self.work.batch_rows)?;
+        self.footer_rows = self.footer_rows.zip(reader.footer_rows()).map(|(sum, rows)| sum + rows);
+        let file = plan
+            .source
+            .files
+            .get(input.file as usize)
+            .ok_or_else(|| internal("reading a batch", "the plan has no such file"))?;
+        let (mut row, mut bytes) = (0, file.bytes);
+        if let Some((first, count)) = input.row_groups {
+            let rows = |groups: &[u64]| groups.iter().sum::<u64>();
+            let (first, end) = (first as usize, first as usize + count as usize);
+            let groups = file
+                .row_groups
+                .get(..end)
+                .ok_or_else(|| internal("reading a batch", "a file has fewer row groups than planned"))?;
+            row = rows(&groups[..first]);
+            let share =
+                u128::from(bytes) * u128::from(rows(&groups[first..])) / u128::from(rows(&file.row_groups).max(1));
+            bytes = u64::try_from(share).unwrap_or(bytes);
+        }
+        Counters::add(&self.work.counters.bytes_read, bytes);
+        self.reader = Some((reader, Place { file: input.file, row }));
+        Ok(())
+    }
+
+    fn close(&mut self) {
+        let Some((reader, _)) = self.reader.take() else { return };
+        for (column, reading) in reader.unparsable() {
+            self.readings.entry(column).or_default().merge(&reading);
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! Sums over the kept rows: what reading the files back must find.
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::evidence::RowSum;
+
+use super::extremes::Columns;
+use super::layout::Layout;
+use super::rows::add;
+use crate::batch::failures::refused;
+use crate::batch::work::Work;
+use crate::checksum::RowHasher;
+use crate::failure::internal;
+use crate::types::source_schema;
+
+/// What must be found: sums over the kept rows as they were given to the files.
+pub(crate) struct Expected {
+    pub(crate) lossless: RowSum,
+    pub(crate) rows: RowSum,
+    pub(crate) columns: Columns,
+}
+
+/// Computes what must be found, and nothing twice.
+pub(crate) struct Expecting {
+    summed: bool,
+    all_source_is_lossless: bool,
+    all_target_is_lossless: bool,
+    lossless: RowHasher,
+    target: RowHasher,
+    pub(super) expected: Expected,
+}
+
+impl Expecting {
+    pub(crate) fn new(work: &Work<'_>, layout: &Layout, summed: bool) -> Result<Self, Failure> {
+        let plan = work.plan();
+        let source = source_schema(&plan.source.columns);
+        let target = crate::iceberg::schema::writer_schema(&plan.target);
+        let refused = |error| refused(work, error);
+        Ok(Self {
+            summed,
+            all_source_is_lossless: layout.all_source_is_lossless(),
+            all_target_is_lossless: layout.all_target_is_lossless(),
+            lossless: RowHasher::new(&source, &layout.lossless_source).map_err(refused)?,
+            target: RowHasher::new(&target, &layout.target).map_err(refused)?,
+            expected: Expected {
+                lossless: RowSum::default(),
+                rows: RowSum::default(),
+                columns: Columns::new(plan.target.columns.len(), plan.checks.min_max),
+            },
+        })
+    }
+
+    pub(crate) fn add(&mut self, work: &Work<'_>, kept: &super::rows::Kept<'_>) -> Result<(), Failure> {
+        let expected = &mut self.expected;
+        let rows = kept.target.num_rows();
+        let columns = expected.columns.add(kept.target.columns());
+        columns.map_err(|error| internal("looking at columns", error.to_string()))?;
+        if !self.summed {
+            expected.lossless.rows += rows as u64;
+            expected.rows.rows += rows as u64;
+            return Ok(());
+        }
+        let before = expected.lossless.sum.0;
+        if self.all_source_is_lossless {
+            // The passage has hashed these rows already, over the same columns.
+            add(&mut expected.lossless, kept.hashes, rows);
+        } else {
+            self.lossless.add(kept.source, &mut expected.lossless).map_err(|error| refused(work, error))?;
+        }
+        if self.all_target_is_lossless {
+            // Conversions that lose nothing keep a row's hash: what must be found is known before them.
+            expected.rows.rows += rows as u64;
+            expected.rows.sum.0 = expected.rows.sum.0.wrapping_add(expected.lossless.sum.0.wrapping_sub(before));
+        } else {
+            self.target.add(kept.target, &mut expected.rows).map_err(|error| refused(work, error))?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,134 @@
+//! The writing stage: every kept row into data files, every file read back.
+//!
+//! In: source files, and rows that lose from a stage before. Out: staged data files and the batch's evidence. Holds: which
+//! sums are computed once because they are the same. Not here: the passage (`rows`), files (`sink`), reading (`read_back`).
+
+mod expected;
+mod extremes;
+mod layout;
+mod read_back;
+mod rows;
+mod sink;
+mod sorter;
+mod witness;
+
+use arrow::error::ArrowError;
+use skein_protocol::data_plane::{BatchResult, Failure, StagedFile};
+use skein_protocol::evidence::{BatchEvidence, ColumnEvidence, ColumnReading, RuleCheck};
+use skein_protocol::plan::{Origin, Rule};
+
+use super::input::Readings;
+use super::work::Work;
+use crate::failure::internal;
+use expected::{Expected, Expecting};
+use extremes::Columns;
+use layout::Layout;
+use read_back::Found;
+use rows::{Passage, Passed};
+use sink::Sink;
+
+/// Runs a writing batch.
+pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
+    let (files, passed, expected) = write_files(work)?;
+    let evidence = prove(work, &files, passed, expected)?;
+    Ok(BatchResult { files, evidence })
+}
+
+/// Whether the plan wants checksums.
+fn is_summed(work: &Work<'_>) -> bool {
+    work.plan().checks.batch_checksum || work.plan().checks.final_checksum
+}
+
+/// The first half: reads and writes.
+pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<(Vec<StagedFile>, Passed<'a>, Expected), Failure> {
+    let plan = work.plan();
+    let summed = is_summed(work);
+    let layout = Layout::of(plan);
+    let mut sink = Sink::new(work)?;
+    let mut expecting = Expecting::new(work, &layout, summed)?;
+    let passage = Passage::new(work, summed)?;
+    let passed = passage.run(|kept| {
+        expecting.add(work, kept)?;
+        sink.write(kept.target)
+    })?;
+    Ok((sink.finish()?, passed, expecting.expected))
+}
+
+/// The second half: reads back and compares.
+pub(super) fn prove(
+    work: &Work<'_>,
+    files: &[StagedFile],
+    passed: Passed<'_>,
+    expected: Expected,
+) -> Result<BatchEvidence, Failure> {
+    let plan = work.plan();
+    let summed = is_summed(work);
+    let layout = Layout::of(plan);
+    let exact = plan.rules.iter().find(|rule| rule.rule == Rule::DropExactDuplicates);
+    // Over several batches, equal rows may be in different ones: the resolving stage has the check then.
+    let exact = exact.filter(|_| work.request.batch.stage.0 == 0 && summed && layout.target_tells_source_apart());
+    let found = if summed || plan.checks.nulls || plan.checks.min_max {
+        read_back::read_back(work, files, &layout, summed, exact.is_some())?
+    } else {
+        read_back::count(work, files, &expected)?
+    };
+    let mut rules = passed.checks;
+    if let (Some(rule), Some(distinct)) = (exact, found.distinct) {
+        rules.push(RuleCheck {
+            rule: rule.id.clone(),
+            checked: format!(
+                "each of {} rows in the files is different from all others of its partition",
+                found.rows.rows
+            ),
+            holds: distinct == found.rows.rows,
+            found: format!("{distinct} different rows"),
+        });
+    }
+    let differs = summed && (expected.rows != found.rows || expected.lossless != found.lossless);
+    let first_difference = if differs { read_back::first_difference(work, files, &layout)? } else { None };
+    Ok(BatchEvidence {
+        footer_rows: passed.footer_rows,
+        source: passed.source,
+        removed: passed.removed,
+        kept: passed.kept,
+        lossless_source: expected.lossless,
+        lossless_target: found.lossless,
+        expected: expected.rows,
+        found: found.rows,
+        columns: columns(work, &expected, &found, &passed.readings)
+            .map_err(|error| internal("comparing columns", error.to_string()))?,
+        spark: passed.spark,
+        rules,
+        first_difference,
+        summed,
+        witness: passed.witness.zip(found.witness).map(|(source, table)| source.join(table)),
+    })
+}
+
+fn columns(
+    work: &Work<'_>,
+    expected: &Expected,
+    found: &Found,
+    readings: &Readings,
+) -> Result<Vec<ColumnEvidence>, ArrowError> {
+    let extremes =
+        |columns: &Columns, at: usize| columns.extremes.get(at).map_or(Ok((None, None)), |extremes| extremes.texts());
+    let columns = work.plan().target.columns.iter().enumerate().map(|(at, column)| {
+        let (min_expected, max_expected) = extremes(&expected.columns, at)?;
+        let (min_found, max_found) = extremes(&found.columns, at)?;
+        Ok(ColumnEvidence {
+            column: column.name.clone(),
+            nulls_expected: expected.columns.nulls[at],
+            nulls_found: found.columns.nulls[at],
+            min_expected,
+            min_found,
+            max_expected,
+            max_found,
+            reading: match &column.origin {
+                Origin::Source { column } => readings.get(column).cloned().unwrap_or_default(),
+                Origin::Constant { .. } => ColumnReading::default(),
+            },
+        })
+    });
+    columns.collect()
+}

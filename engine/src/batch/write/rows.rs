@@ -1,0 +1,318 @@
+//! One passage of a batch's rows: read, summed, filtered, freed of duplicates, transformed.
+//!
+//! In: the batch's inputs. Out: the kept rows, before and after the transform, batch after batch; the sums over the source's
+//! columns. Holds: which rows are kept. Not here: what becomes of them (`write`), other columns' sums.
+//!
+//! A passage can be made twice (a difference is looked up in a second one) and keeps the same rows each time.
+
+use arrow::array::{BooleanArray, RecordBatch};
+use arrow::buffer::BooleanBuffer;
+use arrow::compute::{filter_record_batch, not};
+use skein_protocol::data_plane::Failure;
+use skein_protocol::evidence::{Removed, RowSum, RuleCheck, SparkSum};
+use skein_protocol::plan::Rule;
+use skein_protocol::types::DataType;
+
+use super::witness::WitnessRows;
+use crate::batch::dedup::duplicate_rows::Losers;
+use crate::batch::dedup::exact::Duplicates;
+use crate::batch::failures::{placed, refused};
+use crate::batch::input::{Place, Readings, Sources};
+use crate::batch::work::Work;
+use crate::checksum::{RowComparer, RowHasher, SparkHasher};
+use crate::failure::internal;
+use crate::transform::Transform;
+
+/// Rows that are kept, from one record batch.
+pub(crate) struct Kept<'a> {
+    /// The source's columns.
+    pub(crate) source: &'a RecordBatch,
+    /// `row128` of each, if the passage sums.
+    pub(crate) hashes: &'a [u128],
+    /// The target's columns.
+    pub(crate) target: &'a RecordBatch,
+}
+
+/// How rows that repeat others are found.
+enum Removal {
+    Nothing,
+    Here(Box<Duplicates>),
+    Before(Losers),
+}
+
+/// The passage, and what it has seen.
+pub(crate) struct Passage<'a> {
+    work: &'a Work<'a>,
+    transform: Transform,
+    removal: Removal,
+    summed: bool,
+    hasher: RowHasher,
+    spark: Option<(SparkHasher, SparkSum)>,
+    witness: Option<WitnessRows<'a>>,
+    source: RowSum,
+    kept: RowSum,
+    /// For each of the plan's rules.
+    removed: Vec<RowSum>,
+    filter_check: FilterCheck,
+    partition: Option<u32>,
+    hashes: Vec<u128>,
+}
+
+/// What a passage has seen, all rows gone by.
+pub(crate) struct Passed<'a> {
+    pub(crate) footer_rows: Option<u64>,
+    pub(crate) source: RowSum,
+    pub(crate) removed: Vec<Removed>,
+    pub(crate) kept: RowSum,
+    pub(crate) spark: Option<SparkSum>,
+    pub(crate) witness: Option<WitnessRows<'a>>,
+    pub(crate) checks: Vec<RuleCheck>,
+    pub(crate) readings: Readings,
+}
+
+#[derive(Default)]
+struct FilterCheck {
+    kept_failing: u64,
+    removed_passing: u64,
+}
+
+impl<'a> Passage<'a> {
+    /// A passage that computes sums, or counts only.
+    pub(crate) fn new(work: &'a Work<'a>, summed: bool) -> Result<Self, Failure> {
+        let plan = work.plan();
+        let transform = Transform::new(plan).map_err(|error| error.into_failure(plan, None))?;
+        let schema = transform.source_schema().clone();
+        let all: Vec<usize> = (0..schema.fields().len()).collect();
+        let hasher = RowHasher::new(&schema, &all).map_err(|error| refused(work, error))?;
+        let spark = if plan.checks.spark64 {
+            let padded = |column: &usize| matches!(plan.source.columns[*column].data_type, DataType::Char { .. });
+            let padded: Vec<usize> = all.iter().copied().filter(padded).collect();
+            let spark = SparkHasher::new(&schema, &all).map_err(|error| refused(work, error))?;
+            Some((spark.with_char_columns(&padded), SparkSum::default()))
+        } else {
+            None
+        };
+        let comparer = RowComparer::new(&schema, &all).map_err(|error| refused(work, error))?;
+        let removal = removal(work, comparer)?;
+        Ok(Self {
+            work,
+            transform,
+            removal,
+            summed,
+            hasher,
+            spark,
+            witness: WitnessRows::of_source(work),
+            source: RowSum::default(),
+            kept: RowSum::default(),
+            removed: vec![RowSum::default(); plan.rules.len()],
+            filter_check: FilterCheck::default(),
+            partition: None,
+            hashes: Vec::new(),
+        })
+    }
+
+    /// Lets all rows pass; `take` gets the kept ones.
+    pub(crate) fn run(mut self, mut take: impl FnMut(&Kept<'_>) -> Result<(), Failure>) -> Result<Passed<'a>, Failure> {
+        let mut sources = Sources::new(self.work)?;
+        while let Some((batch, place)) = sources.next()? {
+            self.begin(place);
+            self.pass(&batch, place, &mut take)?;
+        }
+        Ok(self.passed(sources))
+    }
+
+    /// Tells the search for duplicates when a partition begins.
+    fn begin(&mut self, place: Place) {
+        let files = &self.work.plan().source.files;
+        let partition = |file: u32| files.get(file as usize).map(|file| &file.partition);
+        let Removal::Here(duplicates) = &mut self.removal else { return };
+        if self.partition.is_none_or(|before| partition(before) != partition(place.file)) {
+            let here = self.work.request.plan.batch(self.work.request.batch).map_or(&[][..], |batch| &batch.inputs);
+            let here = here.iter().filter(|input| partition(input.file) == partition(place.file));
+            duplicates.begin_partition(here.filter_map(|input| files.get(input.file as usize)?.rows).sum());
+        }
+        self.partition = Some(place.file);
+    }
+
+    fn pass(
+        &mut self,
+        batch: &RecordBatch,
+        place: Place,
+        take: &mut impl FnMut(&Kept<'_>) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let rows = batch.num_rows();
+        if self.summed || matches!(self.removal, Removal::Here(_)) {
+            self.hasher.hash(batch, &mut self.hashes).map_err(|error| refused(self.work, error))?;
+        }
+        add(&mut self.source, &self.hashes, rows);
+        if let Some((hasher, sum)) = &mut self.spark {
+            hasher.add(batch, sum).map_err(|error| refused(self.work, error))?;
+        }
+        if let Some(witness) = self.witness.as_mut().filter(|witness| witness.is_of_all_rows()) {
+            witness.add_of_file(self.work, batch, place.file)?;
+        }
+        let mut keep = self.filter(batch, place)?;
+        self.remove(place, rows, &mut keep)?;
+        let compacted;
+        let kept = match &keep {
+            None => batch,
+            Some(keep) => {
+                let mask = BooleanArray::new(keep.clone(), None);
+                compacted = filter_record_batch(batch, &mask)
+                    .map_err(|error| internal("leaving rows out", error.to_string()))?;
+                if !self.hashes.is_empty() {
+                    let mut kept = keep.iter();
+                    self.hashes.retain(|_| kept.next().unwrap_or(false));
+                }
+                &compacted
+            }
+        };
+        add(&mut self.kept, &self.hashes, kept.num_rows());
+        if let Removal::Here(duplicates) = &mut self.removal {
+            duplicates.end_batch(batch, kept)?;
+        }
+        self.check_kept(kept, place)?;
+        if kept.num_rows() == 0 {
+            return Ok(());
+        }
+        if let Some(witness) = self.witness.as_mut().filter(|witness| !witness.is_of_all_rows()) {
+            witness.add_of_file(self.work, kept, place.file)?;
+        }
+        let target = self.transform.apply(kept).map_err(|error| placed(self.work, error, place, keep.as_ref()))?;
+        take(&Kept { source: kept, hashes: &self.hashes, target: &target })
+    }
+
+    /// Which rows the filter keeps; nothing if it keeps all. Looks at those that it removes once more.
+    fn filter(&mut self, batch: &RecordBatch, place: Place) -> Result<Option<BooleanBuffer>, Failure> {
+        let Some((_, filter)) = self.transform.filter() else { return Ok(None) };
+        let mask = filter.mask(batch).map_err(|error| placed(self.work, error, place, None))?;
+        if mask.true_count() == mask.len() {
+            return Ok(None);
+        }
+        let others = not(&mask).and_then(|others| filter_record_batch(batch, &others));
+        let others = others.map_err(|error| internal("filtering rows", error.to_string()))?;
+        let again = filter.mask(&others).map_err(|error| placed(self.work, error, place, None))?;
+        self.filter_check.removed_passing += again.true_count() as u64;
+        let keep = mask.values().clone();
+        let rule = self.work.plan().rules.iter().position(|rule| matches!(rule.rule, Rule::Filter { .. }));
+        let removed = rule
+            .and_then(|rule| self.removed.get_mut(rule))
+            .ok_or_else(|| internal("filtering rows", "the plan has no filter"))?;
+        removed.rows += others.num_rows() as u64;
+        for (hash, keep) in self.hashes.iter().zip(keep.iter()) {
+            removed.sum.0 = removed.sum.0.wrapping_add(if keep { 0 } else { *hash });
+        }
+        Ok(Some(keep))
+    }
+
+    /// Takes rows that repeat others, or were found to lose, out of `keep`.
+    fn remove(&mut self, place: Place, rows: usize, keep: &mut Option<BooleanBuffer>) -> Result<(), Failure> {
+        let stays = |keep: &Option<BooleanBuffer>, row: usize| keep.as_ref().is_none_or(|keep| keep.value(row));
+        let mut gone = Vec::new();
+        match &mut self.removal {
+            Removal::Nothing => return Ok(()),
+            Removal::Here(duplicates) => {
+                let rule =
+                    self.work.plan().rules.iter().position(|rule| rule.id == duplicates.rule).unwrap_or(usize::MAX);
+                for (row, hash) in self.hashes.iter().enumerate() {
+                    if stays(keep, row) && !duplicates.is_first(row, *hash) {
+                        gone.push((row, rule));
+                    }
+                }
+            }
+            Removal::Before(losers) => {
+                for loser in losers.of(place.file, place.row, place.row + rows as u64) {
+                    let row = usize::try_from(loser.row() - place.row).expect("less than the rows of a record batch");
+                    if !stays(keep, row) {
+                        return Err(internal("leaving rows out", "a row that the filter removes was identified"));
+                    }
+                    gone.push((row, loser.rule()));
+                }
+            }
+        }
+        if gone.is_empty() {
+            return Ok(());
+        }
+        for (row, rule) in &gone {
+            let removed = self
+                .removed
+                .get_mut(*rule)
+                .ok_or_else(|| internal("leaving rows out", "no rule removes these rows"))?;
+            removed.rows += 1;
+            removed.sum.0 = removed.sum.0.wrapping_add(self.hashes.get(*row).copied().unwrap_or(0));
+        }
+        let mut next = gone.iter().map(|(row, _)| *row).peekable();
+        *keep = Some(BooleanBuffer::collect_bool(rows, |row| next.next_if_eq(&row).is_none() && stays(keep, row)));
+        Ok(())
+    }
+
+    /// Asks the filter again, of the rows that are written.
+    fn check_kept(&mut self, kept: &RecordBatch, place: Place) -> Result<(), Failure> {
+        if let Some((_, filter)) = self.transform.filter() {
+            let again = filter.mask(kept).map_err(|error| placed(self.work, error, place, None))?;
+            self.filter_check.kept_failing += (again.len() - again.true_count()) as u64;
+        }
+        Ok(())
+    }
+
+    fn passed(mut self, sources: Sources<'_>) -> Passed<'a> {
+        let rules = &self.work.plan().rules;
+        let mut checks = Vec::new();
+        if let Some((rule, _)) = self.transform.filter() {
+            let FilterCheck { kept_failing, removed_passing } = self.filter_check;
+            checks.push(RuleCheck {
+                rule: rule.to_owned(),
+                checked: "no row that is kept fails it, and no row that is removed passes it".to_owned(),
+                holds: kept_failing == 0 && removed_passing == 0,
+                found: format!("{kept_failing} kept rows fail, {removed_passing} removed rows pass"),
+            });
+        }
+        if let Removal::Here(duplicates) = &mut self.removal {
+            duplicates.end_partition();
+            checks.extend(duplicates.checks());
+        }
+        let removed = rules.iter().zip(self.removed).map(|(rule, rows)| Removed { rule: rule.id.clone(), rows });
+        Passed {
+            footer_rows: sources.footer_rows,
+            source: self.source,
+            removed: removed.collect(),
+            kept: self.kept,
+            spark: self.spark.map(|(_, sum)| sum),
+            witness: self.witness,
+            checks,
+            readings: sources.readings,
+        }
+    }
+}
+
+/// How the plan's duplicates are found in this batch.
+fn removal(work: &Work<'_>, comparer: RowComparer) -> Result<Removal, Failure> {
+    let plan = work.plan();
+    if work.request.batch.stage.0 > 0 {
+        return Losers::read(work).map(Removal::Before);
+    }
+    let mut removal = Removal::Nothing;
+    for rule in &plan.rules {
+        match (&rule.rule, &removal) {
+            (Rule::Filter { .. }, _) => {}
+            (Rule::DropExactDuplicates, Removal::Nothing) => {
+                removal = Removal::Here(Box::new(Duplicates::new(work, &rule.id, comparer.clone())))
+            }
+            // A second time there is nothing to be found.
+            (Rule::DropExactDuplicates, _) => {}
+            (Rule::KeepOne { .. }, _) => {
+                return Err(internal(
+                    "preparing a batch",
+                    "rows of one key are resolved in stages of their own, which the plan lacks",
+                ));
+            }
+        }
+    }
+    Ok(removal)
+}
+
+/// Adds hashed rows to `sum`; without hashes, only their number.
+pub(crate) fn add(sum: &mut RowSum, hashes: &[u128], rows: usize) {
+    sum.rows += rows as u64;
+    sum.sum.0 = hashes.iter().fold(sum.sum.0, |sum, hash| sum.wrapping_add(*hash));
+}

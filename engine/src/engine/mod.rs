@@ -1,0 +1,368 @@
+//! The engine: the one implementation of `DataPlane` that moves bytes.
+//!
+//! In: a node's connections, requests. Out: answers of the parts that do the work. Holds: open catalogs and sources, counters.
+//! Not here: the work itself (`source`, `batch`, `iceberg`, `script`).
+//!
+//! Everything that blocks runs on threads of the runtime that are made for it. A caller that goes away stops its work
+//! between two record batches. A panic in the work becomes a failure of that call alone.
+//! What decodes foreign files runs in processes of its own where the engine has workers (`worker`), else here.
+
+mod serve;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use async_trait::async_trait;
+use skein_protocol::connection::{Connection, Connections};
+use skein_protocol::data_plane::{
+    BatchRequest, BatchResult, Class, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable,
+    ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable,
+    TableReading, TombstoneRequest, WitnessRequest,
+};
+use skein_protocol::ids::{ConnectionName, TableName};
+use skein_protocol::inspection::{Inspection, SourceFile, TargetState};
+use skein_protocol::plan::Plan;
+use skein_protocol::problem::{Code, Problem};
+use skein_protocol::witness::Answer;
+
+use crate::batch::{self, Counters, Work};
+use crate::blocking::blocking;
+use crate::failure::{internal, of_io};
+use crate::files::{Files, ObjectStores, Vended};
+use crate::hiveserver2::{LegacyServer, no_server};
+use crate::iceberg::catalog::{self, Catalog};
+use crate::iceberg::names::BESIDE;
+use crate::iceberg::read::{self, Scan};
+use crate::iceberg::{collect, stage, tombstone};
+use crate::io_runtime::IoRuntime;
+use crate::metrics::EngineMetrics;
+use crate::progress::Telling;
+use crate::script;
+use crate::settings::EngineSettings;
+use crate::source::{HiveSource, IcebergSource, Source};
+use crate::worker::{WorkerProgram, Workers};
+pub use serve::serve;
+
+/// Folders that are tried for one table: as many runs may have broken off.
+const MOST_FOLDERS: usize = 8;
+
+/// Moves bytes between the connections of one node.
+#[derive(Debug)]
+pub struct Engine {
+    sources: BTreeMap<ConnectionName, Result<Arc<Source>, Failure>>,
+    targets: BTreeMap<ConnectionName, Result<Arc<Target>, Failure>>,
+    legacy: BTreeMap<ConnectionName, Arc<LegacyServer>>,
+    files: Files,
+    fsyncs: Arc<AtomicU64>,
+    counters: Arc<Counters>,
+    settings: EngineSettings,
+    telling: Telling,
+    /// Processes that decode foreign files; none: this one does.
+    workers: Option<Arc<Workers>>,
+}
+
+/// A target connection.
+#[derive(Debug)]
+struct Target {
+    warehouse: String,
+    catalog: Arc<dyn Catalog>,
+}
+
+impl Engine {
+    /// An engine over `connections` that does everything in this process. Nothing is opened yet.
+    #[must_use]
+    pub fn new(connections: Connections, settings: EngineSettings) -> Self {
+        let fsyncs = Arc::new(AtomicU64::new(0));
+        let runtime = Arc::new(IoRuntime::default());
+        let mut objects = ObjectStores::new(Arc::clone(&runtime), connections.values());
+        for connection in connections.values() {
+            if let Connection::Iceberg(config) = connection
+                && let Some(vendor) = catalog::vendor_of(config, &runtime)
+            {
+                objects.vend(&config.warehouse, &config.storage, vendor);
+            }
+        }
+        let files = Files::with_objects(Arc::clone(&fsyncs), Arc::new(objects));
+        let (mut sources, mut targets, mut legacy) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        for (name, connection) in connections {
+            match connection {
+                Connection::HiveFiles(config) => {
+                    let source = HiveSource::new(name.clone(), config, files.clone());
+                    sources.insert(name, Ok(Arc::new(Source::Hive(source))));
+                }
+                Connection::HiveMetastore(config) => {
+                    let source = HiveSource::of_metastore(name.clone(), config, files.clone());
+                    sources.insert(name, Ok(Arc::new(Source::Hive(source))));
+                }
+                Connection::Iceberg(config) => {
+                    let catalog = catalog::of(&config, &files, &runtime);
+                    let source = catalog.clone().map(|catalog| {
+                        let source = IcebergSource::new(name.clone(), &config, catalog, files.clone());
+                        Arc::new(Source::Iceberg(source))
+                    });
+                    sources.insert(name.clone(), source);
+                    let warehouse = config.warehouse.trim_end_matches('/').to_owned();
+                    targets.insert(name, catalog.map(|catalog| Arc::new(Target { warehouse, catalog })));
+                }
+                Connection::HiveServer2(config) => {
+                    legacy.insert(name, Arc::new(LegacyServer::new(config, Arc::clone(&runtime))));
+                }
+            }
+        }
+        let (counters, telling) = (Arc::default(), Telling::default());
+        Self { sources, targets, legacy, files, fsyncs, counters, settings, telling, workers: None }
+    }
+
+    /// An engine over `connections` that decodes foreign files in processes that run `program`: what ends a decoder fails
+    /// the call that it was for. They are started when they are needed.
+    ///
+    /// # Errors
+    /// When the connections cannot be told to another process.
+    pub fn isolated(
+        connections: Connections,
+        settings: EngineSettings,
+        program: WorkerProgram,
+    ) -> std::io::Result<Self> {
+        let workers = Workers::new(program, &connections, settings)?;
+        Ok(Self { workers: Some(Arc::new(workers)), ..Self::new(connections, settings) })
+    }
+
+    /// The same engine, which tells what it reads.
+    #[must_use]
+    pub(crate) fn telling(mut self, telling: Telling) -> Self {
+        for source in self.sources.values_mut().flatten() {
+            if let Some(source) = Arc::get_mut(source) {
+                source.tell(telling.clone());
+            }
+        }
+        self.telling = telling;
+        self
+    }
+
+    /// Looks at a table in this process; `target` is passed on.
+    pub(crate) async fn inspect_source(
+        &self,
+        connection: &ConnectionName,
+        dataset: TableName,
+        target: TargetState,
+    ) -> Result<Inspection, Failure> {
+        let source = self.source(connection)?;
+        blocking("inspecting a table", move |_| source.inspect(&dataset, target)).await
+    }
+
+    /// Takes what a catalog gave out for the table at `location` from the process that asked.
+    pub(crate) fn take_credentials(&self, location: &str, vended: Vended) -> std::io::Result<()> {
+        self.files.take_credentials(location, vended)
+    }
+
+    /// Counts what a worker has done.
+    fn count(&self, moved: EngineMetrics) {
+        Counters::add(&self.counters.rows_read, moved.rows_read);
+        Counters::add(&self.counters.bytes_read, moved.bytes_read);
+        Counters::add(&self.counters.rows_written, moved.rows_written);
+        Counters::add(&self.counters.bytes_written, moved.bytes_written);
+        Counters::add(&self.counters.rows_read_back, moved.rows_read_back);
+        Counters::add(&self.fsyncs, moved.fsyncs);
+    }
+
+    /// What the engine has done since it was made.
+    #[must_use]
+    pub fn metrics(&self) -> EngineMetrics {
+        let of = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+        EngineMetrics {
+            rows_read: of(&self.counters.rows_read),
+            bytes_read: of(&self.counters.bytes_read),
+            rows_written: of(&self.counters.rows_written),
+            bytes_written: of(&self.counters.bytes_written),
+            rows_read_back: of(&self.counters.rows_read_back),
+            fsyncs: of(&self.fsyncs),
+        }
+    }
+
+    fn source(&self, name: &ConnectionName) -> Result<Arc<Source>, Failure> {
+        self.sources.get(name).cloned().unwrap_or_else(|| Err(self.unknown(name)))
+    }
+
+    fn target(&self, name: &ConnectionName) -> Result<Arc<Target>, Failure> {
+        if let Some(target) = self.targets.get(name) {
+            return target.clone();
+        }
+        if !self.sources.contains_key(name) {
+            return Err(self.unknown(name));
+        }
+        Err(Failure::permanent(Problem::new(
+            Code::ConnectionKind,
+            cannot_be_used(name),
+            "it is not of kind iceberg",
+            "Name a connection of kind iceberg",
+        )))
+    }
+
+    fn unknown(&self, name: &ConnectionName) -> Failure {
+        let known: Vec<&str> = self.sources.keys().map(|name| name.0.as_str()).collect();
+        let why = format!(
+            "this node's configuration has only {}",
+            if known.is_empty() { "none".to_owned() } else { known.join(", ") }
+        );
+        Failure::permanent(Problem::new(
+            Code::ConnectionUnknown,
+            cannot_be_used(name),
+            why,
+            "Correct the name, or add the connection to the node's configuration",
+        ))
+    }
+}
+
+fn cannot_be_used(name: &ConnectionName) -> String {
+    format!("The connection {name} cannot be used here")
+}
+
+/// The folder for a new table: `location`, or one beside it. Some catalogs give out credentials for empty folders alone, and an earlier
+/// run may have left files whose credentials nobody has any more.
+fn folder_with_credentials(files: &Files, location: String) -> Result<String, Failure> {
+    let mut refused = None;
+    for number in 0..MOST_FOLDERS {
+        let folder = if number == 0 { location.clone() } else { format!("{location}{BESIDE}{number}") };
+        match files.credentials(&folder) {
+            Ok(_) => return Ok(folder),
+            Err(error) => {
+                let failure = of_io("asking for credentials", &folder, &error);
+                if failure.class != Class::Permanent {
+                    return Err(failure);
+                }
+                refused.get_or_insert(failure);
+            }
+        }
+    }
+    Err(refused.unwrap_or_else(|| internal("asking for credentials", "no folder was tried")))
+}
+
+/// An effect of which nobody knows whether it happened, if its thread died.
+fn unclear<T>(outcome: Result<T, Failure>) -> Result<T, Failure> {
+    outcome.map_err(|failure| match failure.code() {
+        Code::Internal | Code::Interrupted => Failure::unknown(failure.problem),
+        _ => failure,
+    })
+}
+
+#[async_trait]
+impl DataPlane for Engine {
+    async fn select(&self, request: SelectRequest) -> Result<Vec<TableName>, Failure> {
+        let source = self.source(&request.connection)?;
+        blocking("listing tables", move |_| source.select()).await
+    }
+
+    async fn inspect(&self, request: InspectRequest) -> Result<Inspection, Failure> {
+        self.source(&request.connection)?;
+        let target = self.target(&request.target_connection)?;
+        let (name, files) = (request.target, self.files.clone());
+        let target = blocking("looking at a target's name", move |_| {
+            target.catalog.fit_for(&name)?;
+            let loaded = target.catalog.load(&name)?;
+            let occupied_by = loaded.filter(|table| !table.tombstone).map(|table| table.metadata_location);
+            let location = format!("{}/{}/{}", target.warehouse, name.database, name.table);
+            let location = if occupied_by.is_some() { location } else { folder_with_credentials(&files, location)? };
+            Ok(TargetState { location, occupied_by })
+        })
+        .await?;
+        match &self.workers {
+            Some(workers) => {
+                let (inspection, moved) = workers.inspect(request.connection, request.dataset, target).await;
+                self.count(moved);
+                inspection
+            }
+            None => self.inspect_source(&request.connection, request.dataset, target).await,
+        }
+    }
+
+    async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
+        let source = self.source(&plan.source.connection)?;
+        blocking("listing a source", move |_| source.list_files(&plan)).await
+    }
+
+    async fn run_batch(&self, request: BatchRequest) -> Result<BatchResult, Failure> {
+        if let Some(workers) = &self.workers {
+            let (files, plan) = (self.files.clone(), Arc::clone(&request.plan));
+            let vended = blocking("asking for credentials", move |_| {
+                let location = &plan.target.location;
+                files.credentials(location).map_err(|error| of_io("asking for credentials", location, &error))
+            });
+            let (result, moved) = workers.run_batch(&request, vended.await?).await;
+            self.count(moved);
+            return result;
+        }
+        let (files, counters, batch_rows) = (self.files.clone(), Arc::clone(&self.counters), self.settings.batch_rows);
+        let target = self.target(&request.plan.target.connection)?;
+        let telling = self.telling.clone();
+        let witness = request.plan.checks.witness.as_ref();
+        let legacy = witness.and_then(|witness| self.legacy.get(&witness.connection)).cloned();
+        blocking("running a batch", move |cancel| {
+            target.catalog.prepare(&request.plan.target.name)?;
+            let (request, files, counters, telling) = (&request, &files, &counters, &telling);
+            let legacy_engine = legacy.and_then(|legacy| legacy.engine());
+            let work = Work { request, files, cancel, counters, telling, batch_rows, legacy_engine };
+            batch::run_batch(&work)
+        })
+        .await
+    }
+
+    async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
+        let files = self.files.clone();
+        blocking("staging a table", move |_| stage::stage(&files, &request)).await
+    }
+
+    async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure> {
+        let (plan, location, memory) =
+            (Arc::clone(&request.plan), request.table.metadata_location.clone(), request.memory_bytes);
+        let from = self.files.clone();
+        let mut reading = blocking("reading a staged table", move |_| read::read_staged(&from, &request)).await?;
+        if !plan.checks.sql.is_empty() {
+            let (at, from) = (location.clone(), self.files.clone());
+            let schema =
+                blocking("reading a staged table", move |_| Ok(Scan::open(&from, &at, None)?.schema())).await?;
+            let from = self.files.clone();
+            let open = Arc::new(move || Ok(Box::new(Scan::open(&from, &location, None)?) as Box<_>));
+            let memory = usize::try_from(memory).unwrap_or(usize::MAX);
+            let checks = script::check_sql(&plan.checks.sql, plan.dialect, &schema, open, memory).await;
+            reading.checks =
+                checks.map_err(|failure| Failure { problem: failure.problem.of(&plan.source.dataset), ..failure })?;
+        }
+        Ok(reading)
+    }
+
+    async fn witness(&self, request: WitnessRequest) -> Result<Answer, Failure> {
+        let name = request.plan.checks.witness.as_ref().map(|witness| witness.connection.clone()).unwrap_or_default();
+        let server = self.legacy.get(&name).cloned().ok_or_else(|| no_server(&name))?;
+        server.ask(request).await
+    }
+
+    async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
+        let target = self.target(&request.connection)?;
+        unclear(blocking("registering a table", move |_| target.catalog.register(&request)).await)
+    }
+
+    async fn load(&self, connection: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
+        let target = self.target(&connection)?;
+        blocking("loading a table", move |_| target.catalog.load(&name)).await
+    }
+
+    async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
+        let files = self.files.clone();
+        blocking("staging a tombstone", move |_| tombstone::stage_tombstone(&files, &request)).await
+    }
+
+    async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure> {
+        let target = self.target(&request.connection)?;
+        unclear(blocking("replacing a table's metadata", move |_| target.catalog.replace(&request)).await)
+    }
+
+    async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {
+        let target = self.target(&request.connection)?;
+        let files = self.files.clone();
+        blocking("removing staged files", move |_| collect::collect(&files, &target.warehouse, &request)).await
+    }
+}
+
+#[cfg(test)]
+mod tests;

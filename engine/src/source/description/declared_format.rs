@@ -1,0 +1,100 @@
+//! The format that a table's SerDe and input format declare.
+
+use super::TableDescription;
+use super::known::classes::{self, Input, Serde};
+use crate::source::formats::kind::{Format, SelfTold};
+
+/// The format that a description names, if it names one.
+pub(crate) fn described(table: &TableDescription) -> Option<Format> {
+    of_classes(&table.serde, &table.input_format)
+}
+
+/// The format that the classes of SerDe and input format stand for; none if there are none.
+pub(crate) fn of_classes(serde_class: &Option<String>, input_format: &Option<String>) -> Option<Format> {
+    let serde = serde_class.as_deref().map(classes::serde);
+    let input = match input_format.as_deref().map(classes::input) {
+        // What is in the listed files, the SerDe says.
+        Some(Input::Lists) if serde.is_none() => Some(Input::Lines),
+        Some(Input::Lists) => None,
+        input => input,
+    };
+    Some(match (serde, input) {
+        (None, None) => return None,
+        (_, Some(Input::Kept(keeper))) => Format::Other(keeper.name().to_owned()),
+        // An input format decides how bytes become records, so it counts before the SerDe.
+        (_, Some(Input::Other(name))) => Format::Other(name),
+        // Spark reads such a table as Parquet; Hive cannot read it at all.
+        (Some(Serde::Parquet), None | Some(Input::Parquet | Input::Lines)) | (None, Some(Input::Parquet)) => {
+            Format::SelfTold(SelfTold::Parquet)
+        }
+        (Some(Serde::Orc) | None, Some(Input::Orc)) | (Some(Serde::Orc), None) => Format::SelfTold(SelfTold::Orc),
+        (Some(Serde::Avro) | None, Some(Input::Avro)) | (Some(Serde::Avro), None) => Format::SelfTold(SelfTold::Avro),
+        (Some(Serde::Delimited), None | Some(Input::Lines)) | (None, Some(Input::Lines)) => Format::Text,
+        (Some(Serde::OpenCsv), None | Some(Input::Lines)) => Format::OpenCsv,
+        (Some(Serde::Json), None | Some(Input::Lines)) => Format::JsonLines,
+        (Some(Serde::Other(name)), _) => Format::Other(name),
+        // Both are known, and do not belong together.
+        _ => {
+            let short = |class: &Option<String>| classes::short(class.as_deref().unwrap_or_default()).to_owned();
+            Format::Other(format!("{} over {}", short(serde_class), short(input_format)))
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_description_names_the_format() {
+        let hive = "org.apache.hadoop.hive";
+        let table = [
+            (
+                format!("{hive}.ql.io.parquet.serde.ParquetHiveSerDe"),
+                format!("{hive}.ql.io.parquet.MapredParquetInputFormat"),
+                Format::SelfTold(SelfTold::Parquet),
+            ),
+            (
+                format!("{hive}.serde2.lazy.LazySimpleSerDe"),
+                "org.apache.hadoop.mapred.TextInputFormat".to_owned(),
+                Format::Text,
+            ),
+            (
+                format!("{hive}.serde2.lazy.LazySimpleSerDe"),
+                "org.apache.hadoop.mapred.SequenceFileInputFormat".to_owned(),
+                Format::Other("SequenceFile".to_owned()),
+            ),
+            (
+                format!("{hive}.ql.io.orc.OrcSerde"),
+                format!("{hive}.ql.io.orc.OrcInputFormat"),
+                Format::SelfTold(SelfTold::Orc),
+            ),
+            (
+                format!("{hive}.serde2.avro.AvroSerDe"),
+                format!("{hive}.ql.io.avro.AvroContainerInputFormat"),
+                Format::SelfTold(SelfTold::Avro),
+            ),
+            (
+                format!("{hive}.serde2.OpenCSVSerde"),
+                "org.apache.hadoop.mapred.TextInputFormat".to_owned(),
+                Format::OpenCsv,
+            ),
+            (
+                format!("{hive}.serde2.RegexSerDe"),
+                "org.apache.hadoop.mapred.TextInputFormat".to_owned(),
+                Format::Other("RegexSerDe".to_owned()),
+            ),
+            (
+                format!("{hive}.serde2.columnar.LazyBinaryColumnarSerDe"),
+                format!("{hive}.ql.io.RCFileInputFormat"),
+                Format::Other("RCFile".to_owned()),
+            ),
+        ];
+        for (serde, input_format, format) in table {
+            let description =
+                TableDescription { serde: Some(serde), input_format: Some(input_format), ..Default::default() };
+            assert_eq!(described(&description), Some(format));
+        }
+        assert_eq!(described(&TableDescription::default()), None);
+    }
+}

@@ -1,0 +1,268 @@
+//! What keeps a table's rows where files in folders are not all there is: Delta Lake, Hudi, Iceberg, Paimon, Hive's transactions, other
+//! systems. Each says by lists of its own which files count. Whoever reads all of them shows deleted rows, and old versions of others.
+//!
+//! In: properties, classes, names in a folder. Out: [`Keeper`], and the refusal with what to do instead.
+
+use skein_protocol::problem::Code;
+
+use super::classes::short;
+use crate::source::description::TableDescription;
+use crate::source::description::properties::Properties;
+use crate::source::findings::{Findings, unsupported};
+
+/// What decides which files of a table count.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Keeper {
+    /// Delta Lake.
+    Delta,
+    /// Apache Hudi.
+    Hudi,
+    /// Apache Iceberg.
+    Iceberg,
+    /// Apache Paimon, which was Flink's table store.
+    Paimon,
+    /// Hive's transactions: rows are changed and deleted by files beside the first ones.
+    Transactions,
+    /// Hive's transactions, of a table whose rows are never changed.
+    InsertOnly,
+    /// Another system, by its name.
+    Other(String),
+}
+
+/// Properties whose value names a format.
+const NAMES_OF_FORMATS: [&str; 2] = ["table_type", "spark.sql.sources.provider"];
+/// Properties that one format alone writes.
+const MARKS: [(&str, Keeper); 7] = [
+    ("metadata_location", Keeper::Iceberg),
+    ("delta.minReaderVersion", Keeper::Delta),
+    ("delta.lastUpdateVersion", Keeper::Delta),
+    ("delta.lastCommitTimestamp", Keeper::Delta),
+    ("last_commit_time_sync", Keeper::Hudi),
+    ("last_commit_completion_time_sync", Keeper::Hudi),
+    ("hoodie.table.name", Keeper::Hudi),
+];
+
+impl Keeper {
+    /// Who keeps a described table's rows, and what says so.
+    pub(crate) fn of_table(table: &TableDescription) -> Option<(Self, String)> {
+        let classes = [&table.input_format, &table.serde];
+        Self::of(&table.properties, classes.map(Option::as_deref))
+    }
+
+    /// The same by properties and classes.
+    pub(crate) fn of(properties: &Properties, classes: [Option<&str>; 2]) -> Option<(Self, String)> {
+        let by_class = || {
+            let mut classes = classes.into_iter().flatten();
+            classes.find_map(|class| Some((Self::of_class(class)?, format!("its class {class} says so"))))
+        };
+        Self::of_properties(properties).or_else(by_class).or_else(|| Self::of_spark(properties, classes))
+    }
+
+    /// Where Spark found no form that Hive can read, it says so by an input format that its files do not have.
+    fn of_spark(properties: &Properties, classes: [Option<&str>; 2]) -> Option<(Self, String)> {
+        let provider =
+            properties.get("spark.sql.sources.provider").filter(|name| !name.eq_ignore_ascii_case("hive"))?;
+        let unreadable = classes.into_iter().flatten().any(|class| class.ends_with("SequenceFileInputFormat"));
+        unreadable.then(|| (Self::Other(format!("{provider} of Spark's own")), "its properties say so".to_owned()))
+    }
+
+    /// Who keeps the rows of a table with these properties, and the property that says so.
+    fn of_properties(properties: &Properties) -> Option<(Self, String)> {
+        // Hive takes some of these names in any case.
+        let get = |name: &str| {
+            let found = properties.get(name).or_else(|| {
+                properties.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)).map(|(_, value)| value)
+            });
+            found.filter(|value| !value.trim().is_empty())
+        };
+        let told = |name: &str, value: &str| format!("its property {name}={value:?} says so");
+        if let Some(kind) = get("transactional_properties").filter(|kind| kind.eq_ignore_ascii_case("insert_only")) {
+            return Some((Self::InsertOnly, told("transactional_properties", kind)));
+        }
+        if let Some(value) = get("transactional").filter(|value| value.eq_ignore_ascii_case("true")) {
+            return Some((Self::Transactions, told("transactional", value)));
+        }
+        for name in NAMES_OF_FORMATS {
+            if let Some((value, keeper)) = get(name).and_then(|value| Some((value, Self::of_name(value)?))) {
+                return Some((keeper, told(name, value)));
+            }
+        }
+        if let Some(handler) = get("storage_handler") {
+            let keeper = Self::of_class(handler).unwrap_or_else(|| Self::Other(short(handler).to_owned()));
+            return Some((keeper, told("storage_handler", handler)));
+        }
+        for (name, keeper) in MARKS {
+            if let Some(value) = get(name) {
+                return Some((keeper, told(name, value)));
+            }
+        }
+        if let Some(value) = get("flink.connector") {
+            return Some((Self::Other(format!("{value} of Flink's own")), told("flink.connector", value)));
+        }
+        None
+    }
+
+    /// By the name that tools give a format.
+    fn of_name(name: &str) -> Option<Self> {
+        match name.to_ascii_lowercase().as_str() {
+            "delta" | "delta_lake" => Some(Self::Delta),
+            "hudi" | "hoodie" => Some(Self::Hudi),
+            "iceberg" => Some(Self::Iceberg),
+            "paimon" => Some(Self::Paimon),
+            _ => None,
+        }
+    }
+
+    /// By the name of an input format, a SerDe or a storage handler.
+    pub(crate) fn of_class(class: &str) -> Option<Self> {
+        let class = class.to_ascii_lowercase();
+        let has = |words: &[&str]| words.iter().any(|word| class.contains(word));
+        match () {
+            () if has(&["hoodie", "apache.hudi"]) => Some(Self::Hudi),
+            () if has(&["iceberg"]) => Some(Self::Iceberg),
+            () if has(&["io.delta.", "deltainputformat", "deltastoragehandler"]) => Some(Self::Delta),
+            () if has(&["paimon", "flink.table.store", "tablestore"]) => Some(Self::Paimon),
+            () => None,
+        }
+    }
+
+    /// By the `names` in a folder, and the name that says so. `within` has the names in one of its folders.
+    pub(crate) fn of_names<'a>(
+        names: impl Iterator<Item = &'a str> + Clone,
+        within: impl FnOnce(&str) -> Vec<String>,
+    ) -> Option<(Self, &'a str)> {
+        let find = |wanted: fn(&str) -> bool| names.clone().find(|name| wanted(name));
+        if let Some(name) = find(|name| name == "_delta_log") {
+            return Some((Self::Delta, name));
+        }
+        if let Some(name) = find(|name| name == ".hoodie" || name.starts_with(".hoodie_partition_metadata")) {
+            return Some((Self::Hudi, name));
+        }
+        if let Some(name) = find(|name| name == "manifest").and_then(|_| find(|name| name == "snapshot")) {
+            return Some((Self::Paimon, name));
+        }
+        let name = find(|name| name == "metadata")?;
+        within(name).iter().any(|file| file.contains(".metadata.json")).then_some((Self::Iceberg, name))
+    }
+
+    /// By the name of a folder that Hive's transactions make.
+    pub(crate) fn of_folder(name: &str) -> Option<Self> {
+        let numbered = |prefix: &str| {
+            let rest = name.strip_prefix(prefix);
+            rest.is_some_and(|rest| !rest.is_empty() && rest.bytes().all(|b| b.is_ascii_digit() || b"_v".contains(&b)))
+        };
+        ["base_", "delta_", "delete_delta_"].into_iter().any(numbered).then_some(Self::Transactions)
+    }
+
+    /// Refuses the table. `told` says how it was recognised.
+    pub(crate) fn refuse(&self, told: &str, findings: &mut Findings) {
+        if let Self::Other(name) = self {
+            return unsupported(name, told, findings);
+        }
+        let transactions = "which of its files count, only Hive's transactions know";
+        let insert =
+            "In Hive, INSERT its rows INTO a table with TBLPROPERTIES ('transactional'='false'), and migrate that one";
+        let (code, what, why, next) = match self {
+            Self::Transactions => {
+                (Code::LayoutUnsupported, "It is a transactional table".to_owned(), transactions, insert)
+            }
+            Self::InsertOnly => {
+                (Code::LayoutUnsupported, "It is a transactional table (insert-only)".to_owned(), transactions, insert)
+            }
+            kept => (
+                Code::FormatUnsupported,
+                format!("The table's format is {}", kept.name()),
+                "the format itself knows which files count; the others hold rows that were deleted or changed since",
+                kept.instead(),
+            ),
+        };
+        findings.problem(code, what, format!("{told}; {why}"), next);
+    }
+
+    /// Its name.
+    pub(crate) fn name(&self) -> &str {
+        match self {
+            Self::Delta => "Delta Lake",
+            Self::Hudi => "Hudi",
+            Self::Iceberg => "Iceberg",
+            Self::Paimon => "Paimon",
+            Self::Transactions | Self::InsertOnly => "Hive's transactional tables",
+            Self::Other(name) => name,
+        }
+    }
+
+    /// How its rows can be migrated all the same.
+    fn instead(&self) -> &'static str {
+        match self {
+            Self::Delta => {
+                "Let Delta Lake list its files (GENERATE symlink_format_manifest) and describe a table over these lists, or copy it \
+                 to a plain Parquet table with Spark"
+            }
+            Self::Iceberg => "Migrate it from its catalog: a connection of kind iceberg reads such tables",
+            _ => "Copy it to a plain Parquet table first, with an engine that reads this format",
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn by_property(name: &str, value: &str) -> Option<Keeper> {
+        Keeper::of_properties(&[(name.to_owned(), value.to_owned())].into()).map(|(keeper, _)| keeper)
+    }
+
+    fn by_names(names: &[&str], metadata: &[&str]) -> Option<Keeper> {
+        let within = |_: &str| metadata.iter().map(|name| (*name).to_owned()).collect();
+        Keeper::of_names(names.iter().copied(), within).map(|(keeper, _)| keeper)
+    }
+
+    #[test]
+    fn properties_tell_who_keeps_a_tables_rows() {
+        for (name, value, keeper) in [
+            ("transactional", "TRUE", Keeper::Transactions),
+            ("TRANSACTIONAL", "true", Keeper::Transactions),
+            ("transactional_properties", "insert_only", Keeper::InsertOnly),
+            ("table_type", "iceberg", Keeper::Iceberg),
+            ("table_type", "PAIMON", Keeper::Paimon),
+            ("spark.sql.sources.provider", "DELTA", Keeper::Delta),
+            ("spark.sql.sources.provider", "hudi", Keeper::Hudi),
+            ("storage_handler", "org.apache.iceberg.mr.hive.HiveIcebergStorageHandler", Keeper::Iceberg),
+            ("storage_handler", "org.apache.paimon.hive.PaimonStorageHandler", Keeper::Paimon),
+            ("storage_handler", "io.delta.hive.DeltaStorageHandler", Keeper::Delta),
+            (
+                "storage_handler",
+                "org.apache.hive.storage.jdbc.JdbcStorageHandler",
+                Keeper::Other("JdbcStorageHandler".into()),
+            ),
+            ("last_commit_time_sync", "20240101000000", Keeper::Hudi),
+        ] {
+            assert_eq!(by_property(name, value), Some(keeper), "{name}={value}");
+        }
+        for (name, value) in [
+            ("transactional", "false"),
+            ("transactional_properties", "default"),
+            ("table_type", "EXTERNAL_TABLE"),
+            ("spark.sql.sources.provider", "parquet"),
+            ("storage_handler", ""),
+            ("delta.load", "daily"),
+        ] {
+            assert_eq!(by_property(name, value), None, "{name}={value}");
+        }
+    }
+
+    #[test]
+    fn folders_tell_who_keeps_a_tables_rows() {
+        assert_eq!(by_names(&["_delta_log", "part-0.parquet"], &[]), Some(Keeper::Delta));
+        assert_eq!(by_names(&[".hoodie", "day=1"], &[]), Some(Keeper::Hudi));
+        assert_eq!(by_names(&[".hoodie_partition_metadata", "f.parquet"], &[]), Some(Keeper::Hudi));
+        assert_eq!(by_names(&["data", "metadata"], &["v1.metadata.json"]), Some(Keeper::Iceberg));
+        assert_eq!(by_names(&["metadata"], &["00000-x.gz.metadata.json"]), Some(Keeper::Iceberg));
+        assert_eq!(by_names(&["bucket-0", "manifest", "schema", "snapshot"], &[]), Some(Keeper::Paimon));
+        assert_eq!(by_names(&["metadata", "snapshot", "part-0"], &["notes.txt"]), None);
+        for (name, kept) in [("base_5", true), ("delta_0000001_0000001_0000", true), ("delete_delta_1_1", true)] {
+            assert_eq!(Keeper::of_folder(name).is_some(), kept, "{name}");
+        }
+        assert_eq!(Keeper::of_folder("base_x").or(Keeper::of_folder("delta_")), None);
+    }
+}

@@ -1,0 +1,53 @@
+//! The SerDe, input format and properties of a partition, where they differ from its table's.
+
+use skein_protocol::connection::HiveVersion;
+use skein_protocol::inspection::SourceFormat;
+
+use super::properties::{self, Properties};
+use super::{TableDescription, known};
+use crate::source::formats::kind::Format;
+
+/// Classes and properties of a partition that are not its table's.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct OwnFormat {
+    /// The SerDe's class.
+    pub(crate) serde: Option<String>,
+    /// The input format's class.
+    pub(crate) input_format: Option<String>,
+    /// The properties that its SerDe gets, those that a reader may look at.
+    pub(crate) properties: Properties,
+}
+
+impl OwnFormat {
+    /// A table's.
+    pub(crate) fn of_table(table: &TableDescription) -> Self {
+        let (serde, input_format) = (table.serde.clone(), table.input_format.clone());
+        Self { serde, input_format, properties: table.properties.clone() }
+    }
+}
+
+/// What the reader of a format takes from properties; an error names what is not supported.
+pub(crate) fn settings(format: Option<&Format>, properties: &Properties) -> Result<Option<SourceFormat>, String> {
+    Ok(match format {
+        Some(Format::Text) => Some(SourceFormat::Text(properties::text_format(properties, HiveVersion::Any)?)),
+        Some(Format::OpenCsv) => Some(SourceFormat::OpenCsv(properties::open_csv_format(properties)?)),
+        Some(Format::JsonLines) => Some(SourceFormat::JsonLines(properties::json_lines_format(properties)?)),
+        // Hive hands the table's properties to their readers, never a partition's.
+        Some(Format::SelfTold(_) | Format::Other(_)) | None => None,
+    })
+}
+
+/// The properties that some reader may look at.
+pub(crate) fn read(properties: &Properties) -> Properties {
+    let read = properties.iter().filter(|(name, _)| known::properties::is_read(name));
+    read.map(|(name, value)| (name.clone(), value.clone())).collect()
+}
+
+/// The properties that a partition's SerDe gets: the table's, then those of the partition's SerDe, then the partition's.
+pub(crate) fn properties_of(table: &Properties, serde: &Properties, partition: &Properties) -> Properties {
+    let own = serde.iter().chain(partition);
+    let own = own.filter(|(name, _)| known::properties::is_read(name) && !known::properties::is_of_tables_alone(name));
+    let mut properties = table.clone();
+    properties.extend(own.map(|(name, value)| (name.clone(), value.clone())));
+    properties
+}

@@ -1,0 +1,82 @@
+//! How a described table's files are read, by its properties: how columns are found, and in which zone their writer was.
+//!
+//! In: a description, the connection's zone. Out: formats for the plan. Not here: Avro's schemas (`inspect_avro`), text (`properties`).
+
+use skein_protocol::connection::HiveVersion;
+use skein_protocol::inspection::{AvroFormat, OrcFormat, ParquetFormat};
+use skein_protocol::types::DataType;
+use skein_protocol::zone::Zone;
+
+use super::TableDescription;
+use super::properties::Properties;
+use crate::source::formats::kind::{Format, SelfTold};
+
+/// Makes Hive find the columns of Parquet files by their order.
+const BY_POSITION: &str = "parquet.column.index.access";
+/// The same for ORC.
+const FORCED: &str = "orc.force.positional.evolution";
+
+/// The Parquet files of a table.
+pub(crate) fn of_parquet(table: &TableDescription, zone: Option<Zone>) -> ParquetFormat {
+    ParquetFormat { by_position: flag(&table.properties, BY_POSITION) == Some(true), writer_time_zone: zone }
+}
+
+/// Whether Hive of this version finds the columns of a table's ORC files by their order, although no property says so.
+pub(crate) fn orders_orc(properties: &Properties, version: HiveVersion) -> bool {
+    version == HiveVersion::V4 && flag(properties, FORCED).is_none() && !is_sparks(properties)
+}
+
+/// The ORC files of a table; `ordered` if their columns are found by their order, whatever its properties say.
+pub(crate) fn of_orc(table: &TableDescription, ordered: bool, zone: Option<Zone>) -> OrcFormat {
+    let properties = &table.properties;
+    let forced = ordered || flag(properties, FORCED) == Some(true);
+    let levels = properties.get("orc.force.positional.evolution.level").and_then(|level| level.trim().parse().ok());
+    OrcFormat {
+        positional_levels: if forced { levels.unwrap_or(1) } else { 0 },
+        case_sensitive: flag(properties, "orc.schema.evolution.case.sensitive").unwrap_or(!is_sparks(properties)),
+        writer_time_zone: zone,
+    }
+}
+
+/// The Avro files of a table that has no schema of its own.
+pub(crate) fn of_avro(table: &TableDescription, zone: Option<Zone>) -> AvroFormat {
+    AvroFormat { case_sensitive: !is_sparks(&table.properties), writer_time_zone: zone, ..AvroFormat::default() }
+}
+
+/// Whether the names of a table's columns say nothing about its files.
+pub(crate) fn is_nameless(properties: &Properties, format: Option<&Format>, version: HiveVersion) -> bool {
+    let forced = |name: &str| flag(properties, name) == Some(true);
+    match format {
+        Some(Format::SelfTold(SelfTold::Parquet)) => forced(BY_POSITION),
+        Some(Format::SelfTold(SelfTold::Orc)) => forced(FORCED) || orders_orc(properties, version),
+        Some(Format::SelfTold(SelfTold::Avro)) => {
+            ["avro.schema.literal", "avro.schema.url"].iter().any(|name| properties.contains_key(*name))
+        }
+        _ => false,
+    }
+}
+
+/// Whether Spark made the table. It reads files by itself then, and finds columns whatever their case.
+fn is_sparks(properties: &Properties) -> bool {
+    properties.keys().any(|name| name.starts_with("spark.sql.sources.") || name == "spark.sql.create.version")
+}
+
+/// A truth value as Hadoop reads it; none for any other text.
+fn flag(properties: &Properties, name: &str) -> Option<bool> {
+    match properties.get(name)?.trim().to_ascii_lowercase().as_str() {
+        "true" => Some(true),
+        "false" => Some(false),
+        _ => None,
+    }
+}
+
+/// Whether a type has timestamps.
+pub(crate) fn has_timestamps(data_type: &DataType) -> bool {
+    match data_type {
+        DataType::Timestamp | DataType::TimestampTz => true,
+        DataType::Array(element) => has_timestamps(element),
+        DataType::Map(key, value) => has_timestamps(key) || has_timestamps(value),
+        DataType::Struct(fields) => fields.iter().any(|field| has_timestamps(&field.data_type)),
+        _ => false,
+    }
+}

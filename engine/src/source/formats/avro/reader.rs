@@ -1,0 +1,218 @@
+//! Reads batches of an Avro file's columns as described.
+//!
+//! In: a file, described columns, the table's own schema. Out: record batches of the described types.
+//! Not here: partition columns and checks for changed files (`read`).
+
+use std::io::BufReader;
+use std::sync::Arc;
+
+use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
+use arrow::datatypes::{Field, Fields, Schema, SchemaRef};
+use arrow::error::ArrowError;
+use skein_protocol::evidence::ColumnReading;
+use skein_protocol::inspection::{AvroFormat, SourceColumn};
+
+use super::blocks::{Block, Blocks, rows};
+use super::header::Header;
+use super::sink::Sink;
+use super::steps::{Rest, Step};
+use super::table::{TableSchema, in_file};
+use crate::files;
+use crate::source::formats::tail::{MAX_SHARED_SCHEMAS, Tail};
+use crate::source::formats::watched::Watched;
+use crate::source::schema::adapted::{Adapted, plain};
+use crate::source::schema::avro_schema::{SchemaError, Type};
+use crate::source::schema::decoding::DecodeFailure;
+use crate::source::schema::file_schema::FileSchema;
+use crate::source::schema::reading::Reading;
+use crate::types::arrow_type;
+
+/// A batch is closed when it was made of this many plain bytes, whatever its rows: it bounds memory, and keeps offsets within 32 bits.
+const MAX_BATCH_BYTES: usize = 32 << 20;
+
+impl From<ArrowError> for DecodeFailure {
+    fn from(error: ArrowError) -> Self {
+        // What the system refused is remembered by the watched file.
+        Self::Damaged(plain(error))
+    }
+}
+
+impl From<SchemaError> for DecodeFailure {
+    fn from(error: SchemaError) -> Self {
+        match error {
+            SchemaError::Damaged(why) => Self::Damaged(format!("its schema cannot be read: {why}")),
+            SchemaError::Unsupported(why) => Self::Unsupported(format!("its schema cannot be used: {why}")),
+        }
+    }
+}
+
+/// Schemas that were met, by their texts: most files of a table have the same.
+#[derive(Default)]
+pub(crate) struct Shapes(Vec<(Vec<u8>, Arc<Type>, Arc<FileSchema>)>);
+
+impl Shapes {
+    fn shared(&mut self, text: Vec<u8>) -> Result<(Arc<Type>, Arc<FileSchema>), DecodeFailure> {
+        if let Some((_, own, columns)) = self.0.iter().rev().find(|(known, _, _)| *known == text) {
+            return Ok((Arc::clone(own), Arc::clone(columns)));
+        }
+        let own = Type::parse(&text)?;
+        let columns = Arc::new(in_file(&own));
+        if self.0.len() < MAX_SHARED_SCHEMAS {
+            self.0.push((text, Arc::clone(&own), Arc::clone(&columns)));
+        }
+        Ok((own, columns))
+    }
+}
+
+/// What a file tells.
+pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
+    let watched = Watched::new(file);
+    let mut look = || {
+        let header = Header::read(BufReader::new(watched.from(0)))?;
+        let rows = rows(&watched, &header)?;
+        let (own, schema) = shapes.shared(header.schema)?;
+        Ok(Tail { rows, row_groups: Vec::new(), schema, calendar: header.calendar, avro: Some(own) })
+    };
+    look().map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io))
+}
+
+/// Reads batches of an Avro file.
+pub(crate) struct AvroReader {
+    blocks: Blocks,
+    watched: Watched,
+    rows: u64,
+    step: Step,
+    /// One part for each column that is made of the file's values.
+    row: Sink,
+    schema: SchemaRef,
+    adapted: Adapted,
+    /// Numbers of these parts' columns.
+    made: Vec<usize>,
+    block: Block,
+    /// Where the block's next row begins.
+    at: usize,
+    /// How many items its lists and maps may still have.
+    items: u64,
+    batch_rows: usize,
+}
+
+impl AvroReader {
+    /// A reader of `columns` of `file`.
+    pub(crate) fn open(
+        file: files::Opened,
+        columns: &[SourceColumn],
+        format: &AvroFormat,
+        batch_rows: usize,
+    ) -> Result<Self, DecodeFailure> {
+        let watched = Watched::new(file);
+        let opened = Self::look_at(&watched, columns, format, batch_rows);
+        opened.map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io))
+    }
+
+    fn look_at(
+        watched: &Watched,
+        columns: &[SourceColumn],
+        format: &AvroFormat,
+        batch_rows: usize,
+    ) -> Result<Self, DecodeFailure> {
+        let header = Header::read(BufReader::new(watched.from(0)))?;
+        let rows = rows(watched, &header)?;
+        let own = Type::parse(&header.schema)?;
+        let described = columns.iter().map(|column| (column.name.as_str(), &column.data_type));
+        let table = TableSchema::of_plan(format, described)?;
+        let resolved = table.resolve(&own).map_err(DecodeFailure::Conflict)?;
+        let made: Vec<usize> = (0..columns.len()).filter(|column| !resolved.missing.contains(column)).collect();
+        let fields: Fields = made
+            .iter()
+            .map(|column| Field::new(&columns[*column].name, arrow_type(&columns[*column].data_type), true))
+            .collect();
+        let parts = made.iter().map(|column| Sink::of(&columns[*column].data_type)).collect();
+        let schema = FileSchema::in_writer_zone(fields.clone());
+        let (adapted, _) = Adapted::find(columns, &schema, &header.calendar, Reading::of_avro(format))?;
+        Ok(Self {
+            blocks: Blocks::new(watched, &header),
+            watched: watched.clone(),
+            rows,
+            step: resolved.step,
+            row: Sink::row(parts),
+            schema: Arc::new(Schema::new(fields)),
+            adapted: adapted.with_defaults(columns, &format.defaults)?,
+            made,
+            block: Block { rows: 0, data: Vec::new() },
+            at: 0,
+            items: 0,
+            batch_rows,
+        })
+    }
+
+    /// Rows that the file's blocks promise.
+    pub(crate) fn rows(&self) -> u64 {
+        self.rows
+    }
+
+    /// Values so far that are not shown as the file has them, column by column.
+    pub(crate) fn unparsable(&self) -> Vec<ColumnReading> {
+        let mut all = self.adapted.unparsable().to_vec();
+        if let Sink::Struct(_, _, parts) = &self.row {
+            for (column, part) in self.made.iter().zip(parts) {
+                all[*column].merge(&part.lost());
+            }
+        }
+        all
+    }
+
+    /// The next batch; `None` at the end.
+    pub(crate) fn next_batch(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
+        let batch = self.read_on();
+        batch.map_err(|failure| self.watched.take_failure().map_or(failure, DecodeFailure::Io))
+    }
+
+    fn read_on(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
+        let (mut rows, mut bytes) = (0, 0);
+        while rows < self.batch_rows && bytes < MAX_BATCH_BYTES {
+            if self.block.rows == 0 {
+                if self.at < self.block.data.len() {
+                    return Err(DecodeFailure::Damaged("a block has bytes behind its last row".to_owned()));
+                }
+                let Some(block) = self.blocks.next_block()? else { break };
+                (self.at, self.items, self.block) = (0, block.data.len() as u64, block);
+                continue;
+            }
+            let mut rest = Rest::of(&self.block.data[self.at..], self.items);
+            self.step.read(&mut rest, &mut self.row)?;
+            let (end, items) = (self.block.data.len() - rest.length(), rest.items());
+            bytes += end - self.at;
+            (self.at, self.items) = (end, items);
+            self.block.rows -= 1;
+            rows += 1;
+        }
+        if rows == 0 {
+            return Ok(None);
+        }
+        let arrays: Vec<ArrayRef> = self.row.parts().iter_mut().map(Sink::finish).collect::<Result<_, _>>()?;
+        let options = RecordBatchOptions::new().with_row_count(Some(rows));
+        let batch = RecordBatch::try_new_with_options(Arc::clone(&self.schema), arrays, &options)?;
+        self.adapted.apply(&batch).map(Some)
+    }
+}
+
+/// The rows of `file` by its blocks' counts, and those that its blocks hold.
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) fn counted_and_given(file: files::Opened) -> Result<(u64, u64), DecodeFailure> {
+    let watched = Watched::new(file);
+    let header = Header::read(BufReader::new(watched.from(0)))?;
+    let counted = rows(&watched, &header)?;
+    let step = super::resolve::same(&*Type::parse(&header.schema)?);
+    let (mut blocks, mut given) = (Blocks::new(&watched, &header), 0);
+    while let Some(block) = blocks.next_block()? {
+        let mut rest = Rest::of(&block.data, block.data.len() as u64);
+        for _ in 0..block.rows {
+            step.read(&mut rest, &mut Sink::Nothing)?;
+            given += 1;
+        }
+        if rest.length() > 0 {
+            return Err(DecodeFailure::Damaged("a block has bytes behind its last row".to_owned()));
+        }
+    }
+    Ok((counted, given))
+}

@@ -1,0 +1,235 @@
+//! Resolves a file's schema against a table's, as Avro specifies: aliases, defaults, promotions and unions at any depth.
+//!
+//! In: both schemas. Out: the [`Step`]s that read the file's rows, and what people should know. Where Avro gives no value, but the file
+//! has an obvious one, it is taken: an enum is a text, a fixed length is a length.
+
+use std::collections::{BTreeMap, HashMap};
+
+use serde_json::Value;
+
+use super::defaults::constant;
+use super::steps::Step;
+use crate::source::schema::avro_schema::{Field, Kind, Record, Type};
+
+/// A file's rows as a table's, and differences that do no harm. Fields within columns are named by their paths.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Resolved {
+    /// Reads a row: a part for each column that is made.
+    pub(super) step: Step,
+    /// Columns that are not made, by their number in the table's schema.
+    pub(super) missing: Vec<usize>,
+    /// Fields that the file lacks, with their defaults.
+    pub(crate) absent: BTreeMap<String, Value>,
+    /// Fields that only the file has.
+    pub(crate) extra: Vec<String>,
+    /// Decimals that have another precision or scale in the table.
+    pub(crate) other_decimals: Vec<String>,
+    /// Times whose unit Hive does not know.
+    pub(crate) other_units: Vec<String>,
+}
+
+/// How a table finds its fields in files.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Rules {
+    /// Whether names that differ in case are different names.
+    pub(super) case_sensitive: bool,
+    /// Whether columns that a file lacks are left out of its rows, rather than filled in.
+    pub(super) partial: bool,
+}
+
+/// Resolves the schema `file` against the schema `table`; an error says why no row could be read.
+pub(super) fn resolve(file: &Type, table: &Type, rules: Rules) -> Result<Resolved, String> {
+    let mut aliases = Aliases::default();
+    aliases.gather(table);
+    let mut resolver = Resolver { aliases, rules, found: Resolved::default() };
+    let (Kind::Record(from), Kind::Record(to)) = (&file.kind, &table.kind) else {
+        return Err("rows are no records".to_owned());
+    };
+    let mut missing = Vec::new();
+    let step = resolver.record(from, to, "", rules.partial.then_some(&mut missing))?;
+    Ok(Resolved { step, missing, ..resolver.found })
+}
+
+/// Former names, as a table's schema tells them.
+#[derive(Debug, Default)]
+struct Aliases {
+    /// Of records, in full.
+    records: HashMap<String, String>,
+    /// Of fields, by their record's name.
+    fields: HashMap<String, HashMap<String, String>>,
+}
+
+impl Aliases {
+    fn gather(&mut self, of: &Type) {
+        match &of.kind {
+            Kind::Array(inner) | Kind::Map(inner) => self.gather(inner),
+            Kind::Union(branches) => branches.iter().for_each(|branch| self.gather(branch)),
+            Kind::Record(record) => {
+                let aliases = record.aliases.iter().map(|alias| (alias.clone(), record.name.clone()));
+                self.records.extend(aliases);
+                for field in &record.fields {
+                    let aliases = field.aliases.iter().map(|alias| (alias.clone(), field.name.clone()));
+                    self.fields.entry(record.name.clone()).or_default().extend(aliases);
+                    self.gather(&field.of);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// What the table calls a field of a file. Aliases of fields count in a record of the same name alone.
+    fn current<'a>(&'a self, record: &'a str, field: &'a str) -> &'a str {
+        let record = self.records.get(record).map_or(record, String::as_str);
+        self.fields.get(record).and_then(|fields| fields.get(field)).map_or(field, String::as_str)
+    }
+}
+
+struct Resolver {
+    aliases: Aliases,
+    rules: Rules,
+    found: Resolved,
+}
+
+impl Resolver {
+    fn value(&mut self, file: &Type, table: &Type, path: &str) -> Result<Step, String> {
+        if let Kind::Union(branches) = &file.kind {
+            // A branch that does not fit matters only where a value has it.
+            let steps: Vec<Result<Step, String>> =
+                branches.iter().map(|branch| self.value(branch, table, path)).collect();
+            let fits = |(step, branch): (&Result<Step, String>, &std::sync::Arc<Type>)| {
+                step.is_ok() && (branch.kind != Kind::Null || branches.len() == 1)
+            };
+            if !steps.iter().zip(branches).any(fits)
+                && let Some(why) = steps.iter().find_map(|step| step.as_ref().err())
+            {
+                return Err(why.clone());
+            }
+            let refuse = |why| Step::Refuse(format!("field {path:?}: {why}"));
+            return Ok(Step::Union(steps.into_iter().map(|step| step.unwrap_or_else(refuse)).collect()));
+        }
+        let conflict = || Err(format!("the file has {}, the table {}", file.shown(), table.shown()));
+        if file.kind == Kind::Null {
+            return if table.has_null() { Ok(Step::Null) } else { conflict() };
+        }
+        let Some(table) = table.only_branch() else { return conflict() };
+        if table.decimal().is_some() && file.decimal().is_some() && file.logical != table.logical {
+            self.found.other_decimals.push(path.to_owned());
+        }
+        Ok(match (&file.kind, &table.kind) {
+            (Kind::Boolean, Kind::Boolean) => Step::Boolean,
+            (Kind::Int | Kind::Long, Kind::Long) if table.unit().is_some() => {
+                if let Some(unit) = file.unit().filter(|unit| Some(*unit) != table.unit()) {
+                    self.found.other_units.push(path.to_owned());
+                    return Ok(Step::Time(unit));
+                }
+                Step::Time(table.unit().expect("looked at above"))
+            }
+            (Kind::Int, Kind::Int) | (Kind::Int | Kind::Long, Kind::Long | Kind::Float | Kind::Double) => Step::Integer,
+            (Kind::Float, Kind::Float | Kind::Double) => Step::Float,
+            (Kind::Double, Kind::Double) => Step::Double,
+            (Kind::Bytes, Kind::Bytes) if table.decimal().is_some() => match file.decimal() {
+                Some(scale) => Step::Bytes(Some(scale)),
+                None => return conflict(),
+            },
+            (Kind::Bytes | Kind::String, Kind::Bytes | Kind::String) => Step::Bytes(None),
+            (Kind::Fixed { bytes }, Kind::Bytes) if table.decimal().is_some() => match file.decimal() {
+                Some(scale) => Step::Fixed(*bytes, Some(scale)),
+                None => return conflict(),
+            },
+            (Kind::Fixed { bytes }, Kind::Bytes) => Step::Fixed(*bytes, None),
+            (Kind::Fixed { bytes }, Kind::Fixed { bytes: same }) if bytes == same => Step::Fixed(*bytes, None),
+            (Kind::Enum { symbols, .. }, Kind::Enum { symbols: known, default }) => {
+                let symbol =
+                    |symbol: &String| if known.contains(symbol) { Some(symbol.clone()) } else { default.clone() };
+                Step::Symbol(symbols.iter().map(symbol).collect())
+            }
+            (Kind::Enum { symbols, .. }, Kind::String) => Step::Symbol(symbols.iter().cloned().map(Some).collect()),
+            (Kind::Array(from), Kind::Array(to)) => Step::List(Box::new(self.value(from, to, path)?)),
+            (Kind::Map(from), Kind::Map(to)) => Step::Map(Box::new(self.value(from, to, path)?)),
+            (Kind::Record(from), Kind::Record(to)) => self.record(from, to, path, None)?,
+            _ => return conflict(),
+        })
+    }
+
+    /// With `missing`, fields that the file lacks are told there, and the step makes none of them.
+    fn record(
+        &mut self,
+        file: &Record,
+        table: &Record,
+        path: &str,
+        mut missing: Option<&mut Vec<usize>>,
+    ) -> Result<Step, String> {
+        let mut sources: Vec<Option<usize>> = vec![None; table.fields.len()];
+        for (position, field) in file.fields.iter().enumerate() {
+            let name = self.aliases.current(&file.name, &field.name);
+            let Some(part) = self.part(name, &table.fields) else {
+                self.found.extra.push(inner(path, &field.name));
+                continue;
+            };
+            if let Some(other) = sources[part].replace(position) {
+                let (one, other) = (&field.name, &file.fields[other].name);
+                return Err(format!("the file's fields {other:?} and {one:?} are both {:?}", table.fields[part].name));
+            }
+        }
+        let mut fields: Vec<(Step, Option<usize>)> = file.fields.iter().map(|field| (same(&field.of), None)).collect();
+        let (mut absent, mut part) = (Vec::new(), 0);
+        for (number, (to, source)) in table.fields.iter().zip(sources).enumerate() {
+            let path = inner(path, &to.name);
+            match source {
+                Some(position) => {
+                    let step = self.value(&file.fields[position].of, &to.of, &path);
+                    fields[position] = (step.map_err(|why| format!("field {path:?}: {why}"))?, Some(part));
+                }
+                None => {
+                    let default = to.default.as_ref().ok_or_else(|| {
+                        format!("the file has no field {path:?}, and the table's schema has no default for it")
+                    })?;
+                    self.found.absent.insert(path.clone(), default.clone());
+                    if let Some(missing) = &mut missing {
+                        missing.push(number);
+                        continue;
+                    }
+                    let constant = constant(default, &to.of);
+                    absent.push((part, constant.map_err(|why| format!("the default of field {path:?}: {why}"))?));
+                }
+            }
+            part += 1;
+        }
+        Ok(Step::Record { fields, absent })
+    }
+
+    /// The number of the field called `name`.
+    fn part(&self, name: &str, fields: &[Field]) -> Option<usize> {
+        let exactly = fields.iter().position(|field| field.name == name);
+        if self.rules.case_sensitive {
+            return exactly;
+        }
+        let lower = name.to_lowercase();
+        exactly.or_else(|| fields.iter().position(|field| field.name.to_lowercase() == lower))
+    }
+}
+
+fn inner(path: &str, name: &str) -> String {
+    if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
+}
+
+/// The step that reads values as they are, or passes over them.
+pub(super) fn same(of: &Type) -> Step {
+    match &of.kind {
+        Kind::Null => Step::Null,
+        Kind::Boolean => Step::Boolean,
+        Kind::Int | Kind::Long => of.unit().map_or(Step::Integer, Step::Time),
+        Kind::Float => Step::Float,
+        Kind::Double => Step::Double,
+        Kind::Bytes | Kind::String => Step::Bytes(of.decimal().filter(|_| of.kind == Kind::Bytes)),
+        Kind::Fixed { bytes } => Step::Fixed(*bytes, None),
+        Kind::Enum { symbols, .. } => Step::Symbol(symbols.iter().cloned().map(Some).collect()),
+        Kind::Array(items) => Step::List(Box::new(same(items))),
+        Kind::Map(values) => Step::Map(Box::new(same(values))),
+        Kind::Union(branches) => Step::Union(branches.iter().map(|branch| same(branch)).collect()),
+        Kind::Record(record) => {
+            let fields = record.fields.iter().enumerate().map(|(part, field)| (same(&field.of), Some(part)));
+            Step::Record { fields: fields.collect(), absent: Vec::new() }
+        }
+    }
+}

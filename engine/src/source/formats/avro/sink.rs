@@ -1,0 +1,337 @@
+//! Where a column's values are gathered, whatever its type.
+//!
+//! In: plain values, row by row. Out: arrays of the described types. Char and varchar have their length, and times the writer's
+//! calendar and zone, from the adapter behind it.
+
+use std::sync::Arc;
+
+use arrow::array::{
+    ArrayRef, BinaryBuilder, BooleanBuilder, Date32Builder, Decimal128Builder, Float32Builder, Float64Builder,
+    Int8Builder, Int16Builder, Int32Builder, Int64Builder, ListArray, MapArray, NullBufferBuilder, StringBuilder,
+    StructArray, TimestampMicrosecondBuilder,
+};
+use arrow::buffer::OffsetBuffer;
+use arrow::datatypes::{DataType as ArrowType, FieldRef, Fields};
+use skein_protocol::evidence::ColumnReading;
+use skein_protocol::types::DataType;
+
+use super::types::Unit;
+use crate::source::schema::decimals::{Fit, fitted};
+use crate::source::schema::decoding::DecodeFailure;
+use crate::types::arrow_type;
+
+/// A value as a file has it.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Raw<'a> {
+    Boolean(bool),
+    Integer(i64),
+    Time(i64, Unit),
+    Float(f32),
+    Double(f64),
+    Bytes(&'a [u8]),
+    /// A whole number as its bytes, and how many of its digits stand behind the point.
+    Decimal(&'a [u8], u64),
+}
+
+/// Gathers values of one type.
+pub(super) enum Sink {
+    /// For what nobody wants.
+    Nothing,
+    Boolean(BooleanBuilder),
+    TinyInt(Int8Builder),
+    SmallInt(Int16Builder),
+    Int(Int32Builder),
+    BigInt(Int64Builder),
+    Float(Float32Builder),
+    Double(Float64Builder),
+    Decimal {
+        values: Decimal128Builder,
+        precision: u8,
+        scale: u8,
+        lost: ColumnReading,
+    },
+    Text(StringBuilder),
+    Binary(BinaryBuilder),
+    Date(Date32Builder),
+    Timestamp(TimestampMicrosecondBuilder),
+    List(Items, FieldRef, Box<Sink>),
+    Map(Items, FieldRef, Box<[Sink; 2]>),
+    Struct(NullBufferBuilder, Fields, Vec<Sink>),
+}
+
+/// Where the items of each list end.
+pub(super) struct Items {
+    ends: Vec<i32>,
+    nulls: NullBufferBuilder,
+    length: usize,
+}
+
+impl Items {
+    fn new() -> Self {
+        Self { ends: vec![0], nulls: NullBufferBuilder::new(0), length: 0 }
+    }
+
+    fn end(&mut self, present: bool) -> Result<(), DecodeFailure> {
+        let end = i32::try_from(self.length);
+        self.ends.push(end.map_err(|_| DecodeFailure::Value("a batch's lists have too many items".to_owned()))?);
+        self.nulls.append(present);
+        Ok(())
+    }
+
+    fn finish(&mut self) -> (OffsetBuffer<i32>, Option<arrow::buffer::NullBuffer>) {
+        self.length = 0;
+        (OffsetBuffer::new(std::mem::replace(&mut self.ends, vec![0]).into()), self.nulls.finish())
+    }
+}
+
+impl Sink {
+    /// A sink for rows of these parts.
+    pub(super) fn row(parts: Vec<Self>) -> Self {
+        Self::Struct(NullBufferBuilder::new(0), Fields::empty(), parts)
+    }
+
+    /// The parts of a row.
+    pub(super) fn parts(&mut self) -> &mut [Self] {
+        match self {
+            Self::Struct(_, _, parts) => parts,
+            _ => &mut [],
+        }
+    }
+
+    /// A sink for values of `data_type`.
+    pub(super) fn of(data_type: &DataType) -> Self {
+        let arrow = arrow_type(data_type);
+        match (data_type, arrow) {
+            (DataType::Boolean, _) => Self::Boolean(BooleanBuilder::new()),
+            (DataType::TinyInt, _) => Self::TinyInt(Int8Builder::new()),
+            (DataType::SmallInt, _) => Self::SmallInt(Int16Builder::new()),
+            (DataType::Int, _) => Self::Int(Int32Builder::new()),
+            (DataType::BigInt, _) => Self::BigInt(Int64Builder::new()),
+            (DataType::Float, _) => Self::Float(Float32Builder::new()),
+            (DataType::Double, _) => Self::Double(Float64Builder::new()),
+            (DataType::Decimal { precision, scale }, arrow) => Self::Decimal {
+                values: Decimal128Builder::new().with_data_type(arrow),
+                precision: *precision,
+                scale: *scale,
+                lost: ColumnReading::default(),
+            },
+            (DataType::Binary, _) => Self::Binary(BinaryBuilder::new()),
+            (DataType::Date, _) => Self::Date(Date32Builder::new()),
+            (DataType::Timestamp | DataType::TimestampTz, arrow) => {
+                Self::Timestamp(TimestampMicrosecondBuilder::new().with_data_type(arrow))
+            }
+            (DataType::Array(element), ArrowType::List(field)) => {
+                Self::List(Items::new(), field, Box::new(Self::of(element)))
+            }
+            (DataType::Map(key, value), ArrowType::Map(entries, _)) => {
+                Self::Map(Items::new(), entries, Box::new([Self::of(key), Self::of(value)]))
+            }
+            (DataType::Struct(parts), ArrowType::Struct(fields)) => {
+                let parts = parts.iter().map(|part| Self::of(&part.data_type)).collect();
+                Self::Struct(NullBufferBuilder::new(0), fields, parts)
+            }
+            (DataType::String | DataType::Char { .. } | DataType::Varchar { .. }, _) => {
+                Self::Text(StringBuilder::new())
+            }
+            (DataType::Array(_) | DataType::Map(..) | DataType::Struct(_), other) => {
+                unreachable!("nested types are nested in Arrow, too, not {other}")
+            }
+        }
+    }
+
+    /// Takes a value.
+    pub(super) fn put(&mut self, raw: Raw<'_>) -> Result<(), DecodeFailure> {
+        match (self, raw) {
+            (Self::Nothing, _) => {}
+            (Self::Boolean(values), Raw::Boolean(value)) => values.append_value(value),
+            (Self::TinyInt(values), Raw::Integer(value)) => values.append_value(within(value)?),
+            (Self::SmallInt(values), Raw::Integer(value)) => values.append_value(within(value)?),
+            (Self::Int(values), Raw::Integer(value)) => values.append_value(within(value)?),
+            (Self::Date(values), Raw::Integer(value)) => values.append_value(within(value)?),
+            (Self::BigInt(values), Raw::Integer(value) | Raw::Time(value, _)) => values.append_value(value),
+            #[expect(clippy::cast_precision_loss, reason = "Avro's own promotion")]
+            (Self::Float(values), Raw::Integer(value)) => values.append_value(value as f32),
+            (Self::Float(values), Raw::Float(value)) => values.append_value(value),
+            #[expect(clippy::cast_precision_loss, reason = "Avro's own promotion")]
+            (Self::Double(values), Raw::Integer(value)) => values.append_value(value as f64),
+            (Self::Double(values), Raw::Float(value)) => values.append_value(value.into()),
+            (Self::Double(values), Raw::Double(value)) => values.append_value(value),
+            (Self::Timestamp(values), Raw::Time(value, unit)) => values.append_value(micros(value, unit)?),
+            (Self::Text(values), Raw::Bytes(bytes)) => {
+                let text = std::str::from_utf8(bytes);
+                values.append_value(text.map_err(|error| DecodeFailure::Value(format!("text is no UTF-8: {error}")))?);
+            }
+            (Self::Binary(values), Raw::Bytes(bytes)) => values.append_value(bytes),
+            (Self::Decimal { values, precision, scale, lost }, Raw::Decimal(bytes, from)) => {
+                match fitted(whole(bytes)?, from, *precision, *scale) {
+                    Fit::Same(value) => values.append_value(value),
+                    Fit::Rounded(value) => {
+                        lost.shortened += 1;
+                        values.append_value(value);
+                    }
+                    Fit::None => {
+                        lost.nulled += 1;
+                        values.append_null();
+                    }
+                }
+            }
+            _ => return Err(DecodeFailure::Damaged("a value has another type than its schema says".to_owned())),
+        }
+        Ok(())
+    }
+
+    /// Takes a null.
+    pub(super) fn null(&mut self) -> Result<(), DecodeFailure> {
+        match self {
+            Self::Nothing => {}
+            Self::Boolean(values) => values.append_null(),
+            Self::TinyInt(values) => values.append_null(),
+            Self::SmallInt(values) => values.append_null(),
+            Self::Int(values) => values.append_null(),
+            Self::BigInt(values) => values.append_null(),
+            Self::Float(values) => values.append_null(),
+            Self::Double(values) => values.append_null(),
+            Self::Decimal { values, .. } => values.append_null(),
+            Self::Text(values) => values.append_null(),
+            Self::Binary(values) => values.append_null(),
+            Self::Date(values) => values.append_null(),
+            Self::Timestamp(values) => values.append_null(),
+            Self::List(items, ..) | Self::Map(items, ..) => items.end(false)?,
+            Self::Struct(nulls, _, parts) => {
+                nulls.append_null();
+                parts.iter_mut().try_for_each(Self::null)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes a map's next key; its value comes then.
+    pub(super) fn key(&mut self, key: &[u8]) -> Result<(), DecodeFailure> {
+        match self {
+            Self::Map(_, _, parts) => parts[0].put(Raw::Bytes(key)),
+            _ => Ok(()),
+        }
+    }
+
+    /// Where the next item of a list goes, or the next value of a map.
+    pub(super) fn item(&mut self) -> &mut Self {
+        match self {
+            Self::List(items, _, inner) => {
+                items.length += 1;
+                inner
+            }
+            Self::Map(items, _, parts) => {
+                items.length += 1;
+                &mut parts[1]
+            }
+            other => other,
+        }
+    }
+
+    /// The list or map is whole.
+    pub(super) fn end_items(&mut self) -> Result<(), DecodeFailure> {
+        match self {
+            Self::List(items, ..) | Self::Map(items, ..) => items.end(true),
+            _ => Ok(()),
+        }
+    }
+
+    /// Where the values of a struct's field go.
+    pub(super) fn part(&mut self, part: usize) -> &mut Self {
+        match self {
+            Self::Struct(_, _, parts) => &mut parts[part],
+            other => other,
+        }
+    }
+
+    /// The struct is whole.
+    pub(super) fn end_record(&mut self) {
+        if let Self::Struct(nulls, ..) = self {
+            nulls.append_non_null();
+        }
+    }
+
+    /// What was gathered since the last call.
+    pub(super) fn finish(&mut self) -> Result<ArrayRef, DecodeFailure> {
+        Ok(match self {
+            Self::Nothing => return Err(DecodeFailure::Damaged("a column has no values".to_owned())),
+            Self::Boolean(values) => Arc::new(values.finish()),
+            Self::TinyInt(values) => Arc::new(values.finish()),
+            Self::SmallInt(values) => Arc::new(values.finish()),
+            Self::Int(values) => Arc::new(values.finish()),
+            Self::BigInt(values) => Arc::new(values.finish()),
+            Self::Float(values) => Arc::new(values.finish()),
+            Self::Double(values) => Arc::new(values.finish()),
+            Self::Decimal { values, .. } => Arc::new(values.finish()),
+            Self::Text(values) => Arc::new(values.finish()),
+            Self::Binary(values) => Arc::new(values.finish()),
+            Self::Date(values) => Arc::new(values.finish()),
+            Self::Timestamp(values) => Arc::new(values.finish()),
+            Self::List(items, field, inner) => {
+                let (offsets, nulls) = items.finish();
+                Arc::new(ListArray::try_new(Arc::clone(field), offsets, inner.finish()?, nulls)?)
+            }
+            Self::Map(items, entries, parts) => {
+                let (offsets, nulls) = items.finish();
+                let ArrowType::Struct(fields) = entries.data_type() else { unreachable!("entries are structs") };
+                let columns = parts.iter_mut().map(Self::finish).collect::<Result<Vec<_>, _>>()?;
+                let pairs = StructArray::try_new(fields.clone(), columns, None)?;
+                Arc::new(MapArray::try_new(Arc::clone(entries), offsets, pairs, nulls, false)?)
+            }
+            Self::Struct(nulls, fields, parts) => {
+                let length = nulls.len();
+                let nulls = nulls.finish();
+                if parts.is_empty() {
+                    return Ok(Arc::new(StructArray::new_empty_fields(length, nulls)));
+                }
+                let columns = parts.iter_mut().map(Self::finish).collect::<Result<Vec<_>, _>>()?;
+                Arc::new(StructArray::try_new(fields.clone(), columns, nulls)?)
+            }
+        })
+    }
+
+    /// Values so far that are not shown as the file has them.
+    pub(super) fn lost(&self) -> ColumnReading {
+        let sum = |parts: &[Self]| {
+            parts.iter().fold(ColumnReading::default(), |mut all, part| {
+                all.merge(&part.lost());
+                all
+            })
+        };
+        match self {
+            Self::Decimal { lost, .. } => lost.clone(),
+            Self::List(_, _, inner) => inner.lost(),
+            Self::Map(_, _, parts) => sum(parts.as_slice()),
+            Self::Struct(_, _, parts) => sum(parts),
+            _ => ColumnReading::default(),
+        }
+    }
+}
+
+/// A number in a type that may be too small for it.
+fn within<T: TryFrom<i64>>(value: i64) -> Result<T, DecodeFailure> {
+    T::try_from(value).map_err(|_| DecodeFailure::Value(format!("{value} does not fit its column's type")))
+}
+
+fn micros(value: i64, unit: Unit) -> Result<i64, DecodeFailure> {
+    match unit {
+        Unit::Micros => Ok(value),
+        // Towards the past, so that the microsecond is the one in which the instant lies.
+        Unit::Nanos => Ok(value.div_euclid(1_000)),
+        Unit::Millis => value
+            .checked_mul(1_000)
+            .ok_or_else(|| DecodeFailure::Value(format!("{value} milliseconds do not fit into microseconds"))),
+    }
+}
+
+/// The number that bytes stand for, the highest first.
+fn whole(bytes: &[u8]) -> Result<i128, DecodeFailure> {
+    let sign: u8 = if bytes.first().is_some_and(|first| first & 0x80 > 0) { 0xff } else { 0 };
+    let significant = bytes.iter().position(|byte| *byte != sign).map_or(&bytes[bytes.len()..], |at| &bytes[at..]);
+    let mut number = [sign; size_of::<i128>()];
+    let room =
+        number.len().checked_sub(significant.len()).filter(|room| *room > 0 || significant[0] & 0x80 == sign & 0x80);
+    let room = room.ok_or_else(|| DecodeFailure::Value("a decimal has more than 38 digits".to_owned()))?;
+    number[room..].copy_from_slice(significant);
+    Ok(i128::from_be_bytes(number))
+}

@@ -1,0 +1,89 @@
+//! The schema that a table's Avro files are resolved against: the table's own, else one that is made of its columns.
+//!
+//! In: a schema's text or described columns; files' schemas. Out: columns, [`Resolved`] files, what differs.
+//! Not here: where the text comes from (`inspect_avro`).
+
+use std::sync::Arc;
+
+use arrow::datatypes::{DataType as ArrowType, Field, FieldRef, Fields, UnionFields, UnionMode};
+use skein_protocol::inspection::AvroFormat;
+use skein_protocol::types::DataType;
+
+use super::resolve::{Resolved, Rules, resolve};
+use super::types::Meaning;
+use crate::source::schema::avro_schema::{Kind, SchemaError, Type};
+use crate::source::schema::file_schema::FileSchema;
+use crate::types::arrow_type;
+
+/// What files are resolved against.
+#[derive(Debug, Clone)]
+pub(crate) struct TableSchema {
+    of: Arc<Type>,
+    rules: Rules,
+}
+
+impl TableSchema {
+    /// A table's own schema.
+    pub(crate) fn parse(text: &str) -> Result<Self, SchemaError> {
+        Ok(Self { of: Type::parse(text.as_bytes())?, rules: Rules { case_sensitive: true, partial: false } })
+    }
+
+    /// The schema that Hive makes of a table's columns.
+    pub(crate) fn of_columns<'a>(columns: impl Iterator<Item = (&'a str, &'a DataType)>, case_sensitive: bool) -> Self {
+        Self { of: Arc::new(Type::of_columns(columns)), rules: Rules { case_sensitive, partial: true } }
+    }
+
+    /// The schema of a planned table.
+    pub(super) fn of_plan<'a>(
+        format: &AvroFormat,
+        columns: impl Iterator<Item = (&'a str, &'a DataType)>,
+    ) -> Result<Self, SchemaError> {
+        match &format.schema {
+            Some(text) => Self::parse(text),
+            None => Ok(Self::of_columns(columns, format.case_sensitive)),
+        }
+    }
+
+    /// The columns as Hive shows them, each with its type or the name of one that has no counterpart.
+    pub(crate) fn columns(&self) -> Vec<(String, Result<DataType, String>)> {
+        let column = |field: &crate::source::schema::avro_schema::Field| {
+            (field.name.to_lowercase(), field.of.described(Meaning::Hive))
+        };
+        self.of.fields().iter().map(column).collect()
+    }
+
+    /// How the rows of a file become the table's; an error says why they cannot.
+    pub(crate) fn resolve(&self, file: &Type) -> Result<Resolved, String> {
+        resolve(file, &self.of, self.rules)
+    }
+}
+
+/// A file's columns as they are where nothing describes the table.
+pub(super) fn in_file(own: &Type) -> FileSchema {
+    let field = |field: &crate::source::schema::avro_schema::Field| Field::new(&field.name, arrow_of(&field.of), true);
+    FileSchema::in_writer_zone(own.fields().iter().map(field).collect())
+}
+
+/// The Arrow type of values in a file. What has no described type is called as in Arrow, so that it can be named.
+fn arrow_of(of: &Type) -> ArrowType {
+    if let Ok(described) = of.described(Meaning::File) {
+        return arrow_type(&described);
+    }
+    let inner = |name: &str, of: &Type| -> FieldRef { Arc::new(Field::new(name, arrow_of(of), true)) };
+    match &of.kind {
+        Kind::Array(items) => ArrowType::List(inner("element", items)),
+        Kind::Map(values) => {
+            let key = Arc::new(Field::new("key", ArrowType::Utf8, false));
+            let entries = ArrowType::Struct(Fields::from(vec![key, inner("value", values)]));
+            ArrowType::Map(Arc::new(Field::new("key_value", entries, false)), false)
+        }
+        Kind::Record(record) => {
+            ArrowType::Struct(record.fields.iter().map(|field| inner(&field.name, &field.of)).collect())
+        }
+        Kind::Union(branches) => {
+            let fields = (0_i8..).zip(branches).map(|(number, branch)| (number, inner(&branch.shown(), branch)));
+            ArrowType::Union(UnionFields::from_iter(fields), UnionMode::Dense)
+        }
+        _ => ArrowType::Null,
+    }
+}

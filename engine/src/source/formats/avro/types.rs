@@ -1,0 +1,159 @@
+//! Types of Avro and of Hive, each as the other.
+//!
+//! In: Avro's types, described columns. Out: described types as Hive's AvroSerDe has them; schemas of columns.
+//!
+//! Hive knows the logical types `decimal`, `date`, `timestamp-millis`, `char` and `varchar`. All others are their plain values.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+use skein_protocol::types::{DataType, StructField};
+
+use crate::source::schema::avro_schema::{Field, Kind, Logical, Record, Type};
+
+/// Whose reading of logical types counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Meaning {
+    /// Hive's.
+    Hive,
+    /// The file's own, where nothing describes the table: times in any unit are times, and decimals of a fixed length are decimals.
+    File,
+}
+
+impl Type {
+    /// The described type; an error names what has no counterpart.
+    pub(super) fn described(&self, meaning: Meaning) -> Result<DataType, String> {
+        let logical = self.logical.as_ref().map_or("", |logical| logical.name.as_str());
+        Ok(match &self.kind {
+            Kind::Null => return Err("null".to_owned()),
+            Kind::Boolean => DataType::Boolean,
+            Kind::Int if logical == "date" => DataType::Date,
+            Kind::Int => DataType::Int,
+            Kind::Long if logical == "timestamp-millis" => DataType::Timestamp,
+            Kind::Long if meaning == Meaning::File && self.unit().is_some() => DataType::Timestamp,
+            Kind::Long => DataType::BigInt,
+            Kind::Float => DataType::Float,
+            Kind::Double => DataType::Double,
+            Kind::Bytes if self.decimal().is_some() => self.decimal_type()?,
+            Kind::Fixed { .. } if meaning == Meaning::File && self.decimal().is_some() => self.decimal_type()?,
+            Kind::Bytes | Kind::Fixed { .. } => DataType::Binary,
+            Kind::String => self.text_type(logical)?,
+            Kind::Enum { .. } => DataType::String,
+            Kind::Array(items) => DataType::Array(Box::new(items.described(meaning)?)),
+            Kind::Map(values) => DataType::Map(Box::new(DataType::String), Box::new(values.described(meaning)?)),
+            Kind::Record(record) => {
+                let field = |field: &Field| {
+                    // Hive knows no capital letters in names.
+                    let name = if meaning == Meaning::Hive { field.name.to_lowercase() } else { field.name.clone() };
+                    Ok(StructField { name, data_type: field.of.described(meaning)? })
+                };
+                DataType::Struct(record.fields.iter().map(field).collect::<Result<_, String>>()?)
+            }
+            Kind::Union(_) => match self.only_branch() {
+                Some(branch) => branch.described(meaning)?,
+                None => return Err(self.shown()),
+            },
+        })
+    }
+
+    /// The type that values have which are not null, if that is one. A union of one type alone is a union for Hive.
+    pub(super) fn only_branch(&self) -> Option<&Type> {
+        let Kind::Union(branches) = &self.kind else { return Some(self) };
+        let mut values = branches.iter().filter(|branch| branch.kind != Kind::Null);
+        let only = values.next().filter(|_| branches.len() > 1)?;
+        values.next().is_none().then_some(only)
+    }
+
+    /// Whether null is one of its values.
+    pub(super) fn has_null(&self) -> bool {
+        match &self.kind {
+            Kind::Union(branches) => branches.iter().any(|branch| branch.kind == Kind::Null),
+            kind => *kind == Kind::Null,
+        }
+    }
+
+    /// Digits behind the point, if the values are those of decimals.
+    pub(super) fn decimal(&self) -> Option<u64> {
+        let logical = self.logical.as_ref().filter(|logical| logical.name.eq_ignore_ascii_case("decimal"))?;
+        Some(logical.scale.unwrap_or(0))
+    }
+
+    fn decimal_type(&self) -> Result<DataType, String> {
+        let precision = self.logical.as_ref().and_then(|logical| logical.precision).unwrap_or(0);
+        format!("decimal({precision},{})", self.decimal().unwrap_or(0))
+            .parse()
+            .map_err(|_| self.decimal_text(precision))
+    }
+
+    fn decimal_text(&self, precision: u64) -> String {
+        format!("decimal({precision},{})", self.decimal().unwrap_or(0))
+    }
+
+    fn text_type(&self, logical: &str) -> Result<DataType, String> {
+        if !["char", "varchar"].iter().any(|name| logical.eq_ignore_ascii_case(name)) {
+            return Ok(DataType::String);
+        }
+        let length = self.logical.as_ref().and_then(|logical| logical.max_length).unwrap_or(0);
+        let text = format!("{logical}({length})");
+        text.parse().map_err(|_| text)
+    }
+
+    /// How many of its units a second has, if its values are instants or local times.
+    pub(super) fn unit(&self) -> Option<Unit> {
+        let logical = self.logical.as_ref().filter(|_| self.kind == Kind::Long)?;
+        match logical.name.strip_prefix("local-").unwrap_or(&logical.name) {
+            "timestamp-millis" => Some(Unit::Millis),
+            "timestamp-micros" => Some(Unit::Micros),
+            "timestamp-nanos" => Some(Unit::Nanos),
+            _ => None,
+        }
+    }
+
+    /// The schema that Hive makes of columns where a table has none of its own. Everything may be null.
+    pub(super) fn of_columns<'a>(columns: impl Iterator<Item = (&'a str, &'a DataType)>) -> Self {
+        let field = |(name, data_type)| Field {
+            name: String::from(name),
+            aliases: Vec::new(),
+            default: Some(Value::Null),
+            of: Arc::new(Self::nullable(data_type)),
+        };
+        let fields = columns.map(field).collect();
+        Self::plain(Kind::Record(Record { name: String::new(), aliases: Vec::new(), fields }))
+    }
+
+    fn nullable(data_type: &DataType) -> Self {
+        let logical =
+            |name: &str| Some(Logical { name: name.to_owned(), precision: None, scale: None, max_length: None });
+        let (kind, logical) = match data_type {
+            DataType::Boolean => (Kind::Boolean, None),
+            DataType::TinyInt | DataType::SmallInt | DataType::Int => (Kind::Int, None),
+            DataType::BigInt => (Kind::Long, None),
+            DataType::Float => (Kind::Float, None),
+            DataType::Double => (Kind::Double, None),
+            DataType::Decimal { precision, scale } => {
+                let (precision, scale) = (Some(u64::from(*precision)), Some(u64::from(*scale)));
+                (Kind::Bytes, logical("decimal").map(|logical| Logical { precision, scale, ..logical }))
+            }
+            DataType::String | DataType::Char { .. } | DataType::Varchar { .. } => (Kind::String, None),
+            DataType::Binary => (Kind::Bytes, None),
+            DataType::Date => (Kind::Int, logical("date")),
+            DataType::Timestamp | DataType::TimestampTz => (Kind::Long, logical("timestamp-millis")),
+            DataType::Array(element) => (Kind::Array(Arc::new(Self::nullable(element))), None),
+            DataType::Map(_, value) => (Kind::Map(Arc::new(Self::nullable(value))), None),
+            DataType::Struct(fields) => {
+                let of = Self::of_columns(fields.iter().map(|field| (field.name.as_str(), &field.data_type)));
+                (of.kind, None)
+            }
+        };
+        let value = Self::plain(kind).meaning(logical);
+        Self::plain(Kind::Union(vec![Arc::new(Self::plain(Kind::Null)), Arc::new(value)]))
+    }
+}
+
+/// The unit of an instant.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Unit {
+    Millis,
+    Micros,
+    Nanos,
+}

@@ -1,0 +1,78 @@
+//! The wall clock that a stripe's writer saw.
+//!
+//! In: the zone that the stripe names, the plan's. Out: seconds that were counted from the beginning of 2015 there, as local time.
+
+use skein_protocol::zone::{Classes, Zone};
+
+use crate::source::schema::decoding::DecodeFailure;
+
+/// 2015-01-01T00:00:00 in seconds since 1970, from which ORC counts in the writer's zone.
+const YEAR_2015: i64 = 1_420_070_400;
+const MICROS: i64 = 1_000_000;
+const MILLISECOND: i64 = 1_000;
+
+/// A writer's clock; UTC at first.
+#[derive(Debug, Default)]
+pub(super) struct Clock {
+    /// The name that it was last turned to.
+    name: Option<String>,
+    /// The zone, and how far its clocks were ahead of UTC when 2015 began.
+    zone: Option<(Zone, i64)>,
+    turned: bool,
+}
+
+impl Clock {
+    /// Turns it to the zone that a stripe names, else to the planned one.
+    pub(super) fn turn_to(&mut self, name: Option<String>, planned: Option<&Zone>) -> Result<(), DecodeFailure> {
+        if self.turned && self.name == name {
+            return Ok(());
+        }
+        let zone = match &name {
+            Some(name) => Some(
+                name.parse::<Zone>()
+                    .map_err(|_| DecodeFailure::Unsupported(format!("its writer's time zone {name:?} is not known")))?,
+            ),
+            None => planned.cloned(),
+        };
+        self.zone = zone.filter(|zone| !zone.is_utc()).map(|zone| {
+            let midnight = YEAR_2015 - zone.ahead(YEAR_2015, Classes::Old);
+            let ahead = zone.ahead(midnight, Classes::Old);
+            (zone, ahead)
+        });
+        (self.name, self.turned) = (name, true);
+        Ok(())
+    }
+
+    /// The local time at which a value was written; `micros` is the value as if its writer had been in UTC.
+    pub(super) fn local(&self, micros: i64) -> i64 {
+        let Some((zone, ahead_then)) = &self.zone else { return micros };
+        let (mut seconds, fraction) = (micros.div_euclid(MICROS), micros.rem_euclid(MICROS));
+        // Java's writer cuts seconds before 1970 towards zero, and its readers take one away again where there are milliseconds. The
+        // decoder did so for instants before 1970 in UTC.
+        let cut = |seconds: i64| i64::from(seconds < 0 && fraction >= MILLISECOND);
+        seconds += cut(seconds) - ahead_then;
+        seconds -= cut(seconds);
+        (seconds + zone.ahead(seconds, Classes::Old)) * MICROS + fraction
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_are_what_the_writers_clock_showed_also_around_1970_and_in_summer() {
+        let mut clock = Clock::default();
+        clock.turn_to(Some("America/New_York".to_owned()), None).unwrap();
+        // In winter New York's clocks are as far from UTC as when 2015 began, in summer an hour less.
+        let july = 1_719_835_200 * MICROS;
+        assert_eq!((clock.local(0), clock.local(july - 3_600 * MICROS)), (0, july));
+        // 1969-12-31T23:59:59.5 there was after 1970 in UTC, so nothing was cut; the decoder has taken a second away.
+        assert_eq!(clock.local(-1_500_000), -500_000);
+        let rome = "Europe/Rome".parse().unwrap();
+        clock.turn_to(None, Some(&rome)).unwrap();
+        // Half a second into 1970 in Rome was before 1970 in UTC: its seconds were cut towards zero.
+        assert_eq!(clock.local(1_500_000), 500_000);
+        assert!(clock.turn_to(Some("Mars/Olympus".to_owned()), None).is_err());
+    }
+}

@@ -1,0 +1,272 @@
+//! The end of an ORC file: rows of its stripes, columns, its writer.
+//!
+//! In: a file. Out: [`Tail`]s, and a decoder's builder for the reader.
+//!
+//! The decoder follows the tree of types wherever it leads, so the tree is looked at first: one that leads back to itself
+//! would use up the stack.
+
+use std::collections::{HashMap, HashSet};
+
+use arrow::datatypes::{DataType as ArrowType, Fields as ArrowFields};
+use orc_rust::error::OrcError;
+use orc_rust::schema::TimestampPrecision;
+use orc_rust::{ArrowReaderBuilder, ArrowSchemaOptions};
+
+use super::blocks::{Codec, unpacked};
+use super::chunks::Chunks;
+use super::message::{Field, Fields, number};
+use super::stripe::{StripeFooter, StripePlace};
+use crate::files;
+use crate::source::formats::tail::{Shapes, Tail};
+use crate::source::formats::watched::Watched;
+use crate::source::schema::calendar::{WriterCalendar, WriterZone};
+use crate::source::schema::decoding::{DecodeFailure, guarded};
+use crate::source::schema::file_schema::FileSchema;
+
+/// Longest footer, unpacked: 10,000 columns with their statistics in 10,000 stripes are less.
+const MAX_FOOTER_BYTES: usize = 64 << 20;
+/// Deepest tree of types; a type's text may nest 24 levels.
+const MAX_TYPE_DEPTH: usize = 64;
+/// First and last bytes of each file.
+const MAGIC: &[u8] = b"ORC";
+/// Numbers of writers in footers: Hive's own, and all that use its library.
+const JAVA: u64 = 0;
+/// The version of Java's writer that did not note its zone: Hive before 0.14.
+const FIRST_VERSION: u64 = 0;
+/// Numbers of the types of times in footers.
+const TIMES: [u64; 2] = [9, 18];
+/// Numbers of calendars in footers.
+const JULIAN: u64 = 1;
+const PROLEPTIC: u64 = 2;
+/// Columns of a table whose rows are changes.
+const ACID_COLUMNS: [&str; 6] = ["operation", "originalTransaction", "bucket", "rowId", "currentTransaction", "row"];
+
+impl From<OrcError> for DecodeFailure {
+    fn from(error: OrcError) -> Self {
+        // What the system refused is remembered by the watched file.
+        Self::Damaged(error.to_string())
+    }
+}
+
+/// What the end of a file tells.
+pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
+    let mut opened = open(Watched::new(file))?;
+    if opened.may_lack_zone && opened.schema.fields.iter().any(|field| has_times(field.data_type())) {
+        opened.calendar.zone = opened.first_zone()?;
+    }
+    Ok(Tail::of_groups(
+        opened.stripes.iter().map(|stripe| stripe.rows).collect(),
+        shapes.shared(opened.schema),
+        opened.calendar,
+    ))
+}
+
+/// A stripe: where it starts, and its rows.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct StripeRows {
+    pub(super) offset: u64,
+    pub(super) rows: u64,
+}
+
+/// An opened file.
+pub(super) struct Opened {
+    pub(super) builder: ArrowReaderBuilder<Chunks>,
+    pub(super) chunks: Chunks,
+    pub(super) stripes: Vec<StripeRows>,
+    pub(super) schema: FileSchema,
+    pub(super) calendar: WriterCalendar,
+    may_lack_zone: bool,
+    watched: Watched,
+    codec: Codec,
+    first_stripe: Option<StripePlace>,
+}
+
+impl Opened {
+    /// What the first stripe tells of its writer's zone.
+    fn first_zone(&self) -> Result<WriterZone, DecodeFailure> {
+        let Some(stripe) = self.first_stripe else { return Ok(WriterZone::Kept) };
+        let footer = self.watched.bytes(stripe.footer, stripe.footer_length)?;
+        let footer = StripeFooter::of(&footer, self.codec).map_err(|error| damaged(&error.to_string()))?;
+        Ok(if footer.zone.is_some() { WriterZone::Kept } else { WriterZone::Unsaid })
+    }
+}
+
+/// What is known of a file before the decoder sees it.
+struct Looked {
+    calendar: WriterCalendar,
+    codec: Codec,
+    stripes: Vec<StripePlace>,
+    /// Columns whose fractions of seconds may be none.
+    doubtful: HashSet<u64>,
+    may_lack_zone: bool,
+}
+
+fn has_times(data_type: &ArrowType) -> bool {
+    match data_type {
+        ArrowType::Timestamp(_, zone) => zone.is_none(),
+        ArrowType::List(element) | ArrowType::Map(element, _) => has_times(element.data_type()),
+        ArrowType::Struct(fields) => fields.iter().any(|field| has_times(field.data_type())),
+        _ => false,
+    }
+}
+
+/// Opens a file; a failure of the system comes before what the decoder makes of it.
+pub(super) fn open(watched: Watched) -> Result<Opened, DecodeFailure> {
+    let opened = look_at(&watched).and_then(|looked| decode(watched.clone(), looked));
+    opened.map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io))
+}
+
+fn damaged(why: &str) -> DecodeFailure {
+    DecodeFailure::Damaged(why.to_owned())
+}
+
+/// Looks at the footer before the decoder does.
+fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
+    let length = watched.length();
+    if length < 2 * MAGIC.len() as u64 {
+        return Err(damaged("it is too short for an ORC file"));
+    }
+    let script_length = u64::from(watched.bytes(length - 1, 1)?[0]);
+    let script_start = (length - 1).checked_sub(script_length).ok_or_else(|| damaged("its postscript is cut off"))?;
+    let script = watched.bytes(script_start, script_length)?;
+    if !script.ends_with(MAGIC) {
+        return Err(damaged("it does not end as an ORC file"));
+    }
+    let (mut footer_length, mut codec, mut version) = (0, Codec::None, 0);
+    for field in Fields::of(&script) {
+        match field.ok_or_else(|| damaged("its postscript is damaged"))? {
+            (1, Field::Number(bytes)) => footer_length = bytes,
+            (2, Field::Number(number)) => codec = Codec::of(number)?,
+            (6, Field::Number(number)) => version = number,
+            _ => {}
+        }
+    }
+    let footer_start = script_start.checked_sub(footer_length).ok_or_else(|| damaged("its footer is cut off"))?;
+    let footer = unpacked(&watched.bytes(footer_start, footer_length)?, codec, MAX_FOOTER_BYTES)?;
+    let (mut types, mut stripes, mut writer, mut calendar) = (Vec::new(), Vec::new(), JAVA, 0);
+    let mut times = HashSet::new();
+    for field in Fields::of(&footer) {
+        match field.ok_or_else(|| damaged("its footer is damaged"))? {
+            (3, Field::Bytes(stripe)) => stripes.push(place(stripe).ok_or_else(|| damaged("a stripe is damaged"))?),
+            (4, Field::Bytes(of_type)) => {
+                if Fields::of(of_type)
+                    .any(|field| matches!(field, Some((1, Field::Number(kind))) if TIMES.contains(&kind)))
+                {
+                    times.insert(types.len() as u64);
+                }
+                types.push(children(of_type).ok_or_else(|| damaged("a type is damaged"))?);
+            }
+            (9, Field::Number(number)) => writer = number,
+            (10, _) => return Err(DecodeFailure::Unsupported("it is encrypted".to_owned())),
+            (11, Field::Number(number)) => calendar = number,
+            _ => {}
+        }
+    }
+    if !is_tree(&types) {
+        return Err(damaged("its types are no tree"));
+    }
+    let julian = match calendar {
+        PROLEPTIC => false,
+        JULIAN => true,
+        // Java's library used the old calendar before it said so; others never had it.
+        _ => writer == JAVA,
+    };
+    let zone = WriterZone::Kept;
+    let calendar = WriterCalendar { julian_dates: julian, julian_timestamps: julian, julian_int96: false, zone };
+    // Java's own writer has no negative ones.
+    let doubtful = if writer == JAVA { HashSet::new() } else { times };
+    Ok(Looked { calendar, codec, stripes, doubtful, may_lack_zone: writer != JAVA || version == FIRST_VERSION })
+}
+
+/// Where a stripe lies.
+fn place(stripe: &[u8]) -> Option<StripePlace> {
+    let mut place = StripePlace { start: 0, footer: 0, footer_length: 0 };
+    for field in Fields::of(stripe) {
+        match field? {
+            // Its own start, its index and its data.
+            (tag @ 1..=3, Field::Number(number)) => {
+                place.footer = place.footer.checked_add(number)?;
+                if tag == 1 {
+                    place.start = number;
+                }
+            }
+            (4, Field::Number(number)) => place.footer_length = number,
+            _ => {}
+        }
+    }
+    Some(place)
+}
+
+/// What is looked at in `file` before the decoder sees it.
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) fn look_at_file(file: files::Opened) -> Result<(), DecodeFailure> {
+    look_at(&Watched::new(file)).map(|_| ())
+}
+
+/// The numbers of a type's children.
+fn children(of_type: &[u8]) -> Option<Vec<u64>> {
+    let mut children = Vec::new();
+    for field in Fields::of(of_type) {
+        match field? {
+            (2, Field::Number(child)) => children.push(child),
+            (2, Field::Bytes(mut packed)) => {
+                while !packed.is_empty() {
+                    children.push(number(&mut packed)?);
+                }
+            }
+            _ => {}
+        }
+    }
+    Some(children)
+}
+
+/// Whether each type's children come after it, none is a child twice, and none is nested too deep.
+fn is_tree(types: &[Vec<u64>]) -> bool {
+    let mut depths = vec![None; types.len()];
+    if let Some(root) = depths.first_mut() {
+        *root = Some(0);
+    }
+    for (own, children) in types.iter().enumerate() {
+        for child in children {
+            let Some(child) = usize::try_from(*child).ok().filter(|child| *child > own && *child < types.len()) else {
+                return false;
+            };
+            let depth = depths[own].unwrap_or(0) + 1;
+            if depth > MAX_TYPE_DEPTH || depths[child].replace(depth).is_some() {
+                return false;
+            }
+        }
+    }
+    true
+}
+
+fn decode(watched: Watched, looked: Looked) -> Result<Opened, DecodeFailure> {
+    let Looked { calendar, codec, stripes: places, doubtful, may_lack_zone } = looked;
+    let first_stripe = places.first().copied();
+    let chunks = Chunks::new(watched.clone(), codec, &places, doubtful);
+    let builder = guarded(|| ArrowReaderBuilder::try_new(chunks.clone()))?;
+    let metadata = builder.file_metadata();
+    let stripes: Vec<StripeRows> = metadata
+        .stripe_metadatas()
+        .iter()
+        .map(|stripe| StripeRows { offset: stripe.offset(), rows: stripe.number_of_rows() })
+        .collect();
+    if !stripes.is_sorted_by(|a, b| a.offset < b.offset) {
+        return Err(damaged("its stripes are not in order"));
+    }
+    let rows = stripes.iter().try_fold(0_u64, |sum, stripe| sum.checked_add(stripe.rows));
+    if rows != Some(metadata.number_of_rows()) {
+        return Err(damaged("its stripes have other rows than its footer says"));
+    }
+    let root = metadata.root_data_type();
+    let options = ArrowSchemaOptions::new().with_timestamp_precision(TimestampPrecision::Microsecond);
+    let schema = guarded(|| {
+        let schema = root.create_arrow_schema_with_options(&HashMap::new(), options);
+        Ok::<ArrowFields, DecodeFailure>(schema.fields)
+    })?;
+    if schema.iter().map(|field| field.name().as_str()).eq(ACID_COLUMNS) {
+        return Err(DecodeFailure::Unsupported("its rows are changes of a transactional table".to_owned()));
+    }
+    let schema = FileSchema::new(schema);
+    Ok(Opened { builder, chunks, stripes, schema, calendar, may_lack_zone, watched, codec, first_stripe })
+}

@@ -1,0 +1,352 @@
+//! One column of a text file: fields in, Arrow arrays out, nested levels included.
+//!
+//! In: fields as bytes. Out: arrays of the types that `types::arrow_type` tells.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use arrow::array::{
+    ArrayRef, BinaryBuilder, BooleanBuilder, Decimal128Builder, ListArray, MapArray, NullBufferBuilder,
+    PrimitiveBuilder, StringBuilder, StructArray,
+};
+use arrow::buffer::{NullBuffer, OffsetBuffer, ScalarBuffer};
+use arrow::datatypes::{
+    ArrowPrimitiveType, DataType as ArrowType, Date32Type, Float32Type, Float64Type, Int8Type, Int16Type, Int32Type,
+    Int64Type, TimestampMicrosecondType,
+};
+use hashbrown::HashSet;
+use skein_protocol::evidence::ColumnReading;
+use skein_protocol::inspection::TextFormat;
+use skein_protocol::types::DataType;
+
+use super::keys::Key;
+use super::{fields, split, unescape};
+use crate::source::schema::char_length::{limit, pad};
+use crate::source::schema::scalars::{self, Read};
+use crate::types::arrow_type;
+
+/// A string that is not UTF-8.
+#[derive(Debug)]
+pub(super) struct NotUtf8;
+
+/// Collects the values of one column.
+pub(super) struct TextColumn {
+    pub(super) values: Values,
+}
+
+/// Values by their type.
+pub(super) enum Values {
+    Boolean(BooleanBuilder),
+    TinyInt(PrimitiveBuilder<Int8Type>),
+    SmallInt(PrimitiveBuilder<Int16Type>),
+    Int(PrimitiveBuilder<Int32Type>),
+    BigInt(PrimitiveBuilder<Int64Type>),
+    Float(PrimitiveBuilder<Float32Type>),
+    Double(PrimitiveBuilder<Float64Type>),
+    Decimal(Decimal128Builder, u8, u8),
+    Text(StringBuilder, Length),
+    Binary(BinaryBuilder),
+    Date(PrimitiveBuilder<Date32Type>),
+    Timestamp(PrimitiveBuilder<TimestampMicrosecondType>),
+    List(Parts, Box<TextColumn>),
+    Map(Parts, Box<[TextColumn; 2]>),
+    Struct(Parts, Vec<TextColumn>),
+}
+
+/// What a described length does to a string.
+#[derive(Clone, Copy)]
+pub(super) enum Length {
+    Any,
+    Padded(u32),
+    Limited(u32),
+}
+
+/// What nested values have besides their children.
+pub(super) struct Parts {
+    data_type: ArrowType,
+    offsets: Vec<i32>,
+    pub(super) nulls: NullBufferBuilder,
+    /// Kept between values to spare allocations.
+    ranges: Vec<(usize, usize)>,
+}
+
+impl Parts {
+    fn new(data_type: &DataType) -> Self {
+        Self {
+            data_type: arrow_type(data_type),
+            offsets: vec![0],
+            nulls: NullBufferBuilder::new(0),
+            ranges: Vec::new(),
+        }
+    }
+
+    /// Closes a list or map with `items` items.
+    pub(super) fn close(&mut self, items: Option<usize>) {
+        let last = self.offsets[self.offsets.len() - 1];
+        let items = i32::try_from(items.unwrap_or(0)).expect("a batch is made of fewer bytes than 32 bits can count");
+        self.offsets.push(last + items);
+    }
+
+    fn take(&mut self) -> (OffsetBuffer<i32>, Option<NullBuffer>) {
+        let offsets = std::mem::replace(&mut self.offsets, vec![0]);
+        (OffsetBuffer::new(ScalarBuffer::from(offsets)), self.nulls.finish())
+    }
+}
+
+impl TextColumn {
+    pub(super) fn new(data_type: &DataType) -> Self {
+        let values = match data_type {
+            DataType::Boolean => Values::Boolean(BooleanBuilder::new()),
+            DataType::TinyInt => Values::TinyInt(PrimitiveBuilder::new()),
+            DataType::SmallInt => Values::SmallInt(PrimitiveBuilder::new()),
+            DataType::Int => Values::Int(PrimitiveBuilder::new()),
+            DataType::BigInt => Values::BigInt(PrimitiveBuilder::new()),
+            DataType::Float => Values::Float(PrimitiveBuilder::new()),
+            DataType::Double => Values::Double(PrimitiveBuilder::new()),
+            DataType::Decimal { precision, scale } => {
+                Values::Decimal(Decimal128Builder::new().with_data_type(arrow_type(data_type)), *precision, *scale)
+            }
+            DataType::String => Values::Text(StringBuilder::new(), Length::Any),
+            DataType::Char { length } => Values::Text(StringBuilder::new(), Length::Padded(*length)),
+            DataType::Varchar { length } => Values::Text(StringBuilder::new(), Length::Limited(*length)),
+            DataType::Binary => Values::Binary(BinaryBuilder::new()),
+            DataType::Date => Values::Date(PrimitiveBuilder::new()),
+            DataType::Timestamp | DataType::TimestampTz => {
+                Values::Timestamp(PrimitiveBuilder::new().with_data_type(arrow_type(data_type)))
+            }
+            DataType::Array(element) => Values::List(Parts::new(data_type), Box::new(Self::new(element))),
+            DataType::Map(key, value) => {
+                Values::Map(Parts::new(data_type), Box::new([Self::new(key), Self::new(value)]))
+            }
+            DataType::Struct(inner) => {
+                Values::Struct(Parts::new(data_type), inner.iter().map(|field| Self::new(&field.data_type)).collect())
+            }
+        };
+        Self { values }
+    }
+
+    /// Adds a field. `level` is the position of the separator within it, should it be nested.
+    pub(super) fn push(
+        &mut self,
+        field: Option<&[u8]>,
+        level: usize,
+        format: &TextFormat,
+        tally: &mut ColumnReading,
+    ) -> Result<(), NotUtf8> {
+        self.push_value(field.filter(|field| *field != format.null_text.as_bytes()), level, format, tally)
+    }
+
+    /// Adds a field that is not the text for null.
+    pub(super) fn push_value(
+        &mut self,
+        field: Option<&[u8]>,
+        level: usize,
+        format: &TextFormat,
+        tally: &mut ColumnReading,
+    ) -> Result<(), NotUtf8> {
+        match &mut self.values {
+            Values::Boolean(builder) => {
+                builder.append_option(scalar(field, tally, |text| whole(scalars::boolean(text))))
+            }
+            Values::TinyInt(builder) => integer(builder, field, tally),
+            Values::SmallInt(builder) => integer(builder, field, tally),
+            Values::Int(builder) => integer(builder, field, tally),
+            Values::BigInt(builder) => integer(builder, field, tally),
+            Values::Float(builder) => builder.append_option(scalar(field, tally, |text| whole(scalars::float(text)))),
+            Values::Double(builder) => builder.append_option(scalar(field, tally, |text| whole(scalars::double(text)))),
+            Values::Decimal(builder, precision, scale) => {
+                let version = format.version();
+                builder.append_option(scalar(field, tally, |text| scalars::decimal(text, *precision, *scale, version)));
+            }
+            Values::Text(builder, length) => match field {
+                Some(field) => builder.append_value(string(&unescape(field, format.escape), *length, tally)?),
+                None => builder.append_null(),
+            },
+            Values::Binary(builder) => {
+                tally.fitting += u64::from(field.is_some());
+                builder.append_option(field.map(|field| scalars::binary(field, format.version())));
+            }
+            Values::Date(builder) => {
+                builder.append_option(scalar(field, tally, |text| scalars::date(text, format.version())));
+            }
+            Values::Timestamp(builder) => {
+                builder.append_option(scalar(field, tally, |text| scalars::timestamp(text, format.version())));
+            }
+            Values::List(parts, child) => list(parts, child, field, level, format, tally)?,
+            Values::Map(parts, children) => map(parts, children, field, level, format, tally)?,
+            Values::Struct(parts, children) => structure(parts, children, field, level, format, tally)?,
+        }
+        Ok(())
+    }
+
+    /// The collected values; the column is empty afterwards.
+    pub(super) fn finish(&mut self) -> ArrayRef {
+        match &mut self.values {
+            Values::Boolean(builder) => Arc::new(builder.finish()),
+            Values::TinyInt(builder) => Arc::new(builder.finish()),
+            Values::SmallInt(builder) => Arc::new(builder.finish()),
+            Values::Int(builder) => Arc::new(builder.finish()),
+            Values::BigInt(builder) => Arc::new(builder.finish()),
+            Values::Float(builder) => Arc::new(builder.finish()),
+            Values::Double(builder) => Arc::new(builder.finish()),
+            Values::Decimal(builder, ..) => Arc::new(builder.finish()),
+            Values::Text(builder, _) => Arc::new(builder.finish()),
+            Values::Binary(builder) => Arc::new(builder.finish()),
+            Values::Date(builder) => Arc::new(builder.finish()),
+            Values::Timestamp(builder) => Arc::new(builder.finish()),
+            Values::List(parts, child) => {
+                let (offsets, nulls) = parts.take();
+                let ArrowType::List(element) = &parts.data_type else { unreachable!("made for a list") };
+                Arc::new(ListArray::new(Arc::clone(element), offsets, child.finish(), nulls))
+            }
+            Values::Map(parts, children) => {
+                let (offsets, nulls) = parts.take();
+                let ArrowType::Map(entry, _) = &parts.data_type else { unreachable!("made for a map") };
+                let ArrowType::Struct(inner) = entry.data_type() else { unreachable!("a map's entries are structs") };
+                let entries = StructArray::new(inner.clone(), children.iter_mut().map(Self::finish).collect(), None);
+                Arc::new(MapArray::new(Arc::clone(entry), offsets, entries, nulls, false))
+            }
+            Values::Struct(parts, children) => {
+                let ArrowType::Struct(inner) = &parts.data_type else { unreachable!("made for a struct") };
+                Arc::new(StructArray::new(
+                    inner.clone(),
+                    children.iter_mut().map(Self::finish).collect(),
+                    parts.nulls.finish(),
+                ))
+            }
+        }
+    }
+}
+
+fn whole<T>(value: Option<T>) -> Option<Read<T>> {
+    value.map(|value| Read { value, shortened: false })
+}
+
+/// Reads a value that is no string; an empty field is null without being odd.
+fn scalar<T>(field: Option<&[u8]>, tally: &mut ColumnReading, read: impl Fn(&[u8]) -> Option<Read<T>>) -> Option<T> {
+    let field = field.filter(|field| !field.is_empty())?;
+    match read(field) {
+        Some(Read { value, shortened }) => {
+            tally.fitting += 1;
+            tally.shortened += u64::from(shortened);
+            Some(value)
+        }
+        None => {
+            tally.add_nulled(field);
+            None
+        }
+    }
+}
+
+fn integer<T: ArrowPrimitiveType<Native: TryFrom<i64>>>(
+    builder: &mut PrimitiveBuilder<T>,
+    field: Option<&[u8]>,
+    tally: &mut ColumnReading,
+) {
+    builder.append_option(scalar(field, tally, |text| {
+        let Read { value, shortened } = scalars::integer(text)?;
+        Some(Read { value: T::Native::try_from(value).ok()?, shortened })
+    }));
+}
+
+fn string<'a>(bytes: &'a [u8], length: Length, tally: &mut ColumnReading) -> Result<Cow<'a, str>, NotUtf8> {
+    let text = std::str::from_utf8(bytes).map_err(|_| NotUtf8)?;
+    tally.fitting += 1;
+    Ok(match length {
+        Length::Any => Cow::Borrowed(text),
+        Length::Padded(length) => {
+            tally.shortened +=
+                u64::from(limit(text.trim_end_matches(' '), length).len() < text.trim_end_matches(' ').len());
+            pad(text, length)
+        }
+        Length::Limited(length) => {
+            let kept = limit(text, length);
+            tally.shortened += u64::from(kept.len() < text.len());
+            Cow::Borrowed(kept)
+        }
+    })
+}
+
+/// The separator of a nesting level; past Hive's deepest, the last one.
+fn separator(format: &TextFormat, level: usize) -> u8 {
+    format.separators.get(level).or(format.separators.last()).copied().unwrap_or(1)
+}
+
+fn list(
+    parts: &mut Parts,
+    child: &mut TextColumn,
+    field: Option<&[u8]>,
+    level: usize,
+    format: &TextFormat,
+    tally: &mut ColumnReading,
+) -> Result<(), NotUtf8> {
+    parts.nulls.append(field.is_some());
+    let mut items = 0;
+    if let Some(field) = field.filter(|field| !field.is_empty()) {
+        split(field, separator(format, level), format.escape, usize::MAX, false, &mut parts.ranges);
+        items = parts.ranges.len();
+        for (start, end) in &parts.ranges {
+            child.push(Some(&field[*start..*end]), level + 1, format, tally)?;
+        }
+    }
+    parts.close(Some(items));
+    Ok(())
+}
+
+fn map(
+    parts: &mut Parts,
+    children: &mut [TextColumn; 2],
+    field: Option<&[u8]>,
+    level: usize,
+    format: &TextFormat,
+    tally: &mut ColumnReading,
+) -> Result<(), NotUtf8> {
+    parts.nulls.append(field.is_some());
+    let Some(field) = field.filter(|field| !field.is_empty()) else {
+        parts.close(None);
+        return Ok(());
+    };
+    split(field, separator(format, level), format.escape, usize::MAX, false, &mut parts.ranges);
+    let mut keys: HashSet<Key<'_>> = HashSet::new();
+    for (start, end) in &parts.ranges {
+        let entry = &field[*start..*end];
+        let middle = fields::next(entry, 0, separator(format, level + 1), format.escape);
+        let (text, value) = middle.map_or((entry, None), |at| (&entry[..at], Some(&entry[at + 1..])));
+        // As in Hive, entries without a key do not count, and of equal keys the first does.
+        let key = if text == format.null_text.as_bytes() { None } else { children[0].key(text, format) };
+        if !key.is_some_and(|key| keys.insert(key)) {
+            if !entry.is_empty() {
+                tally.add_nulled(text);
+            }
+            continue;
+        }
+        children[0].push(Some(text), level + 2, format, tally)?;
+        children[1].push(value, level + 2, format, tally)?;
+    }
+    parts.close(Some(keys.len()));
+    Ok(())
+}
+
+fn structure(
+    parts: &mut Parts,
+    children: &mut [TextColumn],
+    field: Option<&[u8]>,
+    level: usize,
+    format: &TextFormat,
+    tally: &mut ColumnReading,
+) -> Result<(), NotUtf8> {
+    parts.nulls.append(field.is_some());
+    match field {
+        Some(field) => {
+            // The property is the table's; Hive asks it for every struct.
+            let (count, rest) = (children.len(), format.last_column_takes_rest);
+            split(field, separator(format, level), format.escape, count, rest, &mut parts.ranges);
+        }
+        None => parts.ranges.clear(),
+    }
+    for (index, child) in children.iter_mut().enumerate() {
+        let part = parts.ranges.get(index).and_then(|(start, end)| field.map(|field| &field[*start..*end]));
+        child.push(part, level + 1, format, tally)?;
+    }
+    Ok(())
+}

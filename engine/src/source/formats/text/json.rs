@@ -1,0 +1,309 @@
+//! One JSON object a line, as Hive's JsonSerDe reads it.
+//!
+//! In: lines. Out: values for columns, found by keys whose case does not count. A missing key is null.
+//!
+//! Hive 2 and 3 fail at most values that do not have their column's type; Hive 4 makes something of them, a zero if need be.
+//! Where nobody said which version it was, a value counts that says what the text says; anything else stops the reading with its
+//! line: nothing is guessed.
+
+use std::borrow::Cow;
+
+use hashbrown::HashMap;
+use hashbrown::hash_map::Entry;
+use skein_protocol::connection::HiveVersion;
+use skein_protocol::evidence::ColumnReading;
+use skein_protocol::inspection::TextFormat;
+use skein_protocol::types::DataType;
+
+use super::columns::{NotUtf8, TextColumn, Values};
+use super::json_numbers::{floating, java_text, whole};
+use super::json_tree::{Json, Members};
+use super::keys::Key;
+
+/// What is wrong with a value.
+type Misfit = String;
+
+/// A column or a field of a struct.
+#[derive(Clone, Copy)]
+pub(super) struct Place<'a> {
+    pub(super) name: &'a str,
+    /// From 0.
+    pub(super) position: usize,
+}
+
+/// The values in `members` that `place` may have, the last one first; case does not count. A key may be the position itself: `_col0`, for
+/// Hive 4 also `0`.
+fn values_of<'a, 'b>(
+    members: Option<&'b Members<'a>>,
+    place: Place<'b>,
+    version: HiveVersion,
+) -> impl Iterator<Item = &'b Json<'a>> {
+    let Place { name, position } = place;
+    let same = move |key: &str| {
+        key.eq_ignore_ascii_case(name) || (!key.is_ascii() && key.to_lowercase() == name.to_lowercase())
+    };
+    let numbered = move |key: &str| {
+        let bare = (version == HiveVersion::V4).then_some(key);
+        key.strip_prefix("_col").or(bare).is_some_and(|number| number.parse() == Ok(position))
+    };
+    let members = members.into_iter().flatten().rev();
+    members.filter(move |(key, _)| same(key) || numbered(key)).map(|(_, value)| value)
+}
+
+/// The type within `data_type` that JSON has no agreed form for, if there is one.
+pub(crate) fn unclear_type(data_type: &DataType) -> Option<&DataType> {
+    match data_type {
+        DataType::Binary | DataType::TimestampTz => Some(data_type),
+        DataType::Array(element) => unclear_type(element),
+        DataType::Map(key, value) => unclear_type(key).or_else(|| unclear_type(value)),
+        DataType::Struct(fields) => fields.iter().find_map(|field| unclear_type(&field.data_type)),
+        _ => None,
+    }
+}
+
+/// What becomes of values, by Hive's version.
+pub(super) struct JsonRules {
+    version: HiveVersion,
+    /// For the readers of single values: no escapes, no text for null.
+    plain: TextFormat,
+}
+
+impl JsonRules {
+    /// The rules of `version`.
+    pub(super) fn new(version: HiveVersion) -> Self {
+        Self { version, plain: TextFormat { hive_version: Some(version), ..TextFormat::default() } }
+    }
+
+    /// Adds what `members` have for `place` to `column`, which is a `data_type`. Of several values the last counts, as in Hive; its versions
+    /// 2 and 3 read all of them, and fail at one that does not fit.
+    pub(super) fn push_member(
+        &self,
+        column: &mut TextColumn,
+        members: Option<&Members<'_>>,
+        place: Place<'_>,
+        data_type: &DataType,
+        tally: &mut ColumnReading,
+    ) -> Result<(), Misfit> {
+        let mut values = values_of(members, place, self.version);
+        self.push(column, values.next(), data_type, tally)?;
+        if self.version != HiveVersion::V4 {
+            for earlier in values {
+                self.push(&mut TextColumn::new(data_type), Some(earlier), data_type, &mut ColumnReading::default())?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds `value` to `column`, which is a `data_type`.
+    fn push(
+        &self,
+        column: &mut TextColumn,
+        value: Option<&Json<'_>>,
+        data_type: &DataType,
+        tally: &mut ColumnReading,
+    ) -> Result<(), Misfit> {
+        let value = value.filter(|value| **value != Json::Null);
+        match (&mut column.values, data_type) {
+            (Values::List(parts, child), DataType::Array(element)) => {
+                let items = nested(value, Json::items, data_type)?;
+                for item in items.into_iter().flatten() {
+                    self.push(child, Some(item), element, tally)?;
+                }
+                parts.nulls.append(items.is_some());
+                parts.close(items.map(Vec::len));
+            }
+            (Values::Map(parts, children), DataType::Map(key_type, value_type)) => {
+                let members = nested(value, Json::members, data_type)?;
+                let entries =
+                    members.map_or_else(|| Ok(Vec::new()), |members| self.entries(&children[0], key_type, members))?;
+                for (key, value) in &entries {
+                    self.scalar(&mut children[0], key, key_type, self.of_keys(), tally)?;
+                    self.push(&mut children[1], Some(value), value_type, tally)?;
+                }
+                parts.nulls.append(members.is_some());
+                parts.close(Some(entries.len()));
+            }
+            (Values::Struct(parts, children), DataType::Struct(fields)) => {
+                let members = nested(value, Json::members, data_type)?;
+                for (position, (child, field)) in children.iter_mut().zip(fields).enumerate() {
+                    let place = Place { name: &field.name, position };
+                    self.push_member(child, members, place, &field.data_type, tally)?;
+                }
+                parts.nulls.append(members.is_some());
+            }
+            _ => match value {
+                None => column.push_value(None, 0, &self.plain, tally).map_err(not_utf8)?,
+                Some(value) => self.scalar(column, value, data_type, self.version, tally)?,
+            },
+        }
+        Ok(())
+    }
+
+    /// A map's entries: of equal keys the last value counts, in the place of the first.
+    fn entries<'a, 'b>(
+        &self,
+        keys: &TextColumn,
+        key_type: &DataType,
+        members: &'b Members<'a>,
+    ) -> Result<Vec<(Json<'b>, &'b Json<'a>)>, Misfit> {
+        let mut seen: HashMap<Key<'static>, usize> = HashMap::new();
+        let mut entries: Vec<(Json<'b>, &Json<'a>)> = Vec::new();
+        for (key, value) in members {
+            let key = Json::Text(Cow::Borrowed(key.as_ref()));
+            let (text, _) = self.text(&key, key_type, self.of_keys())?;
+            let known = text.and_then(|text| Some(keys.key(text.as_bytes(), &self.plain)?.into_owned()));
+            match seen.entry(known.ok_or_else(|| misfit(&key, key_type))?) {
+                Entry::Occupied(place) => entries[*place.get()].1 = value,
+                Entry::Vacant(place) => {
+                    place.insert(entries.len());
+                    entries.push((key, value));
+                }
+            }
+        }
+        Ok(entries)
+    }
+
+    /// All versions take texts for numbers where they are keys.
+    fn of_keys(&self) -> HiveVersion {
+        if self.version == HiveVersion::V4 { HiveVersion::V4 } else { HiveVersion::Any }
+    }
+
+    fn scalar(
+        &self,
+        column: &mut TextColumn,
+        value: &Json<'_>,
+        data_type: &DataType,
+        version: HiveVersion,
+        tally: &mut ColumnReading,
+    ) -> Result<(), Misfit> {
+        let (text, kept) = self.text(value, data_type, version)?;
+        let mut own = ColumnReading::default();
+        column.push_value(text.as_deref().map(str::as_bytes), 0, &self.plain, &mut own).map_err(not_utf8)?;
+        // The readers of text take an empty field for a null without counting it.
+        let nulled = own.nulled > 0 || (text.as_deref() == Some("") && !is_text(data_type));
+        // All versions show decimals without room as null, and the last one times that it cannot read.
+        let is_known = match data_type {
+            DataType::Decimal { .. } => true,
+            DataType::Timestamp => version == HiveVersion::V4,
+            _ => false,
+        };
+        if nulled && !is_known {
+            return Err(misfit(value, data_type));
+        }
+        if nulled {
+            tally.add_nulled(text.as_deref().unwrap_or_default().as_bytes());
+        } else {
+            tally.fitting += own.fitting;
+        }
+        tally.shortened += own.shortened.max(u64::from(!kept));
+        Ok(())
+    }
+
+    /// The text by which the readers of text know `value`, and whether it says all that the value says. An error if the version
+    /// makes nothing of it.
+    fn text<'a>(
+        &self,
+        value: &'a Json<'_>,
+        data_type: &DataType,
+        version: HiveVersion,
+    ) -> Result<(Option<Cow<'a, str>>, bool), Misfit> {
+        let no = || misfit(value, data_type);
+        let is_four = version == HiveVersion::V4;
+        let whole_text = |text: Cow<'a, str>| Ok((Some(text), true));
+        match (data_type, value) {
+            (_, Json::Null) => Ok((None, true)),
+            (DataType::TinyInt | DataType::SmallInt | DataType::Int | DataType::BigInt, _) => {
+                let number = whole(value, data_type, version).ok_or_else(no)?;
+                match value {
+                    Json::Number(digits) if number.kept => whole_text(Cow::Borrowed(digits)),
+                    _ => Ok((Some(number.value.to_string().into()), number.kept)),
+                }
+            }
+            // A whole number has no sign of its own at zero.
+            (DataType::Float | DataType::Double, Json::Number("-0")) => whole_text("0".into()),
+            (DataType::Double, Json::Number(digits)) => whole_text(Cow::Borrowed(digits)),
+            (DataType::Float | DataType::Double, _) => {
+                let number = floating(value, version).ok_or_else(no)?;
+                #[expect(clippy::cast_possible_truncation, reason = "so Hive makes floats of doubles")]
+                let value = if *data_type == DataType::Float { f64::from(number.value as f32) } else { number.value };
+                Ok((Some(java_text(value).into()), number.kept))
+            }
+            (DataType::Boolean, _) => {
+                let (flag, kept) = boolean(value, version).ok_or_else(no)?;
+                Ok((Some(if flag { "true" } else { "false" }.into()), kept))
+            }
+            (DataType::Decimal { .. }, Json::Text(text)) => whole_text(Cow::Borrowed(text.trim_matches(' '))),
+            (_, Json::Text(text)) => whole_text(Cow::Borrowed(text.as_ref())),
+            (_, Json::Bool(flag)) => whole_text(if *flag { "true" } else { "false" }.into()),
+            (_, Json::Number(digits)) => whole_text(if is_four { java_number(digits) } else { Cow::Borrowed(digits) }),
+            (DataType::String, _) if is_four || version == HiveVersion::Any => {
+                let number = |digits: &str| if is_four { java_number(digits).into_owned() } else { digits.to_owned() };
+                whole_text(value.compact(&number).into())
+            }
+            (_, Json::Array(_) | Json::Object(_)) => Err(no()),
+        }
+    }
+}
+
+/// A boolean, and whether it was written as one.
+fn boolean(value: &Json<'_>, version: HiveVersion) -> Option<(bool, bool)> {
+    let (older, newer, kept) = match value {
+        Json::Bool(flag) => (*flag, *flag, true),
+        Json::Text(text) => {
+            let older = text.eq_ignore_ascii_case("true");
+            (older, text.trim_matches(|c| c <= ' ') == "true", older || text.eq_ignore_ascii_case("false"))
+        }
+        Json::Number(digits) => {
+            let newer = !digits.contains(['.', 'e', 'E']) && digits.contains(|c| ('1'..='9').contains(&c));
+            (false, newer, false)
+        }
+        _ => return None,
+    };
+    let flag = match version {
+        HiveVersion::V4 => newer,
+        HiveVersion::Any if !kept && older != newer => return None,
+        _ => older,
+    };
+    Some((flag, kept && flag == older))
+}
+
+/// The parts of a nested value; an error if it has none of the kind.
+fn nested<'a, 'b, T>(
+    value: Option<&'b Json<'a>>,
+    parts: impl FnOnce(&'b Json<'a>) -> Option<&'b T>,
+    data_type: &DataType,
+) -> Result<Option<&'b T>, Misfit> {
+    value.map(|value| parts(value).ok_or_else(|| misfit(value, data_type))).transpose()
+}
+
+fn misfit(value: &Json<'_>, data_type: &DataType) -> Misfit {
+    format!("{} is no {data_type}", shown(value))
+}
+
+fn not_utf8(_: NotUtf8) -> Misfit {
+    "it is not UTF-8".to_owned()
+}
+
+fn is_text(data_type: &DataType) -> bool {
+    matches!(data_type, DataType::String | DataType::Char { .. } | DataType::Varchar { .. })
+}
+
+/// A number's text as Hive 4 prints it: one with a fraction or an exponent has gone through a `double`.
+fn java_number(digits: &str) -> Cow<'_, str> {
+    match digits.parse::<f64>() {
+        Ok(value) if digits.contains(['.', 'e', 'E']) => java_text(value).into(),
+        _ if digits == "-0" => "0".into(),
+        _ => digits.into(),
+    }
+}
+
+fn shown(value: &Json<'_>) -> String {
+    match value {
+        Json::Null => "null".to_owned(),
+        Json::Bool(flag) => flag.to_string(),
+        Json::Number(digits) => (*digits).to_owned(),
+        Json::Text(text) => format!("{text:?}"),
+        Json::Array(_) => "an array".to_owned(),
+        Json::Object(_) => "an object".to_owned(),
+    }
+}

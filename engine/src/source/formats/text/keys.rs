@@ -1,0 +1,72 @@
+//! Keys of maps: which of them are the same, however they are written.
+//!
+//! In: their texts, their column's type. Out: [`Key`]s. Not here: which of the same keys counts (`columns`, `json`).
+
+use std::borrow::Cow;
+
+use skein_protocol::inspection::TextFormat;
+
+use super::columns::{Length, TextColumn, Values};
+use super::unescape;
+use crate::source::schema::char_length::limit;
+use crate::source::schema::scalars;
+
+/// What makes a map's key the same as another, however they are written.
+#[derive(Debug, PartialEq, Eq, Hash)]
+pub(super) enum Key<'a> {
+    /// Bytes of a text without its escapes.
+    Text(Cow<'a, [u8]>),
+    /// Anything else, by its bits.
+    Number(i128),
+}
+
+impl Key<'_> {
+    pub(super) fn into_owned(self) -> Key<'static> {
+        match self {
+            Self::Text(text) => Key::Text(Cow::Owned(text.into_owned())),
+            Self::Number(number) => Key::Number(number),
+        }
+    }
+}
+
+impl TextColumn {
+    /// The key of a map that `text` is; none if it is no value: maps' keys must be.
+    pub(super) fn key<'a>(&self, text: &'a [u8], format: &TextFormat) -> Option<Key<'a>> {
+        let version = format.version();
+        let whole = |low: i64, high: i64| {
+            let value = scalars::integer(text)?.value;
+            (low..=high).contains(&value).then_some(i128::from(value))
+        };
+        Some(Key::Number(match &self.values {
+            Values::Boolean(_) => scalars::boolean(text)?.into(),
+            Values::TinyInt(_) => whole(i8::MIN.into(), i8::MAX.into())?,
+            Values::SmallInt(_) => whole(i16::MIN.into(), i16::MAX.into())?,
+            Values::Int(_) => whole(i32::MIN.into(), i32::MAX.into())?,
+            Values::BigInt(_) => whole(i64::MIN, i64::MAX)?,
+            // Zero has two forms, and a sum only one.
+            Values::Float(_) => (scalars::float(text)? + 0.0).to_bits().into(),
+            Values::Double(_) => (scalars::double(text)? + 0.0).to_bits().into(),
+            Values::Decimal(_, precision, scale) => scalars::decimal(text, *precision, *scale, version)?.value,
+            Values::Date(_) => scalars::date(text, version)?.value.into(),
+            Values::Timestamp(_) => scalars::timestamp(text, version)?.value.into(),
+            Values::Binary(_) => return Some(Key::Text(scalars::binary(text, version))),
+            Values::Text(_, length) => {
+                let text = unescape(text, format.escape);
+                return Some(Key::Text(length.of_key(text)));
+            }
+            // Hive has no such keys.
+            Values::List(..) | Values::Map(..) | Values::Struct(..) => return None,
+        }))
+    }
+}
+
+impl Length {
+    /// What is left of a map's key: others may differ from it behind that.
+    fn of_key(self, bytes: Cow<'_, [u8]>) -> Cow<'_, [u8]> {
+        let (Self::Padded(length) | Self::Limited(length)) = self else { return bytes };
+        let Ok(text) = std::str::from_utf8(&bytes) else { return bytes };
+        let kept = limit(text, length);
+        let kept = if matches!(self, Self::Padded(_)) { kept.trim_end_matches(' ') } else { kept };
+        Cow::Owned(kept.as_bytes().to_vec())
+    }
+}

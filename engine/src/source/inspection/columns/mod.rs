@@ -1,0 +1,356 @@
+//! A table's columns: described ones held against the files, or taken from the files where nothing describes them.
+//!
+//! In: descriptions, tails. Out: [`SourceColumn`]s; every difference as a problem or a note.
+//! Not here: the order of text files' columns (`column_order`).
+
+mod writers;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use arrow::datatypes::DataType as ArrowType;
+use skein_protocol::inspection::SourceColumn;
+use skein_protocol::problem::Code;
+use skein_protocol::types::DataType;
+
+use crate::source::description::DescribedColumn;
+use crate::source::findings::Findings;
+use crate::source::formats::kind::SelfTold;
+use crate::source::formats::tail::Tail;
+use crate::source::schema::adapter::{Adapter, RowsContext, found};
+use crate::source::schema::file_schema::{FileSchema, plain_name, type_in_file};
+use crate::source::schema::reading::Reading;
+
+/// Types that Hive has and we do not.
+const UNSUPPORTED_TYPES: [&str; 8] = [
+    "uniontype",
+    "interval",
+    "void",
+    "timestamp with local time zone",
+    "timestamplocaltz",
+    "timestamptz",
+    "variant",
+    "null",
+];
+
+/// Reads the types of described columns. Columns whose type cannot be read are problems and left out.
+pub(crate) fn typed(described: &[DescribedColumn], findings: &mut Findings) -> Vec<(String, DataType)> {
+    let mut columns = Vec::with_capacity(described.len());
+    for column in described {
+        let text = column.type_text.trim().to_ascii_lowercase();
+        if let Some(unsupported) = UNSUPPORTED_TYPES.iter().find(|name| has_type(&text, name)) {
+            findings.problem(
+                Code::TypeUnsupported,
+                format!("Column {:?} has the type {text}", column.name),
+                format!("there is no Iceberg type that holds a {unsupported}"),
+                "Change the column's type in Hive, or copy the table without it",
+            );
+            continue;
+        }
+        match column.type_text.parse::<DataType>() {
+            Ok(data_type) => columns.push((column.name.clone(), data_type)),
+            Err(error) => findings.problem(
+                Code::DescriptionInvalid,
+                format!("The type of column {:?} cannot be read", column.name),
+                error.to_string(),
+                "Correct it in the table description",
+            ),
+        }
+    }
+    columns
+}
+
+/// Whether a type called `name` stands somewhere in `text`: at the start, or behind `<`, `,` or `:`. A field of a
+/// struct may be called so, too; then a colon follows.
+fn has_type(text: &str, name: &str) -> bool {
+    text.match_indices(name).any(|(at, _)| {
+        let before = text[..at].trim_end().chars().next_back();
+        let rest = text[at + name.len()..].trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '_');
+        let whole = rest.len() == text.len() - at - name.len() || name == "interval";
+        whole && matches!(before, None | Some('<' | ',' | ':')) && !rest.trim_start().starts_with(':')
+    })
+}
+
+/// Names that occur twice when case does not count, partition columns included.
+pub(crate) fn report_ambiguous(columns: &[SourceColumn], findings: &mut Findings) {
+    let mut seen = BTreeMap::new();
+    for column in columns {
+        if let Some(first) = seen.insert(column.name.to_lowercase(), &column.name) {
+            findings.problem(
+                Code::ColumnAmbiguous,
+                format!("The table has columns {first:?} and {:?}", column.name),
+                "case does not count, so they cannot be told apart",
+                "Rename one of them",
+            );
+        }
+    }
+}
+
+/// Files that say the same of their columns and their writer.
+pub(crate) struct Alike<'a> {
+    pub(crate) tail: &'a Tail,
+    /// Positions among the files.
+    pub(crate) files: Vec<usize>,
+}
+
+impl Alike<'_> {
+    pub(crate) fn schema(&self) -> &FileSchema {
+        &self.tail.schema
+    }
+}
+
+fn alike(tails: &[Tail]) -> Vec<Alike<'_>> {
+    let mut groups: Vec<Alike<'_>> = Vec::new();
+    for (index, tail) in tails.iter().enumerate() {
+        let same = |group: &&mut Alike<'_>| {
+            (Arc::ptr_eq(&group.tail.schema, &tail.schema) || group.tail.schema == tail.schema)
+                && group.tail.calendar == tail.calendar
+        };
+        match groups.iter_mut().rev().find(same) {
+            Some(group) => group.files.push(index),
+            None => groups.push(Alike { tail, files: vec![index] }),
+        }
+    }
+    groups
+}
+
+/// Holds described columns against what the files tell, whose columns have the table's names already ([`FileSchema::as_found`]).
+pub(crate) fn check(
+    format: SelfTold,
+    columns: &[(String, DataType)],
+    partition_keys: &[String],
+    tails: &[Tail],
+    paths: &[&str],
+    reading: Reading<'_>,
+    findings: &mut Findings,
+) {
+    let groups = alike(tails);
+    let mut differences = Differences::default();
+    for group in &groups {
+        let first = paths[group.files[0]];
+        let mut known = BTreeSet::new();
+        for (name, data_type) in columns {
+            let positions = group.schema().positions(name);
+            known.extend(positions.iter().copied());
+            match positions.as_slice() {
+                [] => differences.missing.entry(name.clone()).or_default().add(first, group.files.len()),
+                [position] => {
+                    let column = (name.as_str(), data_type, *position);
+                    check_column(column, group, first, reading.within(), &mut differences, findings);
+                }
+                _ => findings.problem(
+                    Code::ColumnAmbiguous,
+                    format!("{first:?} has several columns called {name:?}"),
+                    "they differ by case only, and case does not count in Hive",
+                    "Rewrite the file with one of them renamed",
+                ),
+            }
+        }
+        for (position, field) in group.schema().fields.iter().enumerate() {
+            let name = plain_name(field.name());
+            if !known.contains(&position) && !partition_keys.iter().any(|key| key.eq_ignore_ascii_case(name)) {
+                differences.extra.entry(name.to_owned()).or_default().add(first, group.files.len());
+            }
+        }
+    }
+    differences.note(format, tails.len(), findings);
+    writers::note(format, &groups, columns, reading, findings);
+}
+
+fn check_column(
+    (name, data_type, position): (&str, &DataType, usize),
+    group: &Alike<'_>,
+    first: &str,
+    reading: Reading<'_>,
+    differences: &mut Differences,
+    findings: &mut Findings,
+) {
+    let field = &group.schema().fields[position];
+    let context = RowsContext { calendar: &group.tail.calendar, int96: group.schema().has_int96[position], reading };
+    match Adapter::plan(field.data_type(), data_type, &context) {
+        Ok(adapter) => {
+            if adapter.rescales() {
+                findings.note(other_decimals(name, first));
+            }
+            differences.inside(name, field.data_type(), data_type, reading, &(first, group.files.len()));
+        }
+        Err(why) => findings.problem(
+            Code::SchemaConflict,
+            format!(
+                "Column {name:?} of {first:?} and {} files like it does not fit the description",
+                group.files.len() - 1
+            ),
+            why,
+            "Correct the column's type in the table description, or rewrite the files",
+        ),
+    }
+}
+
+/// The note on a column whose decimals have another precision or scale in files like `first`.
+pub(crate) fn other_decimals(name: &str, first: &str) -> String {
+    format!(
+        "The decimals of column {name:?} have another precision or scale in {first:?} and files like it than in the table: they are rounded, \
+         and null where they do not fit, as Hive shows them. The report counts both."
+    )
+}
+
+/// Columns of files, where nothing describes them; partition columns come from the folders.
+pub(crate) fn from_tails(
+    format: SelfTold,
+    partition_keys: &[String],
+    tails: &[Tail],
+    paths: &[&str],
+    reading: Reading<'_>,
+    findings: &mut Findings,
+) -> Vec<(String, DataType)> {
+    let groups = alike(tails);
+    let mut columns: Vec<(String, DataType, &str)> = Vec::new();
+    for group in &groups {
+        let first = paths[group.files[0]];
+        for (position, field) in group.schema().fields.iter().enumerate() {
+            if partition_keys.iter().any(|key| key.eq_ignore_ascii_case(field.name())) {
+                findings.note(format!(
+                    "Column {:?} is in the files and in the folders' names; the folders count.",
+                    field.name()
+                ));
+                continue;
+            }
+            if group.schema().positions(field.name()).first() != Some(&position) {
+                findings.problem(
+                    Code::ColumnAmbiguous,
+                    format!("{first:?} has several columns called {:?}", field.name()),
+                    "they differ by case only, and case does not count in Hive",
+                    "Rewrite the file with one of them renamed",
+                );
+                continue;
+            }
+            match type_in_file(field.data_type()) {
+                Ok(data_type) => join(&mut columns, field.name(), data_type, first, findings),
+                Err(name) => findings.problem(
+                    Code::TypeUnsupported,
+                    format!("Column {:?} of {first:?} has the type {name}", field.name()),
+                    "there is no Hive type for it",
+                    "Describe the table without this column, or rewrite the files",
+                ),
+            }
+        }
+    }
+    let columns: Vec<(String, DataType)> = columns.into_iter().map(|(name, data_type, _)| (name, data_type)).collect();
+    let mut differences = Differences::default();
+    for group in &groups {
+        for (name, _) in columns.iter().filter(|(name, _)| group.schema().positions(name).is_empty()) {
+            differences.missing.entry(name.clone()).or_default().add(paths[group.files[0]], group.files.len());
+        }
+    }
+    differences.note(format, tails.len(), findings);
+    writers::note(format, &groups, &columns, reading, findings);
+    columns
+}
+
+fn join<'a>(
+    columns: &mut Vec<(String, DataType, &'a str)>,
+    name: &str,
+    data_type: DataType,
+    file: &'a str,
+    findings: &mut Findings,
+) {
+    match columns.iter().find(|(known, _, _)| known.to_lowercase() == name.to_lowercase()) {
+        None => columns.push((name.to_owned(), data_type, file)),
+        Some((_, known, _)) if *known == data_type => {}
+        Some((_, known, other)) => findings.problem(
+            Code::SchemaConflict,
+            format!("Column {name:?} is {known} in {other:?} and {data_type} in {file:?}"),
+            "nothing describes the table, so neither counts more",
+            "Describe the table with the type that holds both, or rewrite the files",
+        ),
+    }
+}
+
+/// Where something was seen.
+#[derive(Debug, Default)]
+struct Seen {
+    files: usize,
+    first: String,
+}
+
+impl Seen {
+    fn add(&mut self, file: &str, files: usize) {
+        if self.files == 0 {
+            file.clone_into(&mut self.first);
+        }
+        self.files += files;
+    }
+}
+
+/// Differences that do no harm, but that people should know.
+#[derive(Debug, Default)]
+struct Differences {
+    missing: BTreeMap<String, Seen>,
+    extra: BTreeMap<String, Seen>,
+}
+
+impl Differences {
+    /// Compares fields within structs; `seen` is the first of so many files.
+    fn inside(&mut self, path: &str, from: &ArrowType, to: &DataType, reading: Reading<'_>, seen: &(&str, usize)) {
+        let within = reading.within();
+        match (from, to) {
+            (ArrowType::List(element), DataType::Array(inner)) => {
+                self.inside(path, element.data_type(), inner, within, seen)
+            }
+            (ArrowType::Map(entries, _), DataType::Map(key, value)) => {
+                if let ArrowType::Struct(parts) = entries.data_type()
+                    && let [from_key, from_value] = parts.as_ref()
+                {
+                    self.inside(path, from_key.data_type(), key, within, seen);
+                    self.inside(path, from_value.data_type(), value, within, seen);
+                }
+            }
+            (ArrowType::Struct(fields), DataType::Struct(inner)) => {
+                let mut known = BTreeSet::new();
+                for (number, field) in inner.iter().enumerate() {
+                    let path = format!("{path}.{}", field.name);
+                    match found(fields, &field.name, number, reading).first() {
+                        Some(position) => {
+                            known.insert(*position);
+                            self.inside(&path, fields[*position].data_type(), &field.data_type, within, seen);
+                        }
+                        None => self.missing.entry(path).or_default().add(seen.0, seen.1),
+                    }
+                }
+                for (_, from) in fields.iter().enumerate().filter(|(position, _)| !known.contains(position)) {
+                    self.extra.entry(format!("{path}.{}", from.name())).or_default().add(seen.0, seen.1);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn note(self, format: SelfTold, all: usize, findings: &mut Findings) {
+        for (name, seen) in &self.missing {
+            let files = format!("{} of {all} files", seen.files);
+            let other = self.extra.keys().find(|extra| *extra != name && extra.to_lowercase() == name.to_lowercase());
+            match (other, format) {
+                (Some(other), SelfTold::Orc) => findings.note(format!(
+                    "Column {name:?} is null, as Hive shows it: {files} call it {other:?}, and Hive tells the case of names in ORC apart. \
+                     Set orc.schema.evolution.case.sensitive=false on the table if its values are wanted ({:?}).",
+                    seen.first
+                )),
+                (Some(other), SelfTold::Avro) => findings.note(format!(
+                    "Column {name:?} is null, as Hive shows it: {files} call it {other:?}, and Hive tells the case of names in Avro apart. \
+                     Give the table the files' schema as avro.schema.literal if its values are wanted ({:?}).",
+                    seen.first
+                )),
+                _ => findings.note(format!("Column {name:?} is missing in {files} and null there ({:?}).", seen.first)),
+            }
+        }
+        for (name, seen) in self.extra {
+            findings.note(format!(
+                "{} of {all} files have a column {name:?} that the description lacks: Hive does not show it, and it is NOT migrated ({:?}).",
+                seen.files, seen.first
+            ));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,125 @@
+//! What has to be assumed of the files' writers, as notes of the plan.
+//!
+//! In: files that are alike, described columns. Out: notes; the first is a zone that nobody named.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use arrow::datatypes::{DataType as ArrowType, TimeUnit};
+use skein_protocol::types::DataType;
+
+use super::Alike;
+use crate::source::findings::Findings;
+use crate::source::formats::kind::SelfTold;
+use crate::source::schema::calendar::WriterZone;
+use crate::source::schema::reading::Reading;
+
+/// A column as files that are alike have it.
+#[derive(Clone, Copy)]
+struct Column<'a> {
+    name: &'a str,
+    data_type: &'a ArrowType,
+    int96: bool,
+    group: &'a Alike<'a>,
+}
+
+impl Column<'_> {
+    fn holds(&self, leaf: &dyn Fn(&ArrowType) -> bool) -> bool {
+        any_leaf(self.data_type, leaf)
+    }
+
+    /// Whether it has times that its writer turned to UTC.
+    fn is_turned(&self) -> bool {
+        let calendar = &self.group.tail.calendar;
+        self.holds(&|leaf| matches!(leaf, ArrowType::Timestamp(_, zone) if calendar.turned(self.int96, zone.is_some())))
+    }
+
+    fn is_julian(&self) -> bool {
+        let calendar = &self.group.tail.calendar;
+        let times = if self.int96 { calendar.julian_int96 } else { calendar.julian_timestamps };
+        (calendar.julian_dates && self.holds(&|leaf| matches!(leaf, ArrowType::Date32)))
+            || (times && self.holds(&is_time))
+    }
+}
+
+/// What has to be assumed of the files' writers.
+pub(crate) fn note(
+    format: SelfTold,
+    groups: &[Alike<'_>],
+    columns: &[(String, DataType)],
+    reading: Reading<'_>,
+    findings: &mut Findings,
+) {
+    let of_group = |group| columns.iter().filter_map(move |(name, _)| column(name, group));
+    let all: Vec<Column<'_>> = groups.iter().flat_map(of_group).collect();
+    zones(format, &all, reading, findings);
+    let in_nanos = |column: &Column<'_>| match format {
+        SelfTold::Parquet if column.int96 => true,
+        SelfTold::Orc => column.holds(&is_time),
+        _ => column.holds(&|leaf| matches!(leaf, ArrowType::Timestamp(TimeUnit::Nanosecond, _))),
+    };
+    if let Some(names) = named(&all, in_nanos) {
+        findings.note(format!("Timestamps are kept to the microsecond; the files could hold nanoseconds ({names})."));
+    }
+    if let Some(names) = named(&all, |column| column.is_julian()) {
+        findings.note(format!(
+            "By their footers the files' writers counted days before 1582-10-15 in the Julian calendar; such days keep their labels ({names})."
+        ));
+    }
+}
+
+fn column<'a>(name: &'a str, group: &'a Alike<'a>) -> Option<Column<'a>> {
+    let schema = group.schema();
+    let position = *schema.positions(name).first()?;
+    Some(Column { name, data_type: schema.fields[position].data_type(), int96: schema.has_int96[position], group })
+}
+
+/// The names of those columns that are `wanted`, if there are any.
+fn named(all: &[Column<'_>], wanted: impl Fn(&Column<'_>) -> bool) -> Option<String> {
+    let names: BTreeSet<&str> = all.iter().filter(|column| wanted(column)).map(|column| column.name).collect();
+    (!names.is_empty()).then(|| names.into_iter().collect::<Vec<_>>().join(", "))
+}
+
+/// Whose wall clock times mean that files keep in UTC.
+fn zones(format: SelfTold, all: &[Column<'_>], reading: Reading<'_>, findings: &mut Findings) {
+    let is_unsaid = |column: &Column<'_>| match &column.group.tail.calendar.zone {
+        WriterZone::Said(..) => false,
+        // ORC's first writers counted from a moment of their own zone, and did not note it.
+        WriterZone::Unsaid if format == SelfTold::Orc => column.holds(&is_time),
+        WriterZone::Unsaid | WriterZone::Kept => column.is_turned(),
+    };
+    if let Some(names) = named(all, is_unsaid) {
+        match reading.writer_zone {
+            Some(zone) => findings.note(format!(
+                "Timestamps are read as the wall clock in {zone}, which the connection says of its writers ({names})."
+            )),
+            None => findings.first_note(format!(
+                "Timestamps are taken as written in the time zone UTC, for neither the files nor the connection name their writer's zone: \
+                 if Hive's machines are in another, set writerTimeZone of the connection and plan again ({names})."
+            )),
+        }
+    }
+    let mut said: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for column in all.iter().filter(|column| column.is_turned()) {
+        if let WriterZone::Said(zone, _) = &column.group.tail.calendar.zone {
+            said.entry(zone).or_default().insert(column.name);
+        }
+    }
+    for (zone, names) in said {
+        let names = names.into_iter().collect::<Vec<_>>().join(", ");
+        findings.note(format!(
+            "Timestamps are read as the wall clock in {zone}, as their writer noted in the files ({names})."
+        ));
+    }
+}
+
+fn is_time(leaf: &ArrowType) -> bool {
+    matches!(leaf, ArrowType::Timestamp(..))
+}
+
+fn any_leaf(data_type: &ArrowType, wanted: &dyn Fn(&ArrowType) -> bool) -> bool {
+    match data_type {
+        ArrowType::List(element) | ArrowType::Map(element, _) => any_leaf(element.data_type(), wanted),
+        ArrowType::Struct(fields) => fields.iter().any(|field| any_leaf(field.data_type(), wanted)),
+        leaf => wanted(leaf),
+    }
+}

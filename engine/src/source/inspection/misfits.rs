@@ -1,0 +1,124 @@
+//! Reads a few rows of a table while it is planned: which columns have values that do not fit their type?
+//!
+//! In: an inspected table. Out: notes with shares and examples. Not here: counting all values (the readers do, batch by batch).
+
+use std::path::Path;
+
+use skein_protocol::evidence::ColumnReading;
+use skein_protocol::inspection::{OtherFormat, SourceColumn, SourceFile, SourceFormat};
+use skein_protocol::shown;
+use skein_protocol::types::DataType;
+
+use super::{Look, Seen};
+use crate::source::findings::Findings;
+use crate::source::location::places::place_of;
+use crate::source::read::decoder;
+use crate::source::read::failures::decode_failure;
+use crate::source::schema::decoding::{DecodeFailure, guarded};
+
+/// Most files that are looked at: the first, the last, and one between them. A policy may have thousands of tables.
+const MAX_FILES: usize = 3;
+/// Most rows of a file that are looked at.
+const MAX_ROWS: usize = 400;
+/// Rows that are read at once, and bytes of them after which no more are read: rows may be long.
+const STEP_ROWS: usize = 100;
+const MAX_BYTES: usize = 1 << 20;
+/// Most columns that get a note: with a wrong separator, all have such values.
+const MAX_NOTED: usize = 20;
+
+impl Look<'_> {
+    /// Notes the columns whose values do not fit, as far as a few rows tell.
+    pub(crate) fn note_misfits(&self, seen: &Seen, findings: &mut Findings) {
+        let columns: Vec<SourceColumn> = seen.columns.iter().filter(|column| !column.partition).cloned().collect();
+        let Some(format) = seen.format.as_ref().filter(|format| may_misfit(format, &columns)) else { return };
+        let format_of = |file: usize| {
+            let is_of = |other: &&OtherFormat| other.files.iter().any(|number| *number as usize == file);
+            seen.other_formats.iter().find(is_of).map_or(format, |other| &other.format)
+        };
+        let mut readings = vec![ColumnReading::default(); columns.len()];
+        for (number, file) in chosen(&seen.files) {
+            let path = place_of(&seen.location, &file.path);
+            findings.telling().reading(0, &file.path);
+            if let Err(failure) = self.sample(format_of(number), &columns, file, &path, &mut readings) {
+                // The batch that reads this file would fail as well.
+                let failure = decode_failure(failure, self.roots.places(), &path, file, self.dataset);
+                return findings.add(failure.problem);
+            }
+        }
+        note(&columns, &readings, findings);
+    }
+
+    fn sample(
+        &self,
+        format: &SourceFormat,
+        columns: &[SourceColumn],
+        file: &SourceFile,
+        path: &Path,
+        readings: &mut [ColumnReading],
+    ) -> Result<(), DecodeFailure> {
+        let opened = self.roots.places().open(path)?;
+        let mut decoder = guarded(|| decoder(format, opened, file, columns, None, STEP_ROWS))?;
+        let (mut rows, mut bytes) = (0, 0);
+        while rows < MAX_ROWS && bytes < MAX_BYTES {
+            let Some(batch) = guarded(|| decoder.next_batch(STEP_ROWS))? else { break };
+            rows += batch.num_rows();
+            bytes += batch.get_array_memory_size();
+        }
+        readings.iter_mut().zip(decoder.unparsable()).for_each(|(all, one)| all.merge(&one));
+        Ok(())
+    }
+}
+
+/// Whether values may be there that are none of their column's type: text has any, other formats have types of their own.
+fn may_misfit(format: &SourceFormat, columns: &[SourceColumn]) -> bool {
+    let is_text = matches!(format, SourceFormat::Text(_) | SourceFormat::JsonLines(_));
+    is_text && columns.iter().any(|column| !matches!(column.data_type, DataType::String | DataType::Binary))
+}
+
+/// A few files, spread over all of them.
+fn chosen(files: &[SourceFile]) -> impl Iterator<Item = (usize, &SourceFile)> {
+    let last = files.len().saturating_sub(1);
+    let number = files.len().min(MAX_FILES);
+    (0..number).map(move |index| index * last / (number - 1).max(1)).map(|index| (index, &files[index]))
+}
+
+fn note(columns: &[SourceColumn], readings: &[ColumnReading], findings: &mut Findings) {
+    let mut misfits: Vec<(&SourceColumn, &ColumnReading)> =
+        columns.iter().zip(readings).filter(|(_, reading)| reading.nulled + reading.shortened > 0).collect();
+    misfits.sort_by_key(|(_, reading)| (reading.fitting > 0, reading.nulled == 0));
+    for (SourceColumn { name, data_type, .. }, reading) in misfits.iter().take(MAX_NOTED) {
+        let (all, nulled) = (shown::number(reading.values()), shown::number(reading.nulled));
+        let example = reading.example.as_ref().map(|example| format!(", for instance {example:?}")).unwrap_or_default();
+        if reading.fitting == 0 {
+            findings.first_note(format!(
+                "Column {name:?}: none of {all} sampled values fits the type {data_type}{example}. If none of the whole table does, the \
+                 migration pauses before anything is published: correct the column's type, or allow nulls in the policy \
+                 (validate.tolerances.onlyNulls)."
+            ));
+        } else if reading.nulled > 0 {
+            findings.note(format!(
+                "Column {name:?}: {nulled} of {all} sampled values ({}) do not fit the type {data_type}{example}; such values are null, as \
+                 Hive shows them.",
+                percent(reading.nulled, reading.values())
+            ));
+        }
+        if reading.shortened > 0 {
+            findings.note(format!(
+                "Column {name:?}: {} of {all} sampled values ({}) do not fit whole into the type {data_type}; they are shortened, as Hive \
+                 shows them.",
+                shown::number(reading.shortened),
+                percent(reading.shortened, reading.values())
+            ));
+        }
+    }
+    if misfits.len() > MAX_NOTED {
+        findings.note(format!("{} more columns have values that do not fit their type.", misfits.len() - MAX_NOTED));
+    }
+}
+
+fn percent(part: u64, whole: u64) -> String {
+    match part * 100 / whole.max(1) {
+        0 => "under 1 %".to_owned(),
+        percent => format!("{percent} %"),
+    }
+}

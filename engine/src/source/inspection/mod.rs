@@ -1,0 +1,355 @@
+//! Looks at one table: location, format, columns, files.
+//!
+//! In: a connection, a table's name. Out: [`Seen`], and everything that matters as problems and notes.
+//! Not here: each of these steps (`location`, `format`, `columns`, `inspect_text`, `listing`, `seen_files`).
+
+pub(crate) mod avro_table;
+mod column_order;
+pub(crate) mod columns;
+mod misfits;
+mod other_formats;
+pub(crate) mod seen_files;
+mod text_table;
+
+use skein_protocol::connection::HiveVersion;
+use skein_protocol::ids::TableName;
+use skein_protocol::inspection::{
+    AvroFormat, DescribedBy, Documentation, OrcFormat, OtherFormat, ParquetFormat, SourceColumn, SourceFile,
+    SourceFormat,
+};
+use skein_protocol::problem::{Code, Problem};
+use skein_protocol::types::DataType;
+use skein_protocol::zone::Zone;
+
+use super::HiveSource;
+use super::description::known::keepers::Keeper;
+use super::description::known::properties;
+use super::description::own_format::OwnFormat;
+use super::description::{Description, TableDescription, declared_format, metastore, table_reading, views};
+use super::findings::{Findings, unsupported};
+use super::formats::avro::TableSchema;
+use super::formats::kind::{Format, SelfTold};
+use super::formats::magic::Magic;
+use super::listing::{self, Listing, Partitions, described_partitions};
+use super::location::{Located, Roots};
+use super::schema::reading::Reading;
+use seen_files::{Tails, first_magic};
+use text_table::Lines;
+
+/// What an inspection saw, apart from problems and notes.
+pub(super) struct Seen {
+    pub(super) location: String,
+    pub(super) described_by: DescribedBy,
+    pub(super) format: Option<SourceFormat>,
+    pub(super) columns: Vec<SourceColumn>,
+    pub(super) files: Vec<SourceFile>,
+    pub(super) other_formats: Vec<OtherFormat>,
+    pub(super) documentation: Documentation,
+}
+
+impl Seen {
+    /// Nothing yet.
+    pub(super) fn nothing(described_by: DescribedBy) -> Self {
+        Self {
+            location: String::new(),
+            described_by,
+            format: None,
+            columns: Vec::new(),
+            files: Vec::new(),
+            other_formats: Vec::new(),
+            documentation: Documentation::default(),
+        }
+    }
+}
+
+/// One look at one table.
+pub(super) struct Look<'a> {
+    pub(super) source: &'a HiveSource,
+    pub(super) dataset: &'a TableName,
+    pub(super) description: Option<&'a Description>,
+    pub(super) described_by: DescribedBy,
+    pub(super) roots: Roots,
+}
+
+impl Look<'_> {
+    /// Looks at the table; stops where nothing more can be known.
+    pub(super) fn at_table(&self, findings: &mut Findings) -> Seen {
+        let described = self.description.and_then(|description| description.tables.get(self.dataset));
+        let mut seen = Seen::nothing(self.described_by.clone());
+        seen.documentation = described.map(|table| table.documentation.clone()).unwrap_or_default();
+        match described {
+            Some(table) => self.at_described(table, &mut seen, findings),
+            None => self.at_folder(&mut seen, findings),
+        }
+        columns::report_ambiguous(&seen.columns, findings);
+        if !findings.prevented() {
+            self.note_misfits(&seen, findings);
+        }
+        seen
+    }
+
+    fn at_described(&self, table: &TableDescription, seen: &mut Seen, findings: &mut Findings) {
+        if table.is_view() {
+            return views::refuse(self.dataset, table, findings);
+        }
+        if let Some((keeper, told)) = Keeper::of_table(table) {
+            return keeper.refuse(&told, findings);
+        }
+        let named = declared_format::described(table);
+        if let Some(Format::Other(name)) = &named {
+            return unsupported(name, "the table description says so", findings);
+        }
+        if let Some(unknown) = named.as_ref().and_then(|format| properties::unknown(format, &table.properties)) {
+            return findings.add(properties::refused(&unknown));
+        }
+        let located = match self.source.locate(self.dataset, Some(table), &self.roots) {
+            Ok(located) => located,
+            Err(problem) => return findings.add(problem),
+        };
+        seen.location = located.path.display().to_string();
+        // Without a class, the files' first bytes decide later on.
+        let may_be_avro = matches!(named, None | Some(Format::SelfTold(SelfTold::Avro)));
+        let avro = match may_be_avro.then(|| self.avro_schema(table)).transpose() {
+            Ok(avro) => avro.flatten(),
+            Err(problem) => return findings.add(problem),
+        };
+        let file_columns = match &avro {
+            Some((_, schema)) => avro_table::columns(schema, findings),
+            None => columns::typed(&table.columns.columns, findings),
+        };
+        let partition_columns =
+            columns::typed(&described_partitions::ordered_keys(table, &located, self.roots.places()), findings);
+        if findings.prevented() || !self.has_folder(table, &located, findings) {
+            return;
+        }
+        if file_columns.is_empty() {
+            return findings.problem(
+                Code::NoSchema,
+                "The table has no columns",
+                "the table description names none",
+                "Describe its columns",
+            );
+        }
+        if let Some(placed) = &table.placed {
+            metastore::report(placed, findings);
+        }
+        let partitions = described_partitions::of_description(table, partition_columns.clone(), findings);
+        let mut listing = listing::list(&located, &self.roots, &partitions, findings);
+        if table.buckets > 0 {
+            findings.note(format!(
+                "The table is bucketed ({} buckets); its files are read as any others, and the target has no buckets.",
+                table.buckets
+            ));
+        }
+        let others = other_formats::split_off(&mut listing);
+        let own = (!others.is_empty()).then(|| table.with_format(&OwnFormat::of_table(table)));
+        let table = own.as_ref().unwrap_or(table);
+        let format = match named {
+            Some(format) => format,
+            None => match first_magic(self.roots.places(), &listing, findings) {
+                Some(Magic::Other(name)) => return unsupported(name, "its files' first bytes say so", findings),
+                Some(Magic::SelfTold(format)) => Format::SelfTold(format),
+                None => Format::SelfTold(SelfTold::Parquet),
+                Some(Magic::Packed(_) | Magic::Unknown) => Format::Text,
+            },
+        };
+        let keys: Vec<String> = partition_columns.iter().map(|(name, _)| name.clone()).collect();
+        let file_columns = match format {
+            Format::SelfTold(SelfTold::Avro) => self.avro(avro, table, file_columns, &keys, &listing, seen, findings),
+            Format::SelfTold(format) => self.self_told(format, table, file_columns, &keys, &listing, seen, findings),
+            Format::Text => self.text(Lines::Delimited, table, file_columns, &listing, seen, findings),
+            Format::OpenCsv => self.text(Lines::OpenCsv, table, file_columns, &listing, seen, findings),
+            Format::JsonLines => self.text(Lines::Json, table, file_columns, &listing, seen, findings),
+            Format::Other(name) => return unsupported(&name, "the table description says so", findings),
+        };
+        if let Some(file_columns) = file_columns {
+            if !others.is_empty() && !findings.prevented() {
+                self.at_own_formats(others, table, &file_columns, &keys, seen, findings);
+            }
+            seen.columns = with_partitions(file_columns, partition_columns);
+        }
+    }
+
+    /// Fills in what Parquet and ORC files tell.
+    #[expect(clippy::too_many_arguments, reason = "one step of the look, cut out for its length")]
+    pub(super) fn self_told(
+        &self,
+        format: SelfTold,
+        table: &TableDescription,
+        columns: Vec<(String, DataType)>,
+        keys: &[String],
+        listing: &Listing,
+        seen: &mut Seen,
+        findings: &mut Findings,
+    ) -> Option<Vec<(String, DataType)>> {
+        let mut tails = Tails::read(self.roots.places(), format, listing, findings);
+        let zone = self.writer_zone(&columns);
+        let version = self.source.hive_version();
+        let otherwise = format == SelfTold::Orc
+            && tails.known.iter().any(|tail| !tail.schema.is_nameless() && tail.schema.is_ordered_otherwise(&columns));
+        let ordered = otherwise && table_reading::orders_orc(&table.properties, version);
+        let planned = match format {
+            SelfTold::Orc => SourceFormat::Orc(table_reading::of_orc(table, ordered, zone)),
+            _ => SourceFormat::Parquet(table_reading::of_parquet(table, zone)),
+        };
+        let reading = Reading::of(&planned);
+        let nameless = format == SelfTold::Orc && tails.known.iter().any(|tail| tail.schema.is_nameless());
+        if reading.positional_levels > 0 || nameless {
+            let why = if ordered {
+                "Hive 4 finds the columns of ORC by their order in the files, and some have other names there"
+            } else if reading.positional_levels > 0 {
+                "the table's properties say that columns are found by their order in the files"
+            } else {
+                "some files do not name their columns, so that only their order tells which is which"
+            };
+            if !table.columns.ordered {
+                findings.problem(
+                    Code::DescriptionInvalid,
+                    "The order of the columns is not known: the description has sorted their names",
+                    why,
+                    "Describe the columns as a list of {\"name\", \"type\"} in the order of the table's definition",
+                );
+                return None;
+            }
+            findings.note(format!("Columns are taken in the description's order: {why}."));
+        } else if otherwise && table_reading::orders_orc(&table.properties, HiveVersion::V4) && version.is_any() {
+            findings.note(
+                "Columns are found by their names in the files, as Hive 2 and 3 and Spark find them. Hive 4 finds those of ORC by their order, \
+                 and would show other values: if that is what your users have, set hiveVersion of the connection and plan again.",
+            );
+        }
+        let names: Vec<&str> = columns.iter().map(|(name, _)| name.as_str()).collect();
+        tails.find(&names, |tail| if format == SelfTold::Orc { reading.of_file(&tail.schema) } else { reading });
+        columns::check(format, &columns, keys, &tails.known, &tails.paths(listing), reading, findings);
+        seen.format = Some(planned);
+        seen.files = tails.files(listing);
+        metastore::compare_statistics(table, seen.files.iter().map(|file| file.rows), findings);
+        Some(columns)
+    }
+
+    /// Fills in what Avro files tell.
+    #[expect(clippy::too_many_arguments, reason = "one step of the look, cut out for its length")]
+    pub(super) fn avro(
+        &self,
+        own: Option<(String, TableSchema)>,
+        table: &TableDescription,
+        columns: Vec<(String, DataType)>,
+        keys: &[String],
+        listing: &Listing,
+        seen: &mut Seen,
+        findings: &mut Findings,
+    ) -> Option<Vec<(String, DataType)>> {
+        let mut tails = Tails::read(self.roots.places(), SelfTold::Avro, listing, findings);
+        let columns: Vec<(String, DataType)> =
+            columns.into_iter().map(|(name, data_type)| (name, avro_table::shown(&data_type))).collect();
+        let mut format = table_reading::of_avro(table, self.writer_zone(&columns));
+        let schema = match own {
+            Some((text, schema)) => {
+                format = AvroFormat { schema: Some(text), case_sensitive: false, ..format };
+                schema
+            }
+            None => {
+                let described = columns.iter().map(|(name, data_type)| (name.as_str(), data_type));
+                TableSchema::of_columns(described, format.case_sensitive)
+            }
+        };
+        let paths = tails.paths(listing);
+        avro_table::fit(&schema, &columns, &mut tails, &paths, findings);
+        if !findings.prevented() {
+            let reading = Reading::of_avro(&format);
+            columns::check(SelfTold::Avro, &columns, keys, &tails.known, &paths, reading, findings);
+        }
+        seen.format = Some(SourceFormat::Avro(format));
+        seen.files = tails.files(listing);
+        metastore::compare_statistics(table, seen.files.iter().map(|file| file.rows), findings);
+        Some(columns)
+    }
+
+    /// A table's own Avro schema, with its text.
+    pub(super) fn avro_schema(&self, table: &TableDescription) -> Result<Option<(String, TableSchema)>, Problem> {
+        let text = avro_table::schema_text(table, &self.roots, &self.source.description_folder())?;
+        text.map(|text| Ok((text.clone(), avro_table::parse(&text)?))).transpose()
+    }
+
+    /// The zone of writers that do not name theirs, where that matters.
+    fn writer_zone(&self, columns: &[(String, DataType)]) -> Option<Zone> {
+        let matters = columns.iter().any(|(_, data_type)| table_reading::has_timestamps(data_type));
+        matters.then(|| self.source.writer_zone(self.dataset)).flatten().cloned()
+    }
+
+    /// Whether to go on without a folder: Hive shows an empty table then, unless partitions say that data is missing.
+    fn has_folder(&self, table: &TableDescription, located: &Located, findings: &mut Findings) -> bool {
+        // Where partitions have places of their own, those decide.
+        if located.exists || table.placed.is_some() {
+            return true;
+        }
+        let partitions = table.partitions.as_ref().map_or(0, Vec::len);
+        if partitions > 0 {
+            findings.problem(
+                Code::SourceUnreadable,
+                format!("{} does not exist", located.path.display()),
+                format!("the description has {partitions} partitions of the table"),
+                "Check the location, and whether its disk is mounted",
+            );
+            return false;
+        }
+        findings.note(format!(
+            "{} does not exist: the table is taken as empty, as Hive shows it. Check that nothing is missing.",
+            located.path.display()
+        ));
+        true
+    }
+
+    fn at_folder(&self, seen: &mut Seen, findings: &mut Findings) {
+        let located = match self.source.locate(self.dataset, None, &self.roots) {
+            Ok(located) => located,
+            Err(problem) => return findings.add(problem),
+        };
+        seen.location = located.path.display().to_string();
+        let listing = listing::list(&located, &self.roots, &Partitions::FromFolders, findings);
+        let format = match first_magic(self.roots.places(), &listing, findings) {
+            Some(Magic::SelfTold(format)) => format,
+            Some(Magic::Other(name)) => return unsupported(name, "its files' first bytes say so", findings),
+            Some(Magic::Packed(_) | Magic::Unknown) => {
+                let why = "its files are no Parquet, ORC or Avro, and text does not tell its columns";
+                return findings.problem(
+                    Code::NoSchema,
+                    "Nothing describes the table's columns",
+                    why,
+                    "Describe the table in the connection's description file",
+                );
+            }
+            None if findings.prevented() => return,
+            None => {
+                let why = "it has no data file that could tell them";
+                return findings.problem(
+                    Code::NoSchema,
+                    "Nothing describes the table's columns",
+                    why,
+                    "Describe the table, or leave it out",
+                );
+            }
+        };
+        let tails = Tails::read(self.roots.places(), format, &listing, findings);
+        let reading = Reading { writer_zone: self.source.writer_zone(self.dataset), ..Reading::default() };
+        let paths = tails.paths(&listing);
+        let columns = columns::from_tails(format, &listing.keys, &tails.known, &paths, reading, findings);
+        findings.note(
+            "Nothing describes the table: its columns were learnt from the files' footers or headers, and partition columns are strings.",
+        );
+        let keys = listing.keys.iter().map(|key| (key.clone(), DataType::String)).collect();
+        let writer_time_zone = self.writer_zone(&columns);
+        seen.format = Some(match format {
+            SelfTold::Parquet => SourceFormat::Parquet(ParquetFormat { writer_time_zone, ..Default::default() }),
+            SelfTold::Orc => SourceFormat::Orc(OrcFormat { writer_time_zone, ..Default::default() }),
+            SelfTold::Avro => SourceFormat::Avro(AvroFormat { writer_time_zone, ..Default::default() }),
+        });
+        seen.files = tails.files(&listing);
+        seen.columns = with_partitions(columns, keys);
+    }
+}
+
+fn with_partitions(columns: Vec<(String, DataType)>, partitions: Vec<(String, DataType)>) -> Vec<SourceColumn> {
+    let column = |partition| move |(name, data_type)| SourceColumn { name, data_type, partition };
+    columns.into_iter().map(column(false)).chain(partitions.into_iter().map(column(true))).collect()
+}

@@ -1,8 +1,0 @@
-//! What gives a table's files their meaning, as explicit lists: classes, properties, and formats that keep lists of files of their own.
-//!
-//! In: what a description or a metastore says, names in folders. Out: what is known of it, or a refusal that names what is not.
-//! Not here: what a property's value does (`properties`, the formats' readers).
-
-pub(super) mod classes;
-pub(super) mod keepers;
-pub(super) mod properties;

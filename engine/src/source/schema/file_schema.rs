@@ -1,0 +1,119 @@
+//! A file's columns as Arrow types, and as types of the protocol, whatever its format.
+//!
+//! In: Arrow types. Out: [`FileSchema`]. Not here: how a format's own schema becomes one (`parquet`, `orc`, `avro`),
+//! differences from a description (`adapter`).
+
+use std::sync::Arc;
+
+use arrow::datatypes::{DataType as ArrowType, Field, FieldRef, Fields, TimeUnit};
+use skein_protocol::types::{DataType, StructField};
+
+use super::reading::Reading;
+
+/// Before the names of columns that a table does not find. No column's name begins so.
+pub(crate) const NOT_FOUND: char = '\0';
+
+/// The name of a column in its file.
+pub(crate) fn plain_name(name: &str) -> &str {
+    name.trim_start_matches(NOT_FOUND)
+}
+
+/// A file's columns as its reader gives them.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct FileSchema {
+    /// Arrow fields by position; timestamps of unlimited range in microseconds.
+    pub(crate) fields: Fields,
+    /// Whether the column's timestamps were turned to UTC from the writer's zone, by top-level column: INT96 values of
+    /// Parquet, and all of Avro.
+    pub(crate) has_int96: Vec<bool>,
+}
+
+impl FileSchema {
+    /// The columns of a file whose timestamps are wall clocks.
+    pub(crate) fn new(fields: Fields) -> Self {
+        Self { has_int96: vec![false; fields.len()], fields }
+    }
+
+    /// The columns of a file whose writer turned all timestamps to UTC from its own zone.
+    pub(crate) fn in_writer_zone(fields: Fields) -> Self {
+        Self { has_int96: vec![true; fields.len()], fields }
+    }
+
+    /// Whether the file's writer did not know the columns' names: they are `_col0`, `_col1` and so on.
+    pub(crate) fn is_nameless(&self) -> bool {
+        let placeholder = |field: &FieldRef| {
+            let number = field.name().strip_prefix("_col");
+            number.is_some_and(|number| !number.is_empty() && number.bytes().all(|byte| byte.is_ascii_digit()))
+        };
+        !self.fields.is_empty() && self.fields.iter().all(placeholder)
+    }
+
+    /// Whether a column is called otherwise than the table's in the same place.
+    pub(crate) fn is_ordered_otherwise(&self, columns: &[(String, DataType)]) -> bool {
+        let mut pairs = self.fields.iter().zip(columns);
+        pairs.any(|(field, (name, _))| field.name() != name)
+    }
+
+    /// The same columns under the `names` that a table has for them. What it does not find is called what no column is called
+    /// ([`plain_name`]).
+    pub(crate) fn as_found(&self, names: &[&str], reading: Reading<'_>) -> Self {
+        let by_position = reading.positional_levels > 0;
+        if !by_position && !reading.case_sensitive {
+            return self.clone();
+        }
+        let renamed = self.fields.iter().enumerate().map(|(position, field)| {
+            let known = |name: &&&str| reading.is_called(field.name(), name);
+            let name = if by_position { names.get(position) } else { names.iter().find(known) };
+            let name = name.map_or_else(|| format!("{NOT_FOUND}{}", field.name()), |name| (*name).to_owned());
+            Arc::new(Field::clone(field).with_name(name))
+        });
+        Self { fields: renamed.collect(), has_int96: self.has_int96.clone() }
+    }
+
+    /// Positions of the columns called `name` when case does not count.
+    pub(crate) fn positions(&self, name: &str) -> Vec<usize> {
+        let equal = |field: &FieldRef| {
+            field.name().eq_ignore_ascii_case(name) || field.name().to_lowercase() == name.to_lowercase()
+        };
+        (0..self.fields.len()).filter(|position| equal(&self.fields[*position])).collect()
+    }
+}
+
+/// The type that a file's column has when nothing describes it; an error says what has no counterpart.
+pub(crate) fn type_in_file(arrow: &ArrowType) -> Result<DataType, String> {
+    Ok(match arrow {
+        ArrowType::Boolean => DataType::Boolean,
+        ArrowType::Int8 => DataType::TinyInt,
+        ArrowType::Int16 | ArrowType::UInt8 => DataType::SmallInt,
+        ArrowType::Int32 | ArrowType::UInt16 => DataType::Int,
+        ArrowType::Int64 | ArrowType::UInt32 => DataType::BigInt,
+        ArrowType::Float32 => DataType::Float,
+        ArrowType::Float64 => DataType::Double,
+        ArrowType::Decimal128(precision, scale) => match u8::try_from(*scale) {
+            Ok(scale) if *precision > 0 && scale <= *precision => DataType::Decimal { precision: *precision, scale },
+            _ => return Err(format!("decimal({precision},{scale})")),
+        },
+        ArrowType::Utf8 => DataType::String,
+        ArrowType::Dictionary(_, symbols) if **symbols == ArrowType::Utf8 => DataType::String,
+        ArrowType::Binary | ArrowType::FixedSizeBinary(_) => DataType::Binary,
+        ArrowType::Date32 => DataType::Date,
+        ArrowType::Timestamp(TimeUnit::Millisecond | TimeUnit::Microsecond | TimeUnit::Nanosecond, _) => {
+            DataType::Timestamp
+        }
+        ArrowType::List(element) => DataType::Array(Box::new(type_in_file(element.data_type())?)),
+        ArrowType::Map(entries, _) => match entries.data_type() {
+            ArrowType::Struct(parts) if parts.len() == 2 => DataType::Map(
+                Box::new(type_in_file(parts[0].data_type())?),
+                Box::new(type_in_file(parts[1].data_type())?),
+            ),
+            other => return Err(other.to_string()),
+        },
+        ArrowType::Struct(fields) => {
+            let field = |field: &FieldRef| {
+                Ok(StructField { name: field.name().clone(), data_type: type_in_file(field.data_type())? })
+            };
+            DataType::Struct(fields.iter().map(field).collect::<Result<_, String>>()?)
+        }
+        other => return Err(other.to_string()),
+    })
+}

@@ -1,0 +1,85 @@
+//! Maps that have a key twice, in files of writers that did not look.
+//!
+//! In: maps as decoded. Out: the same with each key once, and the value that came last, as Hive shows them.
+
+use std::ops::Range;
+
+use arrow::array::{Array, MapArray, StructArray, UInt32Array, make_comparator};
+use arrow::buffer::OffsetBuffer;
+use arrow::compute::{SortOptions, take};
+use arrow::datatypes::DataType as ArrowType;
+use arrow::error::ArrowError;
+
+/// `map` with each key once.
+pub(crate) fn unique(map: &MapArray) -> Result<MapArray, ArrowError> {
+    let compare = make_comparator(map.keys(), map.keys(), SortOptions::default())?;
+    let mut sorted: Vec<usize> = Vec::new();
+    let mut is_repeated = |entries: Range<usize>| {
+        if entries.len() < 2 {
+            return false;
+        }
+        sorted.clear();
+        sorted.extend(entries);
+        sorted.sort_unstable_by(|one, other| compare(*one, *other));
+        sorted.windows(2).any(|pair| compare(pair[0], pair[1]).is_eq())
+    };
+    if !map.offsets().windows(2).any(|ends| is_repeated(index(ends[0])..index(ends[1]))) {
+        return Ok(map.clone());
+    }
+    let (mut lengths, mut keys, mut values) = (Vec::with_capacity(map.len()), Vec::new(), Vec::new());
+    for ends in map.offsets().windows(2) {
+        let mut entries: Vec<usize> = (index(ends[0])..index(ends[1])).collect();
+        // Stable: of equal keys the first comes first, and the last last.
+        entries.sort_by(|one, other| compare(*one, *other));
+        let mut kept: Vec<(usize, usize)> = entries
+            .chunk_by(|one, other| compare(*one, *other).is_eq())
+            .map(|same| (same[0], same[same.len() - 1]))
+            .collect();
+        kept.sort_unstable();
+        lengths.push(kept.len());
+        keys.extend(kept.iter().map(|(key, _)| *key));
+        values.extend(kept.iter().map(|(_, value)| *value));
+    }
+    let chosen = |entries: Vec<usize>| -> UInt32Array {
+        entries.into_iter().map(|entry| u32::try_from(entry).expect("32-bit offsets end below")).collect()
+    };
+    let columns = vec![take(map.keys(), &chosen(keys), None)?, take(map.values(), &chosen(values), None)?];
+    let ArrowType::Map(entry, ordered) = map.data_type() else { unreachable!("a map's type is one") };
+    let entries = StructArray::try_new(map.entries().fields().clone(), columns, None)?;
+    MapArray::try_new(entry.clone(), OffsetBuffer::from_lengths(lengths), entries, map.nulls().cloned(), *ordered)
+}
+
+fn index(offset: i32) -> usize {
+    usize::try_from(offset).expect("offsets of arrays are not negative")
+}
+
+#[cfg(test)]
+mod tests {
+    use arrow::array::{AsArray, Int32Builder, MapBuilder, StringBuilder};
+    use arrow::datatypes::Int32Type;
+
+    use super::*;
+
+    fn map(rows: &[Option<&[(&str, i32)]>]) -> MapArray {
+        let mut builder = MapBuilder::new(None, StringBuilder::new(), Int32Builder::new());
+        for row in rows {
+            for (key, value) in row.unwrap_or_default() {
+                builder.keys().append_value(key);
+                builder.values().append_value(*value);
+            }
+            builder.append(row.is_some()).unwrap();
+        }
+        builder.finish()
+    }
+
+    #[test]
+    fn the_last_value_of_a_key_counts_and_other_maps_stay() {
+        let repeated = map(&[Some(&[("z", 9)]), Some(&[("a", 1), ("b", 2), ("a", 3)]), None, Some(&[("a", 4)])]);
+        let expected = map(&[Some(&[("z", 9)]), Some(&[("a", 3), ("b", 2)]), None, Some(&[("a", 4)])]);
+        assert_eq!(unique(&repeated).unwrap(), expected);
+        assert_eq!(unique(&repeated.slice(1, 2)).unwrap(), expected.slice(1, 2));
+        let same = unique(&expected).unwrap();
+        let values = |map: &MapArray| map.values().as_primitive::<Int32Type>().values().as_ptr();
+        assert_eq!(values(&same), values(&expected));
+    }
+}

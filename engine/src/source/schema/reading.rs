@@ -1,0 +1,68 @@
+//! How a table's files are read, as its plan says: how fields are found, and what times without a zone mean.
+//!
+//! In: formats of plans. Out: [`Reading`]. Not here: what files say themselves (`calendar`), finding columns (`file_schema`).
+
+use skein_protocol::inspection::{AvroFormat, OrcFormat, ParquetFormat, SourceFormat};
+use skein_protocol::zone::Zone;
+
+use super::file_schema::FileSchema;
+
+/// What a plan says beside a file's own words.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Reading<'a> {
+    /// Levels of types whose parts are found by their order, whatever they are called: the first are the columns.
+    pub(crate) positional_levels: u32,
+    /// Whether names that differ in case are different names.
+    pub(crate) case_sensitive: bool,
+    /// The zone of writers that do not name theirs.
+    pub(crate) writer_zone: Option<&'a Zone>,
+}
+
+impl<'a> Reading<'a> {
+    /// For files of a planned format.
+    pub(crate) fn of(format: &'a SourceFormat) -> Self {
+        match format {
+            SourceFormat::Parquet(format) => Self::of_parquet(format),
+            SourceFormat::Orc(format) => Self::of_orc(format),
+            SourceFormat::Avro(format) => Self::of_avro(format),
+            _ => Self::default(),
+        }
+    }
+
+    /// For Parquet, which Hive reads by position at every level, or at none.
+    pub(crate) fn of_parquet(format: &'a ParquetFormat) -> Self {
+        let positional_levels = if format.by_position { u32::MAX } else { 0 };
+        Self { positional_levels, case_sensitive: false, writer_zone: format.writer_time_zone.as_ref() }
+    }
+
+    /// For ORC.
+    pub(crate) fn of_orc(format: &'a OrcFormat) -> Self {
+        let OrcFormat { positional_levels, case_sensitive, writer_time_zone } = format;
+        Self {
+            positional_levels: *positional_levels,
+            case_sensitive: *case_sensitive,
+            writer_zone: writer_time_zone.as_ref(),
+        }
+    }
+
+    /// For Avro, whose columns have been found when this matters.
+    pub(crate) fn of_avro(format: &'a AvroFormat) -> Self {
+        Self { writer_zone: format.writer_time_zone.as_ref(), ..Self::default() }
+    }
+
+    /// The same for a file: by position where its writer did not know the columns' names.
+    pub(crate) fn of_file(self, file: &FileSchema) -> Self {
+        Self { positional_levels: self.positional_levels.max(file.is_nameless().into()), ..self }
+    }
+
+    /// The same for the parts of a type.
+    pub(crate) fn within(self) -> Self {
+        Self { positional_levels: self.positional_levels.saturating_sub(1), ..self }
+    }
+
+    /// Whether a file's field is the one that is called `name`.
+    pub(crate) fn is_called(self, field: &str, name: &str) -> bool {
+        let any_case = || field.eq_ignore_ascii_case(name) || field.to_lowercase() == name.to_lowercase();
+        field == name || (!self.case_sensitive && any_case())
+    }
+}

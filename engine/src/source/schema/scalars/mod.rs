@@ -1,0 +1,40 @@
+//! Single values from their text form, as Hive's LazySimpleSerDe reads them.
+//!
+//! In: bytes of one field. Out: values, with a mark where the text says more than the type can hold.
+//! Not here: nulls, separators and escapes (`text`), what to do with unreadable values (the callers).
+
+mod binary;
+mod decimals;
+mod numbers;
+mod times;
+
+pub(crate) use binary::binary;
+pub(crate) use decimals::decimal;
+pub(crate) use numbers::{boolean, double, float, integer};
+pub(crate) use times::{date, partition_date, partition_timestamp, timestamp};
+
+/// Microseconds of a day.
+pub(crate) const DAY_MICROS: i64 = 86_400_000_000;
+
+/// A value, and whether the text said more than is kept of it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Read<T> {
+    /// The value.
+    pub(crate) value: T,
+    /// True when something of the text is lost: digits, a time behind a date, a day that its month does not have.
+    pub(crate) shortened: bool,
+}
+
+/// The text between Java's blanks: all characters up to the space.
+fn trimmed(text: &[u8]) -> &[u8] {
+    let start = text.iter().position(|byte| *byte > b' ').unwrap_or(text.len());
+    let end = text.iter().rposition(|byte| *byte > b' ').map_or(start, |last| last + 1);
+    &text[start..end]
+}
+
+fn all_digits(text: &[u8]) -> bool {
+    text.iter().all(u8::is_ascii_digit)
+}
+
+#[cfg(test)]
+mod tests;

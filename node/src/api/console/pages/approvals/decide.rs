@@ -1,0 +1,163 @@
+//! Decisions about plans: what a form says, and what becomes of it.
+//!
+//! What is approved is what was seen: a form names plans by their hashes, and for all plans of a policy one hash over all of them.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::Bytes;
+use axum::extract::State;
+use maud::{Markup, html};
+use skein_protocol::access::Permission;
+use skein_protocol::api::{ActionAnswer, ApprovalFilter, BulkAction, DecisionRequest, PlanDecision};
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::{MigrationId, PolicyName};
+use skein_protocol::ledger::Migration;
+use skein_protocol::problem::{Code, Problem};
+use skein_protocol::shown;
+
+use super::AT;
+use crate::api::console::pages::bulk::words;
+use crate::api::console::parts::confirm::{CONFIRMED, Question};
+use crate::api::console::parts::form::{Fields, invalid};
+use crate::api::console::parts::page::{Oops, explained, inside};
+use crate::api::console::session::check_form;
+use crate::api::console::{Page, Visitor, check};
+use crate::api::error::ApiError;
+use crate::api::handlers::migrations::actions;
+use crate::api::handlers::migrations::approvals::{Waiting, waiting};
+use crate::api::{Api, MAX_ITEMS};
+
+/// Refusals that an outcome names.
+const SHOWN_REFUSALS: usize = 20;
+
+/// A decision as a form says it.
+struct Decision {
+    approve: bool,
+    /// All plans of a policy that the visitor saw, by their one hash.
+    all: Option<Hash256>,
+    policy: PolicyName,
+    chosen: Vec<PlanDecision>,
+    reason: String,
+}
+
+impl Decision {
+    fn read(fields: &Fields) -> Result<Self, ApiError> {
+        fields.only(&["csrf", "policy", "seen", "chosen", "reason", "verb", CONFIRMED])?;
+        let (approve, all) = match fields.one("verb") {
+            "approve" => (true, false),
+            "reject" => (false, false),
+            "approve-all" => (true, true),
+            "reject-all" => (false, true),
+            other => return Err(invalid(format!("{other:?} is no decision"))),
+        };
+        let seen = || fields.one("seen").parse().map_err(|_| invalid("it does not say what was seen".to_owned()));
+        let chosen = |value: &str| {
+            let (id, plan) = value.split_once(':').unwrap_or((value, ""));
+            let read = || Some(PlanDecision { migration: id.parse().ok()?, plan: plan.parse().ok()? });
+            read().ok_or_else(|| invalid(format!("{value:?} is no plan")))
+        };
+        Ok(Self {
+            approve,
+            all: if all { Some(seen()?) } else { None },
+            policy: PolicyName(fields.one("policy").to_owned()),
+            chosen: fields.all("chosen").map(chosen).collect::<Result<_, ApiError>>()?,
+            reason: fields.one("reason").to_owned(),
+        })
+    }
+
+    /// The plans that it is about.
+    fn items(self, api: &Api, visitor: &Visitor) -> Result<Vec<PlanDecision>, ApiError> {
+        let Some(seen) = self.all else {
+            return match self.chosen.is_empty() {
+                true => Err(ApiError::invalid("the decision", "no plan is chosen", "go back and choose some")),
+                false => Ok(self.chosen),
+            };
+        };
+        let filter =
+            ApprovalFilter { policy: Some(self.policy.clone()), mine: Some(true), ..ApprovalFilter::default() };
+        let present = api.core.ledger.read(|state| {
+            Ok::<_, ApiError>(waiting(state, &visitor.caller, &filter)?.first().map(items).unwrap_or_default())
+        })?;
+        if hash_of(&present) == seen {
+            return Ok(present);
+        }
+        let why = "other plans wait by now than those that the page showed";
+        let problem =
+            Problem::new(Code::PlanChanged, format!("the plans of policy {}", self.policy), why, "look at them again");
+        Err(problem.into())
+    }
+}
+
+/// Waiting plans as a decision names them.
+pub(super) fn items(waiting: &Waiting<'_>) -> Vec<PlanDecision> {
+    let item =
+        |migration: &Migration| Some(PlanDecision { migration: migration.id, plan: migration.plan.as_ref()?.hash });
+    waiting.plans.iter().filter_map(|(migration, _)| item(migration)).collect()
+}
+
+/// One name for all of these plans.
+pub(super) fn hash_of(items: &[PlanDecision]) -> Hash256 {
+    let lines: String = items.iter().map(|item| format!("{}:{}\n", item.migration, item.plan)).collect();
+    Hash256::of(lines.as_bytes())
+}
+
+pub(crate) async fn decide(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>, body: Bytes) -> Page {
+    let oops = |error: ApiError| Oops::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    let decision = Decision::read(&fields).map_err(oops)?;
+    check(&visitor, Permission::Decide, "decisions about plans")?;
+    let (approve, reason, policy) = (decision.approve, decision.reason.clone(), decision.policy.clone());
+    let items = decision.items(&api, &visitor).map_err(oops)?;
+    let asked = items.len();
+    let words = words(if approve { BulkAction::Approve } else { BulkAction::Reject });
+    let question = Question {
+        at: AT,
+        address: AT,
+        title: match asked {
+            1 => format!("{} 1 plan?", words.button),
+            _ => format!("{} {} plans?", words.button, shown::number(asked as u64)),
+        },
+        does: words.does,
+        button: words.button,
+        ends: words.ends,
+        back: AT,
+    };
+    if let Some(page) = question.page(&visitor, &fields) {
+        return Ok(page);
+    }
+    let mut answer = ActionAnswer::default();
+    for part in items.chunks(MAX_ITEMS) {
+        let request = DecisionRequest { approve, items: part.to_vec(), seen: Vec::new(), reason: reason.clone() };
+        answer.add(actions::decide_on(&api, &visitor.caller, request).await.map_err(oops)?);
+    }
+    let next = next(&api, &visitor, policy).map_err(oops)?;
+    Ok(inside(&visitor, AT, if approve { "Approved" } else { "Rejected" }, outcome(&answer, asked, next)))
+}
+
+/// What waits next: of the same policy, or of any.
+fn next(api: &Api, visitor: &Visitor, policy: PolicyName) -> Result<Option<(MigrationId, String)>, ApiError> {
+    let of = |policy| ApprovalFilter { policy, mine: Some(true), ..ApprovalFilter::default() };
+    api.core.ledger.read(|state| {
+        for filter in [of(Some(policy)), of(None)] {
+            let all = waiting(state, &visitor.caller, &filter)?;
+            if let Some((migration, _)) = all.first().and_then(|waiting| waiting.plans.first()) {
+                return Ok(Some((migration.id, migration.dataset.to_string())));
+            }
+        }
+        Ok(None)
+    })
+}
+
+fn outcome(answer: &ActionAnswer, asked: usize, next: Option<(MigrationId, String)>) -> Markup {
+    html! {
+        p role="status" { "Done for " (shown::number(u64::from(answer.done))) " of " (shown::number(asked as u64)) "." }
+        @for refused in answer.refused.iter().take(SHOWN_REFUSALS) { (explained(&refused.problem)) }
+        @if answer.refused.len() > SHOWN_REFUSALS { p { "And " (answer.refused.len() - SHOWN_REFUSALS) " more were refused." } }
+        ul.links {
+            @if let Some((id, dataset)) = next { li { a.button.primary href={ (AT) "/" (id) } { "Next: " (dataset) } } }
+            li { a href=(AT) { "What else waits" } }
+        }
+    }
+}

@@ -1,0 +1,175 @@
+//! One node: what it is, what it works on, and the buttons that make it hand over its work or take some again.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::{Markup, html};
+use skein_protocol::access::Permission;
+use skein_protocol::api::{DrainRequest, MigrationRow, NodeDetail, NodeRow};
+use skein_protocol::ledger::Standing;
+use skein_protocol::shown;
+
+use crate::api::Api;
+use crate::api::console::live::{About, live};
+use crate::api::console::parts::chart;
+use crate::api::console::parts::confirm::{CONFIRMED, Question};
+use crate::api::console::parts::form::{Fields, return_key_sends_nothing};
+use crate::api::console::parts::page::{Oops, badge, facts, inside, progress, time};
+use crate::api::console::session::check_form;
+use crate::api::console::{Page, Visitor, check};
+use crate::api::handlers::fleet;
+
+/// Where a node stands, with a sign and a colour that mean the same.
+pub(crate) fn standing(row: &NodeRow) -> Markup {
+    let (kind, sign) = match row.standing {
+        _ if row.is_silent() => ("bad", "✕"),
+        Standing::Active if row.draining => ("held", "‖"),
+        Standing::Active => ("good", "✓"),
+        Standing::Expired => ("bad", "✕"),
+        Standing::Admitted => ("waits", "○"),
+        Standing::Left | Standing::Removed => ("over", "–"),
+    };
+    html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (row.standing_word()) } }
+}
+
+/// The button for an administrator: a node is drained, or takes work again.
+pub(crate) fn button(visitor: &Visitor, row: &NodeRow) -> Markup {
+    let (name, cancel) = if row.draining { ("Take work again", "true") } else { ("Drain", "false") };
+    html! {
+        @if !matches!(row.standing, Standing::Removed) {
+            form method="post" action={ "/console/nodes/" (row.node) "/drain" } {
+                input type="hidden" name="csrf" value=(visitor.csrf);
+                input type="hidden" name="cancel" value=(cancel);
+                button type="submit" aria-label={ (name) ": node " (row.node) } { (name) }
+            }
+        }
+    }
+}
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Page {
+    let detail = fleet::detail(&api, &visitor.caller.rights, &name).map_err(|error| Oops::new(&visitor, error))?;
+    let NodeDetail { row, phases, running } = &detail;
+    let content = html! {
+        p { a href="/console" { "Back to the fleet" } }
+        (summary(row))
+        @if visitor.caller.rights.has_for_all(Permission::Administer) { (change(&visitor, row)) }
+        h2 { "What it owns" }
+        @if phases.is_empty() { p { "No migration that goes on." } } @else {
+            (chart::stacked("Its migrations by phase", &chart::of_phases(phases)))
+            ul.chips.below { @for (phase, count) in phases { li {
+                a href={ "/console/migrations?owner=" (row.node) "&phase=" (phase.as_str()) } { (badge(*phase)) " " (shown::number(u64::from(*count))) }
+            } } }
+        }
+        (working(running))
+    };
+    Ok(inside(&visitor, "/console", &format!("Node {}", row.node), live(&visitor, About::Everything, content)))
+}
+
+fn summary(row: &NodeRow) -> Markup {
+    let heard = match row.last_heard_millis {
+        Some(millis) if millis < 1000 => "a moment ago".to_owned(),
+        Some(millis) => format!("{} ago", shown::seconds(millis / 1000)),
+        None => "not by this node".to_owned(),
+    };
+    let said = |text: &str| if text.is_empty() { "–".to_owned() } else { text.to_owned() };
+    facts(vec![
+        ("Standing", standing(row)),
+        ("In the ledger", html! { (row.role.as_str()) }),
+        (
+            "Slots in use",
+            html! { @match row.slots_busy {
+                Some(busy) => { (progress(u64::from(busy), u64::from(row.slots), "slots")) }
+                None => { "not heard of; it has " (row.slots) }
+            } },
+        ),
+        (
+            "Waiting work",
+            html! { @match row.backlog_seconds { Some(backlog) => { (shown::seconds(backlog)) } None => { "–" } } },
+        ),
+        ("Heard", html! { (heard) }),
+        ("API", html! { (said(&row.api)) }),
+        ("For other nodes", html! { (said(&row.address)) }),
+        ("Zone", html! { (said(&row.zone)) }),
+        ("Version", html! { (said(&row.version)) }),
+        ("Note", html! { (said(&row.note)) }),
+    ])
+}
+
+fn change(visitor: &Visitor, row: &NodeRow) -> Markup {
+    html! {
+        @if row.standing != Standing::Removed {
+            form method="post" action={ "/console/nodes/" (row.node) "/drain" } {
+                (return_key_sends_nothing())
+                input type="hidden" name="csrf" value=(visitor.csrf);
+                fieldset.actions {
+                    legend { "Before it is stopped for long" }
+                    div { label for="reason" { "Reason" } input #reason name="reason" maxlength="1000"; }
+                    @if row.draining {
+                        button type="submit" name="cancel" value="true" { "Take work again" }
+                    } @else {
+                        button type="submit" name="cancel" value="false" { "Drain: hand over all work" }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn working(running: &[MigrationRow]) -> Markup {
+    html! {
+        @if !running.is_empty() {
+            h2 { "What it works on" }
+            div.scrolls tabindex="0" role="region" aria-label="Migrations under work" { table {
+                thead { tr {
+                    th scope="col" { "Dataset" } th scope="col" { "Phase" } th scope="col" { "Batches" } th.number scope="col" { "Rows read" } th scope="col" { "Since" }
+                } }
+                tbody { @for row in running { tr {
+                    th scope="row" { a href={ "/console/migrations/" (row.id) } { (row.dataset) } }
+                    td { (badge(row.phase)) }
+                    td { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) }
+                    td.number { (shown::number(row.rows_in)) }
+                    td { (time(row.changed_at)) }
+                } } }
+            } }
+        }
+    }
+}
+
+pub(crate) async fn drain(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+    body: Bytes,
+) -> Result<Response, Oops> {
+    let oops = |error| Oops::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    fields.only(&["csrf", "cancel", "reason", CONFIRMED]).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    check(&visitor, Permission::Administer, "draining a node")?;
+    let request = DrainRequest { cancel: fields.one("cancel") == "true", reason: fields.one("reason").to_owned() };
+    if !request.cancel {
+        let (back, row) =
+            (format!("/console/nodes/{name}"), fleet::detail(&api, &visitor.caller.rights, &name).map_err(oops)?.row);
+        let question = Question {
+            at: "/console",
+            address: &format!("{back}/drain"),
+            title: format!("Drain node {}?", row.node),
+            does: "It hands over all its work to the other nodes, and takes none until somebody lets it.",
+            button: "Drain",
+            ends: true,
+            back: &back,
+        };
+        if let Some(page) = question.page(&visitor, &fields) {
+            return Ok(page.into_response());
+        }
+    }
+    let row = fleet::drain_node(&api, &visitor.caller, &name, request).await.map_err(oops)?;
+    Ok(Redirect::to(&format!("/console/nodes/{}", row.node)).into_response())
+}

@@ -1,0 +1,41 @@
+//! What all nodes wrote into their logs about one migration.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::{Path, State};
+use maud::html;
+use skein_protocol::api::DEFAULT_LOG_LINES;
+use skein_protocol::shown;
+
+use super::Subject;
+use crate::api::Api;
+use crate::api::console::parts::page::{Oops, time};
+use crate::api::console::{Page, Visitor};
+use crate::fleet;
+
+pub(crate) async fn log(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Page {
+    let subject = Subject::find(&api, &visitor, &name).map_err(|error| Oops::new(&visitor, error))?;
+    let id = subject.detail.row.id;
+    let log = fleet::log_of(&api.core, id, DEFAULT_LOG_LINES).await;
+    let content = html! {
+        @for silent in &log.silent { p.notice { "Node " (silent.node) " did not answer, so its lines are missing: " (silent.why) } }
+        @if log.lines.is_empty() { p.empty { "No node has written anything about it lately. Logs are kept in memory, and end with their node." } } @else {
+            p.hint { "The newest " (shown::number(log.lines.len() as u64)) " lines, newest first. " code { "skein logs " (id) } " gives the same." }
+            div.scrolls tabindex="0" role="region" aria-label="Log lines" { table {
+                thead { tr { th scope="col" { "Time" } th scope="col" { "Node" } th scope="col" { "Level" } th scope="col" { "Line" } } }
+                tbody { @for line in log.lines.iter().rev() { tr {
+                    td { (time(line.line.at_millis)) }
+                    td { (line.node) }
+                    td { (line.line.level.as_str()) }
+                    td.wrap { code { (line.line.text) } }
+                } } }
+            } }
+        }
+    };
+    Ok(subject.page(&visitor, "/logs", content))
+}

@@ -1,0 +1,183 @@
+//! The list of migrations: what is shown and in what order is in its address.
+//!
+//! Not here: filters beside the list (`narrow`), what is done with those that are ticked (`bulk`).
+
+pub(crate) mod filters;
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::State;
+use maud::{Markup, html};
+use skein_protocol::api::{
+    FacetName, Facets, Filter, ListState, MigrationRow, Page as Rows, Sort, SortKey, split_values,
+};
+use skein_protocol::ids::PolicyName;
+use skein_protocol::ledger::{Migration, State as LedgerState};
+use skein_protocol::shown;
+
+use super::bulk;
+use crate::api::Api;
+use crate::api::console::live::{About, live};
+use crate::api::console::parts::form::return_key_sends_nothing;
+use crate::api::console::parts::page::{Oops, badge, code, encoded, inside, look, progress, time};
+use crate::api::console::{Page, Visitor};
+use crate::api::handlers::views;
+use crate::api::lists::listing::Wanted;
+use crate::api::request::extract::Params;
+use crate::api::rows::migration_row;
+
+/// Migrations on a page of the console: a few screens.
+const ON_A_PAGE: u32 = 50;
+/// Characters of a problem's text in the list; its page has the whole.
+const PROBLEM_CHARS: usize = 110;
+
+/// A migration as the list shows it.
+struct Line {
+    row: MigrationRow,
+    team: String,
+    /// Why it stands still.
+    why: Option<String>,
+}
+
+pub(crate) async fn list(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Params(filter): Params<Filter>,
+) -> Page {
+    let oops = |error| Oops::new(&visitor, error);
+    let filter = Filter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
+    let wanted = Wanted::new(filter.clone(), &visitor.caller.rights).map_err(oops)?;
+    let (rows, facets) = wanted.page_with_facets(&api, line).map_err(oops)?;
+    let names = filters::Names::read(&api);
+    // Where one policy is asked for, the others may change as they like.
+    let policy = match split_values(filter.of(FacetName::Policy).unwrap_or_default()).as_slice() {
+        [policy] => Some(PolicyName(policy.clone())),
+        _ => None,
+    };
+    let content = live(
+        &visitor,
+        policy.as_ref().map_or(About::Everything, About::Policy),
+        html! {
+            (tabs(&filter, &facets))
+            div.narrowed {
+                (filters::beside(&visitor, &filter, &facets, &names, &views::of(&api, &visitor.caller)))
+                div.found {
+                    (filters::chosen(&filter, &names))
+                    (table(&visitor, &filter, &rows))
+                }
+            }
+        },
+    );
+    Ok(inside(&visitor, "/console/migrations", "Migrations", content))
+}
+
+fn line(state: &LedgerState, migration: &Migration) -> Line {
+    let team = state.policies().get(&migration.policy).map(|record| record.policy.owner.clone());
+    let why = migration.problem.as_ref().map(|problem| shown::shortened(&problem.why, PROBLEM_CHARS));
+    Line { row: migration_row(migration), team: team.unwrap_or_default(), why }
+}
+
+/// All, and those of each state. A phase is a part of a state, so it is left behind.
+fn tabs(filter: &Filter, facets: &Facets) -> Markup {
+    let states = facets.facets.iter().find(|facet| facet.name == FacetName::State);
+    let count = |state: &str| {
+        let counts = states.into_iter().flat_map(|facet| &facet.values);
+        counts.filter(|value| state.is_empty() || value.value == state).map(|value| value.count).sum::<u64>()
+    };
+    let name = |state| match state {
+        ListState::Active => "Active",
+        ListState::Attention => "Waiting for people",
+        ListState::Completed => "Completed",
+    };
+    let states = ListState::ALL.map(|state| (state.as_str(), name(state)));
+    let at = filter.of(FacetName::State).unwrap_or_default();
+    html! {
+        nav aria-label="States" { ul.tabs { @for (state, name) in std::iter::once(("", "All")).chain(states) {
+            @let there = Filter { state: Some(state.to_owned()), phase: None, ..filter.clone() };
+            li { a href=(address(&there, None)) aria-current=[(state == at).then_some("true")] {
+                (name) " " span.count { (shown::number(count(state))) }
+            } }
+        } } }
+    }
+}
+
+fn table(visitor: &Visitor, filter: &Filter, rows: &Rows<Line>) -> Markup {
+    let chooses = bulk::may_choose(visitor);
+    let sort = filter.sort.as_deref().and_then(|sort| sort.parse().ok()).unwrap_or_default();
+    let head = |name, key, most_first| column(filter, sort, name, key, most_first);
+    html! {
+        p role="status" { (shown::number(rows.total)) @if rows.total == 1 { " migration" } @else { " migrations" } }
+        @if rows.items.is_empty() { p.empty { "Nothing is like that. " a href="/console/migrations" { "Show all migrations" } } } @else {
+            form #chosen method="post" action="/console/bulk" {
+                (return_key_sends_nothing())
+                input type="hidden" name="csrf" value=(visitor.csrf);
+                input type="hidden" name="query" value=(filter.query());
+                div.scrolls tabindex="0" role="region" aria-label="Migrations" { table.migrations {
+                    thead { tr {
+                        @if chooses { th scope="col" { span.unseen { "Tick" } } }
+                        (head("Dataset", SortKey::Dataset, false)) (head("Phase", SortKey::Phase, false))
+                        (head("Problem", SortKey::Code, false)) (head("Batches", SortKey::Progress, true))
+                        (head("Rows", SortKey::Rows, true)) (head("Size", SortKey::Size, true))
+                        (head("Policy", SortKey::Policy, false))
+                        (head("Since", SortKey::Changed, true))
+                    } }
+                    tbody { @for line in &rows.items { (row(line, chooses)) } }
+                } }
+                @if chooses { (bulk::bar(visitor, rows.total)) }
+            }
+        }
+        nav.pages aria-label="Pages" {
+            @if filter.cursor.is_some() { a href=(address(filter, None)) { "First page" } }
+            @if let Some(next) = &rows.next { a rel="next" href=(address(filter, Some(next))) { "Next page" } }
+        }
+    }
+}
+
+/// A column's head, which sorts by it; once more, and the other way round.
+fn column(filter: &Filter, sort: Sort, name: &str, key: SortKey, most_first: bool) -> Markup {
+    let here = sort.key == key;
+    let next = Sort { key, descending: if here { !sort.descending } else { most_first } };
+    let there = Filter { sort: Some(next.to_string()), ..filter.clone() };
+    let (order, mark) = if sort.descending { ("descending", "▼") } else { ("ascending", "▲") };
+    let number = matches!(key, SortKey::Rows | SortKey::Size);
+    html! {
+        th.number[number] scope="col" aria-sort=[here.then_some(order)] {
+            a href=(address(&there, None)) { (name) @if here { span aria-hidden="true" { " " (mark) } } }
+        }
+    }
+}
+
+fn row(line: &Line, chooses: bool) -> Markup {
+    let Line { row, team, why } = line;
+    let (kind, _) = look(row.phase);
+    html! {
+        tr.(kind) id={ "m-" (row.id) } {
+            @if chooses { td { input id={ "tick-" (row.id) } type="checkbox" name="chosen" value=(row.id) aria-label={ "Tick " (row.dataset) }; } }
+            th scope="row" { a href={ "/console/migrations/" (row.id) } { (row.dataset) } @if row.target != row.dataset { br; small { "to " (row.target) } } }
+            td { (badge(row.phase)) @if let Some(from) = row.from { br; small { "from " (from.as_str().replace('_', " ")) } } }
+            td.why { @if let Some(problem) = row.problem { (code(problem)) @if let Some(why) = why { br; small { (why) } } } }
+            td { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) }
+            td.number { @match row.rows_planned { Some(rows) => { (shown::number(rows)) } None => { "–" } } }
+            td.number { @if row.bytes > 0 { (shown::bytes(row.bytes)) } @else { "–" } }
+            td { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } br; small { (team) } }
+            td { (time(row.changed_at)) }
+        }
+    }
+}
+
+/// The address of a list with this filter, from this place on.
+pub(crate) fn address(filter: &Filter, cursor: Option<&str>) -> String {
+    let mut query = filter.query();
+    let mut add = |name: &str, value: &str| {
+        query.push_str(if query.is_empty() { "" } else { "&" });
+        query.push_str(&format!("{name}={}", encoded(value)));
+    };
+    if let Some(limit) = filter.limit.filter(|limit| *limit != ON_A_PAGE) {
+        add("limit", &limit.to_string());
+    }
+    if let Some(cursor) = cursor {
+        add("cursor", cursor);
+    }
+    if query.is_empty() { "/console/migrations".to_owned() } else { format!("/console/migrations?{query}") }
+}

@@ -1,0 +1,15 @@
+//! The console's pages, with the handlers of their forms.
+
+pub(crate) mod act;
+pub(crate) mod activity;
+pub(crate) mod approvals;
+pub(crate) mod audit;
+pub(crate) mod bulk;
+pub(crate) mod errors;
+pub(crate) mod fleet;
+pub(crate) mod migration;
+pub(crate) mod migrations;
+pub(crate) mod new;
+pub(crate) mod policies;
+pub(crate) mod quarantine;
+pub(crate) mod reports;

@@ -1,0 +1,32 @@
+//! A route of the console, and the permission that it needs.
+
+use axum::http::Method;
+use skein_protocol::access::Permission;
+
+/// Who may ask.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Needs {
+    /// Anybody.
+    Nothing,
+    /// Somebody who is signed in and has one of these; none named: any of them will do.
+    SignedIn(&'static [Permission]),
+}
+
+/// One page, form or file of the console.
+#[derive(Debug, Clone)]
+pub struct Place {
+    /// How it is asked for.
+    pub method: Method,
+    /// Its path, with `{name}` for what varies.
+    pub path: &'static str,
+    /// Who may ask.
+    pub needs: Needs,
+    /// What it is, for whoever may not have it.
+    pub what: &'static str,
+}
+
+/// The address of the approvals, which every page links to with a count.
+pub(crate) const APPROVALS: &str = "/console/approvals";
+
+/// The address of the quarantine, which every page links to with a count.
+pub(crate) const QUARANTINE: &str = "/console/quarantine";

@@ -1,0 +1,231 @@
+//! The audit log: lists with filters, the whole of it as lines, its head.
+//!
+//! The newest records are in the ledger's state, older ones in blobs. Records of a policy are for whoever sees the policy; what
+//! concerns everybody (nodes, tokens, sign-ins) is for administrators without teams.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::sync::Arc;
+
+use axum::body::{Body, Bytes};
+use axum::extract::State;
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
+use futures::stream;
+use skein_protocol::access::{Permission, Rights};
+use skein_protocol::api::{AuditFilter, AuditHeadQuery, AuditPage};
+use skein_protocol::audit::{Action, Head, Record};
+use skein_protocol::ids::PolicyName;
+use skein_protocol::ledger::State as LedgerState;
+use skein_protocol::ledger::audit::{SEALED_AT_ONCE, Sealed};
+use skein_protocol::report::period;
+
+use super::plans;
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::request::auth::Caller;
+use crate::api::request::extract::Params;
+use crate::api::request::paging;
+use crate::api::request::visibility::sees_policy;
+use crate::core::Core;
+
+/// Blobs that are searched for one page: 65,000 records take a fraction of a second.
+const MOST_SEARCHED: usize = 16;
+/// What a blob of old records is called when it cannot be had.
+const BLOB: &str = "a part of the audit log";
+
+/// A filter that was understood.
+#[derive(Debug, Clone)]
+pub(crate) struct Wanted {
+    actor: Option<String>,
+    actions: Option<BTreeSet<Action>>,
+    text: Option<String>,
+    /// From when until before when, milliseconds since 1970.
+    times: Range<u64>,
+    oldest_first: bool,
+    limit: usize,
+    /// The last record of the page before.
+    after: Option<u64>,
+}
+
+impl Wanted {
+    pub(crate) fn new(filter: AuditFilter) -> Result<Self, ApiError> {
+        let given = |text: Option<String>| text.map(|text| text.trim().to_owned()).filter(|text| !text.is_empty());
+        let actions = given(filter.action);
+        let actions = actions.map(|text| text.split(',').map(|word| action(word.trim())).collect()).transpose()?;
+        let time = |what: &str, text: Option<String>, read: fn(&str) -> Result<u64, String>| {
+            let read = |text: String| read(&text).map_err(|why| paging::wrong(what, why, "write 2026-03-01"));
+            given(text).map(read).transpose()
+        };
+        let since = time("since", filter.since, period::begin)?;
+        let until = time("until", filter.until, period::end)?;
+        Ok(Self {
+            actor: given(filter.actor),
+            actions,
+            text: paging::text(filter.text),
+            times: since.unwrap_or(0)..until.unwrap_or(u64::MAX),
+            oldest_first: filter.oldest_first.unwrap_or(false),
+            limit: paging::limit(filter.limit)?,
+            after: paging::place(filter.cursor.as_deref(), |place| place.parse().ok())?,
+        })
+    }
+
+    /// Whether a record comes after the page before.
+    fn is_ahead(&self, sequence: u64) -> bool {
+        self.after.is_none_or(|after| if self.oldest_first { sequence > after } else { sequence < after })
+    }
+
+    /// Whether a blob may have something that is wanted.
+    fn reaches(&self, sealed: &Sealed) -> bool {
+        let nearest = if self.oldest_first { sealed.last.sequence } else { sealed.first };
+        self.is_ahead(nearest) && sealed.latest >= self.times.start && sealed.earliest < self.times.end
+    }
+
+    fn matches(&self, record: &Record) -> bool {
+        let has =
+            |text: &String| [&record.subject, &record.reason].iter().any(|part| part.to_lowercase().contains(text));
+        self.is_ahead(record.sequence)
+            && self.times.contains(&record.at_millis)
+            && self.actor.as_ref().is_none_or(|actor| *actor == record.actor)
+            && self.actions.as_ref().is_none_or(|actions| actions.contains(&record.action))
+            && self.text.as_ref().is_none_or(has)
+    }
+
+    /// The first `most` of `records` that are wanted and seen, in the order that is asked for.
+    fn pick(&self, records: &[Record], sight: &Sight, most: usize) -> Vec<Record> {
+        let wanted = |record: &&Record| self.matches(record) && sight.sees(record);
+        if self.oldest_first {
+            records.iter().filter(wanted).take(most).cloned().collect()
+        } else {
+            records.iter().rev().filter(wanted).take(most).cloned().collect()
+        }
+    }
+}
+
+fn action(text: &str) -> Result<Action, ApiError> {
+    Action::ALL.iter().copied().find(|action| action.as_str() == text).ok_or_else(|| {
+        let known: Vec<&str> = Action::ALL.iter().map(|action| action.as_str()).collect();
+        let next = format!("write one of {}", known.join(", "));
+        paging::wrong("action", format!("{text:?} is no action"), &next)
+    })
+}
+
+/// Which records a caller sees.
+struct Sight {
+    /// What belongs to no policy.
+    general: bool,
+    /// The policies; none: all.
+    policies: Option<BTreeSet<PolicyName>>,
+}
+
+impl Sight {
+    fn of(state: &LedgerState, rights: &Rights) -> Self {
+        let seen = || state.policies().values().filter(|record| sees_policy(rights, record));
+        let policies = rights.teams.is_some().then(|| seen().map(|record| record.policy.name.clone()).collect());
+        Self { general: rights.has_for_all(Permission::Administer), policies }
+    }
+
+    fn sees(&self, record: &Record) -> bool {
+        match &record.policy {
+            None => self.general,
+            Some(policy) => self.policies.as_ref().is_none_or(|seen| seen.contains(policy)),
+        }
+    }
+}
+
+/// A page of what is wanted and seen.
+pub(crate) async fn page(core: &Core, rights: &Rights, wanted: &Wanted) -> Result<AuditPage, ApiError> {
+    // One more than is shown says whether there is more.
+    let most = wanted.limit.saturating_add(1);
+    let (sight, mut sealed, recent) = core.ledger.read(|state| {
+        let (sight, log) = (Sight::of(state, rights), state.audit());
+        let sealed: Vec<Sealed> = log.sealed().iter().copied().filter(|sealed| wanted.reaches(sealed)).collect();
+        let recent = wanted.pick(log.recent(), &sight, most);
+        (sight, sealed, recent)
+    });
+    let (mut items, last) = if wanted.oldest_first { (Vec::new(), recent) } else { (recent, Vec::new()) };
+    if !wanted.oldest_first {
+        sealed.reverse();
+    }
+    for (searched, sealed) in sealed.iter().enumerate() {
+        if items.len() >= most {
+            break;
+        }
+        if searched == MOST_SEARCHED {
+            let before = if wanted.oldest_first { sealed.first - 1 } else { sealed.last.sequence + 1 };
+            return Ok(AuditPage { items, next: Some(cursor(before)) });
+        }
+        let records: Vec<Record> = core.document(BLOB, sealed.blob).await?;
+        items.extend(wanted.pick(&records, &sight, most - items.len()));
+    }
+    items.extend(last);
+    let more = items.len() > wanted.limit;
+    items.truncate(wanted.limit);
+    let next = items.last().filter(|_| more).map(|last| cursor(last.sequence));
+    Ok(AuditPage { items, next })
+}
+
+fn cursor(sequence: u64) -> String {
+    paging::cursor(&sequence.to_string())
+}
+
+pub(crate) async fn list(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Params(filter): Params<AuditFilter>,
+) -> Result<Json<AuditPage>, ApiError> {
+    page(&api.core, &caller.rights, &Wanted::new(filter)?).await.map(Json)
+}
+
+pub(crate) async fn export(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Params(filter): Params<AuditFilter>,
+) -> Result<Response, ApiError> {
+    lines(&api, caller.rights, filter)
+}
+
+/// Everything that is wanted and seen, the oldest first, as lines of JSON.
+pub(crate) fn lines(api: &Api, rights: Rights, filter: AuditFilter) -> Result<Response, ApiError> {
+    let oldest_first = Some(filter.oldest_first.unwrap_or(true));
+    let wanted = Wanted { limit: SEALED_AT_ONCE, ..Wanted::new(AuditFilter { oldest_first, ..filter })? };
+    let core = api.core.clone();
+    let pages = stream::try_unfold(Some(wanted), move |wanted| {
+        let (core, rights) = (core.clone(), rights.clone());
+        async move {
+            let Some(wanted) = wanted else { return Ok::<_, std::io::Error>(None) };
+            let failed = |error: ApiError| std::io::Error::other(error.into_problem().to_string());
+            let page = page(&core, &rights, &wanted).await.map_err(failed)?;
+            let mut text = Vec::new();
+            for record in &page.items {
+                serde_json::to_writer(&mut text, record)?;
+                text.push(b'\n');
+            }
+            let after = paging::place(page.next.as_deref(), |place| place.parse().ok()).map_err(failed)?;
+            Ok(Some((Bytes::from(text), after.map(|after| Wanted { after: Some(after), ..wanted }))))
+        }
+    });
+    Ok(([(header::CONTENT_TYPE, plans::MEDIA_TYPE)], Body::from_stream(pages)).into_response())
+}
+
+pub(crate) async fn head(
+    State(api): State<Arc<Api>>,
+    Params(query): Params<AuditHeadQuery>,
+) -> Result<Json<Head>, ApiError> {
+    head_at(&api.core, query.at).await.map(Json)
+}
+
+/// The head as it was after a record, or as it is.
+async fn head_at(core: &Core, at: Option<u64>) -> Result<Head, ApiError> {
+    let (found, sealed) = core.ledger.read(|state| {
+        let log = state.audit();
+        let Some(at) = at.filter(|at| *at < log.head().sequence) else { return (Some(log.head()), None) };
+        let recent = log.recent().iter().find(|record| record.sequence == at).map(Record::head);
+        let sealed = log.sealed().iter().find(|sealed| (sealed.first..=sealed.last.sequence).contains(&at)).copied();
+        (recent, sealed)
+    });
+    let (None, Some(sealed), Some(at)) = (found, sealed, at) else { return Ok(found.unwrap_or_default()) };
+    let records: Vec<Record> = core.document(BLOB, sealed.blob).await?;
+    Ok(records.iter().find(|record| record.sequence == at).map(Record::head).unwrap_or_default())
+}

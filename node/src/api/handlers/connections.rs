@@ -1,0 +1,175 @@
+//! Connections of the node's configuration, and the tables that they list, for whoever makes a policy of them.
+//!
+//! A listing is kept for a moment: a search asks for it with every letter, and a metastore of thousands of tables takes its time.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use axum::extract::{Path, State};
+use axum::{Extension, Json};
+use skein_protocol::access::Rights;
+use skein_protocol::api::{ConnectionRow, Page, SourceTable, TableFilter};
+use skein_protocol::connection::{Connection, IcebergCatalog};
+use skein_protocol::data_plane::SelectRequest;
+use skein_protocol::ids::{ConnectionName, PolicyName, TableName};
+use skein_protocol::ledger::{Phase, State as LedgerState};
+use skein_protocol::policy::Looked;
+use skein_protocol::problem::Problem;
+
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::request::auth::Caller;
+use crate::api::request::extract::Params;
+use crate::api::request::paging;
+use crate::api::request::visibility::sees_policy;
+use crate::api::selecting::{SOURCE_KINDS, TARGET_KINDS, check_connection};
+use crate::config::Config;
+
+/// How long a listing is good for: a person looks for tables meanwhile, and does not wait for one that was made just now.
+const FRESH: Duration = Duration::from_secs(30);
+
+/// The tables of a connection, in order.
+type Listing = Arc<Vec<TableName>>;
+
+/// What connections listed a moment ago, and when that was.
+#[derive(Debug, Default)]
+pub(crate) struct Listings(Mutex<BTreeMap<ConnectionName, (Duration, Listing)>>);
+
+pub(crate) async fn list(State(api): State<Arc<Api>>) -> Json<Vec<ConnectionRow>> {
+    Json(rows(&api.core.config))
+}
+
+/// Tables of a connection by name, page by page.
+pub(crate) async fn tables(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    Params(filter): Params<TableFilter>,
+) -> Result<Json<Page<SourceTable>>, ApiError> {
+    let connection = ConnectionName(name);
+    let limit = paging::limit(filter.limit)?;
+    let after = paging::place(filter.cursor.as_deref(), |place| place.parse::<TableName>().ok())?;
+    let listing = listing(&api, &connection).await?;
+    let migrated = api.core.ledger.read(|state| migrated(state, &caller.rights, &connection));
+    let text = paging::text(filter.text).unwrap_or_default();
+    let free = filter.free.unwrap_or(false);
+    let wanted = listing.iter().filter(|name| Looked(&text).finds(name) && !(free && migrated.contains_key(name)));
+    let mut page = Page { items: Vec::new(), total: 0, next: None };
+    for name in wanted {
+        page.total += 1;
+        if after.as_ref().is_some_and(|after| name <= after) {
+            continue;
+        }
+        if page.items.len() < limit {
+            page.items
+                .push(SourceTable { name: name.clone(), policies: migrated.get(name).cloned().unwrap_or_default() });
+        } else if page.next.is_none() {
+            page.next = page.items.last().map(|last: &SourceTable| paging::cursor(&last.name.to_string()));
+        }
+    }
+    Ok(Json(page))
+}
+
+/// All connections, without anything secret.
+pub(crate) fn rows(config: &Config) -> Vec<ConnectionRow> {
+    let row = |(name, connection): (&ConnectionName, &Connection)| ConnectionRow {
+        name: name.clone(),
+        kind: connection.kind().to_owned(),
+        about: about(connection),
+        source: SOURCE_KINDS.contains(&connection.kind()),
+        target: TARGET_KINDS.contains(&connection.kind()),
+    };
+    config.connections.iter().map(row).collect()
+}
+
+fn about(connection: &Connection) -> String {
+    match connection {
+        Connection::HiveFiles(files) => format!("Hive tables as files in {}", plain(&files.warehouse)),
+        Connection::HiveMetastore(metastore) => {
+            format!("Hive tables that the metastore {} knows", metastore.uris.join(", "))
+        }
+        Connection::Iceberg(iceberg) => {
+            let catalog = match iceberg.catalog() {
+                Some(IcebergCatalog::Sqlite(_)) => "an SQLite catalog".to_owned(),
+                Some(IcebergCatalog::Rest(rest)) => format!("the REST catalog {}", plain(&rest.uri)),
+                Some(IcebergCatalog::Postgres(_)) => "a PostgreSQL catalog".to_owned(),
+                Some(IcebergCatalog::Hive(hive)) => format!("the metastore {}", hive.uris.join(", ")),
+                None => "no catalog".to_owned(),
+            };
+            format!("Iceberg tables of {catalog}, written to {}", plain(&iceberg.warehouse))
+        }
+        Connection::HiveServer2(server) => format!("the legacy engine at {}, a witness", server.address),
+    }
+}
+
+/// An address without what may be secret in it: a user's name and password, parameters.
+fn plain(address: &str) -> String {
+    let address = address.split(['?', '#']).next().unwrap_or_default();
+    match address.split_once("://") {
+        Some((scheme, rest)) => {
+            let (host, path) =
+                rest.split_once('/').map_or((rest, String::new()), |(host, path)| (host, format!("/{path}")));
+            format!("{scheme}://{}{path}", host.rsplit('@').next().unwrap_or_default())
+        }
+        None => address.to_owned(),
+    }
+}
+
+/// The tables that a connection lists, sorted; as of a moment ago.
+pub(crate) async fn listing(api: &Api, connection: &ConnectionName) -> Result<Listing, Problem> {
+    let core = &api.core;
+    check_connection(&core.config, connection, "source", &SOURCE_KINDS)?;
+    let now = core.env.clock.monotonic();
+    {
+        let known = api.listings.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, listing)) = known.get(connection).filter(|(at, _)| now < *at + FRESH) {
+            return Ok(listing.clone());
+        }
+    }
+    let request = SelectRequest { connection: connection.clone() };
+    let mut all = core.act(|plane| plane.select(request)).await.map_err(|failure| failure.problem)?;
+    all.sort();
+    all.dedup();
+    let listing = Arc::new(all);
+    let mut known = api.listings.0.lock().unwrap_or_else(PoisonError::into_inner);
+    known.insert(connection.clone(), (now, listing.clone()));
+    Ok(listing)
+}
+
+/// Tables of a connection that policies migrate or have migrated, of those that the caller sees.
+pub(crate) fn migrated(
+    state: &LedgerState,
+    rights: &Rights,
+    connection: &ConnectionName,
+) -> BTreeMap<TableName, Vec<PolicyName>> {
+    let mut migrated: BTreeMap<TableName, Vec<PolicyName>> = BTreeMap::new();
+    let records = state.policies().values().filter(|record| record.policy.source_connection == *connection);
+    for record in records.filter(|record| sees_policy(rights, record)) {
+        let migrations = record.migrations.iter().filter_map(|id| state.migration(*id));
+        for migration in migrations.filter(|one| !matches!(one.phase, Phase::Cancelled | Phase::RolledBack)) {
+            let policies = migrated.entry(migration.dataset.clone()).or_default();
+            if policies.last() != Some(&record.policy.name) {
+                policies.push(record.policy.name.clone());
+            }
+        }
+    }
+    migrated
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_is_shown_without_its_secrets() {
+        for (address, shown) in [
+            ("https://user:pass@catalog:8181/api?key=1", "https://catalog:8181/api"),
+            ("s3://bucket/prefix", "s3://bucket/prefix"),
+            ("/data/hive/warehouse", "/data/hive/warehouse"),
+            ("https://a@b@host", "https://host"),
+        ] {
+            assert_eq!(plain(address), shown);
+        }
+    }
+}

@@ -1,0 +1,167 @@
+//! The fleet: who belongs to it, join tokens, draining and removing nodes, the state's digest.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::{Extension, Json};
+use skein_protocol::access::Rights;
+use skein_protocol::api::{
+    DEFAULT_TOKEN_SECONDS, Digest, DrainRequest, FleetHistory, FleetView, HistoryQuery, JoinToken, MAX_TOKEN_SECONDS,
+    NodeDetail, NodeRow, RemoveQuery, RevokeQuery, RevokedToken, TokenRequest, TokenRow,
+};
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::NodeId;
+use skein_protocol::ledger::members::JoinToken as LedgerToken;
+use skein_protocol::ledger::{Phase, Standing};
+
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::request::auth::Caller;
+use crate::api::request::extract::{Params, json, reason};
+use crate::api::request::visibility::sees;
+use crate::api::rows::migration_row;
+use crate::fleet::view::source;
+
+/// Migrations under work that a node's detail shows.
+const SHOWN_RUNNING: usize = 100;
+
+pub(crate) async fn show(State(api): State<Arc<Api>>) -> Json<FleetView> {
+    Json(source::view(&api.core))
+}
+
+pub(crate) async fn history(State(api): State<Arc<Api>>, Params(query): Params<HistoryQuery>) -> Json<FleetHistory> {
+    Json(source::history(&api.core, query.span))
+}
+
+pub(crate) async fn node(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<NodeDetail>, ApiError> {
+    Ok(Json(detail(&api, &caller.rights, &name)?))
+}
+
+/// One node with what it owns and works on.
+pub(crate) fn detail(api: &Api, rights: &Rights, name: &str) -> Result<NodeDetail, ApiError> {
+    let row = find(api, name)?;
+    let node = row.node;
+    let (phases, running) = api.core.ledger.read(|state| {
+        let mut phases: BTreeMap<Phase, u32> = BTreeMap::new();
+        let mut running = Vec::new();
+        for migration in state.migrations().values() {
+            if migration.owner != node || migration.phase.is_end() {
+                continue;
+            }
+            *phases.entry(migration.phase).or_default() += 1;
+            let under_way = matches!(migration.phase, Phase::Execution | Phase::Validation | Phase::Commit);
+            if under_way && running.len() < SHOWN_RUNNING && sees(state, rights, migration) {
+                running.push(migration_row(migration));
+            }
+        }
+        (phases, running)
+    });
+    Ok(NodeDetail { row, phases, running })
+}
+
+pub(crate) async fn drain(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<NodeRow>, ApiError> {
+    Ok(Json(drain_node(&api, &caller, &name, json(body).await?).await?))
+}
+
+/// Lets a node hand over its work, or take work again.
+pub(crate) async fn drain_node(
+    api: &Api,
+    caller: &Caller,
+    name: &str,
+    request: DrainRequest,
+) -> Result<NodeRow, ApiError> {
+    let (node, reason) = (find(api, name)?.node, reason(&request.reason)?);
+    source::drain(&api.core, node, request.cancel, &reason, &caller.name).await?;
+    find(api, &node.to_string())
+}
+
+pub(crate) async fn remove(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    Params(query): Params<RemoveQuery>,
+) -> Result<Json<NodeRow>, ApiError> {
+    let (node, reason) = (find(&api, &name)?.node, reason(&query.reason)?);
+    source::remove(&api.core, node, &reason, &caller.name).await?;
+    Ok(Json(find(&api, &node.to_string())?))
+}
+
+pub(crate) async fn issue_token(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Json<JoinToken>, ApiError> {
+    let request: TokenRequest = json(body).await?;
+    let seconds = request.valid_seconds.unwrap_or(DEFAULT_TOKEN_SECONDS);
+    if seconds == 0 || seconds > MAX_TOKEN_SECONDS {
+        let why = format!("{seconds} seconds are not from 1 to {MAX_TOKEN_SECONDS}");
+        return Err(ApiError::invalid("a join token", why, "ask for one when the node is about to start"));
+    }
+    let reason = reason(&request.reason)?;
+    let (token, expires_at) = source::issue_token(&api.core, seconds * 1000, reason, &caller.name).await?;
+    Ok(Json(JoinToken { token, expires_at }))
+}
+
+pub(crate) async fn tokens(State(api): State<Arc<Api>>) -> Json<Vec<TokenRow>> {
+    // The ledger keeps a bounded number of them: no pages are needed.
+    Json(api.core.ledger.read(|state| {
+        let row = |(token, known): (&Hash256, &LedgerToken)| TokenRow {
+            token: *token,
+            expires_at: known.expires_at,
+            issued_by: known.issued_by.clone(),
+            used_by: known.used_by,
+            revoked: known.revoked,
+        };
+        state.join_tokens().iter().map(row).collect()
+    }))
+}
+
+pub(crate) async fn revoke_token(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(token): Path<String>,
+    Params(query): Params<RevokeQuery>,
+) -> Result<Json<RevokedToken>, ApiError> {
+    let reason = reason(&query.reason)?;
+    let token: Hash256 = token.parse().map_err(|_| {
+        let next = "name it by the SHA-256 of its secret; `skein fleet revoke TOKEN` computes it";
+        ApiError::invalid("the join token", "this is not the hash of one", next)
+    })?;
+    source::revoke_token(&api.core, token, &reason, &caller.name).await?;
+    Ok(Json(RevokedToken { token }))
+}
+
+pub(crate) async fn digest(State(api): State<Arc<Api>>) -> Result<Json<Digest>, ApiError> {
+    let (index, digest) = source::digest(&api.core)?;
+    Ok(Json(Digest { index, digest }))
+}
+
+/// The node that is called `name`: by its id, or by one of its addresses, if that is its alone.
+fn find(api: &Api, name: &str) -> Result<NodeRow, ApiError> {
+    let view = source::view(&api.core);
+    let none = || ApiError::not_found(format!("node {name}"), "list the nodes: skein node list");
+    if let Ok(id) = name.parse().map(NodeId) {
+        return view.nodes.into_iter().find(|row| row.node == id).ok_or_else(none);
+    }
+    // A machine that came back as another node has the address of the one that was removed.
+    let members = view.nodes.into_iter().filter(|row| row.standing != Standing::Removed);
+    let mut named = members.filter(|row| row.address == name || row.api == name);
+    let first = named.next().ok_or_else(none)?;
+    match named.next() {
+        None => Ok(first),
+        Some(_) => {
+            Err(ApiError::invalid(format!("node {name}"), "several nodes have this address", "name one by its id"))
+        }
+    }
+}

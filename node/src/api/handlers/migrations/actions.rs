@@ -1,0 +1,163 @@
+//! What people ask of migrations: actions, and decisions about plans.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::State;
+use axum::{Extension, Json};
+use skein_protocol::access::Rights;
+use skein_protocol::api::{ActionAnswer, ActionRequest, DecisionRequest, RefusedAction, Seen};
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::{MigrationId, PolicyName};
+use skein_protocol::ledger::policies::PolicyRecord;
+use skein_protocol::ledger::{Answer, Entry, Migration};
+use skein_protocol::machine::publishing::empty_until;
+use skein_protocol::policy::Approval;
+use skein_protocol::problem::{Code, Problem};
+
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::request::auth::Caller;
+use crate::api::request::extract::{json, reason};
+use crate::api::request::visibility::sort_out;
+use crate::fleet::view::source;
+
+/// Most migrations in one action or decision: all are looked at in one step of the ledger.
+pub const MAX_ITEMS: usize = 10_000;
+
+pub(crate) async fn act(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Json<ActionAnswer>, ApiError> {
+    act_on(&api, &caller, json(body).await?).await.map(Json)
+}
+
+/// A migration that is asked for; its plan, where that is decided about; and how it was when somebody looked.
+type Asked = (MigrationId, Hash256, Option<Seen>);
+
+/// Does what is asked with migrations that the caller sees.
+pub(crate) async fn act_on(api: &Api, caller: &Caller, request: ActionRequest) -> Result<ActionAnswer, ApiError> {
+    let named = request.migrations.into_iter().map(|id| (id, Hash256::default(), None));
+    let asked = named.chain(request.seen.into_iter().map(seen)).collect();
+    let (asked, refused) = choose(api, caller, asked, |_, _| Ok(())).await?;
+    let entry = Entry::Requested {
+        migrations: asked.iter().map(|(id, ..)| *id).collect(),
+        request: request.action.into(),
+        reason: reason(&request.reason)?,
+    };
+    let answer = carry_out(api, caller, entry, &asked, refused).await?;
+    let (now, millis) = (api.core.now(), api.core.config.tombstone_millis);
+    let empty_until = api.core.ledger.read(|state| {
+        let acted_on = asked.iter().filter_map(|(id, ..)| state.migration(*id));
+        acted_on.filter_map(|migration| empty_until(migration, now, millis)).max()
+    });
+    Ok(ActionAnswer { empty_until, ..answer })
+}
+
+pub(crate) async fn decide(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Json<ActionAnswer>, ApiError> {
+    decide_on(&api, &caller, json(body).await?).await.map(Json)
+}
+
+/// Approves or rejects plans that the caller may decide about.
+pub(crate) async fn decide_on(api: &Api, caller: &Caller, request: DecisionRequest) -> Result<ActionAnswer, ApiError> {
+    let named = request.items.into_iter().map(|item| (item.migration, item.plan, None));
+    let asked = named.chain(request.seen.into_iter().map(seen)).collect();
+    let mut rules = Rules::default();
+    let may = |record: &PolicyRecord, migration: &Migration| {
+        rules.check(&caller.rights, record, migration, request.approve).map(|_| ())
+    };
+    let (asked, refused) = choose(api, caller, asked, may).await?;
+    let (items, reason) = (asked.iter().map(|(id, plan, _)| (*id, *plan)).collect(), reason(&request.reason)?);
+    let entry = if request.approve { Entry::Approved { items, reason } } else { Entry::Rejected { items, reason } };
+    carry_out(api, caller, entry, &asked, refused).await
+}
+
+fn seen(seen: Seen) -> Asked {
+    (seen.migration, seen.plan.unwrap_or_default(), Some(seen))
+}
+
+/// Those that the caller sees and `may` do this with, and that are as somebody saw them; refusals of the others.
+async fn choose(
+    api: &Api,
+    caller: &Caller,
+    asked: Vec<Asked>,
+    mut may: impl FnMut(&PolicyRecord, &Migration) -> Result<(), Problem>,
+) -> Result<(Vec<Asked>, Vec<RefusedAction>), ApiError> {
+    if asked.is_empty() || asked.len() > MAX_ITEMS {
+        let why = format!("it names {} migrations", asked.len());
+        return Err(ApiError::invalid("the request", why, format!("name 1 to {MAX_ITEMS}")));
+    }
+    if asked.iter().any(|(.., seen)| seen.is_some()) {
+        // What has moved on is to be noticed, and another node may know of it already.
+        source::read_current(&api.core).await?;
+    }
+    let check = |(.., seen): &Asked, record: &PolicyRecord, migration: &Migration| {
+        seen.map_or(Ok(()), |seen| seen.check(migration))?;
+        may(record, migration)
+    };
+    Ok(api.core.ledger.read(|state| sort_out(state, &caller.rights, asked, |(id, ..)| *id, check)))
+}
+
+/// What policies want of approvals: each document is read once, however many migrations it has.
+#[derive(Default)]
+pub(crate) struct Rules(BTreeMap<PolicyName, Approval>);
+
+impl Rules {
+    /// Refuses a decision that the caller's rights do not allow; what the policy wants of approvals.
+    pub(crate) fn check(
+        &mut self,
+        rights: &Rights,
+        record: &PolicyRecord,
+        migration: &Migration,
+        approve: bool,
+    ) -> Result<Approval, Problem> {
+        let rule = match self.0.get(&migration.policy) {
+            Some(rule) => *rule,
+            None => {
+                let rule = record.approval().map_err(|error| {
+                    let what = format!("the document of policy {}", migration.policy);
+                    Problem::new(Code::Internal, what, error.to_string(), "report this defect")
+                })?;
+                self.0.insert(migration.policy.clone(), rule);
+                rule
+            }
+        };
+        let what = if approve { "approval of a plan" } else { "rejection of a plan" };
+        let allowed = rights.check_decision(&record.policy.owner, rule.by, what);
+        allowed.map(|()| rule).map_err(|problem| problem.of(&migration.dataset))
+    }
+}
+
+/// Records what is allowed, and tells of what was refused here or by the ledger. `entry` names the migrations of `asked`.
+async fn carry_out(
+    api: &Api,
+    caller: &Caller,
+    entry: Entry,
+    asked: &[Asked],
+    mut refused: Vec<RefusedAction>,
+) -> Result<ActionAnswer, ApiError> {
+    let Some((first, ..)) = asked.first() else { return Ok(ActionAnswer { refused, ..ActionAnswer::default() }) };
+    let (_, answer) = api.core.ledger.propose(entry, &caller.name).await?;
+    let answer = answered(answer, asked.len(), *first);
+    refused.extend(answer.refused);
+    Ok(ActionAnswer { done: answer.done, refused, empty_until: None })
+}
+
+pub(crate) fn answered(answer: Answer, asked: usize, first: MigrationId) -> ActionAnswer {
+    let refused: Vec<RefusedAction> = match answer {
+        Answer::Partly(refused) => {
+            refused.into_iter().map(|(migration, problem)| RefusedAction { migration, problem }).collect()
+        }
+        // The ledger refuses a whole entry only when it names one migration.
+        Answer::Refused(problem) => vec![RefusedAction { migration: first, problem }],
+        Answer::Applied | Answer::Unchanged | Answer::PolicyApplied { .. } => Vec::new(),
+    };
+    let done = u32::try_from(asked.saturating_sub(refused.len())).unwrap_or(u32::MAX);
+    ActionAnswer { done, refused, empty_until: None }
+}

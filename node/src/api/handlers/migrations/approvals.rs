@@ -1,0 +1,197 @@
+//! Plans that wait for an approval: whose turn it is, and what changed since the last one.
+//!
+//! In: the state, a caller. Out: what waits, policy by policy, and why some of it waits for others. Not here: deciding (`actions`).
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use axum::{Extension, Json};
+use skein_protocol::access::{Permission, Rights};
+use skein_protocol::api::{ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApproval, Page};
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::{MigrationId, PolicyName, TableName};
+use skein_protocol::ledger::policies::PolicyRecord;
+use skein_protocol::ledger::{Migration, Phase, State as LedgerState};
+use skein_protocol::plan::Plan;
+use skein_protocol::plan::difference::{PlanDifference, difference};
+use skein_protocol::policy::Approval;
+use skein_protocol::problem::{Code, Problem};
+
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::handlers::migrations;
+use crate::api::lists::in_phase::InPhase;
+use crate::api::request::auth::Caller;
+use crate::api::request::extract::Params;
+use crate::api::request::paging;
+use crate::api::rows::migration_row;
+use crate::core::Core;
+
+/// What refusals are about.
+const APPROVAL: &str = "approval of a plan";
+
+/// The waiting plans of one policy.
+pub(crate) struct Waiting<'a> {
+    pub(crate) record: &'a PolicyRecord,
+    /// What the policy wants of approvals.
+    pub(crate) rule: Approval,
+    /// In the order of lists, each with the reason why the caller may not approve it.
+    pub(crate) plans: Vec<(&'a Migration, Option<Problem>)>,
+}
+
+/// What a policy wants of approvals.
+pub(crate) fn rule(record: &PolicyRecord) -> Result<Approval, Problem> {
+    record.approval().map_err(|error| {
+        let what = format!("the document of policy {}", record.policy.name);
+        Problem::new(Code::Internal, what, error.to_string(), "report this defect")
+    })
+}
+
+/// All waiting plans that the caller sees and a filter selects (its page is of no matter), by the names of their policies.
+pub(crate) fn waiting<'a>(
+    state: &'a LedgerState,
+    caller: &Caller,
+    filter: &ApprovalFilter,
+) -> Result<Vec<Waiting<'a>>, ApiError> {
+    let mut all: BTreeMap<&PolicyName, Waiting<'a>> = BTreeMap::new();
+    for migration in InPhase::waiting(filter, &caller.rights)?.all(state) {
+        let Some(record) = state.policies().get(&migration.policy) else { continue };
+        let waiting = match all.entry(&migration.policy) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(free) => free.insert(Waiting { record, rule: rule(record)?, plans: Vec::new() }),
+        };
+        let refused = refusal(state, caller, (record, waiting.rule), migration);
+        if filter.mine.is_none_or(|mine| mine == refused.is_none()) {
+            waiting.plans.push((migration, refused));
+        }
+    }
+    Ok(all.into_values().filter(|waiting| !waiting.plans.is_empty()).collect())
+}
+
+/// How many plans wait for the caller; no more than `most` are counted.
+pub(crate) fn count(state: &LedgerState, caller: &Caller, most: usize) -> usize {
+    if !caller.rights.has(Permission::Decide) {
+        return 0;
+    }
+    let mut rules: BTreeMap<&PolicyName, Option<(&PolicyRecord, Approval)>> = BTreeMap::new();
+    let mut count = 0;
+    for migration in state.in_phase(Phase::Approval) {
+        let known = rules.entry(&migration.policy).or_insert_with(|| {
+            let record = state.policies().get(&migration.policy)?;
+            let rule = rule(record).ok()?;
+            // Of most policies nobody but their own team decides: their migrations need not be looked at.
+            caller.rights.may_decide(&record.policy.owner, rule.by).then_some((record, rule))
+        });
+        count += usize::from(known.is_some_and(|known| refusal(state, caller, known, migration).is_none()));
+        if count >= most {
+            break;
+        }
+    }
+    count
+}
+
+/// Why the caller may not approve the present plan of a migration.
+fn refusal(
+    state: &LedgerState,
+    caller: &Caller,
+    (record, rule): (&PolicyRecord, Approval),
+    migration: &Migration,
+) -> Option<Problem> {
+    let plan = migration.plan.as_ref().map(|plan| plan.hash).unwrap_or_default();
+    let rights = &caller.rights;
+    let allowed = rights.check(Permission::Decide, APPROVAL);
+    let allowed = allowed.and_then(|()| rights.check_decision(&record.policy.owner, rule.by, APPROVAL));
+    let allowed = allowed.and_then(|()| state.allows_approval(migration, &plan, rule, &caller.name));
+    allowed.err().map(|problem| problem.of(&migration.dataset))
+}
+
+pub(crate) async fn list(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Params(filter): Params<ApprovalFilter>,
+) -> Result<Json<Page<ApprovalRow>>, ApiError> {
+    let limit = paging::limit(filter.limit)?;
+    let after = paging::place(filter.cursor.as_deref(), place)?;
+    api.core.ledger.read(|state| {
+        let all = waiting(state, &caller, &filter)?;
+        let total = all.iter().map(|waiting| waiting.plans.len() as u64).sum();
+        let plans = all.iter().flat_map(|waiting| waiting.plans.iter().map(move |plan| (waiting, plan)));
+        let place = |migration: &Migration| (migration.policy.clone(), migration.dataset.clone());
+        let mut rest = plans.filter(|(_, plan)| after.as_ref().is_none_or(|after| place(plan.0) > *after));
+        let items: Vec<ApprovalRow> =
+            rest.by_ref().take(limit).map(|(waiting, plan)| row(state, &caller, waiting, plan)).collect();
+        let more = rest.next().is_some();
+        let last = items.last().filter(|_| more).map(|last| &last.row);
+        let next = last.map(|last| paging::cursor(&format!("{}\n{}", last.policy, last.dataset)));
+        Ok(Json(Page { items, total, next }))
+    })
+}
+
+fn place(plain: &str) -> Option<(PolicyName, TableName)> {
+    let (policy, dataset) = plain.split_once('\n')?;
+    Some((PolicyName(policy.to_owned()), dataset.parse().ok()?))
+}
+
+/// A waiting plan with everything that one needs to know before looking at it.
+pub(crate) fn row(
+    state: &LedgerState,
+    caller: &Caller,
+    waiting: &Waiting<'_>,
+    (migration, refused): &(&Migration, Option<Problem>),
+) -> ApprovalRow {
+    let plan = migration.plan.as_ref();
+    let hash = plan.map(|plan| plan.hash).unwrap_or_default();
+    let given = state.approvals_of(migration, &hash);
+    ApprovalRow {
+        row: migration_row(migration),
+        team: waiting.record.policy.owner.clone(),
+        submitted_by: waiting.record.applied_by.clone(),
+        wanted: waiting.rule.count,
+        given: given.map(|one| GivenApproval { by: one.actor.clone(), at_millis: one.at_millis }).collect(),
+        refused: refused.clone(),
+        may_reject: caller.rights.may_decide(&waiting.record.policy.owner, waiting.rule.by),
+        approved_before: state.approved_before(migration),
+        notes: plan.map_or(0, |plan| plan.notes),
+    }
+}
+
+/// The plan of one migration, if it waits for an approval.
+pub(crate) fn one(state: &LedgerState, caller: &Caller, id: MigrationId) -> Result<Option<ApprovalRow>, Problem> {
+    let waits = |migration: &&Migration| migration.phase == Phase::Approval;
+    let Some(migration) = state.migration(id).filter(waits) else { return Ok(None) };
+    let Some(record) = state.policies().get(&migration.policy) else { return Ok(None) };
+    let waiting = Waiting { record, rule: rule(record)?, plans: Vec::new() };
+    let refused = refusal(state, caller, (record, waiting.rule), migration);
+    Ok(Some(row(state, caller, &waiting, &(migration, refused))))
+}
+
+pub(crate) async fn compare(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    Params(query): Params<DifferenceQuery>,
+) -> Result<Json<PlanDifference>, ApiError> {
+    let (present, before) = plans(&api, &caller.rights, &name)?;
+    let first = || ApiError::not_found(format!("an earlier plan of {name}"), "it is the first: look at the whole plan");
+    let before = query.from.or(before).ok_or_else(first)?;
+    compared(&api.core, before, present).await.map(Json)
+}
+
+/// A migration's present plan, and the one of its dataset that was approved last before it.
+pub(crate) fn plans(api: &Api, rights: &Rights, name: &str) -> Result<(Hash256, Option<Hash256>), ApiError> {
+    api.core.ledger.read(|state| {
+        let id = migrations::find(state, rights, name)?;
+        let migration = state.migration(id).ok_or_else(|| migrations::none(name))?;
+        let plan = migration.plan.as_ref().ok_or_else(|| migrations::unplanned(name))?;
+        Ok((plan.hash, state.approved_before(migration)))
+    })
+}
+
+/// What changed between two plans.
+pub(crate) async fn compared(core: &Core, before: Hash256, after: Hash256) -> Result<PlanDifference, ApiError> {
+    let before: Plan = core.document("the earlier plan", before).await?;
+    let after: Plan = core.document("the plan", after).await?;
+    Ok(core.compute(move || difference(&before, &after)).await?)
+}

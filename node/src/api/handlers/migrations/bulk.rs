@@ -1,0 +1,161 @@
+//! Many migrations at once: what an action would do, and then exactly that.
+//!
+//! In: an action, migrations by id or by a filter. Out: those that it would touch, as they are now, and why it leaves the others alone.
+//! The checks are the ledger's own.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::State;
+use axum::{Extension, Json};
+use skein_protocol::api::{
+    ActionAnswer, ActionRequest, BulkAction, DecisionRequest, MAX_REFUSALS, Preview, PreviewRequest, Refusals,
+    SHOWN_DATASETS, Seen,
+};
+use skein_protocol::ids::{MigrationId, TableName};
+use skein_protocol::ledger::entry::Request;
+use skein_protocol::ledger::policies::PolicyRecord;
+use skein_protocol::ledger::{Migration, Phase, State as LedgerState};
+use skein_protocol::problem::{Code, Problem};
+
+use super::actions::{MAX_ITEMS, Rules, act_on, decide_on};
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::lists::listing::Wanted;
+use crate::api::request::auth::Caller;
+use crate::api::request::extract::json;
+use crate::api::request::visibility::sees_policy;
+
+/// Datasets that a preview names: a few screens.
+const MAX_DATASETS: usize = 200;
+
+pub(crate) async fn preview(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Json<Preview>, ApiError> {
+    preview_of(&api, &caller, json(body).await?).map(Json)
+}
+
+/// What an action would do; nothing is recorded.
+pub(crate) fn preview_of(api: &Api, caller: &Caller, request: PreviewRequest) -> Result<Preview, ApiError> {
+    let PreviewRequest { action, migrations, filter } = request;
+    caller.rights.check(action.permission(), action.as_str())?;
+    let ids = match filter {
+        Some(filter) if migrations.is_empty() => Wanted::new(filter, &caller.rights)?.all(api),
+        None if !migrations.is_empty() => migrations,
+        _ => {
+            let next = "name migrations, or give a filter ({} for all)";
+            return Err(ApiError::invalid("the request", "it has both or neither of migrations and a filter", next));
+        }
+    };
+    Ok(api.core.ledger.read(|state| Examination { state, caller, action, rules: Rules::default() }.of(&ids)))
+}
+
+/// Looks at migrations with an action in mind.
+struct Examination<'a> {
+    state: &'a LedgerState,
+    caller: &'a Caller,
+    action: BulkAction,
+    rules: Rules,
+}
+
+impl Examination<'_> {
+    fn of(mut self, ids: &[MigrationId]) -> Preview {
+        let mut preview = Preview {
+            action: self.action,
+            seen: Vec::with_capacity(ids.len()),
+            phases: BTreeMap::new(),
+            policies: BTreeMap::new(),
+            bytes: 0,
+            datasets: Vec::new(),
+            refused: Vec::new(),
+        };
+        for id in ids {
+            let policies = self.state.policies();
+            let found = self.state.migration(*id).and_then(|found| Some((found, policies.get(&found.policy)?)));
+            let Some((migration, record)) = found.filter(|(_, record)| sees_policy(&self.caller.rights, record)) else {
+                let problem =
+                    Problem::new(Code::NotFound, "a migration", "there is none of this id", "list the migrations");
+                refuse(&mut preview.refused, problem, None);
+                continue;
+            };
+            if let Err(problem) = self.check(record, migration) {
+                refuse(&mut preview.refused, problem, Some(&migration.dataset));
+                continue;
+            }
+            preview.seen.push(Seen::of(migration, self.action));
+            *preview.phases.entry(migration.phase).or_default() += 1;
+            match preview.policies.get_mut(&migration.policy) {
+                Some(count) => *count += 1,
+                None => drop(preview.policies.insert(migration.policy.clone(), 1)),
+            }
+            preview.bytes += migration.plan.as_ref().map_or(0, |plan| plan.bytes);
+            if preview.datasets.len() < MAX_DATASETS {
+                preview.datasets.push(migration.dataset.clone());
+            }
+        }
+        preview.refused.sort_by_key(|refusals| std::cmp::Reverse(refusals.count));
+        preview
+    }
+
+    fn check(&mut self, record: &PolicyRecord, migration: &Migration) -> Result<(), Problem> {
+        let (state, rights) = (self.state, &self.caller.rights);
+        let plan = migration.plan.as_ref().map(|plan| plan.hash).unwrap_or_default();
+        match (self.action, self.action.action()) {
+            (BulkAction::Replay, _) if migration.phase != Phase::Quarantined => {
+                let why = format!("it is not in quarantine but in phase {}", migration.phase);
+                Err(Problem::new(Code::WrongPhase, "replay", why, "retry it, if it has stopped"))
+            }
+            (_, Some(action)) => state.allows(migration, Request::from(action)),
+            (BulkAction::Approve, None) => {
+                let rule = self.rules.check(rights, record, migration, true)?;
+                state.allows_approval(migration, &plan, rule, &self.caller.name)
+            }
+            (_, None) => {
+                self.rules.check(rights, record, migration, false)?;
+                state.allows_rejection(migration, &plan)
+            }
+        }
+    }
+}
+
+/// Puts a refusal with those of the same reason.
+fn refuse(refused: &mut Vec<Refusals>, problem: Problem, dataset: Option<&TableName>) {
+    let same = |refusals: &Refusals| (refusals.problem.code, &refusals.problem.why) == (problem.code, &problem.why);
+    let place = refused.iter().position(same).or_else(|| (refused.len() >= MAX_REFUSALS).then_some(MAX_REFUSALS - 1));
+    let refusals = match place {
+        Some(place) => &mut refused[place],
+        None => {
+            // What concerns many is said of none of them.
+            let problem = Problem { dataset: None, ..problem };
+            refused.push(Refusals { count: 0, problem, datasets: Vec::new() });
+            refused.last_mut().expect("one was pushed")
+        }
+    };
+    refusals.count += 1;
+    refusals.datasets.extend(dataset.filter(|_| refusals.datasets.len() < SHOWN_DATASETS).cloned());
+}
+
+/// Does what a preview said, with what is still as it was then.
+pub(crate) async fn carry_out(
+    api: &Api,
+    caller: &Caller,
+    action: BulkAction,
+    seen: &[Seen],
+    reason: &str,
+) -> Result<ActionAnswer, ApiError> {
+    let mut whole = ActionAnswer::default();
+    for part in seen.chunks(MAX_ITEMS) {
+        let (seen, reason) = (part.to_vec(), reason.to_owned());
+        whole.add(match action.action() {
+            Some(action) => act_on(api, caller, ActionRequest { action, migrations: Vec::new(), seen, reason }).await?,
+            None => {
+                let approve = action == BulkAction::Approve;
+                decide_on(api, caller, DecisionRequest { approve, items: Vec::new(), seen, reason }).await?
+            }
+        });
+    }
+    Ok(whole)
+}

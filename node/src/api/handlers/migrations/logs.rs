@@ -1,0 +1,29 @@
+//! Log lines of one migration, from all nodes.
+
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use axum::{Extension, Json};
+use skein_protocol::api::{DEFAULT_LOG_LINES, LogQuery, MAX_LOG_LINES, MigrationLog};
+
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::handlers::migrations;
+use crate::api::request::auth::Caller;
+use crate::api::request::extract::Params;
+use crate::api::request::paging;
+use crate::fleet;
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    Params(query): Params<LogQuery>,
+) -> Result<Json<MigrationLog>, ApiError> {
+    let most = query.limit.unwrap_or(DEFAULT_LOG_LINES);
+    if most == 0 || most > MAX_LOG_LINES {
+        return Err(paging::wrong("limit", format!("{most} is not from 1 to {MAX_LOG_LINES}"), "ask for fewer lines"));
+    }
+    let id = api.core.ledger.read(|state| migrations::find(state, &caller.rights, &name))?;
+    Ok(Json(fleet::log_of(&api.core, id, most).await))
+}

@@ -1,0 +1,162 @@
+//! Migrations: list, show, plan, script, report.
+
+pub(crate) mod actions;
+pub(crate) mod approvals;
+pub(crate) mod bulk;
+pub(crate) mod logs;
+pub(crate) mod quarantine;
+
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
+use skein_protocol::access::Rights;
+use skein_protocol::api::{Facets, Filter, MigrationDetail, MigrationRow, Page, PlannedDataset, Report};
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::{MigrationId, TableName};
+use skein_protocol::ledger::{Migration, Phase, State as LedgerState};
+use skein_protocol::plan::{Plan, Planned, Refusal};
+
+use super::plans::shown;
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::lists::listing::Wanted;
+use crate::api::report::report;
+use crate::api::request::auth::Caller;
+use crate::api::request::extract::Params;
+use crate::api::request::visibility::sees;
+use crate::api::rows::{migration_detail, migration_row};
+
+pub(crate) async fn list(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Params(filter): Params<Filter>,
+) -> Result<Json<Page<MigrationRow>>, ApiError> {
+    Wanted::new(filter, &caller.rights)?.page(&api, |_, migration| migration_row(migration)).map(Json)
+}
+
+/// How many there are of each kind.
+pub(crate) async fn facets(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Params(filter): Params<Filter>,
+) -> Result<Json<Facets>, ApiError> {
+    Ok(Json(Wanted::new(filter, &caller.rights)?.facets(&api)))
+}
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<MigrationDetail>, ApiError> {
+    Ok(Json(detail(&api, &caller.rights, &name)?))
+}
+
+/// One migration, if it is seen.
+pub(crate) fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationDetail, ApiError> {
+    let now = api.core.env.clock.wall_millis();
+    api.core.ledger.read(|state| {
+        let id = find(state, rights, name)?;
+        state.migration(id).map(|migration| migration_detail(state, migration, now)).ok_or_else(|| none(name))
+    })
+}
+
+pub(crate) async fn plan(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<PlannedDataset>, ApiError> {
+    let (plan, refusal) = documents(&api, &caller.rights, &name)?;
+    let planned = match (plan, refusal) {
+        (Some(hash), _) => Planned::Ready(Box::new(api.core.document::<Plan>("the plan", hash).await?)),
+        (None, Some(hash)) => Planned::Refused(api.core.document::<Refusal>("the refusal", hash).await?),
+        (None, None) => return Err(unplanned(&name)),
+    };
+    Ok(Json(shown(planned)))
+}
+
+pub(crate) async fn script(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Response, ApiError> {
+    let (plan, _) = documents(&api, &caller.rights, &name)?;
+    let plan: Plan = api.core.document("the plan", plan.ok_or_else(|| unplanned(&name))?).await?;
+    Ok(([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], plan.script).into_response())
+}
+
+pub(crate) async fn show_report(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<Report>, ApiError> {
+    let found =
+        api.core.ledger.read(|state| find(state, &caller.rights, &name).map(|id| state.migration(id).cloned()))?;
+    let migration = found.ok_or_else(|| none(&name))?;
+    Ok(Json(report(&api.core, &migration).await?))
+}
+
+/// The blobs of a migration's plan and refusal.
+pub(crate) fn documents(
+    api: &Api,
+    rights: &Rights,
+    name: &str,
+) -> Result<(Option<Hash256>, Option<Hash256>), ApiError> {
+    api.core.ledger.read(|state| {
+        let id = find(state, rights, name)?;
+        let migration = state.migration(id).ok_or_else(|| none(name))?;
+        Ok((migration.plan.as_ref().map(|plan| plan.hash), migration.refusal))
+    })
+}
+
+/// The migration that is called `name`: by its id, or by its dataset or target, if that is one alone.
+pub(crate) fn find(state: &LedgerState, rights: &Rights, name: &str) -> Result<MigrationId, ApiError> {
+    find_among(state, rights, name, state.migrations().values().filter(|migration| !state.is_superseded(migration)))
+}
+
+/// The same, among some migrations; an id names any.
+pub(crate) fn find_among<'a>(
+    state: &LedgerState,
+    rights: &Rights,
+    name: &str,
+    among: impl Iterator<Item = &'a Migration>,
+) -> Result<MigrationId, ApiError> {
+    if let Ok(id) = name.parse::<MigrationId>() {
+        let found = state.migration(id).filter(|migration| sees(state, rights, migration));
+        return found.map(|migration| migration.id).ok_or_else(|| none(name));
+    }
+    let Ok(table) = name.parse::<TableName>() else {
+        let why = "it is neither an id nor database.table";
+        return Err(ApiError::invalid(format!("migration {name}"), why, "list the migrations"));
+    };
+    let named: Vec<&Migration> = among
+        .filter(|migration| migration.dataset == table || migration.target == table)
+        .filter(|migration| sees(state, rights, migration))
+        .collect();
+    // One that was refused before it had a plan, or that ended, is not what people mean while another stands.
+    let standing = |migration: &&&Migration| {
+        let refused = migration.phase == Phase::Quarantined && migration.plan.is_none();
+        !refused && !matches!(migration.phase, Phase::Cancelled | Phase::RolledBack)
+    };
+    let mut meant = named.iter().filter(standing);
+    match (named.as_slice(), meant.next(), meant.next()) {
+        ([], ..) => Err(none(name)),
+        ([one], ..) | (_, Some(one), None) => Ok(one.id),
+        _ => {
+            let line = |one: &&Migration| format!("{} (policy {}, {})", one.id, one.policy, one.phase);
+            let listed: Vec<String> = named.iter().map(line).collect();
+            let why = format!("several migrations are about it: {}", listed.join(", "));
+            Err(ApiError::invalid(format!("migration {name}"), why, "name one by its id"))
+        }
+    }
+}
+
+pub(crate) fn none(name: &str) -> ApiError {
+    ApiError::not_found(format!("migration {name}"), "list the migrations")
+}
+
+pub(crate) fn unplanned(name: &str) -> ApiError {
+    ApiError::not_found(format!("the plan of migration {name}"), "wait until it is planned")
+}

@@ -1,0 +1,209 @@
+//! The quarantine: what failed for good, to be replayed or discarded, one by one or all that a filter selects.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::{Extension, Json};
+use skein_protocol::access::Rights;
+use skein_protocol::api::{
+    ActionAnswer, CauseRow, EvidenceBlob, FailedBatch, Page, QuarantineFilter, QuarantineRequest, QuarantineRow,
+    RefusedAction, SHOWN_BATCHES, SHOWN_HISTORY,
+};
+use skein_protocol::ids::MigrationId;
+use skein_protocol::ledger::entry::Request;
+use skein_protocol::ledger::{Entry, Migration, Phase, State as LedgerState};
+use skein_protocol::problem::{Cause, Code, Problem};
+
+use super::actions::{MAX_ITEMS, answered};
+use super::find_among;
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::lists::in_phase::InPhase;
+use crate::api::request::auth::Caller;
+use crate::api::request::extract::{Params, json, reason};
+use crate::api::request::visibility::sort_out;
+use crate::api::rows::{batches, migration_row};
+
+pub(crate) async fn list(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Params(filter): Params<QuarantineFilter>,
+) -> Result<Json<Page<QuarantineRow>>, ApiError> {
+    let wanted = InPhase::quarantined(&filter, &caller.rights)?;
+    Ok(Json(api.core.ledger.read(|state| wanted.page(state, row))))
+}
+
+pub(crate) async fn causes(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Params(filter): Params<QuarantineFilter>,
+) -> Result<Json<Vec<CauseRow>>, ApiError> {
+    let wanted = InPhase::quarantined(&filter, &caller.rights)?;
+    Ok(Json(api.core.ledger.read(|state| by_cause(state, &wanted).into_iter().map(|(row, _)| row).collect())))
+}
+
+/// What is wanted of the quarantine, alike problems together, the most frequent first; each with its migrations in the order of lists.
+pub(crate) fn by_cause<'a>(state: &'a LedgerState, wanted: &InPhase) -> Vec<(CauseRow, Vec<&'a Migration>)> {
+    let mut causes: BTreeMap<Cause, (CauseRow, Vec<&'a Migration>)> = BTreeMap::new();
+    for migration in wanted.all(state) {
+        let (problem, since) = (problem(migration), migration.changed_at);
+        let (row, all) = causes.entry(problem.cause()).or_insert_with_key(|cause| {
+            let row = CauseRow {
+                key: cause.key(),
+                code: cause.code,
+                why: cause.why.clone(),
+                count: 0,
+                policies: BTreeMap::new(),
+                first: since,
+                last: since,
+                example: problem.clone(),
+            };
+            (row, Vec::new())
+        });
+        all.push(migration);
+        row.count += 1;
+        *row.policies.entry(migration.policy.clone()).or_default() += 1;
+        row.first = row.first.min(since);
+        if since > row.last {
+            (row.last, row.example) = (since, problem);
+        }
+    }
+    let mut rows: Vec<_> = causes.into_values().collect();
+    rows.sort_by_key(|(row, _)| std::cmp::Reverse(row.count));
+    rows
+}
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<QuarantineRow>, ApiError> {
+    api.core.ledger.read(|state| {
+        let id = find_among(state, &caller.rights, &name, state.in_phase(Phase::Quarantined))?;
+        let found = state.migration(id).filter(|migration| migration.phase == Phase::Quarantined);
+        let none = || ApiError::not_found(format!("{name} in quarantine"), "list them: skein quarantine list");
+        found.map(|migration| Json(row(migration))).ok_or_else(none)
+    })
+}
+
+pub(crate) async fn replay(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Json<ActionAnswer>, ApiError> {
+    act(&api, &caller, body, Request::Retry).await
+}
+
+pub(crate) async fn discard(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Json<ActionAnswer>, ApiError> {
+    act(&api, &caller, body, Request::Cancel).await
+}
+
+async fn act(api: &Api, caller: &Caller, body: Body, request: Request) -> Result<Json<ActionAnswer>, ApiError> {
+    act_on(api, caller, json(body).await?, request).await.map(Json)
+}
+
+/// Replays (`Retry`) or discards (`Cancel`) what is asked for and in quarantine.
+pub(crate) async fn act_on(
+    api: &Api,
+    caller: &Caller,
+    asked: QuarantineRequest,
+    request: Request,
+) -> Result<ActionAnswer, ApiError> {
+    let reason = reason(&asked.reason)?;
+    let (chosen, mut refused) = choose(api, &caller.rights, asked)?;
+    let mut done = 0;
+    for part in chosen.chunks(MAX_ITEMS) {
+        let entry = Entry::Requested { migrations: part.to_vec(), request, reason: reason.clone() };
+        let (_, answer) = api.core.ledger.propose(entry, &caller.name).await?;
+        let answer = answered(answer, part.len(), part[0]);
+        done += answer.done;
+        refused.extend(answer.refused);
+    }
+    Ok(ActionAnswer { done, refused, empty_until: None })
+}
+
+/// What is asked for, without what is not in quarantine: other phases allow some of it too, but nobody meant that.
+fn choose(
+    api: &Api,
+    rights: &Rights,
+    asked: QuarantineRequest,
+) -> Result<(Vec<MigrationId>, Vec<RefusedAction>), ApiError> {
+    match (asked.filter, asked.migrations) {
+        (Some(filter), ids) if ids.is_empty() => {
+            let wanted = InPhase::quarantined(&filter, rights)?;
+            let all = |state: &LedgerState| wanted.all(state).into_iter().map(|migration| migration.id).collect();
+            Ok((api.core.ledger.read(all), Vec::new()))
+        }
+        (None, ids) if !ids.is_empty() && ids.len() <= MAX_ITEMS => Ok(api.core.ledger.read(|state| {
+            sort_out(
+                state,
+                rights,
+                ids,
+                |id| *id,
+                |_, _, migration| match migration.phase {
+                    Phase::Quarantined => Ok(()),
+                    _ => Err(elsewhere(migration)),
+                },
+            )
+        })),
+        (filter, ids) => {
+            let why = match filter {
+                Some(_) => "it has both ids and a filter".to_owned(),
+                None => format!("it names {} migrations and has no filter", ids.len()),
+            };
+            let next = format!("name 1 to {MAX_ITEMS} migrations, or give a filter ({{}} for all)");
+            Err(ApiError::invalid("the request", why, next))
+        }
+    }
+}
+
+fn elsewhere(migration: &Migration) -> Problem {
+    let why = format!("it is not in quarantine but in phase {}", migration.phase);
+    let next = "list what is in quarantine: skein quarantine list";
+    Problem::new(Code::WrongPhase, format!("migration {}", migration.id), why, next).of(&migration.dataset)
+}
+
+/// Why a migration is in quarantine.
+fn problem(migration: &Migration) -> Problem {
+    migration.problem.as_deref().cloned().unwrap_or_else(|| {
+        let why = "the ledger has no problem of it";
+        Problem::new(Code::Internal, format!("migration {}", migration.id), why, "look at its history")
+    })
+}
+
+/// A quarantined migration with everything about it.
+pub(crate) fn row(migration: &Migration) -> QuarantineRow {
+    let failed = batches(migration).filter(|(_, batch)| batch.failures > 0 || !batch.deaths.is_empty());
+    let failed = failed.map(|(id, batch)| FailedBatch {
+        id: id.to_string(),
+        failures: batch.failures,
+        deaths: batch.deaths.clone(),
+        problem: batch.problem.as_deref().cloned(),
+    });
+    let blobs = [
+        ("plan", migration.plan.as_ref().map(|plan| plan.hash)),
+        ("refusal", migration.refusal),
+        ("difference", migration.difference),
+        ("evidence", migration.intent.as_ref().map(|intent| intent.evidence)),
+    ];
+    let evidence =
+        blobs.into_iter().filter_map(|(what, hash)| Some(EvidenceBlob { what: what.to_owned(), hash: hash? }));
+    let skipped = migration.history.len().saturating_sub(SHOWN_HISTORY);
+    QuarantineRow {
+        row: migration_row(migration),
+        problem: problem(migration),
+        epoch: migration.epoch,
+        attempts: migration.attempts,
+        work_failures: migration.work.failures,
+        batches: failed.take(SHOWN_BATCHES).collect(),
+        evidence: evidence.collect(),
+        since: migration.changed_at,
+        history: migration.history[skipped..].to_vec(),
+    }
+}

@@ -1,0 +1,237 @@
+//! Reports on many migrations: as JSON, as CSV; the console shows the same as a page.
+//!
+//! In: a query. Out: [`Summary`]. Everything but the proofs comes from the ledger's state in one look; the proofs need one document
+//! for each published table, which are read if they are few or wished for. Not here: adding up (`skein_protocol::report`).
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
+use futures::stream::{self, StreamExt};
+use skein_protocol::access::Rights;
+use skein_protocol::api::{DatasetLine, Proofs, ReportQuery, Summary};
+use skein_protocol::evidence::TableEvidence;
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::{Generation, PolicyName};
+use skein_protocol::ledger::Phase;
+use skein_protocol::policy::{self, Policy};
+use skein_protocol::problem::{Code, Problem};
+use skein_protocol::report::period;
+use skein_protocol::report::proofs::Adding;
+use skein_protocol::report::summary::{Wanted, summary};
+use skein_protocol::shown;
+
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::request::auth::Caller;
+use crate::api::request::extract::Params;
+use crate::api::request::paging::wrong;
+use crate::api::request::visibility::sees_policy;
+use crate::core::Core;
+
+/// Documents that are read without being asked for: a page with them still comes at once.
+const READ_UNASKED: usize = 200;
+/// Documents that are read at once.
+const READS_AT_ONCE: usize = 16;
+/// The media type of CSV.
+pub(crate) const CSV: &str = "text/csv";
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Params(query): Params<ReportQuery>,
+) -> Result<Json<Summary>, ApiError> {
+    Ok(Json(of(&api.core, &caller.rights, &query).await?))
+}
+
+pub(crate) async fn table(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Params(query): Params<ReportQuery>,
+) -> Result<Response, ApiError> {
+    // No line has anything of the documents.
+    let summary = of(&api.core, &caller.rights, &ReportQuery { details: Some(false), ..query }).await?;
+    Ok(([(header::CONTENT_TYPE, "text/csv; charset=utf-8; header=present")], csv(&summary.datasets)?).into_response())
+}
+
+/// What became of the migrations that a query is about and `rights` let one see.
+pub(crate) async fn of(core: &Core, rights: &Rights, query: &ReportQuery) -> Result<Summary, ApiError> {
+    let time = |what: &str, text: &Option<String>, read: fn(&str) -> Result<u64, String>| {
+        let given = text.as_deref().filter(|text| !text.is_empty());
+        given.map(read).transpose().map_err(|why| wrong(what, why, "write days as 2026-01-31"))
+    };
+    let (from, to) = (time("from", &query.from, period::begin)?, time("to", &query.to, period::end)?);
+    let wanted = Wanted {
+        policy: query.policy.clone().filter(|policy| !policy.0.is_empty()),
+        team: query.team.clone().filter(|team| !team.is_empty()),
+        from,
+        // What happens in this very millisecond belongs to it, too.
+        to: to.unwrap_or(u64::MAX).min(core.now().saturating_add(1)),
+    };
+    if wanted.from.is_some_and(|from| from >= wanted.to) {
+        return Err(wrong("from", "the period would end before it begins".to_owned(), "begin it earlier"));
+    }
+    let mut all = core.ledger.read(|state| {
+        if let Some(name) = &wanted.policy {
+            let seen = state.policies().get(name).is_some_and(|record| sees_policy(rights, record));
+            if !seen {
+                return Err(ApiError::not_found(format!("policy {name}"), "list the policies"));
+            }
+        }
+        Ok(summary(state, &wanted, |record| sees_policy(rights, record)))
+    })?;
+    let published = all.datasets.iter().filter(|line| line.phase == Phase::Committed);
+    let published: Vec<Published> =
+        published.filter_map(|line| Some((line.policy.clone(), line.generation, line.evidence?))).collect();
+    if query.details.unwrap_or(published.len() <= READ_UNASKED) {
+        all.proofs = Some(proofs(core, published).await);
+    }
+    Ok(all)
+}
+
+/// A published table: its policy, that one's generation, the document with its evidence.
+type Published = (PolicyName, Generation, Hash256);
+
+/// Reads what proves these tables.
+async fn proofs(core: &Core, published: Vec<Published>) -> Proofs {
+    let reads = published.into_iter().map(|(policy, generation, evidence)| async move {
+        (policy, generation, core.document::<TableEvidence>("the table's evidence", evidence).await)
+    });
+    let mut reads = stream::iter(reads).buffered(READS_AT_ONCE);
+    let mut adding = Adding::default();
+    while let Some((policy, generation, read)) = reads.next().await {
+        match read {
+            Ok(evidence) => adding.add(&policy, generation, &evidence),
+            Err(error) => {
+                tracing::warn!(%policy, %error, "evidence cannot be read for a report");
+                adding.miss();
+            }
+        }
+    }
+    adding.proofs(|name, generation| document(core, name, generation))
+}
+
+/// The document of a policy, if it still has this generation.
+pub(crate) fn document(core: &Core, name: &PolicyName, generation: Generation) -> Option<Policy> {
+    let document = core.ledger.read(|state| {
+        let record = state.policies().get(name).filter(|record| record.generation == generation)?;
+        Some(record.policy.document.clone())
+    })?;
+    policy::parse(&document).ok()
+}
+
+/// The columns of the CSV form.
+const COLUMNS: [&str; 23] = [
+    "dataset",
+    "target",
+    "policy",
+    "generation",
+    "team",
+    "phase",
+    "since",
+    "seconds",
+    "rows_read",
+    "rows_removed",
+    "rows_written",
+    "bytes_read",
+    "bytes_written",
+    "files",
+    "batches",
+    "repeated_batches",
+    "differences",
+    "problem",
+    "approved_by",
+    "migration",
+    "plan",
+    "evidence",
+    "proven",
+];
+
+/// One line for each dataset (RFC 4180).
+pub(crate) fn csv(lines: &[DatasetLine]) -> Result<String, ApiError> {
+    let failed = |why: String| ApiError::from(Problem::new(Code::Internal, "the table", why, "report this defect"));
+    let mut writer = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::new());
+    writer.write_record(COLUMNS).map_err(|error| failed(error.to_string()))?;
+    for line in lines {
+        writer.write_record(cells(line)).map_err(|error| failed(error.to_string()))?;
+    }
+    let bytes = writer.into_inner().map_err(|error| failed(error.to_string()))?;
+    String::from_utf8(bytes).map_err(|error| failed(error.to_string()))
+}
+
+fn cells(line: &DatasetLine) -> [String; 23] {
+    let moved = |value: fn(&skein_protocol::api::Moved) -> u64| {
+        line.moved.as_ref().map(value).map_or_else(String::new, |value| value.to_string())
+    };
+    let text = |value: Option<&dyn std::fmt::Display>| value.map(ToString::to_string).unwrap_or_default();
+    [
+        harmless(&line.dataset.to_string()),
+        harmless(&line.target.to_string()),
+        harmless(&line.policy.0),
+        line.generation.to_string(),
+        harmless(&line.team),
+        line.phase.to_string(),
+        shown::time(line.since).replace(' ', "T"),
+        line.seconds.map_or_else(String::new, |seconds| seconds.to_string()),
+        moved(|moved| moved.rows_read),
+        moved(|moved| moved.rows_removed),
+        moved(|moved| moved.rows_written),
+        moved(|moved| moved.bytes_read),
+        moved(|moved| moved.bytes_written),
+        moved(|moved| moved.files),
+        moved(|moved| moved.batches),
+        moved(|moved| moved.repeated),
+        line.differences.to_string(),
+        text(line.problem.as_ref().map(|code| code as _)),
+        harmless(line.approved_by.as_deref().unwrap_or_default()),
+        line.migration.to_string(),
+        text(line.plan.as_ref().map(|hash| hash as _)),
+        text(line.evidence.as_ref().map(|hash| hash as _)),
+        if line.phase == Phase::Committed && line.evidence.is_some() { "yes" } else { "no" }.to_owned(),
+    ]
+}
+
+/// A text that no spreadsheet takes for a formula.
+fn harmless(text: &str) -> String {
+    let formula = text.starts_with(['=', '+', '-', '@', '\t', '\r', '\n']);
+    if formula { format!("'{text}") } else { text.to_owned() }
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_protocol::ids::{MigrationId, TableName};
+
+    use super::*;
+
+    #[test]
+    fn cells_are_quoted_where_they_must_be_and_no_text_is_a_formula() {
+        let dataset = TableName::new("=cmd|' /C calc'!A0", "t");
+        let line = DatasetLine {
+            migration: MigrationId::derive(&"p".into(), Generation(1), &dataset),
+            target: TableName::new("a\"b", "c,d\r\ne"),
+            dataset,
+            policy: "p".into(),
+            generation: Generation(1),
+            team: "@team".to_owned(),
+            phase: Phase::Queued,
+            since: 0,
+            seconds: None,
+            moved: None,
+            differences: 0,
+            problem: None,
+            approved_by: Some("-1+1".to_owned()),
+            plan: None,
+            evidence: None,
+        };
+        let text = csv(&[line]).unwrap();
+        let (head, row) = text.split_once("\r\n").unwrap();
+        assert_eq!(head.split(',').count(), COLUMNS.len());
+        assert!(
+            row.starts_with("'=cmd|' /C calc'!A0.t,\"a\"\"b.c,d\r\ne\",p,1,'@team,queued,1970-01-01T00:00:00Z,,"),
+            "{row}"
+        );
+        assert!(row.contains(",'-1+1,") && row.ends_with("\r\n"), "{row}");
+    }
+}

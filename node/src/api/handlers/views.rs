@@ -1,0 +1,102 @@
+//! Saved views: names for what lists of migrations show.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::{Path, Query, State};
+use axum::{Extension, Json};
+use skein_protocol::api::{Filter, MAX_VIEW_NAME_CHARS, MAX_VIEW_QUERY_CHARS, ViewRequest, ViewRow};
+use skein_protocol::ledger::Entry;
+use skein_protocol::ledger::views::{View, ViewId};
+
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::lists::listing::Wanted;
+use crate::api::request::auth::Caller;
+use crate::api::request::extract::json;
+use crate::fleet::view::source;
+
+pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>) -> Json<Vec<ViewRow>> {
+    Json(of(&api, &caller))
+}
+
+/// The views that the caller finds beside a list, by name. The ledger keeps a bounded number of them: no pages are needed.
+pub(crate) fn of(api: &Api, caller: &Caller) -> Vec<ViewRow> {
+    let mut rows: Vec<ViewRow> = api.core.ledger.read(|state| {
+        let found = state.views().iter().filter(|(_, view)| view.is_for(&caller.name, &caller.rights));
+        found.map(|(id, view)| row(*id, view, caller)).collect()
+    });
+    rows.sort_by(|one, other| (&one.name, one.id).cmp(&(&other.name, other.id)));
+    rows
+}
+
+fn row(id: ViewId, view: &View, caller: &Caller) -> ViewRow {
+    ViewRow {
+        id,
+        name: view.name.clone(),
+        query: view.query.clone(),
+        audience: view.audience.clone(),
+        saved_by: view.by.clone(),
+        saved_at: view.at_millis,
+        deletable: view.check_deletion(&caller.name, &caller.rights).is_ok(),
+    }
+}
+
+pub(crate) async fn save(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Json<ViewRow>, ApiError> {
+    save_as(&api, &caller, json(body).await?).await.map(Json)
+}
+
+/// Saves a view.
+pub(crate) async fn save_as(api: &Api, caller: &Caller, request: ViewRequest) -> Result<ViewRow, ApiError> {
+    let ViewRequest { name, query, audience } = request;
+    let name = name.trim().to_owned();
+    if name.is_empty() || name.chars().count() > MAX_VIEW_NAME_CHARS || name.chars().any(char::is_control) {
+        let why = format!("its name has to have 1 to {MAX_VIEW_NAME_CHARS} characters, in one line");
+        return Err(ApiError::invalid("the view", why, "choose another name"));
+    }
+    audience.check(&caller.rights)?;
+    let (_, query) = understood(caller, &query)?;
+    if query.len() > MAX_VIEW_QUERY_CHARS {
+        let why = format!("its query has {} characters, and {MAX_VIEW_QUERY_CHARS} are kept", query.len());
+        return Err(ApiError::invalid("the view", why, "ask for fewer things at once"));
+    }
+    let entry = Entry::ViewSaved { name: name.clone(), query, audience: audience.clone() };
+    source::record(&api.core, entry, &caller.name).await?;
+    let saved = |row: &ViewRow| row.name == name && row.audience == audience && row.saved_by == caller.name;
+    let gone = || ApiError::not_found(format!("the view {name:?}"), "somebody deleted it right away: save it again");
+    of(api, caller).into_iter().find(saved).ok_or_else(gone)
+}
+
+/// What the query of a list means, without its page; and the query that says no more than that.
+pub(crate) fn understood(caller: &Caller, query: &str) -> Result<(Filter, String), ApiError> {
+    let invalid = |why| ApiError::invalid("the list's query", why, "take it from the address of a list");
+    let address = format!("/?{query}").parse().map_err(|_| invalid("it is no query".to_owned()))?;
+    let Query(filter) = Query::<Filter>::try_from_uri(&address).map_err(|error| invalid(error.body_text()))?;
+    let filter = Filter { cursor: None, limit: None, ..filter };
+    Wanted::new(filter.clone(), &caller.rights)?;
+    let query = filter.query();
+    Ok((filter, query))
+}
+
+pub(crate) async fn delete(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(id): Path<String>,
+) -> Result<Json<ViewRow>, ApiError> {
+    let number =
+        id.parse().map_err(|_| ApiError::invalid(format!("view {id}"), "it is no number", "list the views"))?;
+    delete_one(&api, &caller, number).await.map(Json)
+}
+
+/// Deletes a view; what it was.
+pub(crate) async fn delete_one(api: &Api, caller: &Caller, view: ViewId) -> Result<ViewRow, ApiError> {
+    let found = api.core.ledger.read(|state| state.views().get(&view).cloned());
+    let found = found.ok_or_else(|| ApiError::not_found(format!("view {view}"), "list the views"))?;
+    found.check_deletion(&caller.name, &caller.rights)?;
+    source::record(&api.core, Entry::ViewDeleted { view }, &caller.name).await?;
+    Ok(row(view, &found, caller))
+}

@@ -1,0 +1,182 @@
+//! Counts beside a list: how many migrations there are of each kind.
+//!
+//! In: rows with the conditions that they fail. Out: facets. A facet is counted as if nothing were asked of it, so that people see what
+//! another value would give; what follows from a policy is counted once a policy and summed at the end.
+
+use std::collections::BTreeMap;
+
+use skein_protocol::api::{Facet, FacetName, FacetValue, Facets, ListState, MAX_FACET_VALUES, split_values};
+use skein_protocol::ledger::{Phase, State};
+use skein_protocol::problem::Code;
+
+use super::matching::{Conditions, Fails, OUT, bit};
+use super::roster::{Family, Row, Rows};
+
+/// Conditions that a policy decides alone.
+const OF_FAMILY: Fails = !(bit(FacetName::State)
+    | bit(FacetName::Phase)
+    | bit(FacetName::Code)
+    | bit(FacetName::Strategy)
+    | bit(FacetName::Owner)
+    | OUT);
+/// A phase is a part of a state: states are counted as if nothing were asked of phases either.
+const STATE: Fails = bit(FacetName::State) | bit(FacetName::Phase);
+
+/// Counts over all rows.
+pub(crate) struct Counts {
+    total: u64,
+    /// Migrations of each family that match, and those that fail nothing but one condition of their family.
+    families: Vec<(u64, u64)>,
+    /// What each family fails.
+    fails: Vec<Fails>,
+    states: [u64; ListState::ALL.len()],
+    phases: [u64; Phase::ALL.len()],
+    codes: Vec<u64>,
+    nodes: Vec<u64>,
+    strategies: Vec<u64>,
+}
+
+impl Conditions {
+    /// Looks at every row once; `take` gets those that match.
+    pub(crate) fn count(&self, rows: &Rows, state: &State, mut take: impl FnMut(usize, &Row)) -> Counts {
+        let mut matcher = self.over(rows, state);
+        let mut counts = Counts {
+            total: 0,
+            families: vec![(0, 0); rows.families.len()],
+            fails: matcher.families.clone(),
+            states: Default::default(),
+            phases: Default::default(),
+            codes: vec![0; Code::ALL.len()],
+            nodes: vec![0; rows.nodes.len()],
+            strategies: vec![0; rows.strategies.len()],
+        };
+        for (place, row) in rows.rows.iter().enumerate() {
+            let fails = matcher.fails(place, row);
+            if fails == 0 {
+                take(place, row);
+            }
+            counts.add(fails, row);
+        }
+        counts
+    }
+}
+
+impl Counts {
+    fn add(&mut self, fails: Fails, row: &Row) {
+        if fails & !STATE == 0 {
+            self.states[ListState::of(row.phase) as usize] += 1;
+        }
+        let family = &mut self.families[row.family as usize];
+        match fails.count_ones() {
+            0 => {
+                self.total += 1;
+                family.0 += 1;
+            }
+            1 if fails & OF_FAMILY != 0 => family.1 += 1,
+            1 => {}
+            _ => return,
+        }
+        let but = |facet| fails & !bit(facet) == 0;
+        if but(FacetName::Phase) {
+            self.phases[row.phase as usize] += 1;
+        }
+        if but(FacetName::Code)
+            && let Some(code) = row.code
+        {
+            self.codes[code as usize] += 1;
+        }
+        if but(FacetName::Strategy)
+            && let Some(strategy) = row.strategy
+        {
+            self.strategies[usize::from(strategy)] += 1;
+        }
+        if but(FacetName::Owner)
+            && let Some(node) = self.nodes.get_mut(usize::from(row.node))
+        {
+            *node += 1;
+        }
+    }
+
+    /// The counts by name. What is asked for is in them, even if there is none.
+    pub(crate) fn facets(&self, rows: &Rows, conditions: &Conditions) -> Facets {
+        let name = |state: &ListState| state.as_str().to_owned();
+        let states = ListState::ALL.iter().map(name).zip(self.states).collect();
+        let phases = Phase::ALL.iter().map(|phase| phase.as_str().to_owned()).zip(self.phases).collect();
+        let codes = Code::ALL.iter().map(|code| code.as_str().to_owned()).zip(self.codes.iter().copied()).collect();
+        let nodes = rows.nodes.iter().map(ToString::to_string).zip(self.nodes.iter().copied()).collect();
+        let strategies = rows.strategies.iter().cloned().zip(self.strategies.iter().copied()).collect();
+        let one = |value: &str| vec![value.to_owned()];
+        let teams = self.of_families(rows, |family| (one(&family.team), bit(FacetName::Team)));
+        let policies = self.of_families(rows, |family| (one(&family.policy.0), bit(FacetName::Policy)));
+        let connections = self.of_families(rows, |family| {
+            let [source, target] = &family.connections;
+            let both = if source == target { one(&source.0) } else { vec![source.0.clone(), target.0.clone()] };
+            (both, bit(FacetName::Connection))
+        });
+        let all = [
+            (FacetName::State, states),
+            (FacetName::Phase, phases),
+            (FacetName::Team, teams),
+            (FacetName::Policy, policies),
+            (FacetName::Label, self.labels(rows, conditions)),
+            (FacetName::Code, codes),
+            (FacetName::Strategy, strategies),
+            (FacetName::Connection, connections),
+            (FacetName::Owner, nodes),
+        ];
+        let facets = all.into_iter().filter_map(|(name, counts)| facet(name, counts, conditions));
+        Facets { total: self.total, facets: facets.collect() }
+    }
+
+    /// Migrations by something that their family has: its values, and the condition that is left out.
+    fn of_families(&self, rows: &Rows, of: impl Fn(&Family) -> (Vec<String>, Fails)) -> Vec<(String, u64)> {
+        let mut counts: BTreeMap<String, u64> = BTreeMap::new();
+        for (number, family) in rows.families.iter().enumerate() {
+            let (values, left_out) = of(family);
+            for value in values {
+                let count = self.of_family(number, left_out);
+                if count > 0 {
+                    *counts.entry(value).or_default() += count;
+                }
+            }
+        }
+        counts.into_iter().collect()
+    }
+
+    fn of_family(&self, number: usize, left_out: Fails) -> u64 {
+        let (matching, nearly) = self.families[number];
+        matching + if left_out != 0 && self.fails[number] == left_out { nearly } else { 0 }
+    }
+
+    fn labels(&self, rows: &Rows, conditions: &Conditions) -> Vec<(String, u64)> {
+        let mut counts: BTreeMap<String, u64> = BTreeMap::new();
+        for (number, family) in rows.families.iter().enumerate() {
+            for (key, value) in &family.labels {
+                let count = self.of_family(number, conditions.label_bit(key));
+                if count > 0 {
+                    *counts.entry(format!("{key}={value}")).or_default() += count;
+                }
+            }
+        }
+        counts.into_iter().collect()
+    }
+}
+
+/// A facet with its greatest values; none where there is nothing to choose.
+fn facet(name: FacetName, counts: Vec<(String, u64)>, conditions: &Conditions) -> Option<Facet> {
+    let asked = conditions.asked.of(name).map(split_values).unwrap_or_default();
+    // Codes may be written in small letters.
+    let same = |one: &str, other: &str| one == other || name == FacetName::Code && one.eq_ignore_ascii_case(other);
+    let chosen = |value: &str| asked.iter().any(|asked| same(asked, value));
+    let is_missing = |value: &&String| !counts.iter().any(|(known, _)| same(known, value));
+    let missing: Vec<(String, u64)> = asked.iter().filter(is_missing).map(|value| (value.clone(), 0)).collect();
+    let all = counts.into_iter().chain(missing);
+    let all = all.map(|(value, count)| FacetValue { chosen: chosen(&value), value, count });
+    let mut values: Vec<FacetValue> = all.filter(|value| value.count > 0 || value.chosen).collect();
+    if !matches!(name, FacetName::State | FacetName::Phase) {
+        values.sort_by_key(|value| std::cmp::Reverse((value.chosen, value.count)));
+    }
+    let more = values.len().saturating_sub(MAX_FACET_VALUES) as u64;
+    values.truncate(MAX_FACET_VALUES);
+    (!values.is_empty()).then_some(Facet { name, values, more })
+}

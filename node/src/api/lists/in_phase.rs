@@ -1,0 +1,119 @@
+//! Migrations of one phase that wait for people: plans to approve, failures to look at.
+//!
+//! In: a filter, a caller's rights. Out: what it selects, in the order of lists, whole or by pages. There are few beside all
+//! migrations, so each is looked at. Not here: lists of all migrations (`listing`).
+
+use std::collections::BTreeSet;
+
+use skein_protocol::access::Rights;
+use skein_protocol::api::{ApprovalFilter, Page, QuarantineFilter};
+use skein_protocol::ids::{Generation, MigrationId, PolicyName, TableName};
+use skein_protocol::ledger::policies::PolicyRecord;
+use skein_protocol::ledger::{Migration, Phase, State};
+use skein_protocol::problem::Code;
+
+use super::merging::key;
+use crate::api::error::ApiError;
+use crate::api::request::paging;
+use crate::api::request::visibility::sees_policy;
+
+/// A place in the order.
+type Place = (TableName, Generation, MigrationId);
+
+/// A filter that was understood.
+#[derive(Debug)]
+pub(crate) struct InPhase {
+    phase: Phase,
+    policy: Option<PolicyName>,
+    labels: Vec<(String, String)>,
+    words: Vec<String>,
+    codes: BTreeSet<Code>,
+    /// The key of a cause.
+    cause: Option<String>,
+    limit: usize,
+    after: Option<Place>,
+    /// Whose migrations the caller sees.
+    rights: Rights,
+}
+
+impl InPhase {
+    /// Plans that wait for an approval. Their pages are in another order.
+    pub(crate) fn waiting(filter: &ApprovalFilter, rights: &Rights) -> Result<Self, ApiError> {
+        let ApprovalFilter { policy, label, text, .. } = filter.clone();
+        let same = QuarantineFilter { policy, label, text, ..QuarantineFilter::default() };
+        Ok(Self { phase: Phase::Approval, ..Self::quarantined(&same, rights)? })
+    }
+
+    /// What failed for good.
+    pub(crate) fn quarantined(filter: &QuarantineFilter, rights: &Rights) -> Result<Self, ApiError> {
+        let codes = filter.code.as_deref().unwrap_or_default().split(',').map(str::trim);
+        let text = filter.text.as_deref().unwrap_or_default().to_lowercase();
+        Ok(Self {
+            phase: Phase::Quarantined,
+            policy: filter.policy.clone(),
+            labels: paging::labels(filter.label.as_deref())?,
+            words: text.split_whitespace().map(str::to_owned).collect(),
+            codes: codes.filter(|text| !text.is_empty()).map(code).collect::<Result<_, _>>()?,
+            cause: filter.cause.clone().filter(|cause| !cause.is_empty()),
+            limit: paging::limit(filter.limit)?,
+            after: paging::place(filter.cursor.as_deref(), place)?,
+            rights: rights.clone(),
+        })
+    }
+
+    /// Everything that is selected, on all pages, in order.
+    pub(crate) fn all<'a>(&self, state: &'a State) -> Vec<&'a Migration> {
+        let matching = |migration: &&Migration| {
+            state.policies().get(&migration.policy).is_some_and(|record| self.matches(record, migration))
+        };
+        let mut all: Vec<&Migration> = state.in_phase(self.phase).filter(matching).collect();
+        all.sort_unstable_by(|one, other| key(one).cmp(&key(other)));
+        all
+    }
+
+    /// The page that is wanted, each item in the form that `row` gives it.
+    pub(crate) fn page<R>(&self, state: &State, row: impl Fn(&Migration) -> R) -> Page<R> {
+        let all = self.all(state);
+        let passed = self.after.as_ref().map_or(0, |(dataset, generation, id)| {
+            all.partition_point(|migration| key(migration) <= (dataset, *generation, *id))
+        });
+        let rest = &all[passed..];
+        let items = &rest[..rest.len().min(self.limit)];
+        let next = items.last().filter(|_| items.len() < rest.len()).map(|last| cursor(last));
+        Page { items: items.iter().map(|migration| row(migration)).collect(), total: all.len() as u64, next }
+    }
+
+    fn matches(&self, record: &PolicyRecord, migration: &Migration) -> bool {
+        let problem = migration.problem.as_deref();
+        sees_policy(&self.rights, record)
+            && self.policy.as_ref().is_none_or(|policy| *policy == migration.policy)
+            && self.labels.iter().all(|label| record.policy.labels.contains(label))
+            && (self.codes.is_empty() || problem.is_some_and(|problem| self.codes.contains(&problem.code)))
+            && self.words.iter().all(|word| names(migration, word))
+            && self.cause.as_ref().is_none_or(|key| problem.is_some_and(|problem| problem.cause().key() == *key))
+    }
+}
+
+/// Whether a word is in one of a migration's names or in its problem's code.
+fn names(migration: &Migration, word: &str) -> bool {
+    let has = |part: &str| part.to_lowercase().contains(word);
+    has(&migration.dataset.to_string())
+        || has(&migration.target.to_string())
+        || has(&migration.policy.0)
+        || migration.problem.as_ref().is_some_and(|problem| has(problem.code.as_str()))
+}
+
+fn code(text: &str) -> Result<Code, ApiError> {
+    let known = Code::ALL.iter().copied().find(|code| code.as_str().eq_ignore_ascii_case(text));
+    known.ok_or_else(|| paging::wrong("code", format!("{text:?} is no code"), "docs/errors/README.md lists the codes"))
+}
+
+fn cursor(migration: &Migration) -> String {
+    paging::cursor(&format!("{}\n{}\n{}", migration.generation, migration.id, migration.dataset))
+}
+
+fn place(plain: &str) -> Option<Place> {
+    let mut parts = plain.splitn(3, '\n');
+    let (generation, id, dataset) = (parts.next()?, parts.next()?, parts.next()?);
+    Some((dataset.parse().ok()?, Generation(generation.parse().ok()?), id.parse().ok()?))
+}

@@ -1,0 +1,264 @@
+//! Which migrations a filter means.
+//!
+//! In: a filter, a caller's rights, the shared rows. Out: for each row, which conditions it fails: one that fails a single one is counted
+//! beside that condition's other values (`counting`). What follows from a policy alone is looked at once a policy.
+
+use std::collections::BTreeSet;
+
+use skein_protocol::access::Rights;
+use skein_protocol::api::{FacetName, Filter, ListState, MAX_WORDS, split_values};
+use skein_protocol::ids::{NodeId, PolicyName};
+use skein_protocol::ledger::{Phase, State};
+use skein_protocol::problem::{Code, Problem};
+
+use super::roster::{Family, Row, Rows};
+use crate::api::error::ApiError;
+use crate::api::request::paging;
+
+/// Conditions that a row fails, a bit for each facet.
+pub(crate) type Fails = u32;
+
+/// The bit of a facet. Labels have one for each key that is asked for, from this on.
+pub(crate) const fn bit(facet: FacetName) -> Fails {
+    1 << facet as u32
+}
+
+/// The first label's bit: after those of the other facets.
+const FIRST_LABEL: u32 = 16;
+/// Keys of labels in one filter.
+const MAX_LABEL_KEYS: usize = 14;
+/// It is nothing that the caller asks for or sees.
+pub(crate) const OUT: Fails = 1 << 31;
+
+/// The conditions of a filter, understood.
+#[derive(Debug, Clone)]
+pub(crate) struct Conditions {
+    pub(crate) asked: Filter,
+    states: Vec<ListState>,
+    phases: Vec<Phase>,
+    codes: Vec<Code>,
+    owners: Vec<NodeId>,
+    teams: BTreeSet<String>,
+    policies: Vec<PolicyName>,
+    strategies: Vec<String>,
+    connections: BTreeSet<String>,
+    /// Keys with the values that are asked for.
+    pub(crate) labels: Vec<(String, Vec<String>)>,
+    words: Vec<String>,
+    superseded: bool,
+    /// Whose migrations the caller sees.
+    rights: Rights,
+}
+
+impl Conditions {
+    pub(crate) fn new(filter: &Filter, rights: &Rights) -> Result<Self, ApiError> {
+        let given = |facet| filter.of(facet).map(split_values).unwrap_or_default();
+        let mut labels: Vec<(String, Vec<String>)> = Vec::new();
+        for (key, value) in paging::labels(filter.label.as_deref())? {
+            match labels.iter_mut().find(|(known, _)| *known == key) {
+                Some((_, values)) => values.push(value),
+                None => labels.push((key, vec![value])),
+            }
+        }
+        if labels.len() > MAX_LABEL_KEYS {
+            let why = format!("it names {} keys", labels.len());
+            return Err(paging::wrong("label", why, &format!("name {MAX_LABEL_KEYS} at most")));
+        }
+        let text = filter.text.as_deref().unwrap_or_default().to_lowercase();
+        let words: Vec<String> = text.split_whitespace().map(str::to_owned).collect();
+        if words.len() > MAX_WORDS {
+            let why = format!("it has {} words", words.len());
+            return Err(paging::wrong("text", why, &format!("look for {MAX_WORDS} at most")));
+        }
+        Ok(Self {
+            asked: filter.clone(),
+            states: known("state", given(FacetName::State), &ListState::ALL, ListState::as_str)?,
+            phases: known("phase", given(FacetName::Phase), &Phase::ALL, Phase::as_str)?,
+            codes: known("code", given(FacetName::Code), Code::ALL, Code::as_str)?,
+            owners: given(FacetName::Owner).iter().map(|text| owner(text)).collect::<Result<_, _>>()?,
+            teams: given(FacetName::Team).into_iter().collect(),
+            policies: given(FacetName::Policy).into_iter().map(PolicyName).collect(),
+            strategies: given(FacetName::Strategy),
+            connections: given(FacetName::Connection).into_iter().collect(),
+            labels,
+            words,
+            superseded: filter.superseded.unwrap_or(false),
+            rights: rights.clone(),
+        })
+    }
+
+    /// Whether nothing but one policy or all are asked for; and which.
+    pub(crate) fn plain(&self) -> Option<Option<&PolicyName>> {
+        let Self { asked: _, states, phases, codes, owners, teams, policies, strategies, connections, .. } = self;
+        let plain = self.rights.teams.is_none()
+            && (states.is_empty() && phases.is_empty() && codes.is_empty() && owners.is_empty())
+            && (teams.is_empty() && strategies.is_empty() && connections.is_empty())
+            && (self.labels.is_empty() && self.words.is_empty() && !self.superseded);
+        match policies.as_slice() {
+            [] if plain => Some(None),
+            [policy] if plain => Some(Some(policy)),
+            _ => None,
+        }
+    }
+
+    /// What the migrations of a family fail.
+    fn of_family(&self, family: &Family) -> Fails {
+        let mut fails = if self.rights.cover(&family.team) { 0 } else { OUT };
+        let mut ask = |bit: Fails, holds: bool| fails |= if holds { 0 } else { bit };
+        ask(bit(FacetName::Team), self.teams.is_empty() || self.teams.contains(&family.team));
+        ask(bit(FacetName::Policy), self.policies.is_empty() || self.policies.contains(&family.policy));
+        let connected = family.connections.iter().any(|connection| self.connections.contains(&connection.0));
+        ask(bit(FacetName::Connection), self.connections.is_empty() || connected);
+        for (number, (key, values)) in self.labels.iter().enumerate() {
+            let has = family.labels.iter().any(|(known, value)| known == key && values.contains(value));
+            ask(1 << (FIRST_LABEL as usize + number), has);
+        }
+        fails
+    }
+
+    /// The bit of a label's key, if the filter names it.
+    pub(crate) fn label_bit(&self, key: &str) -> Fails {
+        let place = self.labels.iter().position(|(known, _)| known == key);
+        place.map_or(0, |number| 1 << (FIRST_LABEL as usize + number))
+    }
+
+    /// The conditions in a form that is quick to compare with many rows.
+    pub(crate) fn over<'a>(&'a self, rows: &'a Rows, state: &'a State) -> Matcher<'a> {
+        let families: Vec<Fails> = rows.families.iter().map(|family| self.of_family(family)).collect();
+        let table = |facet, holds: bool| if holds { 0 } else { bit(facet) };
+        let phases = Phase::ALL.map(|phase| {
+            table(FacetName::State, self.states.is_empty() || self.states.contains(&ListState::of(phase)))
+                | table(FacetName::Phase, self.phases.is_empty() || self.phases.contains(&phase))
+        });
+        let codes =
+            Code::ALL.iter().map(|code| table(FacetName::Code, self.codes.is_empty() || self.codes.contains(code)));
+        let nodes =
+            rows.nodes.iter().map(|node| table(FacetName::Owner, self.owners.is_empty() || self.owners.contains(node)));
+        let strategies = rows.strategies.iter();
+        let strategies = strategies
+            .map(|name| table(FacetName::Strategy, self.strategies.is_empty() || self.strategies.contains(name)));
+        let in_family =
+            |word: &String| rows.families.iter().map(|family| family.text.contains(word.as_str())).collect();
+        let in_code =
+            |word: &String| Code::ALL.iter().map(|code| code.as_str().to_lowercase().contains(word.as_str())).collect();
+        let words = self.words.iter().map(|word| Word { word, in_family: in_family(word), in_code: in_code(word) });
+        Matcher {
+            conditions: self,
+            rows,
+            state,
+            families,
+            phases,
+            codes: codes.collect(),
+            nodes: nodes.collect(),
+            strategies: strategies.collect(),
+            words: words.collect(),
+            lowered: String::new(),
+        }
+    }
+}
+
+/// One word of a search, and where it is without looking at any migration.
+struct Word<'a> {
+    word: &'a str,
+    in_family: Vec<bool>,
+    in_code: Vec<bool>,
+}
+
+/// Conditions over some rows.
+pub(crate) struct Matcher<'a> {
+    conditions: &'a Conditions,
+    rows: &'a Rows,
+    state: &'a State,
+    /// What each family fails.
+    pub(crate) families: Vec<Fails>,
+    phases: [Fails; Phase::ALL.len()],
+    codes: Vec<Fails>,
+    nodes: Vec<Fails>,
+    strategies: Vec<Fails>,
+    words: Vec<Word<'a>>,
+    /// Room for a problem's text in lower case.
+    lowered: String,
+}
+
+impl Matcher<'_> {
+    /// What the row at `place` fails; none: it matches.
+    pub(crate) fn fails(&mut self, place: usize, row: &Row) -> Fails {
+        let absent = |facet, asked: bool| if asked { bit(facet) } else { 0 };
+        let conditions = self.conditions;
+        let mut fails = self.families[row.family as usize] | self.phases[row.phase as usize];
+        fails |= match row.code {
+            Some(code) => self.codes[code as usize],
+            None => absent(FacetName::Code, !conditions.codes.is_empty()),
+        };
+        fails |= match row.strategy {
+            Some(strategy) => self.strategies[usize::from(strategy)],
+            None => absent(FacetName::Strategy, !conditions.strategies.is_empty()),
+        };
+        let node = self.nodes.get(usize::from(row.node)).copied();
+        fails |= node.unwrap_or_else(|| absent(FacetName::Owner, !conditions.owners.is_empty()));
+        let out = row.superseded && !conditions.superseded || !self.words.is_empty() && !self.has_words(place, row);
+        if out { OUT } else { fails }
+    }
+
+    /// Whether every word is somewhere in what is known of a migration.
+    fn has_words(&mut self, place: usize, row: &Row) -> bool {
+        let text = self.rows.text(place);
+        self.lowered.clear();
+        for word in &self.words {
+            if word.in_family[row.family as usize]
+                || row.code.is_some_and(|code| word.in_code[code as usize])
+                || text.contains(word.word)
+            {
+                continue;
+            }
+            if row.code.is_none() {
+                return false;
+            }
+            if self.lowered.is_empty()
+                && let Some(problem) = self.state.migration(row.id).and_then(|migration| migration.problem.as_deref())
+            {
+                lower(problem, &mut self.lowered);
+            }
+            if !self.lowered.contains(word.word) {
+                return false;
+            }
+        }
+        true
+    }
+}
+
+/// What a problem says, in lower case.
+fn lower(problem: &Problem, text: &mut String) {
+    for part in [&problem.what, &problem.why, &problem.next] {
+        // Nearly all of it is ASCII, and that is quick.
+        match part.is_ascii() {
+            true => {
+                let start = text.len();
+                text.push_str(part);
+                text[start..].make_ascii_lowercase();
+            }
+            false => text.push_str(&part.to_lowercase()),
+        }
+        text.push('\n');
+    }
+}
+
+/// The values of a condition that has a closed list of them.
+fn known<T: Copy>(what: &str, given: Vec<String>, all: &[T], name: fn(T) -> &'static str) -> Result<Vec<T>, ApiError> {
+    let find = |text: &String| {
+        let found = all.iter().copied().find(|one| name(*one).eq_ignore_ascii_case(text));
+        found.ok_or_else(|| {
+            let next = match all.len() {
+                0..20 => format!("write one of {}", all.iter().map(|one| name(*one)).collect::<Vec<_>>().join(", ")),
+                _ => "docs/errors/README.md lists them".to_owned(),
+            };
+            paging::wrong(what, format!("{text:?} is no {what}"), &next)
+        })
+    };
+    given.iter().map(find).collect()
+}
+
+fn owner(text: &str) -> Result<NodeId, ApiError> {
+    let number = text.parse().map(NodeId);
+    number.map_err(|_| paging::wrong("owner", format!("{text:?} is no node's number"), "see `skein node list`"))
+}

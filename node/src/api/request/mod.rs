@@ -1,0 +1,7 @@
+//! What happens to every request: authentication, authorization, limits, paging.
+
+pub(crate) mod auth;
+pub(crate) mod extract;
+pub(crate) mod middleware;
+pub(crate) mod paging;
+pub(crate) mod visibility;

@@ -1,0 +1,64 @@
+//! Parts that all lists share: limits, labels, cursors.
+//!
+//! A cursor is a place in the list's order, so a page stays right while items come and go.
+
+use skein_protocol::api::{DEFAULT_PAGE, MAX_PAGE, split_values};
+
+use crate::api::error::ApiError;
+
+/// A filter that is not understood.
+pub(crate) fn wrong(what: &str, why: String, next: &str) -> ApiError {
+    ApiError::invalid(format!("the filter {what}"), why, next)
+}
+
+/// Items on a page.
+pub(crate) fn limit(given: Option<u32>) -> Result<usize, ApiError> {
+    let limit = given.unwrap_or(DEFAULT_PAGE);
+    if limit == 0 || limit > MAX_PAGE {
+        return Err(wrong("limit", format!("{limit} is not from 1 to {MAX_PAGE}"), "ask for smaller pages"));
+    }
+    Ok(limit as usize)
+}
+
+/// `key=value`, comma-separated; a comma in a value is written `\,`.
+pub(crate) fn labels(given: Option<&str>) -> Result<Vec<(String, String)>, ApiError> {
+    let pair = |label: &String| {
+        let pair = label.split_once('=').filter(|(key, _)| !key.trim().is_empty());
+        let (key, value) = pair.ok_or_else(|| {
+            wrong("label", format!("{label:?} is no key=value"), "write label=wave=3, several with commas")
+        })?;
+        Ok((key.trim().to_owned(), value.trim().to_owned()))
+    };
+    given.map(split_values).unwrap_or_default().iter().map(pair).collect()
+}
+
+/// A part of a name, as it is looked for.
+pub(crate) fn text(given: Option<String>) -> Option<String> {
+    given.map(|text| text.trim().to_lowercase()).filter(|text| !text.is_empty())
+}
+
+/// A place as text that people need not read.
+pub(crate) fn cursor(place: &str) -> String {
+    place.bytes().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// The place that a cursor names, as `read` understands it.
+pub(crate) fn place<T>(cursor: Option<&str>, read: impl FnOnce(&str) -> Option<T>) -> Result<Option<T>, ApiError> {
+    let Some(cursor) = cursor else { return Ok(None) };
+    let place = plain(cursor).and_then(|plain| read(&plain));
+    place.ok_or_else(foreign).map(Some)
+}
+
+/// A cursor that no page of this list gave.
+pub(crate) fn foreign() -> ApiError {
+    wrong("cursor", "it is none of this list".to_owned(), "take `next` of the last page")
+}
+
+fn plain(cursor: &str) -> Option<String> {
+    if !cursor.is_ascii() || !cursor.len().is_multiple_of(2) {
+        return None;
+    }
+    let bytes = cursor.as_bytes().chunks_exact(2);
+    let bytes = bytes.map(|pair| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok());
+    String::from_utf8(bytes.collect::<Option<Vec<u8>>>()?).ok()
+}

@@ -1,0 +1,196 @@
+//! The certificate that the API presents: made, signed, renewed, or read again when somebody else replaces it.
+//!
+//! In: the configuration, the authority of the fleet (here or on another node) or of this node alone, files of others. Out: the way in
+//! for callers. Holds: when what is done. Not here: how certificates are made (`pki`), handshakes (`entrance`).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use skein_protocol::problem::{Code, Problem};
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use super::entrance::Entrance;
+use crate::config::ApiCertificate;
+use crate::core::Core;
+use crate::fleet;
+use crate::pki::{self, ApiCredentials, ApiNames, Authority, PkiError, Renewal};
+use crate::task::Task;
+
+/// The age of an own certificate is looked at this often.
+const LOOK: Duration = Duration::from_secs(60 * 60);
+/// A certificate that cannot be had is asked for again after this time, which doubles each time up to [`LONGEST_PAUSE`]: a fresh
+/// member finds a node that signs within a second.
+const FIRST_PAUSE: Duration = Duration::from_millis(250);
+/// See [`FIRST_PAUSE`].
+const LONGEST_PAUSE: Duration = Duration::from_secs(5 * 60);
+/// Trouble that is over sooner is not worth a line in the log.
+const QUIET: Duration = Duration::from_secs(4);
+/// Files of others are looked at this often: who has replaced them wants to see it.
+const LOOK_AT_GIVEN: Duration = Duration::from_secs(10);
+/// A given certificate that ends within this time is warned of: nobody may have thought of it.
+const WARN_BEFORE_MILLIS: u64 = 14 * 24 * 3600 * 1000;
+/// How often that is said.
+const WARN_EVERY_MILLIS: u64 = 24 * 3600 * 1000;
+
+type Presenting = watch::Sender<Option<ApiCredentials>>;
+
+/// The way in for callers, and what keeps its certificate fresh.
+///
+/// # Errors
+/// When a certificate that the configuration names cannot be used, or none can be made where that is possible.
+pub(crate) async fn entrance(core: &Arc<Core>) -> Result<(Entrance, Option<Task>), PkiError> {
+    let listening = &core.config.api;
+    let Some(tls) = &listening.tls else { return Ok((Entrance::plain(&listening.proxies), None)) };
+    let (presenting, presented) = watch::channel(None);
+    let task = match &tls.certificate {
+        ApiCertificate::Own => {
+            let names = names(core)?;
+            // Whoever can do without others presents something from the first call on.
+            presenting.send_replace(local(core, &names).await?);
+            Task::start(keep_own(core.clone(), names, presenting))
+        }
+        ApiCertificate::Given { certificate, key } => {
+            let files = (certificate.clone(), key.clone());
+            let first = read_given(core, files.clone()).await?;
+            presenting.send_replace(Some(first.1.clone()));
+            Task::start(keep_given(core.clone(), files, first, presenting))
+        }
+    };
+    let entrance = Entrance::encrypted(&listening.proxies, presented, core.env.clock.clone());
+    Ok((entrance.map_err(|error| PkiError::Certificate(error.to_string()))?, Some(task)))
+}
+
+/// What callers may call this node: what is sure to lead here, and what the configuration says.
+fn names(core: &Core) -> Result<ApiNames, PkiError> {
+    let fleet = core.config.fleet.as_ref();
+    let reached = [Some(core.config.listen), fleet.and_then(|fleet| fleet.advertise), fleet.map(|fleet| fleet.listen)];
+    let reached = reached.into_iter().flatten().map(|address| address.ip()).filter(|address| !address.is_unspecified());
+    let host = core.env.network.host_name().filter(|name| pki::is_name(&name.to_lowercase()));
+    let always = ["localhost", "127.0.0.1", "::1"].map(str::to_owned).into_iter();
+    ApiNames::new(
+        always.chain(reached.map(|address| address.to_string())).chain(host).chain(core.config.api.names.clone()),
+    )
+}
+
+/// The present certificate if it will do, or a new one if this node can sign; none: another node has to.
+async fn local(core: &Arc<Core>, names: &ApiNames) -> Result<Option<ApiCredentials>, PkiError> {
+    let (core, names, now) = (core.clone(), names.clone(), core.now());
+    let alone = core.fleet.peers.fabric().is_none();
+    let blocking = core.env.blocking.clone();
+    let work = move || {
+        let (files, entropy) = (core.env.files.as_ref(), core.env.entropy.as_ref());
+        if let Some(present) = pki::load_api(files, &names, now)? {
+            return Ok(Some(present));
+        }
+        let authority = match &core.authority {
+            Some(authority) => authority.clone(),
+            None if !alone => return Ok(None),
+            None => Arc::new(Authority::load(files)?.map_or_else(|| Authority::create(files, entropy, now), Ok)?),
+        };
+        let (key, csr) = pki::api_request()?;
+        let signed = authority.sign_api(&csr, &names, entropy, now)?;
+        pki::install_api(files, &key, &signed, &names, now).map(Some)
+    };
+    blocking.call(work).await.map_err(|error| PkiError::Making(error.to_string()))?
+}
+
+/// Has this node's certificate signed by one that has the authority's key.
+async fn from_others(core: &Arc<Core>, names: &ApiNames) -> Result<ApiCredentials, Problem> {
+    let failed =
+        |why: String| Problem::new(Code::AuthorityUnavailable, "the API's certificate", why, "look at the log");
+    let (key, csr) = core
+        .env
+        .blocking
+        .call(pki::api_request)
+        .await
+        .map_err(|error| failed(error.to_string()))?
+        .map_err(|error| failed(error.to_string()))?;
+    let signed = fleet::sign_api(core, csr, names).await?;
+    let (env, names, now) = (core.env.clone(), names.clone(), core.now());
+    let install = move || pki::install_api(env.files.as_ref(), &key, &signed, &names, now);
+    let installed = core.env.blocking.call(install).await.map_err(|error| failed(error.to_string()))?;
+    installed.map_err(|error| failed(error.to_string()))
+}
+
+/// Renews the certificate in time, for as long as the node runs.
+async fn keep_own(core: Arc<Core>, names: ApiNames, presenting: Presenting) {
+    let mut pause = FIRST_PAUSE;
+    loop {
+        let present = presenting.borrow().as_ref().map(|present| (present.not_before_millis, present.not_after_millis));
+        let good =
+            present.is_some_and(|(from, to)| matches!(pki::renewal(from, to, core.now()), Renewal::NotBefore(_)));
+        if good {
+            sleep(LOOK).await;
+            continue;
+        }
+        let renewed = match local(&core, &names).await {
+            Ok(Some(made)) => Ok(made),
+            Ok(None) => from_others(&core, &names).await,
+            Err(error) => Err(Problem::new(Code::AuthorityUnavailable, "the API's certificate", error.to_string(), "")),
+        };
+        match renewed {
+            Ok(renewed) => {
+                tracing::info!(until = renewed.not_after_millis, "the API has a new certificate");
+                presenting.send_replace(Some(renewed));
+                pause = FIRST_PAUSE;
+            }
+            Err(problem) => {
+                if pause > QUIET {
+                    let answers = present.is_some();
+                    tracing::warn!(code = %problem.code, why = %problem.why, answers, "the API gets no certificate: start a node that has ca.key, or name one in node.tls");
+                }
+                sleep(pause).await;
+                pause = (pause * 2).min(LONGEST_PAUSE);
+            }
+        }
+    }
+}
+
+/// The bytes of both files, to see whether they have changed, and what they are.
+type Read = ((Vec<u8>, Vec<u8>), ApiCredentials);
+
+async fn read_given(core: &Core, (certificate, key): (String, String)) -> Result<Read, PkiError> {
+    let files = core.env.files.clone();
+    let read = move || {
+        let read = |path: &str| {
+            let given = |error: std::io::Error| PkiError::Given { path: path.to_owned(), why: error.to_string() };
+            files.read_given(path).map_err(given)
+        };
+        let bytes = (read(&certificate)?, read(&key)?);
+        let credentials = ApiCredentials::read(&bytes.0, &bytes.1);
+        let credentials = credentials.map_err(|why| PkiError::Given { path: certificate.clone(), why })?;
+        Ok((bytes, credentials))
+    };
+    core.env.blocking.call(read).await.map_err(|error| PkiError::Making(error.to_string()))?
+}
+
+/// Presents what somebody else puts into the files, for as long as the node runs.
+async fn keep_given(core: Arc<Core>, files: (String, String), first: Read, presenting: Presenting) {
+    let (mut known, mut present) = first;
+    let (mut trouble, mut warned) = (String::new(), 0);
+    loop {
+        let now = core.now();
+        if now + WARN_BEFORE_MILLIS > present.not_after_millis && now >= warned + WARN_EVERY_MILLIS {
+            warned = now;
+            let until = skein_protocol::shown::time(present.not_after_millis);
+            tracing::warn!(file = %files.0, %until, "the API's certificate ends soon, or has ended: replace the file");
+        }
+        sleep(LOOK_AT_GIVEN).await;
+        match read_given(&core, files.clone()).await {
+            Ok((bytes, _)) if bytes == known => trouble.clear(),
+            Ok((bytes, read)) => {
+                tracing::info!(file = %files.0, until = read.not_after_millis, "the API has a new certificate");
+                (known, present) = (bytes, read.clone());
+                presenting.send_replace(Some(read));
+                trouble.clear();
+            }
+            // Perhaps one of the two files is replaced just now; the earlier certificate stays.
+            Err(error) if error.to_string() != trouble => {
+                trouble = error.to_string();
+                tracing::warn!(%error, "the API keeps its earlier certificate");
+            }
+            Err(_) => {}
+        }
+    }
+}

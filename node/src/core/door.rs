@@ -1,0 +1,53 @@
+//! The way from other parts of the node to its actors.
+
+use std::fmt;
+use std::sync::Arc;
+
+use skein_protocol::fleet::load::PeerLoad;
+use skein_protocol::ledger::entry::Fence;
+use tokio::sync::oneshot;
+
+/// The messages that the supervisor takes from outside the actors. A supervisor that has stopped drops them.
+pub(crate) trait SupervisorMailbox: Send + Sync {
+    fn steal(&self, thief: PeerLoad, reply: oneshot::Sender<Gift>);
+    fn wake(&self);
+}
+
+/// The way to the actors; without any, nothing happens.
+#[derive(Clone, Default)]
+pub(crate) struct Door(Option<Arc<dyn SupervisorMailbox>>);
+
+impl fmt::Debug for Door {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Door")
+    }
+}
+
+/// What is given to a node that asks for work.
+#[derive(Debug, Default)]
+pub(crate) struct Gift {
+    /// Whole migrations: the ledger must say so yet.
+    pub(crate) whole: Vec<Fence>,
+    /// Batches that are being handed over.
+    pub(crate) lent: u32,
+}
+
+impl Door {
+    pub(crate) fn new(supervisor: impl SupervisorMailbox + 'static) -> Self {
+        Self(Some(Arc::new(supervisor)))
+    }
+
+    /// What may be given to `thief`; nothing when the actors do not run.
+    pub(crate) async fn steal(&self, thief: PeerLoad) -> Option<Gift> {
+        let (reply, replied) = oneshot::channel();
+        self.0.as_ref()?.steal(thief, reply);
+        replied.await.ok()
+    }
+
+    /// Makes the dispatcher look for work again.
+    pub(crate) fn wake(&self) {
+        if let Some(supervisor) = &self.0 {
+            supervisor.wake();
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! What gossip says of the other nodes.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::{Mutex, PoisonError};
+
+use skein_protocol::fleet::load::PeerLoad;
+use skein_protocol::ids::NodeId;
+use tokio::sync::mpsc;
+
+/// Messages that wait to be taken; more are dropped, gossip comes again.
+const INBOX: usize = 256;
+
+/// Where gossip of others comes in.
+pub(crate) type Inbox = mpsc::Receiver<(SocketAddr, Vec<u8>)>;
+
+/// Makes the two ends of an inbox.
+pub(crate) fn inbox() -> (mpsc::Sender<(SocketAddr, Vec<u8>)>, Inbox) {
+    mpsc::channel(INBOX)
+}
+
+/// What is heard of a node.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Said {
+    /// Where it is.
+    pub(crate) address: SocketAddr,
+    /// What it has and has room for.
+    pub(crate) load: Option<PeerLoad>,
+    /// It is about to leave.
+    pub(crate) leaving: bool,
+    /// It can sign certificates.
+    pub(crate) signer: bool,
+}
+
+/// What this node hears.
+pub(crate) struct Gossip {
+    inbox: Mutex<Option<Inbox>>,
+    heard: Mutex<BTreeMap<NodeId, Said>>,
+}
+
+impl Gossip {
+    pub(crate) fn new(inbox: Inbox) -> Self {
+        Self { inbox: Mutex::new(Some(inbox)), heard: Mutex::default() }
+    }
+
+    /// The inbox, for the one task that reads it.
+    pub(crate) fn take_inbox(&self) -> Option<Inbox> {
+        self.inbox.lock().unwrap_or_else(PoisonError::into_inner).take()
+    }
+
+    pub(crate) fn set_live(&self, live: BTreeMap<NodeId, Said>) {
+        *self.heard.lock().unwrap_or_else(PoisonError::into_inner) = live;
+    }
+
+    /// The nodes that seem to live, this one included.
+    pub(crate) fn live(&self) -> BTreeMap<NodeId, Said> {
+        self.heard.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// What was heard of a node.
+    pub(crate) fn said(&self, node: NodeId) -> Option<Said> {
+        self.heard.lock().unwrap_or_else(PoisonError::into_inner).get(&node).cloned()
+    }
+
+    /// Whether a node said that it leaves.
+    pub(crate) fn is_leaving(&self, node: NodeId) -> bool {
+        self.said(node).is_some_and(|said| said.leaving)
+    }
+}

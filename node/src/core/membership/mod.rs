@@ -1,0 +1,88 @@
+//! What a node knows of its fleet, in memory. The tasks of `fleet` keep it current; only the ledger has authority.
+
+pub(crate) mod gossip;
+pub(crate) mod guests;
+pub(crate) mod heard;
+pub(crate) mod history;
+pub(crate) mod session;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use skein_protocol::fleet::load::PeerLoad;
+use skein_protocol::ids::NodeId;
+use tokio::sync::watch;
+
+use super::Core;
+use crate::config::FleetConfig;
+use crate::ledger::Peers;
+use gossip::Gossip;
+use guests::Guests;
+use heard::Heard;
+use history::History;
+use session::Session;
+
+/// A node's part in the fleet.
+pub(crate) struct Fleet {
+    pub(crate) node: NodeId,
+    pub(crate) config: FleetConfig,
+    pub(crate) peers: Arc<Peers>,
+    pub(crate) session: Session,
+    pub(crate) gossip: Gossip,
+    pub(crate) heard: Heard,
+    pub(crate) guests: Guests,
+    /// How busy the nodes were.
+    pub(crate) history: History,
+    /// What this node has and what it has room for, as its dispatcher said last.
+    pub(crate) load: watch::Sender<PeerLoad>,
+    /// This node is leaving: it begins nothing more.
+    leaving: AtomicBool,
+}
+
+impl Fleet {
+    /// Of a node that has opened nothing yet. `inbox` brings gossip.
+    pub(crate) fn new(
+        node: NodeId,
+        config: FleetConfig,
+        peers: Arc<Peers>,
+        inbox: gossip::Inbox,
+        slots: usize,
+    ) -> Self {
+        let alone = peers.fabric().is_none();
+        let slots = u32::try_from(slots).unwrap_or(u32::MAX);
+        let load = PeerLoad { node, slots, free: slots, ..PeerLoad::default() };
+        Self {
+            node,
+            session: Session::new(alone, config.session_millis),
+            gossip: Gossip::new(inbox),
+            heard: Heard::default(),
+            guests: Guests::default(),
+            history: History::default(),
+            load: watch::Sender::new(load),
+            leaving: AtomicBool::new(false),
+            config,
+            peers,
+        }
+    }
+
+    /// Whether this node may act: it has a session, and nobody can have taken its place meanwhile.
+    pub(crate) fn may_act(&self, monotonic: Duration) -> bool {
+        self.session.may_act(monotonic)
+    }
+
+    /// Begins nothing more.
+    pub(crate) fn leave(&self) {
+        self.leaving.store(true, Ordering::Release);
+    }
+
+    /// Whether this node is on its way out.
+    pub(crate) fn is_leaving(&self) -> bool {
+        self.leaving.load(Ordering::Acquire)
+    }
+
+    /// Whether this node shall own nothing: it is leaving, or a person said so.
+    pub(crate) fn is_draining(&self, core: &Core) -> bool {
+        self.is_leaving() || core.ledger.read(|state| state.member(self.node).is_some_and(|member| member.draining))
+    }
+}

@@ -1,0 +1,21 @@
+//! What a node needs of its machine, as traits: time, randomness, disk, sockets.
+
+mod blocking;
+mod clock;
+mod disk;
+mod entropy;
+pub(crate) mod files;
+mod log;
+mod network;
+mod outbound;
+mod wall_time;
+
+pub use blocking::{Blocking, BlockingError, Work};
+pub use clock::Clock;
+pub use disk::LedgerDisk;
+pub use entropy::Entropy;
+pub use files::{FileMode, MAX_NODE_FILE_BYTES, NodeFiles};
+pub use log::{LogLines, NoLog};
+pub use network::{ByteStream, HttpListener, Network, StreamListener};
+pub use outbound::{MAX_OUTBOUND_ANSWER_BYTES, Outbound, OutboundAnswer, OutboundCall, OutboundError};
+pub(crate) use wall_time::WallTime;

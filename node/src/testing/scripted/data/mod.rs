@@ -1,0 +1,5 @@
+//! The rows of scripted tables, and what rules make of them.
+
+pub(crate) mod cells;
+pub(crate) mod recipe;
+pub(crate) mod rows;

@@ -1,0 +1,103 @@
+//! Several machines in one process whose nodes are one fleet.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use skein_node::config::{Config, FleetConfig};
+use skein_node::env::Env;
+use skein_node::fleet::PEERS_FILE;
+use skein_node::founding;
+use skein_node::host::FileMode;
+use skein_node::ledger::Boot;
+use skein_node::pki::{self, JoinToken};
+use skein_node::testing::memory::{MemoryFabric, MemoryHost};
+use skein_node::testing::scripted::{ScriptedPlane, VirtualClock, World, connections};
+use skein_protocol::ledger::Standing;
+use skein_protocol::rpc::peer::{JoinRequest, Joined, Signed};
+use skein_protocol::wire::{self, Kind};
+
+use super::site::{DAWN, Ground, LONG, Site};
+
+/// Joining takes an entry of the ledger.
+const JOIN_DEADLINE: Duration = Duration::from_secs(30);
+/// A session this short is over soon after a crash.
+const SESSION_MILLIS: u64 = 2_000;
+
+/// A fleet.
+pub(crate) struct Company {
+    pub(crate) world: World,
+    pub(crate) hosts: Vec<MemoryHost>,
+    /// The nodes that run.
+    pub(crate) sites: Vec<Site>,
+}
+
+fn at(number: usize) -> SocketAddr {
+    format!("10.0.0.{}:7401", number + 1).parse().unwrap()
+}
+
+impl Company {
+    /// So many nodes; all of them vote.
+    pub(crate) async fn of(many: usize) -> Self {
+        let (fabric, world) = (MemoryFabric::new(1), World::new(1));
+        let mut company = Self { world, hosts: Vec::new(), sites: Vec::new() };
+        for number in 0..many {
+            let host = MemoryHost { fabric: fabric.clone(), ..MemoryHost::new(number as u64 + 1) };
+            let fleet = FleetConfig {
+                listen: at(number),
+                voters: many,
+                session_millis: SESSION_MILLIS,
+                stable_millis: SESSION_MILLIS,
+                ..FleetConfig::default()
+            };
+            let config = Config { connections: connections(), fleet: Some(fleet), ..Config::for_tests() };
+            let plane = Arc::new(ScriptedPlane::new(company.world.clone()));
+            let wall = company.sites.first().map_or(DAWN, |site| site.clock.wall_millis());
+            let env = Env { clock: Arc::new(VirtualClock::starting_at(wall)), ..host.env(plane) };
+            match company.sites.first() {
+                None => drop(founding::found(&env, 60 * 60 * 1000).unwrap()),
+                Some(founder) => {
+                    let token = founder.post("/v1/fleet/tokens", "{}").await["token"].as_str().unwrap().to_owned();
+                    join(&env, &fabric, at(number), &token).await;
+                }
+            }
+            let ground = Ground { host: host.clone(), world: company.world.clone(), config };
+            company.sites.push(ground.start_in(env).await.unwrap());
+            company.hosts.push(host);
+            for site in &company.sites {
+                let active = move |state: &skein_protocol::ledger::State| {
+                    state.members().values().filter(|member| member.standing == Standing::Active).count() == number + 1
+                };
+                site.until("all are there", active).await;
+            }
+        }
+        let all_vote = async {
+            while company.sites[0].node.voters().len() < many {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+            }
+        };
+        tokio::time::timeout(LONG, all_vote).await.expect("all nodes vote at some time");
+        company
+    }
+
+    /// A machine loses its power; its node is none of the sites any more.
+    pub(crate) fn crash(&mut self, number: usize) {
+        self.hosts.remove(number).storage.crash();
+        drop(self.sites.remove(number));
+    }
+}
+
+/// Lets a machine into the fleet of the first one.
+async fn join(env: &Env, fabric: &MemoryFabric, from: SocketAddr, token: &str) {
+    let (token, files) = (token.parse::<JoinToken>().unwrap(), env.files.as_ref());
+    let boot = Boot::identify(env).unwrap();
+    let csr = pki::prepare_key(files).unwrap().request().unwrap();
+    let request = JoinRequest { secret: token.secret, node: boot.node, csr, address: from.to_string() };
+    let frame = wire::encode(Kind::Join, &request).unwrap();
+    let answer = fabric.call_as_stranger(from, at(0), frame, JOIN_DEADLINE).await.unwrap();
+    let joined: Joined = wire::decode(Kind::Answer, &answer).unwrap();
+    files.write(PEERS_FILE, format!("{}\n", at(0)).as_bytes(), FileMode::Shared).unwrap();
+    let boot = boot.join(env).unwrap();
+    let signed = Signed { chain: joined.chain, ca: joined.ca };
+    pki::install(files, &signed, boot.node, env.clock.wall_millis()).unwrap();
+}

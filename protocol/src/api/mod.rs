@@ -1,0 +1,158 @@
+//! The HTTP API's types: what the command line, the console and other programs send and get. JSON, camelCase.
+//!
+//! Holds: requests, answers, pages, problem documents. Not here: routes and handlers (the node).
+
+mod access;
+mod actions;
+mod approvals;
+mod audit;
+mod bulk;
+mod connections;
+mod events;
+mod fleet;
+mod listing;
+mod logs;
+mod migrations;
+mod policies;
+mod quarantine;
+mod reports;
+mod views;
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::ids::NodeId;
+use crate::ledger::migration::Phase;
+use crate::policy::PolicyError;
+use crate::problem::Code;
+pub use access::{
+    AccessTokenRequest, AccessTokenRow, AccessTokenState, IssuedAccessToken, MAX_ACCESS_TOKEN_SECONDS, RevokeQuery,
+    WhoAmI,
+};
+pub use actions::{Action, ActionAnswer, ActionRequest, DecisionRequest, PlanDecision, RefusedAction};
+pub use approvals::{ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApproval};
+pub use audit::{AuditFilter, AuditHeadQuery, AuditPage};
+pub use bulk::{BulkAction, MAX_REFUSALS, Preview, PreviewRequest, Refusals, SHOWN_DATASETS, Seen};
+pub use connections::{ConnectionRow, SourceTable, TableFilter};
+pub use events::{
+    EVENT_STREAM, Event, EventFilter, EventKind, EventMigration, EventPage, GAP_EVENT, Gap, LAST_EVENT_ID,
+    SHOWN_MIGRATIONS, Transfer, TransferCause,
+};
+pub use fleet::history::{FleetHistory, HistoryQuery, HistorySpan, NodeUsage, Usage};
+pub use fleet::{
+    DEFAULT_TOKEN_SECONDS, Digest, DrainRequest, FleetView, JoinToken, MAX_TOKEN_SECONDS, NodeDetail, NodeRole,
+    NodeRow, RemoveQuery, RevokedToken, TokenRequest, TokenRow,
+};
+pub use listing::{
+    Facet, FacetName, FacetValue, Facets, Filter, ListState, MAX_FACET_VALUES, MAX_WORDS, NotASort, Sort, SortKey,
+    encoded, join_values, split_values,
+};
+pub use logs::{DEFAULT_LOG_LINES, LogQuery, MAX_LOG_LINES, MigrationLog, NodeLogLine, SilentNode};
+pub use migrations::{BatchRow, MigrationDetail, MigrationRow, OutsiderProof, ReaderHint, Report};
+pub use policies::{
+    ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, PlanLine, PlanTotals, PlannedDataset, PolicyDetail,
+    PolicyFilter, PolicyRow,
+};
+pub use quarantine::{
+    CauseRow, EvidenceBlob, FailedBatch, QuarantineFilter, QuarantineRequest, QuarantineRow, SHOWN_BATCHES,
+    SHOWN_HISTORY,
+};
+pub use reports::{
+    CheckedTables, DatasetLine, Durations, Ends, Failures, Moved, NulledValues, OverTime, PolicyTotals, Proofs,
+    RemovedRows, ReportQuery, Summary, Totals,
+};
+pub use views::{MAX_VIEW_NAME_CHARS, MAX_VIEW_QUERY_CHARS, ViewRequest, ViewRow};
+
+/// On every GET: with `true` the node asks the leader first, and answers with everything that was recorded before the call.
+pub const CURRENT_PARAMETER: &str = "current";
+/// On every answer to a GET: index of the last entry that the answering node had applied.
+pub const APPLIED_INDEX_HEADER: &str = "skein-applied-index";
+/// On every answer to a GET: milliseconds since the answering node last knew that it was up to date.
+pub const AGE_HEADER: &str = "skein-age-millis";
+
+/// Migrations on a page of a list, unless asked otherwise.
+pub const DEFAULT_PAGE: u32 = 100;
+/// Most migrations on a page: keeps an answer under a few megabytes.
+pub const MAX_PAGE: u32 = 1000;
+
+/// An error answer (RFC 9457, `application/problem+json`).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ProblemDocument {
+    /// Names the page that explains the code.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// What failed.
+    pub title: String,
+    /// HTTP status.
+    pub status: u16,
+    /// Stable code.
+    pub code: Code,
+    /// Why.
+    pub detail: String,
+    /// What to do next.
+    pub next: String,
+    /// The dataset that it concerns.
+    pub dataset: Option<String>,
+    /// Every error of a policy document.
+    #[serde(default)]
+    pub errors: Vec<PolicyError>,
+}
+
+/// A page of a list.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Page<T> {
+    /// The items.
+    pub items: Vec<T>,
+    /// How many there are with this filter, on all pages.
+    pub total: u64,
+    /// Ask for the next page with it; absent on the last.
+    pub next: Option<String>,
+}
+
+/// A node at a glance.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Status {
+    /// The node.
+    pub node: NodeId,
+    /// Its version.
+    pub version: String,
+    /// Milliseconds since it started.
+    pub up_millis: u64,
+    /// Index of the last applied entry.
+    pub applied_index: u64,
+    /// Batches and final work that it runs at once.
+    pub slots: u32,
+    /// Those in use.
+    pub slots_busy: u32,
+    /// Policies.
+    pub policies: u32,
+    /// Migrations by phase (of the policy asked for, or all), superseded ones left out.
+    pub phases: BTreeMap<Phase, u32>,
+    /// Batches that are done and all batches of those migrations.
+    pub batches_done: u64,
+    /// All batches.
+    pub batches: u64,
+    /// Rows by the footers.
+    pub rows_planned: u64,
+    /// Rows read.
+    pub rows_in: u64,
+    /// Rows removed by rules.
+    pub rows_removed: u64,
+    /// Rows written.
+    pub rows_out: u64,
+    /// Bytes of the sources.
+    pub bytes_planned: u64,
+    /// Bytes written.
+    pub bytes_out: u64,
+    /// Estimated seconds until all that waits for nobody is through; absent when nothing is left or nobody works.
+    #[serde(default)]
+    pub ends_in_seconds: Option<u64>,
+    /// What is wrong with the fleet, or keeps batches from their end, and what helps; absent when all is well.
+    #[serde(default)]
+    pub trouble: Option<String>,
+}

@@ -1,0 +1,342 @@
+//! Connections: where data lives. They belong to a node's configuration; policies only name them.
+//!
+//! Holds: the configuration types. Not here: opening anything (the engine), secrets' values (references only:
+//! `${env:NAME}`, `${file:PATH}` are resolved by the binary when it reads its configuration).
+
+mod hive_version;
+mod hiveserver2;
+mod location;
+mod metastore;
+mod writer_zone;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::ids::ConnectionName;
+use crate::outgoing::{Unfit, destination};
+use crate::secret::Secret;
+use crate::zone::Zone;
+pub use hive_version::{HiveVersion, NotAHiveVersion};
+pub use hiveserver2::{HiveServer2, LegacyEngine, ServerAuthentication, Transport};
+pub use location::{in_store, is_object, published};
+pub use metastore::{
+    Authentication, HiveCatalog, HiveMetastore, MetastoreAddress, MetastoreService, NotAnAddress, Wrong,
+};
+pub use writer_zone::{WriterZones, ZoneOfTables};
+
+/// All connections of a node, by name.
+pub type Connections = BTreeMap<ConnectionName, Connection>;
+
+/// One connection.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", tag = "kind", deny_unknown_fields)]
+#[expect(clippy::large_enum_variant, reason = "a node has a handful of them, and they are not moved about")]
+pub enum Connection {
+    /// A legacy warehouse as folders of files in Hive's layout.
+    HiveFiles(HiveFiles),
+    /// A legacy warehouse of which a Hive Metastore knows.
+    HiveMetastore(HiveMetastore),
+    /// An Iceberg catalog with its warehouse.
+    Iceberg(IcebergTarget),
+    /// The legacy engine itself, which is asked what its tables hold.
+    #[serde(rename = "hiveserver2")]
+    HiveServer2(HiveServer2),
+}
+
+/// A folder of databases (`NAME.db/`), tables and partitions (`key=value/`).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct HiveFiles {
+    /// The warehouse folder: absolute, or in an object store (`s3://bucket/prefix`).
+    pub warehouse: String,
+    /// A table description file (JSON); locations in it are relative to its own folder.
+    #[serde(default)]
+    pub description: Option<String>,
+    /// Folders under which every table's location must lie after links are resolved; by default the warehouse alone.
+    #[serde(default)]
+    pub allowed_roots: Vec<String>,
+    /// How the object stores are reached that the warehouse, the description or the roots lie in.
+    #[serde(default, skip_serializing_if = "StorageOptions::is_empty")]
+    pub storage: StorageOptions,
+    /// The time zone of Hive's machines, for files that do not name their writer's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub writer_time_zone: Option<Zone>,
+    /// Tables that were written in another zone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub writer_time_zones: Vec<ZoneOfTables>,
+    /// The version of Hive by whose rules text and ORC are read: they differ for times, decimals, bytes, JSON and
+    /// renamed columns.
+    #[serde(default, skip_serializing_if = "HiveVersion::is_any")]
+    pub hive_version: HiveVersion,
+}
+
+impl HiveFiles {
+    /// A warehouse folder without anything else.
+    #[must_use]
+    pub fn at(warehouse: impl Into<String>) -> Self {
+        Self {
+            warehouse: warehouse.into(),
+            description: None,
+            allowed_roots: Vec::new(),
+            storage: StorageOptions::new(),
+            writer_time_zone: None,
+            writer_time_zones: Vec::new(),
+            hive_version: HiveVersion::Any,
+        }
+    }
+
+    /// In which time zones its files were written.
+    #[must_use]
+    pub fn writer_zones(&self) -> WriterZones<'_> {
+        WriterZones::new(self.writer_time_zone.as_ref(), &self.writer_time_zones)
+    }
+}
+
+/// An Iceberg catalog and the place where its tables are written: a target, or a source. Exactly one catalog is named.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct IcebergTarget {
+    /// SQL catalog on SQLite: its file, absolute; created when it does not exist.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub catalog_file: Option<String>,
+    /// REST catalog.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rest: Option<RestCatalog>,
+    /// SQL catalog on PostgreSQL.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub postgres: Option<PostgresCatalog>,
+    /// Hive Metastore.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hive: Option<HiveCatalog>,
+    /// The catalog's name in an SQL catalog (readers must use the same).
+    #[serde(default = "default_catalog_name")]
+    pub catalog_name: String,
+    /// Where tables are written: an absolute folder, or `s3://bucket/prefix` (`gs:`, `az:`, `abfss:` likewise).
+    pub warehouse: String,
+    /// Folders under which every file of a table must lie that is read as a source, links resolved; by default the warehouse alone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub allowed_roots: Vec<String>,
+    /// How the object stores of the warehouse and the roots are reached.
+    #[serde(default, skip_serializing_if = "StorageOptions::is_empty")]
+    pub storage: StorageOptions,
+}
+
+/// Options of an object store, as the crate `object_store` names them: `aws_endpoint`, `aws_access_key_id`,
+/// `aws_secret_access_key`, `aws_region`, `aws_allow_http`, `azure_storage_account_name`, `google_service_account`, ….
+pub type StorageOptions = BTreeMap<String, Secret>;
+
+/// An Iceberg REST catalog.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct RestCatalog {
+    /// Where it listens, without `/v1`.
+    pub uri: String,
+    /// The warehouse that the catalog is asked for; what that is, is the catalog's matter.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warehouse: Option<String>,
+    /// `client:secret`, exchanged for a token (OAuth2 client credentials).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub credential: Option<Secret>,
+    /// A token, used as it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token: Option<Secret>,
+    /// The scope that is asked for with the credential.
+    #[serde(default = "default_scope")]
+    pub scope: String,
+    /// Where tokens are given out; by default the catalog's own `/v1/oauth/tokens`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub oauth2_uri: Option<String>,
+    /// PEM file of authorities that are trusted besides the system's, absolute.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_file: Option<String>,
+    /// Whether the catalog gives out the credentials for the warehouse, for one table each and for a while.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub vended_credentials: bool,
+}
+
+/// An Iceberg SQL catalog on PostgreSQL, with the tables that pyiceberg's and iceberg-rust's have.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct PostgresCatalog {
+    /// The connection, `postgresql://user:password@host:5432/database?sslmode=require`.
+    pub url: Secret,
+    /// PEM file of authorities that are trusted besides the system's, absolute.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_file: Option<String>,
+}
+
+/// The one catalog that a target connection names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum IcebergCatalog<'a> {
+    /// SQL on SQLite: the file.
+    Sqlite(&'a str),
+    /// REST.
+    Rest(&'a RestCatalog),
+    /// SQL on PostgreSQL.
+    Postgres(&'a PostgresCatalog),
+    /// Hive Metastore.
+    Hive(&'a HiveCatalog),
+}
+
+impl IcebergTarget {
+    /// A target in an SQLite catalog with a folder.
+    #[must_use]
+    pub fn sqlite(catalog_file: impl Into<String>, warehouse: impl Into<String>) -> Self {
+        Self {
+            catalog_file: Some(catalog_file.into()),
+            rest: None,
+            postgres: None,
+            hive: None,
+            catalog_name: default_catalog_name(),
+            warehouse: warehouse.into(),
+            allowed_roots: Vec::new(),
+            storage: StorageOptions::new(),
+        }
+    }
+
+    /// The catalog; none when none or more than one is named, which no checked configuration does.
+    #[must_use]
+    pub fn catalog(&self) -> Option<IcebergCatalog<'_>> {
+        match (&self.catalog_file, &self.rest, &self.postgres, &self.hive) {
+            (Some(file), None, None, None) => Some(IcebergCatalog::Sqlite(file)),
+            (None, Some(rest), None, None) => Some(IcebergCatalog::Rest(rest)),
+            (None, None, Some(postgres), None) => Some(IcebergCatalog::Postgres(postgres)),
+            (None, None, None, Some(hive)) => Some(IcebergCatalog::Hive(hive)),
+            _ => None,
+        }
+    }
+}
+
+/// What the address of a store in S3 is called among its options.
+pub const ENDPOINTS: [&str; 4] = ["aws_endpoint", "aws_endpoint_url", "endpoint", "endpoint_url"];
+
+fn default_scope() -> String {
+    "catalog".to_owned()
+}
+
+fn default_catalog_name() -> String {
+    "skein".to_owned()
+}
+
+impl Connection {
+    /// Places that it reads or writes with keys of its own. A warehouse whose catalog gives out credentials is none of them: it is
+    /// reached table by table.
+    #[must_use]
+    pub fn places(&self) -> Vec<String> {
+        match self {
+            Self::HiveFiles(hive) => {
+                std::iter::once(&hive.warehouse).chain(&hive.description).chain(&hive.allowed_roots).cloned().collect()
+            }
+            Self::HiveMetastore(metastore) => metastore.allowed_roots.clone(),
+            Self::Iceberg(iceberg) => {
+                let vended = iceberg.rest.as_ref().is_some_and(|rest| rest.vended_credentials);
+                let warehouse = (!vended).then_some(&iceberg.warehouse);
+                warehouse.into_iter().chain(&iceberg.allowed_roots).cloned().collect()
+            }
+            Self::HiveServer2(_) => Vec::new(),
+        }
+    }
+
+    /// Roots of the object stores of its [`Connection::places`] (`s3://bucket`), and how they are reached.
+    #[must_use]
+    pub fn stores(&self) -> (BTreeSet<String>, &StorageOptions) {
+        let places = self.places();
+        (places.iter().filter_map(|place| Some(in_store(place)?.0)).collect(), self.storage())
+    }
+
+    /// The address of its store, where the connection itself says it and it is no cloud's own.
+    #[must_use]
+    pub fn store_endpoint(&self) -> Option<&str> {
+        let is_endpoint = |name: &str| ENDPOINTS.contains(&name.to_ascii_lowercase().as_str());
+        self.storage().iter().find(|(name, _)| is_endpoint(name)).map(|(_, value)| value.expose())
+    }
+
+    /// How its object stores are reached.
+    #[must_use]
+    pub fn storage(&self) -> &StorageOptions {
+        static NONE: StorageOptions = StorageOptions::new();
+        match self {
+            Self::HiveFiles(hive) => &hive.storage,
+            Self::HiveMetastore(metastore) => &metastore.storage,
+            Self::Iceberg(iceberg) => &iceberg.storage,
+            Self::HiveServer2(_) => &NONE,
+        }
+    }
+
+    /// Everything that is wrong with the addresses of web services that it names, each with its key.
+    #[must_use]
+    pub fn unfit_addresses(&self) -> Vec<(String, Unfit)> {
+        const SPOKEN: [&str; 2] = ["http", "https"];
+        let storage = self.storage();
+        // Where a cloud gives out credentials is an address that nothing else may have.
+        let is_service = |name: &str| {
+            name.contains("endpoint") && !["metadata", "msi", "identity"].iter().any(|of| name.contains(of))
+        };
+        let stores = storage.iter().filter(|(name, _)| is_service(&name.to_ascii_lowercase()));
+        let stores = stores.map(|(name, value)| (format!("storage.{name}"), value.expose()));
+        let rest = match self {
+            Self::Iceberg(IcebergTarget { rest: Some(rest), .. }) => Some(rest),
+            _ => None,
+        };
+        let catalog = rest.map(|rest| ("rest.uri".to_owned(), rest.uri.as_str()));
+        let tokens = rest.and_then(|rest| Some(("rest.oauth2Uri".to_owned(), rest.oauth2_uri.as_deref()?)));
+        let all = stores.chain(catalog).chain(tokens);
+        let unfit = all.filter_map(|(key, address)| Some((key, destination(address, &SPOKEN).err()?)));
+        let engine = match self {
+            Self::HiveServer2(server) => server.destination().err().map(|unfit| ("address".to_owned(), unfit)),
+            _ => None,
+        };
+        unfit.chain(engine).collect()
+    }
+
+    /// The texts in it that nobody may see.
+    #[must_use]
+    pub fn secrets<'a>(&'a self) -> Vec<&'a str> {
+        let storage = self.storage();
+        let is_secret =
+            |name: &str| ["key", "secret", "token", "password", "credential", "sas"].iter().any(|of| name.contains(of));
+        let stores = storage.iter().filter(|(name, _)| is_secret(&name.to_ascii_lowercase())).map(|(_, value)| value);
+        if let Self::HiveServer2(server) = self {
+            return server.password.iter().map(Secret::expose).collect();
+        }
+        let Self::Iceberg(IcebergTarget { rest, postgres, .. }) = self else {
+            return stores.map(Secret::expose).collect();
+        };
+        let rest = rest.iter().flat_map(|rest| [&rest.token, &rest.credential]).flatten();
+        let whole = stores.chain(rest).chain(postgres.iter().map(|postgres| &postgres.url)).map(Secret::expose);
+        // `client:secret`, and `…//user:password@host`: the part that is worth hiding may stand alone.
+        let part = |text: &'a str| {
+            let user =
+                text.split_once("://").map_or(text, |(_, rest)| rest.rsplit_once('@').map_or("", |(user, _)| user));
+            user.split_once(':').map(|(_, secret)| secret)
+        };
+        whole.flat_map(|text| [Some(text), part(text)]).flatten().collect()
+    }
+
+    /// The kind as the configuration names it.
+    #[must_use]
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::HiveFiles(_) => "hive-files",
+            Self::HiveMetastore(_) => "hive-metastore",
+            Self::Iceberg(_) => "iceberg",
+            Self::HiveServer2(_) => "hiveserver2",
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_connection_names_every_store_that_it_reads() {
+        let mut hive = HiveFiles::at("s3a://legacy/warehouse");
+        hive.allowed_roots = vec!["s3://legacy/warehouse".to_owned(), "gs://other".to_owned(), "/srv".to_owned()];
+        let connection = Connection::HiveFiles(hive);
+        let (roots, _) = connection.stores();
+        assert_eq!(roots.into_iter().collect::<Vec<_>>(), ["gs://other", "s3://legacy"]);
+    }
+}

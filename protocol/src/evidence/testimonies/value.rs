@@ -1,0 +1,276 @@
+//! Least and greatest values: one form for what batches find and for what engines print.
+//!
+//! In: values, or the texts that SQL engines print them as. Out: an order, and one text for each value.
+
+use std::cmp::Ordering;
+use std::fmt;
+
+use crate::types::DataType;
+
+/// Characters of a text that are compared and shown; what is cut is cut on both sides.
+pub const MAX_SHOWN: usize = 256;
+/// Most digits of decimals that are added up: ten thousand million of them fit into 38.
+const MAX_SUMMED_DIGITS: u8 = 28;
+const MICROS_A_DAY: i64 = 86_400_000_000;
+
+/// A value that has an order.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Value {
+    /// A whole number, or a decimal without its point.
+    Number {
+        /// All digits.
+        unscaled: i128,
+        /// How many of them are behind the point.
+        scale: u8,
+    },
+    /// A `float`.
+    Single(f32),
+    /// A `double`.
+    Double(f64),
+    /// Days since 1970-01-01.
+    Date(i64),
+    /// Microseconds since 1970-01-01 00:00.
+    Time(i64),
+    /// A text, cut after [`MAX_SHOWN`] characters.
+    Text(String),
+}
+
+/// Whether least and greatest value of such columns are compared.
+#[must_use]
+pub fn has_bounds(kind: &DataType) -> bool {
+    kind.is_primitive() && !matches!(kind, DataType::Boolean | DataType::Binary)
+}
+
+/// Whether values of such columns are added up: without rounding, and without passing 38 digits.
+#[must_use]
+pub fn has_sum(kind: &DataType) -> bool {
+    match kind {
+        DataType::TinyInt | DataType::SmallInt | DataType::Int | DataType::BigInt => true,
+        DataType::Decimal { precision, .. } => *precision <= MAX_SUMMED_DIGITS,
+        _ => false,
+    }
+}
+
+/// The digits behind the point of a number's type.
+#[must_use]
+pub fn scale_of(kind: &DataType) -> u8 {
+    if let DataType::Decimal { scale, .. } = kind { *scale } else { 0 }
+}
+
+impl Value {
+    /// A text, cut.
+    #[must_use]
+    pub fn text(text: &str) -> Self {
+        let end = text.char_indices().nth(MAX_SHOWN).map_or(text.len(), |(at, _)| at);
+        Self::Text(text[..end].to_owned())
+    }
+
+    /// Reads what an engine prints for a value of this type; none if it is none.
+    #[must_use]
+    pub fn read(kind: &DataType, text: &str) -> Option<Self> {
+        Some(match kind {
+            DataType::TinyInt | DataType::SmallInt | DataType::Int | DataType::BigInt | DataType::Decimal { .. } => {
+                let scale = scale_of(kind);
+                Self::Number { unscaled: unscaled(text, scale)?, scale }
+            }
+            DataType::Float => Self::Single(text.parse().ok()?),
+            DataType::Double => Self::Double(text.parse().ok()?),
+            DataType::Date => Self::Date(date(text)?),
+            DataType::Timestamp | DataType::TimestampTz => {
+                let (day, time) = text.split_once([' ', 'T']).unwrap_or((text, "00:00:00"));
+                Self::Time(date(day)?.checked_mul(MICROS_A_DAY)?.checked_add(micros(time)?)?)
+            }
+            DataType::String | DataType::Char { .. } | DataType::Varchar { .. } => Self::text(text),
+            DataType::Boolean | DataType::Binary | DataType::Array(_) | DataType::Map(..) | DataType::Struct(_) => {
+                return None;
+            }
+        })
+    }
+
+    /// The order of two values of one type. Zeros are equal; texts are compared by their bytes.
+    #[must_use]
+    pub fn order(&self, other: &Self) -> Ordering {
+        match (self, other) {
+            (Self::Number { unscaled: one, .. }, Self::Number { unscaled: other, .. }) => one.cmp(other),
+            (Self::Single(one), Self::Single(other)) => one.partial_cmp(other).unwrap_or(Ordering::Equal),
+            (Self::Double(one), Self::Double(other)) => one.partial_cmp(other).unwrap_or(Ordering::Equal),
+            (Self::Date(one), Self::Date(other)) | (Self::Time(one), Self::Time(other)) => one.cmp(other),
+            (Self::Text(one), Self::Text(other)) => one.cmp(other),
+            // Columns have one type.
+            _ => Ordering::Equal,
+        }
+    }
+}
+
+/// The digits of a decimal with `scale` of them behind the point; none if others than zeros would be lost. Spark prints small ones with an
+/// exponent (`1E-10`).
+pub(crate) fn unscaled(text: &str, scale: u8) -> Option<i128> {
+    let (sign, digits) = text.strip_prefix('-').map_or((1, text), |digits| (-1, digits));
+    let (digits, power) = digits.split_once('E').unwrap_or((digits, "0"));
+    let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
+    let all = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
+    if whole.is_empty() || !all(whole) || !all(fraction) {
+        return None;
+    }
+    let digits = format!("{whole}{fraction}");
+    let behind = i64::try_from(fraction.len()).ok()? - i64::from(power.parse::<i16>().ok()?);
+    let missing = i64::from(scale) - behind;
+    let places = usize::try_from(missing.unsigned_abs()).ok()?;
+    let number = if missing < 0 {
+        let (kept, lost) = digits.split_at(digits.len().saturating_sub(places));
+        if lost.bytes().any(|byte| byte != b'0') {
+            return None;
+        }
+        format!("0{kept}")
+    } else {
+        digits + &"0".repeat(places)
+    };
+    number.parse::<i128>().ok().map(|number| sign * number)
+}
+
+/// A number with its point in its place.
+pub(crate) fn decimal(unscaled: i128, scale: u8) -> String {
+    let (sign, digits) = (if unscaled < 0 { "-" } else { "" }, unscaled.unsigned_abs().to_string());
+    if scale == 0 {
+        return format!("{sign}{digits}");
+    }
+    let scale = usize::from(scale);
+    let digits = format!("{digits:0>width$}", width = scale + 1);
+    let (whole, fraction) = digits.split_at(digits.len() - scale);
+    format!("{sign}{whole}.{fraction}")
+}
+
+/// Days since 1970 of `yyyy-MM-dd`; years beyond 9999 and before 0 have a sign.
+fn date(text: &str) -> Option<i64> {
+    let (sign, rest) = match text.strip_prefix('-') {
+        Some(rest) => (-1, rest),
+        None => (1, text.strip_prefix('+').unwrap_or(text)),
+    };
+    let mut parts = rest.splitn(3, '-').map(|part| part.parse::<i64>().ok());
+    let (year, month, day) = (sign * parts.next()??, parts.next()??, parts.next()??);
+    ((1..=12).contains(&month) && (1..=31).contains(&day) && year.abs() < 1_000_000).then(|| days(year, month, day))
+}
+
+/// Microseconds of `HH:mm:ss` with up to nine digits of a fraction, of which those beyond the sixth are cut off.
+fn micros(text: &str) -> Option<i64> {
+    let (clock, fraction) = text.split_once('.').unwrap_or((text, ""));
+    let mut parts = clock.splitn(3, ':').map(|part| part.parse::<i64>().ok());
+    let (hour, minute, second) = (parts.next()??, parts.next()??, parts.next()??);
+    let cut = &fraction[..fraction.len().min(6)];
+    let fraction = if cut.is_empty() { 0 } else { format!("{cut:0<6}").parse::<i64>().ok()? };
+    Some(((hour * 60 + minute) * 60 + second) * 1_000_000 + fraction)
+}
+
+/// Days since 1970 in the proleptic Gregorian calendar (days-from-civil, H. Hinnant, "chrono-Compatible Low-Level Date Algorithms").
+fn days(year: i64, month: i64, day: i64) -> i64 {
+    let year = if month <= 2 { year - 1 } else { year };
+    let (era, of_era) = (year.div_euclid(400), year.rem_euclid(400));
+    let of_year = (153 * (month + if month > 2 { -3 } else { 9 }) + 2) / 5 + day - 1;
+    era * 146_097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719_468
+}
+
+/// Year, month and day (civil-from-days, as above).
+fn civil(days: i64) -> (i64, i64, i64) {
+    let shifted = days + 719_468;
+    let (era, of_era) = (shifted.div_euclid(146_097), shifted.rem_euclid(146_097));
+    let year = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
+    let of_year = of_era - (365 * year + year / 4 - year / 100);
+    let shifted_month = (5 * of_year + 2) / 153;
+    let month = if shifted_month < 10 { shifted_month + 3 } else { shifted_month - 9 };
+    let day = of_year - (153 * shifted_month + 2) / 5 + 1;
+    (year + era * 400 + i64::from(month <= 2), month, day)
+}
+
+impl fmt::Display for Value {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let day = |days: i64| {
+            let (year, month, day) = civil(days);
+            format!("{year:04}-{month:02}-{day:02}")
+        };
+        match self {
+            Self::Number { unscaled, scale } => f.write_str(&decimal(*unscaled, *scale)),
+            // Both zeros are one value.
+            Self::Single(value) => write!(f, "{}", value + 0.0),
+            Self::Double(value) => write!(f, "{}", value + 0.0),
+            Self::Date(days) => f.write_str(&day(*days)),
+            Self::Time(time) => {
+                let (days, micros) = (time.div_euclid(MICROS_A_DAY), time.rem_euclid(MICROS_A_DAY));
+                let seconds = micros / 1_000_000;
+                write!(f, "{} {:02}:{:02}:{:02}", day(days), seconds / 3_600, seconds / 60 % 60, seconds % 60)?;
+                match format!("{:06}", micros % 1_000_000).trim_end_matches('0') {
+                    "" => Ok(()),
+                    fraction => write!(f, ".{fraction}"),
+                }
+            }
+            Self::Text(text) => f.write_str(text),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn shown(kind: &str, text: &str) -> Option<String> {
+        Value::read(&kind.parse().expect("a type"), text).map(|value| value.to_string())
+    }
+
+    #[test]
+    fn a_value_has_one_text_whichever_engine_printed_it() {
+        for (kind, printed, expected) in [
+            ("int", "-7", "-7"),
+            ("decimal(10,2)", "1.5", "1.50"),
+            ("decimal(10,2)", "-0.050", "-0.05"),
+            ("decimal(38,10)", "-1E-10", "-0.0000000001"),
+            ("decimal(38,10)", "1.50E-9", "0.0000000015"),
+            ("decimal(38,10)", "0E-10", "0.0000000000"),
+            ("decimal(38,38)", "0.5", &format!("0.5{}", "0".repeat(37))),
+            ("double", "1.0E10", "10000000000"),
+            ("double", "-0.0", "0"),
+            ("float", "0.1", "0.1"),
+            ("date", "1969-12-31", "1969-12-31"),
+            ("date", "+10000-02-29", "10000-02-29"),
+            ("timestamp", "2024-02-29 23:59:59.120", "2024-02-29 23:59:59.12"),
+            ("timestamp", "1582-10-04T00:00:00.000001", "1582-10-04 00:00:00.000001"),
+            ("timestamp", "2024-01-01", "2024-01-01 00:00:00"),
+            ("string", "größe", "größe"),
+        ] {
+            assert_eq!(shown(kind, printed).as_deref(), Some(expected), "{kind} {printed}");
+        }
+        for (kind, printed) in [
+            ("int", "1.5"),
+            ("int", ""),
+            ("date", "soon"),
+            ("boolean", "true"),
+            ("decimal(3,1)", "1.23"),
+            ("decimal(9,2)", "1E-3"),
+        ] {
+            assert_eq!(shown(kind, printed), None, "{kind} {printed}");
+        }
+    }
+
+    #[test]
+    fn days_and_dates_are_inverse() {
+        for day in (-1_000_000..3_000_000).step_by(367) {
+            assert_eq!(date(&Value::Date(day).to_string()), Some(day));
+        }
+        assert_eq!((date("1970-01-01"), date("2000-03-01")), (Some(0), Some(11_017)));
+    }
+
+    #[test]
+    fn values_have_the_order_of_their_type() {
+        let less = |kind: &str, one: &str, other: &str| {
+            let read = |text| Value::read(&kind.parse().expect("a type"), text).expect("a value");
+            read(one).order(&read(other)) == Ordering::Less
+        };
+        assert!(less("int", "9", "10") && less("decimal(9,1)", "-2", "1.5") && less("string", "10", "9"));
+        assert!(less("timestamp", "2024-01-01 00:00:00", "2024-01-01 00:00:00.000001"));
+        assert!(!less("double", "-0.0", "0.0"));
+    }
+
+    #[test]
+    fn long_texts_are_cut_at_a_character() {
+        let Value::Text(cut) = Value::text(&"ü".repeat(MAX_SHOWN + 5)) else { panic!("a text") };
+        assert_eq!(cut.chars().count(), MAX_SHOWN);
+    }
+}

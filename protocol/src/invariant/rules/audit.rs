@@ -1,0 +1,87 @@
+//! The audit log: every change that somebody makes is in it, linked to the one before, and nothing else is.
+//!
+//! In: an entry, its answer, and the records that it left. Holds: which entries are changes by somebody. Not here: how a record's
+//! hash is computed (`audit`, which outsiders know as well).
+
+use crate::audit::{Head, Record, follows};
+use crate::invariant::{Verdict, ensure};
+use crate::ledger::entry::{Answer, Entry};
+use crate::ledger::fold::Proposal;
+
+/// An applied entry and the records that it left.
+#[derive(Debug, Clone, Copy)]
+pub struct Audited<'a> {
+    /// Its index.
+    pub index: u64,
+    /// The entry, with its time and its actor.
+    pub proposal: &'a Proposal<Entry>,
+    /// What the ledger said.
+    pub answer: &'a Answer,
+    /// Whether it made a new generation of a policy.
+    pub new_generation: bool,
+    /// The newest record before it.
+    pub before: Head,
+    /// The records after that one.
+    pub records: &'a [Record],
+    /// The newest record after it.
+    pub after: Head,
+}
+
+/// Every change that somebody makes leaves records with its time, actor and reason, each linked to the one before; nothing else does.
+pub(crate) fn changes_are_audited(audited: &Audited<'_>) -> Verdict {
+    let Audited { index, proposal, answer, new_generation, before, records, after } = *audited;
+    let (mut head, reason) = (before, reason(&proposal.entry));
+    for record in records {
+        follows(head, record).map_err(|misfit| misfit.to_string())?;
+        head = record.head();
+        let said = (record.index, record.at_millis, record.actor.as_str(), record.reason.as_str());
+        let wanted = (index, proposal.at_millis, proposal.actor.as_str(), reason);
+        ensure(said == wanted, || format!("{wanted:?} is recorded as {said:?}"))?;
+    }
+    ensure(head == after, || format!("the log was at record {}, and is at {}", head.sequence, after.sequence))?;
+    let due = is_change(&proposal.entry, answer, new_generation);
+    ensure(due != records.is_empty(), || match due {
+        true => format!("a change by {} left no record", proposal.actor),
+        false => format!("{} records were left by what changed nothing, or by no person", records.len()),
+    })
+}
+
+/// Whether somebody changed something, and not a node for the sake of its work.
+fn is_change(entry: &Entry, answer: &Answer, new_generation: bool) -> bool {
+    let some = |named: usize| match answer {
+        Answer::Partly(refused) => refused.len() < named,
+        answer => *answer == Answer::Applied && named > 0,
+    };
+    match entry {
+        Entry::PolicyApplied { .. } => new_generation,
+        Entry::Approved { items, .. } | Entry::Rejected { items, .. } => some(items.len()),
+        Entry::Requested { migrations, .. } => some(migrations.len()),
+        Entry::JoinTokenIssued { .. }
+        | Entry::JoinTokenRevoked { .. }
+        | Entry::MemberAdmitted { .. }
+        | Entry::MemberReplaced { .. }
+        | Entry::MemberRemoved { .. }
+        | Entry::DrainRequested { .. }
+        | Entry::AccessTokenIssued { .. }
+        | Entry::AccessTokenRevoked { .. }
+        | Entry::SignedIn { .. }
+        | Entry::SignedOut { .. } => *answer == Answer::Applied,
+        _ => false,
+    }
+}
+
+fn reason(entry: &Entry) -> &str {
+    match entry {
+        Entry::PolicyApplied { reason, .. }
+        | Entry::Approved { reason, .. }
+        | Entry::Rejected { reason, .. }
+        | Entry::Requested { reason, .. }
+        | Entry::JoinTokenIssued { reason, .. }
+        | Entry::JoinTokenRevoked { reason, .. }
+        | Entry::MemberRemoved { reason, .. }
+        | Entry::DrainRequested { reason, .. }
+        | Entry::AccessTokenIssued { reason, .. }
+        | Entry::AccessTokenRevoked { reason, .. } => reason,
+        _ => "",
+    }
+}

@@ -1,0 +1,140 @@
+//! Columns whose files have values and whose table has only nulls, because no value fits the column's type.
+//!
+//! In: a plan, the table's evidence. Out: the difference that pauses the migration, and what people can do. A wrong type in a
+//! description looks like this: every row is there, every sum is right, and a column is empty.
+
+use crate::evidence::{ColumnEvidence, Difference, TableEvidence};
+use crate::plan::{Origin, Plan, TargetColumn};
+use crate::shown;
+use crate::types::DataType;
+
+/// What is compared.
+pub(crate) const COMPARED: &str = "tolerance: a column that has values in the source's files has some in the table";
+/// Most columns that are named beside the first.
+const MAX_NAMED: usize = 20;
+
+/// The first such column that the policy does not tolerate, with the names of the others.
+pub(crate) fn difference(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
+    let mut lost = evidence.columns.iter().filter(|column| {
+        is_lost(plan, column, evidence.expected.rows) && !plan.checks.only_nulls.contains(&column.column)
+    });
+    let first = lost.next()?;
+    let reading = &first.reading;
+    let example = reading.example.as_ref().map(|example| format!(", for instance {example:?}")).unwrap_or_default();
+    let data_type = source_type(plan, &first.column).map_or_else(String::new, |data_type| format!(" no {data_type}"));
+    let others: Vec<&str> = lost.map(|column| column.column.as_str()).collect();
+    let named = others.iter().take(MAX_NAMED).copied().collect::<Vec<_>>().join(", ");
+    let more = match others.len() {
+        0 => String::new(),
+        all if all > MAX_NAMED => format!("; so it is with {named} and {} more", all - MAX_NAMED),
+        _ => format!("; so it is with {named}"),
+    };
+    Some(Difference {
+        batch: None,
+        column: Some(first.column.clone()),
+        compared: COMPARED.to_owned(),
+        expected: "values".to_owned(),
+        found: format!(
+            "only nulls: {} of {} values in the files are{data_type}{example}{more}",
+            shown::number(reading.nulled),
+            shown::number(reading.values())
+        ),
+    })
+}
+
+/// What people can do about it.
+pub(crate) fn next(difference: &Difference, plan: &Plan) -> String {
+    let column = difference.column.as_deref().and_then(|name| source_of(plan, name)).unwrap_or("COLUMN");
+    format!(
+        "correct the column's type where the table is described, then retry; or, if nulls are right, say so in the policy, \
+         validate: {{ tolerances: {{ onlyNulls: [{:?}] }} }}, and apply it",
+        format!("{}.{column}", plan.source.dataset)
+    )
+}
+
+fn is_lost(plan: &Plan, column: &ColumnEvidence, rows: u64) -> bool {
+    let has_parts = matches!(
+        target(plan, &column.column).map(|column| &column.data_type),
+        Some(DataType::Array(_) | DataType::Map(..) | DataType::Struct(_))
+    );
+    // The parts of nested values are null, and not they; and where no row is left, only what was read tells.
+    let is_null = if has_parts || rows == 0 { column.reading.fitting == 0 } else { column.nulls_expected == rows };
+    is_null && column.reading.nulled > 0
+}
+
+fn target<'a>(plan: &'a Plan, name: &str) -> Option<&'a TargetColumn> {
+    plan.target.columns.iter().find(|column| column.name == name)
+}
+
+fn source_of<'a>(plan: &'a Plan, name: &str) -> Option<&'a str> {
+    match &target(plan, name)?.origin {
+        Origin::Source { column } => Some(column),
+        Origin::Constant { .. } => None,
+    }
+}
+
+fn source_type<'a>(plan: &'a Plan, name: &str) -> Option<&'a DataType> {
+    let source = source_of(plan, name)?;
+    plan.source.columns.iter().find(|column| column.name == source).map(|column| &column.data_type)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::evidence::{ColumnReading, RowSum};
+    use crate::judge;
+    use crate::planner::sample;
+    use crate::problem::Code;
+
+    /// What is judged of a column of ten rows in which `nulls` are null.
+    fn judged(plan: &Plan, name: &str, nulls: u64, reading: ColumnReading) -> Option<Difference> {
+        let rows = RowSum { rows: 10, ..RowSum::default() };
+        let column =
+            ColumnEvidence { column: name.to_owned(), nulls_expected: nulls, reading, ..ColumnEvidence::default() };
+        difference(plan, &TableEvidence { expected: rows, columns: vec![column], ..TableEvidence::default() })
+    }
+
+    fn reading(fitting: u64, nulled: u64) -> ColumnReading {
+        let example = (nulled > 0).then(|| "n/a".to_owned());
+        ColumnReading { fitting, nulled, example, ..ColumnReading::default() }
+    }
+
+    #[test]
+    fn a_column_of_which_no_value_fits_is_a_difference_that_says_what_to_do() {
+        let plan = sample("  schema: { rename: [{ from: i, to: plays }] }\n");
+        let difference = judged(&plan, "plays", 10, reading(0, 1_200)).unwrap();
+        assert_eq!(difference.column.as_deref(), Some("plays"));
+        assert_eq!(difference.found, "only nulls: 1,200 of 1,200 values in the files are no int, for instance \"n/a\"");
+        let problem = judge::problem(&difference, &plan);
+        assert_eq!(problem.code, Code::ToleranceExceeded);
+        assert!(problem.next.contains("onlyNulls: [\"music.plays.i\"]"), "{}", problem.next);
+    }
+
+    #[test]
+    fn columns_that_have_values_or_never_had_any_are_good() {
+        let plan = sample("");
+        for (nulls, fitting, nulled) in [(9, 1, 9), (10, 0, 0), (0, 10, 0), (10, 5, 0)] {
+            assert_eq!(judged(&plan, "i", nulls, reading(fitting, nulled)), None, "{nulls} {fitting} {nulled}");
+        }
+        // The rows whose values fitted are filtered out.
+        assert!(judged(&plan, "i", 10, reading(5, 10)).is_some());
+    }
+
+    #[test]
+    fn the_parts_of_nested_values_are_looked_at_instead_of_them() {
+        let plan = sample("");
+        assert!(judged(&plan, "arr", 0, reading(0, 30)).is_some());
+        assert_eq!(judged(&plan, "arr", 0, reading(1, 29)), None);
+        assert_eq!(judged(&plan, "arr", 10, reading(0, 0)), None);
+    }
+
+    #[test]
+    fn a_policy_can_say_that_it_is_right() {
+        let tolerated = |column: &str| {
+            let plan = sample(&format!("  validate: {{ tolerances: {{ onlyNulls: [{column}] }} }}\n"));
+            judged(&plan, "i", 10, reading(0, 10)).is_none()
+        };
+        assert!(tolerated("music.plays.I") && tolerated("\"*.*.i\""));
+        assert!(!tolerated("music.songs.i") && !tolerated("music.plays.ts"));
+    }
+}

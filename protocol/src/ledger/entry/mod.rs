@@ -1,0 +1,381 @@
+//! Entries: every fact that is recorded. Adding a variant at the end keeps stored logs readable; changing
+//! or moving one does not (a test on golden bytes watches).
+//!
+//! Entries hold no documents: plans, evidence and readings are blobs, named here by their hash. Types in here
+//! must survive a format that does not describe itself: no tagged enums, no skipped fields.
+
+use serde::{Deserialize, Serialize};
+
+use super::members::Seat;
+use super::views::{Audience, ViewId};
+use crate::access::Rights;
+use crate::data_plane::{Class, StagedTable};
+use crate::hash::Hash256;
+use crate::ids::{Attempt, BatchId, Generation, MigrationId, NodeId, SessionNo};
+use crate::problem::Problem;
+
+mod parts;
+
+pub use parts::{AppliedPolicy, BatchTotals, Fence, PlanSummary, Request, RequestKey, TransferReason, Work};
+
+/// One fact.
+///
+/// Formats name it otherwise: openraft has an `Entry`, too.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename = "LedgerEntry")]
+pub enum Entry {
+    /// A node starts a session: its migrations get a higher epoch, what it had begun is over.
+    SessionOpened {
+        /// The node.
+        node: NodeId,
+        /// The session.
+        session: SessionNo,
+        /// What it offers.
+        seat: Seat,
+    },
+    /// A policy was applied.
+    PolicyApplied {
+        /// The policy.
+        policy: AppliedPolicy,
+        /// The node that was asked; it owns the new migrations where no member of the fleet can.
+        owner: NodeId,
+        /// The caller's name for the request.
+        key: Option<RequestKey>,
+        /// Why, in the person's words.
+        reason: String,
+    },
+    /// Preparation begins, for many at once.
+    PreparationStarted(Vec<Fence>),
+    /// A plan was made.
+    Planned {
+        /// For whom.
+        fence: Fence,
+        /// The plan.
+        plan: PlanSummary,
+    },
+    /// The dataset cannot be migrated as the policy says.
+    Refused {
+        /// For whom.
+        fence: Fence,
+        /// Blob of the refusal.
+        refusal: Hash256,
+        /// Its first problem.
+        problem: Problem,
+    },
+    /// Plans were approved.
+    Approved {
+        /// Which.
+        items: Vec<(MigrationId, Hash256)>,
+        /// Why, in the person's words.
+        reason: String,
+    },
+    /// Plans were rejected.
+    Rejected {
+        /// Which.
+        items: Vec<(MigrationId, Hash256)>,
+        /// Why.
+        reason: String,
+    },
+    /// A batch is handed out.
+    BatchStarted {
+        /// For whom.
+        fence: Fence,
+        /// Which.
+        batch: BatchId,
+        /// The number of this hand-out.
+        attempt: Attempt,
+        /// The node that runs it.
+        runner: NodeId,
+    },
+    /// A batch is finished and its evidence is good.
+    BatchDone {
+        /// For whom.
+        fence: Fence,
+        /// Which.
+        batch: BatchId,
+        /// Which hand-out.
+        attempt: Attempt,
+        /// Blob of files and evidence.
+        result: Hash256,
+        /// Totals.
+        totals: BatchTotals,
+    },
+    /// A batch failed.
+    BatchFailed {
+        /// For whom.
+        fence: Fence,
+        /// Which.
+        batch: BatchId,
+        /// Which hand-out.
+        attempt: Attempt,
+        /// Why.
+        problem: Problem,
+        /// Whether to try again.
+        class: Class,
+        /// Not before, milliseconds since 1970.
+        retry_at: u64,
+    },
+    /// Other work failed.
+    WorkFailed {
+        /// For whom.
+        fence: Fence,
+        /// Which.
+        work: Work,
+        /// Why.
+        problem: Problem,
+        /// Whether to try again.
+        class: Class,
+        /// Not before, milliseconds since 1970.
+        retry_at: u64,
+    },
+    /// Counts, checksums or the source differ: the migration is paused.
+    Differs {
+        /// For whom.
+        fence: Fence,
+        /// The batch, if it was one, and the hand-out.
+        batch: Option<(BatchId, Attempt)>,
+        /// What differs.
+        problem: Problem,
+        /// Blob of the evidence.
+        evidence: Option<Hash256>,
+    },
+    /// The staged table was validated, the source is as planned: it is going to be published.
+    PublishIntent {
+        /// For whom.
+        fence: Fence,
+        /// The plan.
+        plan: Hash256,
+        /// The complete table.
+        table: StagedTable,
+        /// Blob of the table's evidence.
+        evidence: Hash256,
+    },
+    /// The target's name was seen pointing at the intended metadata file.
+    Committed {
+        /// For whom.
+        fence: Fence,
+        /// The metadata file.
+        metadata_location: String,
+    },
+    /// A person asks for something.
+    Requested {
+        /// Of which migrations.
+        migrations: Vec<MigrationId>,
+        /// What.
+        request: Request,
+        /// Why, in the person's words.
+        reason: String,
+    },
+    /// A tombstone's metadata file is written.
+    TombstoneStaged {
+        /// For whom.
+        fence: Fence,
+        /// Its location.
+        location: String,
+    },
+    /// The name points at the tombstone (or belongs to somebody else): nothing of the run is visible, nor will be.
+    Withdrawn {
+        /// For whom.
+        fence: Fence,
+        /// Whether the tombstone stands.
+        tombstone: bool,
+        /// It may be taken away at this time, milliseconds since 1970.
+        until: u64,
+    },
+    /// The published table is not what was published any more: it stays.
+    WithdrawRefused {
+        /// For whom.
+        fence: Fence,
+        /// Why.
+        problem: Problem,
+    },
+    /// The tombstone was taken away.
+    TombstoneReleased {
+        /// For whom.
+        fence: Fence,
+    },
+    /// Files that nothing refers to were removed.
+    Collected {
+        /// For whom.
+        fence: Fence,
+        /// Files.
+        files: u64,
+        /// Bytes.
+        bytes: u64,
+    },
+    /// A batch that was handed to another node comes back untouched: nothing counts as tried.
+    BatchReturned {
+        /// For whom.
+        fence: Fence,
+        /// Which.
+        batch: BatchId,
+        /// Which hand-out.
+        attempt: Attempt,
+    },
+    /// Sessions ended without a word: what these nodes owned goes to others with a higher epoch.
+    SessionsExpired {
+        /// Which.
+        sessions: Vec<(NodeId, SessionNo)>,
+        /// Many went silent at once: no batch is blamed for it.
+        mass: bool,
+    },
+    /// A node says goodbye.
+    SessionClosed {
+        /// The node.
+        node: NodeId,
+        /// The session.
+        session: SessionNo,
+    },
+    /// Migrations change their owner, who consents.
+    Transferred {
+        /// Which, as the owner knows them.
+        items: Vec<Fence>,
+        /// The new owner.
+        to: NodeId,
+        /// Why.
+        reason: TransferReason,
+    },
+    /// A token that admits one node was made.
+    JoinTokenIssued {
+        /// SHA-256 of its secret.
+        token: Hash256,
+        /// It is of no use from this time on, milliseconds since 1970.
+        expires_at: u64,
+        /// Why, in the person's words.
+        reason: String,
+    },
+    /// A join token is of no use any more.
+    JoinTokenRevoked {
+        /// SHA-256 of its secret.
+        token: Hash256,
+        /// Why, in the person's words.
+        reason: String,
+    },
+    /// A node joins.
+    MemberAdmitted {
+        /// The node.
+        node: NodeId,
+        /// SHA-256 of the secret of its join token.
+        token: Hash256,
+        /// Where its node-to-node endpoint is.
+        address: String,
+    },
+    /// A node whose ledger was lost is going to come back under another id: with its first session that takes the place of
+    /// the old one.
+    MemberReplaced {
+        /// Whom it was.
+        old: NodeId,
+        /// Who it is.
+        new: NodeId,
+        /// Where its node-to-node endpoint is.
+        address: String,
+    },
+    /// A node shall own nothing (or may again).
+    DrainRequested {
+        /// The node.
+        node: NodeId,
+        /// Whether it shall be drained.
+        drain: bool,
+        /// Why, in the person's words.
+        reason: String,
+    },
+    /// A node is no member any more; its credentials are refused from now on.
+    MemberRemoved {
+        /// The node.
+        node: NodeId,
+        /// Why, in the person's words.
+        reason: String,
+    },
+    /// An alert was delivered.
+    AlertDelivered {
+        /// The incident.
+        incident: Hash256,
+        /// That it is over was told.
+        resolved: bool,
+    },
+    /// A token was made with which a person or a program calls.
+    AccessTokenIssued {
+        /// SHA-256 of its text.
+        token: Hash256,
+        /// What its holder is called in histories.
+        name: String,
+        /// What it allows.
+        rights: Rights,
+        /// It is of no use from this time on, milliseconds since 1970.
+        expires_at: Option<u64>,
+        /// Why, in the person's words.
+        reason: String,
+    },
+    /// An access token is of no use any more.
+    AccessTokenRevoked {
+        /// SHA-256 of its text.
+        token: Hash256,
+        /// Why, in the person's words.
+        reason: String,
+    },
+    /// Access tokens were used within the last hour.
+    AccessTokensUsed(Vec<Hash256>),
+    /// A person signed in with a token: a browser calls in its name from now on.
+    SignedIn {
+        /// SHA-256 of what the browser keeps.
+        session: Hash256,
+        /// What the token's holder is called.
+        name: String,
+        /// What it allows.
+        rights: Rights,
+        /// SHA-256 of the token's text, if the ledger has it: the session ends with the token.
+        token: Option<Hash256>,
+        /// The session ends at this time, milliseconds since 1970.
+        expires_at: u64,
+    },
+    /// A person signed out.
+    SignedOut {
+        /// SHA-256 of what the browser kept.
+        session: Hash256,
+    },
+    /// Somebody gave a name to what a list shows, or changed what that name stands for.
+    ViewSaved {
+        /// The name.
+        name: String,
+        /// The query of the list's address.
+        query: String,
+        /// Who finds it.
+        audience: Audience,
+    },
+    /// A view was deleted.
+    ViewDeleted {
+        /// Which.
+        view: ViewId,
+    },
+    /// The oldest records of the audit log were written into a blob, and are kept there alone from now on.
+    AuditSealed {
+        /// The sequence number of the last of them.
+        last: u64,
+        /// The blob.
+        blob: Hash256,
+    },
+}
+
+/// What the ledger says to an entry.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Answer {
+    /// It is a fact now.
+    Applied,
+    /// It was one already.
+    Unchanged,
+    /// A policy was applied.
+    PolicyApplied {
+        /// Its generation.
+        generation: Generation,
+        /// Migrations that were created.
+        created: Vec<MigrationId>,
+        /// Migrations of earlier generations that were cancelled.
+        superseded: Vec<MigrationId>,
+        /// Datasets that an earlier generation has published or is publishing; they stay.
+        kept: Vec<MigrationId>,
+    },
+    /// It was done for some of those that it names, and refused for others.
+    Partly(Vec<(MigrationId, Problem)>),
+    /// It is refused; nothing changed.
+    Refused(Problem),
+}

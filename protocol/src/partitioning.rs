@@ -1,0 +1,105 @@
+//! Iceberg's partition fields and transforms, as policies, inspections and plans name them.
+
+use std::fmt;
+use std::str::FromStr;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// An Iceberg partition field.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PartitionField {
+    /// The target column.
+    pub column: String,
+    /// Its transform.
+    pub transform: Transform,
+    /// The field's name.
+    pub name: String,
+}
+
+/// Iceberg's partition transforms; text form as in Iceberg (`bucket[16]`).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Transform {
+    /// The value itself.
+    Identity,
+    /// Years since 1970.
+    Year,
+    /// Months since 1970-01.
+    Month,
+    /// Days since 1970-01-01.
+    Day,
+    /// Hours since 1970-01-01 00:00.
+    Hour,
+    /// Hash modulo the number.
+    Bucket(u32),
+    /// Truncated to the width.
+    Truncate(u32),
+}
+
+impl fmt::Display for Transform {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Identity => f.write_str("identity"),
+            Self::Year => f.write_str("year"),
+            Self::Month => f.write_str("month"),
+            Self::Day => f.write_str("day"),
+            Self::Hour => f.write_str("hour"),
+            Self::Bucket(n) => write!(f, "bucket[{n}]"),
+            Self::Truncate(w) => write!(f, "truncate[{w}]"),
+        }
+    }
+}
+
+/// A text that is no transform.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0:?} is no transform: identity, year, month, day, hour, bucket[N] or truncate[W]")]
+pub struct NotATransform(String);
+
+impl FromStr for Transform {
+    type Err = NotATransform;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let argument = |prefix: &str| -> Option<u32> {
+            let number = text.strip_prefix(prefix)?.strip_suffix(']')?.parse().ok()?;
+            (number > 0 && number <= i32::MAX as u32).then_some(number)
+        };
+        Ok(match text {
+            "identity" => Self::Identity,
+            "year" => Self::Year,
+            "month" => Self::Month,
+            "day" => Self::Day,
+            "hour" => Self::Hour,
+            _ => match (argument("bucket["), argument("truncate[")) {
+                (Some(n), _) => Self::Bucket(n),
+                (_, Some(w)) => Self::Truncate(w),
+                _ => return Err(NotATransform(text.to_owned())),
+            },
+        })
+    }
+}
+
+impl Serialize for Transform {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for Transform {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
+    }
+}
+
+impl JsonSchema for Transform {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "Transform".into()
+    }
+
+    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        schemars::json_schema!({
+            "type": "string",
+            "pattern": "^(identity|year|month|day|hour|bucket\\[[1-9][0-9]*\\]|truncate\\[[1-9][0-9]*\\])$"
+        })
+    }
+}

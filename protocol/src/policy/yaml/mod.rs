@@ -1,0 +1,8 @@
+//! From YAML text to typed values, with the line and column of every error.
+
+pub(crate) mod decode;
+mod fields;
+pub(crate) mod names;
+pub(crate) mod scalar;
+pub(crate) mod tree;
+pub(crate) mod values;

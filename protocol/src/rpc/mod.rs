@@ -1,0 +1,4 @@
+//! The payloads of calls between nodes.
+
+pub mod calls;
+pub mod peer;

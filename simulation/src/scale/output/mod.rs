@@ -1,0 +1,4 @@
+//! Results of the model, for people.
+
+pub(crate) mod picture;
+pub(crate) mod table;

@@ -1,0 +1,7 @@
+//! Random tables of each format.
+
+pub(crate) mod avro;
+pub(crate) mod files;
+pub(crate) mod json;
+pub(crate) mod text;
+pub(crate) mod value;
