@@ -6,7 +6,7 @@ use skein_protocol::ids::{BatchId, ConnectionName, MigrationId, StageNo, TableNa
 use skein_protocol::ledger::entry::Fence;
 use skein_protocol::ledger::migration::{Intent, Tombstone};
 use skein_protocol::ledger::{Migration, State};
-use skein_protocol::machine::{self, Stake};
+use skein_protocol::machine::{self, Precondition};
 use skein_protocol::plan::Plan;
 use std::sync::Arc;
 use tokio::sync::OnceCell;
@@ -41,7 +41,7 @@ pub(super) struct Brief {
     pub(super) intent: Option<Intent>,
     pub(super) tombstone: Option<Tombstone>,
     /// What must stay true; for a batch it is known once its start is recorded.
-    pub(super) stake: Option<Stake>,
+    pub(super) precondition: Option<Precondition>,
 }
 
 impl Brief {
@@ -72,7 +72,7 @@ impl Brief {
             committed_at: migration.committed_at,
             intent: migration.intent.as_deref().cloned(),
             tombstone: migration.tombstone.as_deref().cloned(),
-            stake: Stake::work(migration, &step),
+            precondition: Precondition::work(migration, &step),
         })
     }
 }

@@ -14,7 +14,7 @@ use skein_protocol::defects::{self, Defect};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{Attempt, BatchId, MigrationId, NodeId, Run, StageNo};
 use skein_protocol::ledger::Entry;
-use skein_protocol::machine::{Stake, outcome};
+use skein_protocol::machine::{Precondition, outcome};
 use skein_protocol::problem::{Code, Problem};
 
 use super::brief::{Brief, PlanCell, PriorCell};
@@ -53,7 +53,7 @@ pub(super) struct MigrationState {
 /// A job under way.
 struct Open {
     number: u64,
-    stake: Stake,
+    precondition: Precondition,
     /// Set when the task records its outcome: from then on it is left to end by itself.
     closing: Arc<AtomicBool>,
     _task: Task,
@@ -106,7 +106,7 @@ impl MigrationState {
             state.migration(self.id).and_then(|migration| Brief::of(state, migration, job, now))
         };
         let Some(brief) = self.core.ledger.read(brief) else { return self.not_begun(job, End::Done).await };
-        let (stake, attempt) = match job {
+        let (precondition, attempt) = match job {
             Job::Batch(batch) => {
                 let attempt = brief.next_attempt;
                 let entry = Entry::BatchStarted {
@@ -127,16 +127,17 @@ impl MigrationState {
                     stats.batches_lent += u64::from(runner.is_some());
                     stats.batch_retries += u64::from(brief.failures > 0);
                 });
-                let stake = |migration: &skein_protocol::ledger::Migration| Stake::batch(migration, batch, attempt);
-                let stake = self.core.ledger.read(|state| state.migration(self.id).map(stake));
-                (stake, attempt)
+                let precondition =
+                    |migration: &skein_protocol::ledger::Migration| Precondition::batch(migration, batch, attempt);
+                let precondition = self.core.ledger.read(|state| state.migration(self.id).map(precondition));
+                (precondition, attempt)
             }
             _ => {
                 self.core.metrics.count(|stats| stats.work_started += 1);
-                (brief.stake, brief.work_attempt)
+                (brief.precondition, brief.work_attempt)
             }
         };
-        let Some(stake) = stake else { return self.end(job, End::Done) };
+        let Some(precondition) = precondition else { return self.end(job, End::Done) };
         let worker = self.worker(brief, attempt, job, runner);
         let lends = runner.is_some() && defects::is(Defect::LendWithoutEntry);
         worker.closing.store(lends, Ordering::Release);
@@ -150,7 +151,7 @@ impl MigrationState {
             // An actor that is gone has no use for it.
             let _ = myself.cast(MigrationMessage::Over(job, number, outcome));
         });
-        self.jobs.insert(job, Open { number, stake, closing, _task: task });
+        self.jobs.insert(job, Open { number, precondition, closing, _task: task });
         // What was applied while the start was being recorded may have made it pointless already.
         if defects::is(Defect::EffectBeforeRecord) { Ok(()) } else { self.abort_unwanted() }
     }
@@ -179,17 +180,17 @@ impl MigrationState {
 
     fn over(&mut self, job: Job, number: u64, outcome: Result<End, JobError>) -> Result<(), ActorProcessingErr> {
         let Some(open) = self.jobs.get(&job).filter(|open| open.number == number) else { return Ok(()) };
-        let stake = open.stake;
+        let precondition = open.precondition;
         self.jobs.remove(&job);
         match outcome? {
             // Refused although nothing changed: again at once would be refused again.
-            End::Moot if self.is_wanted(stake) => self.end(job, moot(job)),
+            End::Moot if self.is_wanted(precondition) => self.end(job, moot(job)),
             end => self.end(job, end),
         }
     }
 
-    fn is_wanted(&self, stake: Stake) -> bool {
-        self.core.ledger.read(|state| state.migration(self.id).is_some_and(|migration| stake.holds(migration)))
+    fn is_wanted(&self, precondition: Precondition) -> bool {
+        self.core.ledger.read(|state| state.migration(self.id).is_some_and(|migration| precondition.holds(migration)))
     }
 
     /// A batch that cannot begin may be open already, from a hand-out that was recorded after its actor's death: an actor
@@ -207,7 +208,7 @@ impl MigrationState {
     fn abort_unwanted(&mut self) -> Result<(), ActorProcessingErr> {
         let unwanted: Vec<Job> = self.core.ledger.read(|state| {
             let Some(migration) = state.migration(self.id) else { return Vec::new() };
-            let unwanted = |open: &Open| !open.closing.load(Ordering::Acquire) && !open.stake.holds(migration);
+            let unwanted = |open: &Open| !open.closing.load(Ordering::Acquire) && !open.precondition.holds(migration);
             self.jobs.iter().filter(|(_, open)| unwanted(open)).map(|(job, _)| *job).collect()
         });
         for job in unwanted {

@@ -5,13 +5,13 @@
 //! where the record ends. Not here: doing anything (the node), which migration gets a slot (`schedule`).
 
 pub mod outcome;
+mod precondition;
 pub mod publishing;
 pub mod source;
-mod stake;
 #[cfg(test)]
 mod tests;
 
-pub use stake::Stake;
+pub use precondition::Precondition;
 
 use crate::ids::{BatchId, BatchNo, StageNo};
 use crate::ledger::migration::{Migration, Phase};

@@ -69,17 +69,17 @@ fn a_batch_is_wanted_until_its_hand_out_ends() {
     let (mut scenario, id) = one();
     scenario.plan(id, 2, 1);
     let (batch, attempt) = scenario.start(id, 0);
-    let stake = Stake::batch(scenario.migration(id), batch, attempt);
-    assert!(stake.holds(scenario.migration(id)));
+    let precondition = Precondition::batch(scenario.migration(id), batch, attempt);
+    assert!(precondition.holds(scenario.migration(id)));
     scenario.request(id, Request::Pause);
-    assert!(!stake.holds(scenario.migration(id)), "a pause ends it");
+    assert!(!precondition.holds(scenario.migration(id)), "a pause ends it");
     scenario.request(id, Request::Resume);
-    assert!(!stake.holds(scenario.migration(id)), "going on takes another hand-out");
+    assert!(!precondition.holds(scenario.migration(id)), "going on takes another hand-out");
     let (_, again) = scenario.start(id, 0);
     assert_ne!(again, attempt);
-    let stake = Stake::batch(scenario.migration(id), batch, again);
+    let precondition = Precondition::batch(scenario.migration(id), batch, again);
     scenario.fact(opened(1));
-    assert!(!stake.holds(scenario.migration(id)), "the epoch is over");
+    assert!(!precondition.holds(scenario.migration(id)), "the epoch is over");
 }
 
 #[test]
@@ -88,19 +88,19 @@ fn other_work_is_wanted_until_its_phase_or_its_try_ends() {
     scenario.plan(id, 1, 1);
     let started = scenario.start(id, 0);
     scenario.finish(id, started);
-    let stake = |scenario: &Scenario| {
+    let precondition = |scenario: &Scenario| {
         let migration = scenario.migration(id);
-        Stake::work(migration, &next(migration, u64::MAX)).unwrap()
+        Precondition::work(migration, &next(migration, u64::MAX)).unwrap()
     };
-    let before = stake(&scenario);
+    let before = precondition(&scenario);
     assert!(before.holds(scenario.migration(id)));
     scenario.request(id, Request::Pause);
     scenario.request(id, Request::Resume);
     assert!(!before.holds(scenario.migration(id)), "the same phase, but another try");
-    let again = stake(&scenario);
+    let again = precondition(&scenario);
     scenario.intend(id);
     assert!(!again.holds(scenario.migration(id)));
-    assert_eq!(Stake::work(scenario.migration(id), &Step::Wait), None);
+    assert_eq!(Precondition::work(scenario.migration(id), &Step::Wait), None);
 }
 
 #[test]

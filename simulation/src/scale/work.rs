@@ -12,7 +12,7 @@ use skein_protocol::judge;
 use skein_protocol::ledger::entry::Fence;
 use skein_protocol::ledger::{Answer, Entry, Migration, Phase};
 use skein_protocol::machine::publishing::{PublishVerdict, publish_verdict};
-use skein_protocol::machine::{Stake, Step, outcome};
+use skein_protocol::machine::{Precondition, Step, outcome};
 use skein_protocol::plan::{Plan, Planned};
 use skein_protocol::schedule::{Dispatch, Limits, decide};
 
@@ -56,7 +56,7 @@ pub(super) struct Piece {
     pub(super) id: MigrationId,
     pub(super) job: Job,
     fence: Fence,
-    stake: Stake,
+    precondition: Precondition,
     /// When it began and how long it takes, microseconds.
     began: u64,
     micros: u64,
@@ -106,7 +106,7 @@ impl Model<'_> {
                     other => return self.measured.fail(format!("a step that nothing here asks for: {other:?}")),
                 };
                 let Some(migration) = self.state.migration(id) else { return };
-                let Some(stake) = Stake::work(migration, &step) else { return };
+                let Some(precondition) = Precondition::work(migration, &step) else { return };
                 let (fence, dataset) = (migration.fence(), Warehouse::number(&migration.dataset));
                 let millis = match job {
                     Job::Prepare => self.warehouse.inspection_millis(dataset),
@@ -121,7 +121,7 @@ impl Model<'_> {
                     id,
                     job,
                     fence,
-                    stake,
+                    precondition,
                     began: self.now,
                     micros: millis * 1000,
                 });
@@ -210,7 +210,7 @@ impl Model<'_> {
         let Start { owner, runner, id, batch, attempt, fence } = start;
         let lent = owner != runner;
         let Some((fence, migration)) = fence.zip(self.state.migration(id)) else { return };
-        let stake = Stake::batch(migration, batch, attempt);
+        let precondition = Precondition::batch(migration, batch, attempt);
         if !self.nodes[owner].lives() {
             // Whoever adopts the migration hands it out again.
             return;
@@ -229,7 +229,7 @@ impl Model<'_> {
         let executing = self.executing(id);
         executing.longest_batch_millis = executing.longest_batch_millis.max(millis);
         let job = Job::Batch(batch, attempt);
-        self.act(Piece { owner, runner, id, job, fence, stake, began: self.now, micros: millis * 1000 });
+        self.act(Piece { owner, runner, id, job, fence, precondition, began: self.now, micros: millis * 1000 });
     }
 
     /// A batch does not run after all.
@@ -259,7 +259,7 @@ impl Model<'_> {
         } else if piece.job.takes_a_slot() {
             self.stops(runner);
         }
-        let wanted = self.state.migration(id).is_some_and(|migration| piece.stake.holds(migration));
+        let wanted = self.state.migration(id).is_some_and(|migration| piece.precondition.holds(migration));
         if !wanted || !self.nodes[owner].lives() {
             self.lost(&piece, piece.micros);
             self.nodes[owner].leave(id, piece.job);

@@ -10,7 +10,7 @@ use crate::ledger::migration::{Migration, Phase};
 
 /// The circumstances under which one piece of work began.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Stake {
+pub struct Precondition {
     run: Run,
     epoch: Epoch,
     what: What,
@@ -26,7 +26,7 @@ enum What {
     Rest(Phase),
 }
 
-impl Stake {
+impl Precondition {
     /// For the hand-out of a batch whose number is `attempt`.
     #[must_use]
     pub fn batch(migration: &Migration, batch: BatchId, attempt: Attempt) -> Self {
