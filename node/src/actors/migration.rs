@@ -17,7 +17,7 @@ use skein_protocol::ledger::Entry;
 use skein_protocol::machine::{Precondition, outcome};
 use skein_protocol::problem::{Code, Problem};
 
-use super::brief::{Brief, PlanCell, PriorCell};
+use super::context::{JobContext, PlanCell, PriorCell};
 use super::job::{End, Job, JobError};
 use super::supervisor::SupervisorMessage;
 use super::work::Worker;
@@ -102,15 +102,15 @@ impl MigrationState {
         runner: Option<NodeId>,
     ) -> Result<(), ActorProcessingErr> {
         let now = self.core.now();
-        let brief = |state: &skein_protocol::ledger::State| {
-            state.migration(self.id).and_then(|migration| Brief::of(state, migration, job, now))
+        let context = |state: &skein_protocol::ledger::State| {
+            state.migration(self.id).and_then(|migration| JobContext::of(state, migration, job, now))
         };
-        let Some(brief) = self.core.ledger.read(brief) else { return self.not_begun(job, End::Done).await };
+        let Some(context) = self.core.ledger.read(context) else { return self.not_begun(job, End::Done).await };
         let (precondition, attempt) = match job {
             Job::Batch(batch) => {
-                let attempt = brief.next_attempt;
+                let attempt = context.next_attempt;
                 let entry = Entry::BatchStarted {
-                    fence: brief.fence,
+                    fence: context.fence,
                     batch,
                     attempt,
                     runner: runner.unwrap_or(self.core.node),
@@ -125,7 +125,7 @@ impl MigrationState {
                 self.core.metrics.count(|stats| {
                     stats.batches_started += 1;
                     stats.batches_lent += u64::from(runner.is_some());
-                    stats.batch_retries += u64::from(brief.failures > 0);
+                    stats.batch_retries += u64::from(context.failures > 0);
                 });
                 let precondition =
                     |migration: &skein_protocol::ledger::Migration| Precondition::batch(migration, batch, attempt);
@@ -134,11 +134,11 @@ impl MigrationState {
             }
             _ => {
                 self.core.metrics.count(|stats| stats.work_started += 1);
-                (brief.precondition, brief.work_attempt)
+                (context.precondition, context.work_attempt)
             }
         };
         let Some(precondition) = precondition else { return self.end(job, End::Done) };
-        let worker = self.worker(brief, attempt, job, runner);
+        let worker = self.worker(context, attempt, job, runner);
         let lends = runner.is_some() && defects::is(Defect::LendWithoutEntry);
         worker.closing.store(lends, Ordering::Release);
         self.tasks += 1;
@@ -156,8 +156,8 @@ impl MigrationState {
         if defects::is(Defect::EffectBeforeRecord) { Ok(()) } else { self.abort_unwanted() }
     }
 
-    fn worker(&mut self, brief: Brief, attempt: Attempt, job: Job, runner: Option<NodeId>) -> Worker {
-        let plan = match (&self.plan, brief.plan) {
+    fn worker(&mut self, context: JobContext, attempt: Attempt, job: Job, runner: Option<NodeId>) -> Worker {
+        let plan = match (&self.plan, context.plan) {
             (Some((hash, cell)), Some(present)) if *hash == present => cell.clone(),
             (_, present) => {
                 let cell = PlanCell::default();
@@ -167,7 +167,7 @@ impl MigrationState {
         };
         let prior = match job {
             Job::Batch(BatchId { stage, .. }) => {
-                let key = (brief.fence.run, stage);
+                let key = (context.fence.run, stage);
                 match &self.prior {
                     Some((known, cell)) if *known == key => cell.clone(),
                     _ => self.prior.insert((key, PriorCell::default())).1.clone(),
@@ -175,7 +175,7 @@ impl MigrationState {
             }
             _ => PriorCell::default(),
         };
-        Worker { core: self.core.clone(), brief, attempt, runner, plan, prior, closing: Arc::default() }
+        Worker { core: self.core.clone(), context, attempt, runner, plan, prior, closing: Arc::default() }
     }
 
     fn over(&mut self, job: Job, number: u64, outcome: Result<End, JobError>) -> Result<(), ActorProcessingErr> {

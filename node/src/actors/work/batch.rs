@@ -16,8 +16,8 @@ impl Worker {
         let entry = match self.run_batch(batch).await {
             Ok(entry) => entry,
             Err(BatchError::Returned(why)) => {
-                tracing::info!(dataset = %self.brief.dataset, %batch, %why, "the batch came back untouched");
-                Entry::BatchReturned { fence: self.brief.fence, batch, attempt: self.attempt }
+                tracing::info!(dataset = %self.context.dataset, %batch, %why, "the batch came back untouched");
+                Entry::BatchReturned { fence: self.context.fence, batch, attempt: self.attempt }
             }
             Err(BatchError::Failed(failure)) => self.batch_failure(batch, &failure),
             Err(BatchError::Document(error)) => self.batch_failure(batch, &Failure::permanent(sort(error)?)),
@@ -34,12 +34,12 @@ impl Worker {
         if let Some(runner) = self.runner {
             let result = self.run_elsewhere(runner, batch).await?;
             let (document, result) = self.core.store(result).await?;
-            return Ok(outcome::batch_ended(self.brief.fence, (batch, self.attempt), &plan, &result, document));
+            return Ok(outcome::batch_ended(self.context.fence, (batch, self.attempt), &plan, &result, document));
         }
         let request = BatchRequest {
             plan: plan.clone(),
-            run: self.brief.fence.run,
-            epoch: self.brief.fence.epoch,
+            run: self.context.fence.run,
+            epoch: self.context.fence.epoch,
             batch,
             attempt: self.attempt,
             prior: self.load_prior(batch.stage).await?,
@@ -47,14 +47,14 @@ impl Worker {
         };
         let result = self.core.act(|plane| plane.run_batch(request)).await?;
         let (document, result) = self.core.store(result).await?;
-        Ok(outcome::batch_ended(self.brief.fence, (batch, self.attempt), &plan, &result, document))
+        Ok(outcome::batch_ended(self.context.fence, (batch, self.attempt), &plan, &result, document))
     }
 
     fn batch_failure(&self, batch: BatchId, failure: &Failure) -> Entry {
         let why = &failure.problem.why;
-        tracing::warn!(dataset = %self.brief.dataset, %batch, attempt = %self.attempt, code = %failure.code(), %why, "batch failed");
+        tracing::warn!(dataset = %self.context.dataset, %batch, attempt = %self.attempt, code = %failure.code(), %why, "batch failed");
         let (now, random) = (self.core.now(), self.core.random());
-        outcome::batch_failed(self.brief.fence, (batch, self.attempt), failure, self.brief.failures, now, random)
+        outcome::batch_failed(self.context.fence, (batch, self.attempt), failure, self.context.failures, now, random)
     }
 
     /// All files that the stage before `stage` wrote.

@@ -11,7 +11,7 @@ use skein_protocol::wire::Kind;
 
 use super::batch::BatchError;
 use super::{Worker, defect};
-use crate::actors::brief::results_of;
+use crate::actors::context::results_of;
 use crate::core::DocumentError;
 use crate::fabric::CallError;
 
@@ -21,13 +21,13 @@ const RUN_DEADLINE: Duration = Duration::from_secs(12 * 60 * 60);
 impl Worker {
     /// Lets `runner` run the batch.
     pub(super) async fn run_elsewhere(&self, runner: NodeId, batch: BatchId) -> Result<BatchResult, BatchError> {
-        let plan = self.brief.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan")))?;
+        let plan = self.context.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan")))?;
         let prior = batch.stage.0.checked_sub(1).map(StageNo);
         let prior = self.core.ledger.read(|state| {
-            let results = state.migration(self.brief.id).zip(prior).map(|(one, stage)| results_of(one, stage));
+            let results = state.migration(self.context.id).zip(prior).map(|(one, stage)| results_of(one, stage));
             results.into_iter().flatten().map(|(_, blob)| blob).collect()
         });
-        let fence = self.brief.fence;
+        let fence = self.context.fence;
         let call = BatchCall {
             owner: self.core.node,
             migration: fence.migration,
@@ -37,7 +37,7 @@ impl Worker {
             batch,
             attempt: self.attempt,
             prior,
-            memory_bytes: self.brief.memory_bytes,
+            memory_bytes: self.context.memory_bytes,
         };
         match self.core.fleet.peers.call(runner, Kind::RunBatch, &call, RUN_DEADLINE).await {
             Ok(BatchAnswer::Done(json)) => Ok(read(&json)?),

@@ -29,7 +29,7 @@ use skein_protocol::plan::Plan;
 use skein_protocol::problem::{Code, Problem};
 use tracing::{Instrument, Span, field};
 
-use super::brief::{Brief, PlanCell, PriorCell, results_of};
+use super::context::{JobContext, PlanCell, PriorCell, results_of};
 use super::job::{End, Job, JobError, sort};
 use crate::core::{Core, DocumentError, Recorded};
 
@@ -42,7 +42,7 @@ const LOOKS: u32 = 6;
 /// One job's work.
 pub(super) struct Worker {
     pub(super) core: Arc<Core>,
-    pub(super) brief: Brief,
+    pub(super) context: JobContext,
     /// The number of this hand-out.
     pub(super) attempt: Attempt,
     /// The other node that runs the batch, if one does.
@@ -73,8 +73,8 @@ impl Worker {
 
     /// What a trace knows of the work. All spans of one run have its migration and its number, on whatever node they are.
     fn span(&self, job: Job) -> Span {
-        let Fence { migration, run, epoch } = self.brief.fence;
-        let (dataset, run, epoch, attempt) = (&self.brief.dataset, run.0, epoch.0, self.attempt.0);
+        let Fence { migration, run, epoch } = self.context.fence;
+        let (dataset, run, epoch, attempt) = (&self.context.dataset, run.0, epoch.0, self.attempt.0);
         match job {
             Job::Batch(batch) => {
                 let runner = self.runner.unwrap_or(self.core.node).0;
@@ -115,8 +115,8 @@ impl Worker {
     /// Records that work other than a batch failed.
     async fn failed(&self, work: Work, failure: &Failure) -> Result<End, JobError> {
         self.core.metrics.count(|stats| stats.work_failed += 1);
-        tracing::warn!(dataset = %self.brief.dataset, ?work, code = %failure.code(), why = %failure.problem.why, "failed");
-        let Brief { fence, failures, .. } = self.brief;
+        tracing::warn!(dataset = %self.context.dataset, ?work, code = %failure.code(), why = %failure.problem.why, "failed");
+        let JobContext { fence, failures, .. } = self.context;
         let (now, random) = (self.core.now(), self.core.random());
         self.close(outcome::work_failed(fence, work, failure, failures, now, random)).await
     }
@@ -124,7 +124,7 @@ impl Worker {
     /// The migration's present plan.
     async fn load_plan(&self) -> Result<Arc<Plan>, DocumentError> {
         let load = || async {
-            let hash = self.brief.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan")))?;
+            let hash = self.context.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan")))?;
             self.core.document::<Plan>("the plan", hash).await.map(Arc::new)
         };
         self.plan.get_or_try_init(load).await.cloned()
@@ -133,7 +133,7 @@ impl Worker {
     /// The results of one stage, batch by batch.
     async fn load_results(&self, stage: StageNo) -> Result<Vec<BatchResult>, DocumentError> {
         let blobs: Vec<(BatchId, Hash256)> = self.core.ledger.read(|state| {
-            state.migration(self.brief.id).map(|migration| results_of(migration, stage)).unwrap_or_default()
+            state.migration(self.context.id).map(|migration| results_of(migration, stage)).unwrap_or_default()
         });
         let reads = blobs.into_iter().map(|(_, blob)| self.core.document::<BatchResult>("a batch's result", blob));
         stream::iter(reads).buffered(READS_AT_ONCE).try_collect().await
@@ -141,7 +141,7 @@ impl Worker {
 
     /// What stands under the target's name.
     async fn look(&self) -> Result<Option<LoadedTable>, Failure> {
-        let (connection, target) = (self.brief.target_connection.clone(), self.brief.target.clone());
+        let (connection, target) = (self.context.target_connection.clone(), self.context.target.clone());
         self.core.act(|plane| plane.load(connection, target)).await
     }
 
@@ -150,7 +150,7 @@ impl Worker {
         last.unwrap_or_else(|| {
             Failure::transient(Problem::new(
                 Code::CatalogUnavailable,
-                format!("target {}", self.brief.target),
+                format!("target {}", self.context.target),
                 format!("what stands under the name changed {LOOKS} times while it was looked at"),
                 "find out who else writes under this name; it is tried again",
             ))
@@ -159,7 +159,7 @@ impl Worker {
 
     /// Most working memory, bytes.
     fn memory_bytes(&self) -> u64 {
-        self.brief.memory_bytes.min(self.core.config.batch_memory_bytes)
+        self.context.memory_bytes.min(self.core.config.batch_memory_bytes)
     }
 
     /// A document that cannot be had makes the work fail for good.

@@ -13,7 +13,7 @@ use crate::core::DocumentError;
 impl Worker {
     pub(super) async fn prepare(&self) -> Result<End, JobError> {
         let known = self.core.ledger.read(|state| {
-            let migration = state.migration(self.brief.id)?;
+            let migration = state.migration(self.context.id)?;
             Some((self.core.policy_of(migration, state)?, migration.stands_for))
         });
         let Some((policy, generation)) = known else {
@@ -22,22 +22,22 @@ impl Worker {
         };
         let request = InspectRequest {
             connection: policy.spec.source.connection.clone(),
-            dataset: self.brief.dataset.clone(),
-            target_connection: self.brief.target_connection.clone(),
-            target: self.brief.target.clone(),
+            dataset: self.context.dataset.clone(),
+            target_connection: self.context.target_connection.clone(),
+            target: self.context.target.clone(),
         };
         let inspection = match self.core.act(|plane| plane.inspect(request)).await {
             Ok(inspection) => inspection,
             Err(failure) => return self.failed(Work::Prepare, &failure).await,
         };
-        let (id, target) = (self.brief.id, self.brief.target.clone());
+        let (id, target) = (self.context.id, self.context.target.clone());
         let plan = move || planner::plan(&policy, id, generation, &target, &inspection);
         let stored = match self.core.compute(plan).await {
             Ok(planned) => self.store_planned(planned).await,
             Err(error) => Err(error),
         };
         match stored {
-            Ok((document, planned)) => self.close(outcome::prepared(self.brief.fence, &planned, document)).await,
+            Ok((document, planned)) => self.close(outcome::prepared(self.context.fence, &planned, document)).await,
             Err(error) => self.undocumented(Work::Prepare, error).await,
         }
     }

@@ -15,7 +15,7 @@ use skein_protocol::data_plane::Failure;
 
 impl Worker {
     pub(super) async fn publish(&self) -> Result<End, JobError> {
-        let Some(intent) = &self.brief.intent else {
+        let Some(intent) = &self.context.intent else {
             return self.failed(Work::Publish, &Failure::permanent(defect("it has no intent"))).await;
         };
         #[cfg(feature = "defects")]
@@ -29,20 +29,20 @@ impl Worker {
                 Err(failure) => return self.failed(Work::Publish, &failure).await,
             };
             let earlier = self.earlier_tombstone(found.as_ref());
-            match publish_verdict(&intent.table, earlier.as_ref(), &self.brief.target, found.as_ref()) {
+            match publish_verdict(&intent.table, earlier.as_ref(), &self.context.target, found.as_ref()) {
                 PublishVerdict::Committed => {
                     let metadata_location = intent.table.metadata_location.clone();
-                    return self.close(Entry::Committed { fence: self.brief.fence, metadata_location }).await;
+                    return self.close(Entry::Committed { fence: self.context.fence, metadata_location }).await;
                 }
                 PublishVerdict::Taken(problem) => {
-                    let problem = problem.of(&self.brief.dataset);
-                    let entry = Entry::Differs { fence: self.brief.fence, batch: None, problem, evidence: None };
+                    let problem = problem.of(&self.context.dataset);
+                    let entry = Entry::Differs { fence: self.context.fence, batch: None, problem, evidence: None };
                     return self.close(entry).await;
                 }
                 PublishVerdict::Register { replacing } => {
                     let request = RegisterRequest {
-                        connection: self.brief.target_connection.clone(),
-                        name: self.brief.target.clone(),
+                        connection: self.context.target_connection.clone(),
+                        name: self.context.target.clone(),
                         metadata_location: intent.table.metadata_location.clone(),
                         replacing,
                     };
@@ -56,7 +56,7 @@ impl Worker {
                         }
                         Err(_) if defects::is(Defect::UnknownAsSuccess) => {
                             let metadata_location = intent.table.metadata_location.clone();
-                            return self.close(Entry::Committed { fence: self.brief.fence, metadata_location }).await;
+                            return self.close(Entry::Committed { fence: self.context.fence, metadata_location }).await;
                         }
                         Err(failure) => last = Some(failure),
                     }
@@ -70,11 +70,11 @@ impl Worker {
     /// The tombstone of an earlier run, or of another migration of the same target, if that is what stands there.
     fn earlier_tombstone(&self, found: Option<&LoadedTable>) -> Option<Tombstone> {
         let found = found.filter(|found| found.tombstone)?;
-        if let Some(own) = self.brief.tombstone.as_ref().filter(|own| own.location == found.metadata_location) {
+        if let Some(own) = self.context.tombstone.as_ref().filter(|own| own.location == found.metadata_location) {
             return Some(own.clone());
         }
-        let Self { core, brief, .. } = self;
+        let Self { core, context, .. } = self;
         let at = &found.metadata_location;
-        core.ledger.read(|state| state.tombstone_at(&brief.target_connection, &brief.target, at).cloned())
+        core.ledger.read(|state| state.tombstone_at(&context.target_connection, &context.target, at).cloned())
     }
 }

@@ -28,7 +28,7 @@ impl Worker {
             match self.commit_on_top(intent, base, round).await {
                 Ok(Ok(())) => {
                     let metadata_location = intent.table.metadata_location.clone();
-                    return self.close(Entry::Committed { fence: self.brief.fence, metadata_location }).await;
+                    return self.close(Entry::Committed { fence: self.context.fence, metadata_location }).await;
                 }
                 Ok(Err(failure)) => last = Some(failure),
                 Err(error) => return self.undocumented(Work::Publish, error).await,
@@ -44,7 +44,7 @@ impl Worker {
         base: Option<String>,
         round: u32,
     ) -> Result<Result<(), Failure>, DocumentError> {
-        let (connection, name) = (self.brief.target_connection.clone(), self.brief.target.clone());
+        let (connection, name) = (self.context.target_connection.clone(), self.context.target.clone());
         let Some(expected) = base else {
             let metadata_location = intent.table.metadata_location.clone();
             let request = RegisterRequest { connection, name, metadata_location, replacing: None };
@@ -55,12 +55,12 @@ impl Worker {
         let twice = files.iter().chain(files.iter()).cloned().collect();
         let request = StageRequest {
             plan,
-            run: self.brief.fence.run,
-            epoch: self.brief.fence.epoch,
+            run: self.context.fence.run,
+            epoch: self.context.fence.epoch,
             attempt: Attempt(self.attempt.0 + ATTEMPTS_APART * round),
             files: std::sync::Arc::new(twice),
             uuid: intent.table.uuid,
-            at_millis: self.brief.staged_at,
+            at_millis: self.context.staged_at,
             summary: std::collections::BTreeMap::new(),
         };
         let table = match self.core.act(|plane| plane.stage(request)).await {

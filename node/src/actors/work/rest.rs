@@ -14,11 +14,11 @@ use crate::core::DocumentError;
 
 impl Worker {
     pub(super) async fn release_tombstone(&self) -> Result<End, JobError> {
-        let fence = self.brief.fence;
-        if let Some(tombstone) = &self.brief.tombstone {
+        let fence = self.context.fence;
+        if let Some(tombstone) = &self.context.tombstone {
             let request = ReplaceRequest {
-                connection: self.brief.target_connection.clone(),
-                name: self.brief.target.clone(),
+                connection: self.context.target_connection.clone(),
+                name: self.context.target.clone(),
                 expected: tombstone.location.clone(),
                 replacement: None,
             };
@@ -38,14 +38,14 @@ impl Worker {
     fn still_there(&self, location: &str) -> Problem {
         Problem::new(
             Code::CatalogUnavailable,
-            format!("target {}", self.brief.target),
+            format!("target {}", self.context.target),
             format!("the catalog did not take the tombstone {location} away, although nobody has changed the name"),
             "nothing: it is tried again; look at the catalog if it goes on",
         )
     }
 
     pub(super) async fn collect(&self) -> Result<End, JobError> {
-        let fence = self.brief.fence;
+        let fence = self.context.fence;
         let keep = match self.files_to_keep().await {
             Ok(keep) => keep,
             Err(error) => return Ok(End::Later(sort(error)?)),
@@ -55,7 +55,7 @@ impl Worker {
             Err(error) => return Ok(End::Later(sort(error)?)),
         };
         let request = CollectRequest {
-            connection: self.brief.target_connection.clone(),
+            connection: self.context.target_connection.clone(),
             table_location: plan.target.location.clone(),
             migration: fence.migration,
             run: fence.run,
@@ -74,17 +74,17 @@ impl Worker {
     /// Every file in a recorded batch, in the intent, or in a tombstone. An intended table refers to what its last stage
     /// wrote: nobody needs the files of the stages before it any more.
     async fn files_to_keep(&self) -> Result<Vec<String>, DocumentError> {
-        let stages = self.core.ledger.read(|state| state.migration(self.brief.id).map_or(0, |one| one.stages.len()));
+        let stages = self.core.ledger.read(|state| state.migration(self.context.id).map_or(0, |one| one.stages.len()));
         let stages = u32::try_from(stages).unwrap_or(u32::MAX);
-        let first = if self.brief.intent.is_some() { stages.saturating_sub(1) } else { 0 };
+        let first = if self.context.intent.is_some() { stages.saturating_sub(1) } else { 0 };
         let mut keep = Vec::new();
         let first = if defects::is(Defect::CollectReachable) { stages } else { first };
         for stage in first..stages {
             let results = self.load_results(StageNo(stage)).await?;
             keep.extend(results.into_iter().flat_map(|result| result.files).map(|file| file.location));
         }
-        keep.extend(self.brief.intent.iter().map(|intent| intent.table.metadata_location.clone()));
-        keep.extend(self.brief.tombstone.iter().map(|tombstone| tombstone.location.clone()));
+        keep.extend(self.context.intent.iter().map(|intent| intent.table.metadata_location.clone()));
+        keep.extend(self.context.tombstone.iter().map(|tombstone| tombstone.location.clone()));
         Ok(keep)
     }
 }

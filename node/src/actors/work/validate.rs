@@ -31,8 +31,8 @@ impl Worker {
     }
 
     async fn judge_staged(&self) -> Result<Entry, ValidateError> {
-        let (plan, fence) = (self.load_plan().await?, self.brief.fence);
-        let hash = self.brief.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan")))?;
+        let (plan, fence) = (self.load_plan().await?, self.context.fence);
+        let hash = self.context.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan")))?;
         // Before anything is written or gathered: it may take long.
         let heard = self.ask_witness(&plan).await?;
         if let Some(Heard::Paused(entry)) = heard {
@@ -46,12 +46,12 @@ impl Worker {
             attempt: self.attempt,
             files: files.clone(),
             uuid: TableUuid::derive(fence.migration, fence.run, &hash),
-            at_millis: self.brief.staged_at,
+            at_millis: self.context.staged_at,
             summary: self.summary(&plan, &hash),
         };
         let table = self.core.act(|plane| plane.stage(request)).await?;
         if defects::is(Defect::PublishBeforeIntent) {
-            let (connection, name) = (self.brief.target_connection.clone(), self.brief.target.clone());
+            let (connection, name) = (self.context.target_connection.clone(), self.context.target.clone());
             let metadata_location = table.metadata_location.clone();
             let request = RegisterRequest { connection, name, metadata_location, replacing: None };
             self.core.act(|plane| plane.register(request)).await?;
@@ -89,7 +89,7 @@ impl Worker {
 
     /// What the snapshot says about where it came from.
     fn summary(&self, plan: &Plan, hash: &Hash256) -> BTreeMap<String, String> {
-        let fence = self.brief.fence;
+        let fence = self.context.fence;
         BTreeMap::from([
             ("skein.migration".to_owned(), fence.migration.to_string()),
             ("skein.run".to_owned(), fence.run.to_string()),

@@ -14,25 +14,25 @@ use crate::core::Recorded;
 
 impl Worker {
     pub(super) async fn withdraw(&self) -> Result<End, JobError> {
-        let tombstone = match &self.brief.tombstone {
+        let tombstone = match &self.context.tombstone {
             Some(tombstone) => tombstone.clone(),
             None => match self.make_tombstone().await? {
                 Ok(tombstone) => tombstone,
                 Err(end) => return Ok(end),
             },
         };
-        let (fence, target) = (self.brief.fence, &self.brief.target);
+        let (fence, target) = (self.context.fence, &self.context.target);
         let mut last = None;
         for _ in 0..LOOKS {
             let found = match self.look().await {
                 Ok(found) => found,
                 Err(failure) => return self.failed(Work::Withdraw, &failure).await,
             };
-            let outcome = match withdraw_verdict(self.brief.intent.as_ref(), &tombstone, target, found.as_ref()) {
+            let outcome = match withdraw_verdict(self.context.intent.as_ref(), &tombstone, target, found.as_ref()) {
                 WithdrawVerdict::Done => {
                     let now = self.core.now();
-                    let all_answered = self.brief.tombstone.is_none() && last.is_none();
-                    let (committed_at, millis) = (self.brief.committed_at, self.core.config.tombstone_millis);
+                    let all_answered = self.context.tombstone.is_none() && last.is_none();
+                    let (committed_at, millis) = (self.context.committed_at, self.core.config.tombstone_millis);
                     let until = match defects::is(Defect::TombstoneReleasedEarly) {
                         true => now,
                         false => tombstone_until(committed_at, all_answered, now, millis),
@@ -69,7 +69,7 @@ impl Worker {
             Ok(plan) => plan,
             Err(error) => return self.undocumented(Work::Withdraw, error).await.map(Err),
         };
-        let fence = self.brief.fence;
+        let fence = self.context.fence;
         let uuid = TableUuid::tombstone(fence.migration, fence.run);
         let request = TombstoneRequest {
             plan,
@@ -77,7 +77,7 @@ impl Worker {
             epoch: fence.epoch,
             attempt: self.attempt,
             uuid,
-            at_millis: self.brief.changed_at,
+            at_millis: self.context.changed_at,
         };
         let location = match self.core.act(|plane| plane.stage_tombstone(request)).await {
             Ok(location) => location,
@@ -92,8 +92,8 @@ impl Worker {
 
     async fn take_name(&self, tombstone: &Tombstone) -> Result<(), Failure> {
         let request = RegisterRequest {
-            connection: self.brief.target_connection.clone(),
-            name: self.brief.target.clone(),
+            connection: self.context.target_connection.clone(),
+            name: self.context.target.clone(),
             metadata_location: tombstone.location.clone(),
             replacing: None,
         };
@@ -102,8 +102,8 @@ impl Worker {
 
     async fn replace(&self, expected: String, tombstone: &Tombstone) -> Result<(), Failure> {
         let request = ReplaceRequest {
-            connection: self.brief.target_connection.clone(),
-            name: self.brief.target.clone(),
+            connection: self.context.target_connection.clone(),
+            name: self.context.target.clone(),
             expected,
             replacement: (!defects::is(Defect::NoTombstone)).then(|| tombstone.location.clone()),
         };

@@ -33,7 +33,7 @@ impl Worker {
     /// Asks the legacy engine, if the plan wants it.
     pub(super) async fn ask_witness(&self, plan: &Arc<Plan>) -> Result<Option<Heard>, ValidateError> {
         let Some(planned) = &plan.checks.witness else { return Ok(None) };
-        let policy = self.core.ledger.read(|state| self.core.policy_of(state.migration(self.brief.id)?, state));
+        let policy = self.core.ledger.read(|state| self.core.policy_of(state.migration(self.context.id)?, state));
         let wanted = policy.and_then(|policy| policy.spec.validate.witness.clone());
         let wanted = wanted.unwrap_or_else(|| Witness::of(planned.connection.clone()));
         let Some(_waiting) = self.core.waiting.enter(MAX_WAITING, &self.core) else {
@@ -58,7 +58,7 @@ impl Worker {
         if matches!(failure.code(), Code::Interrupted | Code::NoSession | Code::Internal) {
             return Err(failure.into());
         }
-        Ok(Some(match outcome::unwitnessed(self.brief.fence, plan, wanted.if_unavailable, &failure) {
+        Ok(Some(match outcome::unwitnessed(self.context.fence, plan, wanted.if_unavailable, &failure) {
             Some(entry) => Heard::Paused(Box::new(entry)),
             None => Heard::Nothing(failure.problem),
         }))

@@ -20,7 +20,7 @@ pub(super) type PriorCell = Arc<OnceCell<Arc<Vec<StagedFile>>>>;
 
 /// A small copy of a migration.
 #[derive(Debug, Clone)]
-pub(super) struct Brief {
+pub(super) struct JobContext {
     pub(super) id: MigrationId,
     pub(super) fence: Fence,
     pub(super) dataset: TableName,
@@ -44,7 +44,7 @@ pub(super) struct Brief {
     pub(super) precondition: Option<Precondition>,
 }
 
-impl Brief {
+impl JobContext {
     /// The brief for `job`; `None` when it is not what comes next.
     pub(super) fn of(state: &State, migration: &Migration, job: Job, now: u64) -> Option<Self> {
         let step = machine::next(migration, now);
