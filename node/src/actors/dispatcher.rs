@@ -19,7 +19,7 @@ use skein_protocol::schedule::{self, Decision, Dispatch, Limits, Running};
 use tokio::sync::oneshot;
 use tokio::time::sleep;
 
-use super::caution::Caution;
+use super::circuit_breakers::CircuitBreakers;
 use super::job::Job;
 use super::supervisor::SupervisorMessage;
 use crate::core::Core;
@@ -61,7 +61,7 @@ pub(super) struct DispatcherState {
     awake: Arc<AtomicBool>,
     running: Running,
     held: BTreeSet<MigrationId>,
-    caution: Caution,
+    circuit_breakers: CircuitBreakers,
     nap: Option<Task>,
 }
 
@@ -76,7 +76,15 @@ impl Actor for Dispatcher {
         handover: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
         let Handover { core, supervisor, awake, running, held } = handover;
-        Ok(DispatcherState { core, supervisor, awake, running, held, caution: Caution::default(), nap: None })
+        Ok(DispatcherState {
+            core,
+            supervisor,
+            awake,
+            running,
+            held,
+            circuit_breakers: CircuitBreakers::default(),
+            nap: None,
+        })
     }
 
     async fn post_start(&self, myself: ActorRef<Self::Msg>, state: &mut Self::State) -> Result<(), ActorProcessingErr> {
@@ -95,7 +103,7 @@ impl Actor for Dispatcher {
                 job.leave(id, &mut state.running);
                 if let Job::Batch(batch) = job {
                     let now = state.core.now();
-                    state.core.ledger.read(|ledger| state.caution.ended(ledger, id, batch, now));
+                    state.core.ledger.read(|ledger| state.circuit_breakers.ended(ledger, id, batch, now));
                 }
             }
             DispatcherMessage::Steal(thief, gift) => return state.give(&thief, gift),
@@ -118,7 +126,7 @@ impl DispatcherState {
         let now = self.core.now();
         let draining = self.core.fleet.is_draining(&self.core);
         let mut limits = self.limits();
-        let more_at = self.caution.limit(&mut limits, now);
+        let more_at = self.circuit_breakers.limit(&mut limits, now);
         limits.draining = draining;
         let mut decision = if self.core.may_act() {
             self.core.ledger.read(|state| {
@@ -151,7 +159,7 @@ impl DispatcherState {
         self.core.metrics.count(|stats| {
             stats.slots_busy = busy as u64;
             stats.preparations = preparations as u64;
-            stats.connections_resting = self.caution.resting() as u64;
+            stats.connections_resting = self.circuit_breakers.resting() as u64;
         });
         self.tell_load(draining);
         Ok(())
@@ -227,7 +235,7 @@ impl DispatcherState {
             }
             Dispatch::Batch(id, batch) => {
                 let now = self.core.now();
-                self.core.ledger.read(|state| self.caution.began(state, id, batch, now));
+                self.core.ledger.read(|state| self.circuit_breakers.began(state, id, batch, now));
                 (id, Job::Batch(batch))
             }
         };

@@ -12,7 +12,7 @@
 //! if need be. The actor records the start, lets a task act, and the task records the outcome. Any error kills the
 //! actor; the supervisor builds it again from the ledger after a pause.
 
-mod caution;
+mod circuit_breakers;
 mod context;
 mod dispatcher;
 mod job;

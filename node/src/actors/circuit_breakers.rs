@@ -13,12 +13,12 @@ use skein_protocol::schedule::Limits;
 
 /// What went wrong lately.
 #[derive(Debug, Default)]
-pub(super) struct Caution {
+pub(super) struct CircuitBreakers {
     breakers: BTreeMap<ConnectionName, Breaker>,
     retries: RetryBudget,
 }
 
-impl Caution {
+impl CircuitBreakers {
     /// Tells the scheduler; returns the time at which there may be more, milliseconds since 1970.
     pub(super) fn limit(&self, limits: &mut Limits, now: u64) -> Option<u64> {
         let mut wake_at: Option<u64> = None;
