@@ -23,7 +23,7 @@ use super::circuit_breakers::CircuitBreakers;
 use super::job::Job;
 use super::supervisor::SupervisorMessage;
 use crate::core::Core;
-use crate::core::door::Gift;
+use crate::core::supervisor::Gift;
 use crate::task::Task;
 
 /// Longest sleep until a time comes: wall clocks jump.

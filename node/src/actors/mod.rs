@@ -31,7 +31,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use crate::core::Core;
-use crate::core::door::{Door, Gift, SupervisorMailbox};
+use crate::core::supervisor::{Gift, SupervisorHandle, SupervisorMailbox};
 use supervisor::{Supervisor, SupervisorMessage};
 
 /// Work under way may take this long to end when the node stops; what is longer is done again after the next start.
@@ -55,7 +55,7 @@ impl Tree {
     pub(crate) async fn start(core: Arc<Core>) -> Result<Self, TreeError> {
         let started = Supervisor::spawn(None, Supervisor, core.clone()).await;
         let (root, ended) = started.map_err(|error| TreeError(error.to_string()))?;
-        core.open_door(Door::new(root.clone()));
+        core.set_supervisor(SupervisorHandle::new(root.clone()));
         Ok(Self { root, ended })
     }
 

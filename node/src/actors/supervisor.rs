@@ -23,8 +23,8 @@ use super::job::{End, Job};
 use super::listener::listen;
 use super::migration::{MigrationActor, MigrationMessage};
 use crate::core::Core;
-use crate::core::door::Gift;
 use crate::core::membership::session::SessionState;
+use crate::core::supervisor::Gift;
 use crate::task::Task;
 
 /// Keeps the others alive.

@@ -3,8 +3,8 @@
 //! Holds: [`Core`], and the two ways in which work touches the outside: recording an entry, acting on the data plane.
 //! Not here: decisions, the actors that use it.
 
-pub(crate) mod door;
 pub(crate) mod membership;
+pub(crate) mod supervisor;
 mod waiting;
 
 use std::collections::BTreeMap;
@@ -33,8 +33,8 @@ use crate::journal::Journal;
 use crate::ledger::{Ledger, LedgerError};
 use crate::metrics::Metrics;
 use crate::pki::{Authority, Identity};
-use door::Door;
 use membership::Fleet;
+use supervisor::SupervisorHandle;
 use waiting::Waiting;
 
 /// An effect waits so long for a session before it is refused: an election and a new session fit in.
@@ -70,7 +70,7 @@ pub(crate) struct Core {
     pub(crate) first_peers: Vec<SocketAddr>,
     /// What is taken out of what the data plane says.
     secrets: Secrets,
-    door: OnceLock<Door>,
+    supervisor: OnceLock<SupervisorHandle>,
     /// Monotonic time of the start.
     pub(crate) started: Duration,
     /// Parsed policies by name, each with the hash of its document.
@@ -132,20 +132,20 @@ impl Core {
             api: OnceLock::new(),
             first_peers,
             secrets,
-            door: OnceLock::new(),
+            supervisor: OnceLock::new(),
             policies: Mutex::default(),
         }
     }
 
     /// The way to the actors.
-    pub(crate) fn door(&self) -> Door {
-        self.door.get().cloned().unwrap_or_default()
+    pub(crate) fn supervisor(&self) -> SupervisorHandle {
+        self.supervisor.get().cloned().unwrap_or_default()
     }
 
     /// From now on there are actors.
-    pub(crate) fn open_door(&self, door: Door) {
+    pub(crate) fn set_supervisor(&self, supervisor: SupervisorHandle) {
         // The node's start does it once.
-        let _ = self.door.set(door);
+        let _ = self.supervisor.set(supervisor);
     }
 
     /// Whether this node may act: it has a session, and nobody can have taken its place meanwhile.

@@ -21,7 +21,7 @@ impl Waiting {
     pub(crate) fn enter<'a>(&self, most: usize, core: &'a Core) -> Option<OneWaits<'a>> {
         let more = |count: usize| (count < most).then_some(count + 1);
         self.0.fetch_update(Ordering::AcqRel, Ordering::Acquire, more).ok()?;
-        core.door().wake();
+        core.supervisor().wake();
         Some(OneWaits(core))
     }
 }

@@ -56,7 +56,7 @@ impl Drop for Reserved<'_> {
             held.reserved = held.reserved.saturating_sub(self.slots);
         }
         // Whatever was decided meanwhile left these slots out.
-        self.core.door().wake();
+        self.core.supervisor().wake();
     }
 }
 
@@ -66,7 +66,7 @@ impl Drop for Seated<'_> {
             let mut slots = self.0.fleet.guests.lock();
             slots.running = slots.running.saturating_sub(1);
         }
-        self.0.door().wake();
+        self.0.supervisor().wake();
     }
 }
 

@@ -82,7 +82,7 @@ pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<
         return encode_answer(frame, &StealAnswer::default());
     }
     let node = thief.node;
-    let Some(gift) = core.door().steal(thief).await else { return encode_answer(frame, &StealAnswer::default()) };
+    let Some(gift) = core.supervisor().steal(thief).await else { return encode_answer(frame, &StealAnswer::default()) };
     let given = give(core, node, gift.whole).await;
     encode_answer(frame, &StealAnswer { given, lent: gift.lent })
 }

@@ -15,11 +15,11 @@ pub(crate) trait SupervisorMailbox: Send + Sync {
 
 /// The way to the actors; without any, nothing happens.
 #[derive(Clone, Default)]
-pub(crate) struct Door(Option<Arc<dyn SupervisorMailbox>>);
+pub(crate) struct SupervisorHandle(Option<Arc<dyn SupervisorMailbox>>);
 
-impl fmt::Debug for Door {
+impl fmt::Debug for SupervisorHandle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Door")
+        f.write_str("SupervisorHandle")
     }
 }
 
@@ -32,7 +32,7 @@ pub(crate) struct Gift {
     pub(crate) lent: u32,
 }
 
-impl Door {
+impl SupervisorHandle {
     pub(crate) fn new(supervisor: impl SupervisorMailbox + 'static) -> Self {
         Self(Some(Arc::new(supervisor)))
     }
