@@ -23,7 +23,7 @@ use super::circuit_breakers::CircuitBreakers;
 use super::job::Job;
 use super::supervisor::SupervisorMessage;
 use crate::core::Core;
-use crate::core::supervisor::Gift;
+use crate::core::supervisor::StealResponse;
 use crate::task::Task;
 
 /// Longest sleep until a time comes: wall clocks jump.
@@ -39,7 +39,7 @@ pub(super) enum DispatcherMessage {
     /// A piece of work ended.
     Ended(MigrationId, Job),
     /// A node asks for work.
-    Steal(PeerLoad, oneshot::Sender<Gift>),
+    Steal(PeerLoad, oneshot::Sender<StealResponse>),
     /// Begin nothing for this migration.
     Hold(MigrationId),
     /// Begin again.
@@ -106,7 +106,7 @@ impl Actor for Dispatcher {
                     state.core.ledger.read(|ledger| state.circuit_breakers.ended(ledger, id, batch, now));
                 }
             }
-            DispatcherMessage::Steal(thief, gift) => return state.give(&thief, gift),
+            DispatcherMessage::Steal(thief, response) => return state.give(&thief, response),
             DispatcherMessage::Hold(id) => {
                 state.held.insert(id);
                 return Ok(());
@@ -194,7 +194,7 @@ impl DispatcherState {
     }
 
     /// Gives work to a node that asks: whole migrations, or else batches of those that run here.
-    fn give(&mut self, thief: &PeerLoad, gift: oneshot::Sender<Gift>) -> Result<(), ActorProcessingErr> {
+    fn give(&mut self, thief: &PeerLoad, response: oneshot::Sender<StealResponse>) -> Result<(), ActorProcessingErr> {
         let now = self.core.now();
         let me = self.load(self.core.fleet.is_draining(&self.core));
         let (whole, lent) = self.core.ledger.read(|state| {
@@ -216,7 +216,7 @@ impl DispatcherState {
             self.supervisor.cast(SupervisorMessage::HandTo(*id, *batch, thief.node))?;
         }
         // A thief that has gone asks again.
-        let _ = gift.send(Gift { whole, lent: u32::try_from(lent.len()).unwrap_or(u32::MAX) });
+        let _ = response.send(StealResponse { whole, lent: u32::try_from(lent.len()).unwrap_or(u32::MAX) });
         Ok(())
     }
 

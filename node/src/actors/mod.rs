@@ -31,7 +31,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use crate::core::Core;
-use crate::core::supervisor::{Gift, SupervisorHandle, SupervisorMailbox};
+use crate::core::supervisor::{StealResponse, SupervisorHandle, SupervisorMailbox};
 use supervisor::{Supervisor, SupervisorMessage};
 
 /// Work under way may take this long to end when the node stops; what is longer is done again after the next start.
@@ -81,7 +81,7 @@ impl Tree {
 }
 
 impl SupervisorMailbox for ActorRef<SupervisorMessage> {
-    fn steal(&self, thief: PeerLoad, reply: oneshot::Sender<Gift>) {
+    fn steal(&self, thief: PeerLoad, reply: oneshot::Sender<StealResponse>) {
         // If the supervisor has stopped, `reply` is dropped, and the caller sees that.
         let _ = self.cast(SupervisorMessage::Steal(thief, reply));
     }

@@ -24,7 +24,7 @@ use super::listener::listen;
 use super::migration::{MigrationActor, MigrationMessage};
 use crate::core::Core;
 use crate::core::membership::session::SessionState;
-use crate::core::supervisor::Gift;
+use crate::core::supervisor::StealResponse;
 use crate::task::Task;
 
 /// Keeps the others alive.
@@ -51,7 +51,7 @@ pub(super) enum SupervisorMessage {
     /// A batch is handed to another node.
     HandTo(MigrationId, BatchId, NodeId),
     /// A node asks for work.
-    Steal(PeerLoad, oneshot::Sender<Gift>),
+    Steal(PeerLoad, oneshot::Sender<StealResponse>),
     /// Whether this node may act has changed.
     Session(SessionState),
     /// Begin nothing more; answer when nothing runs.
@@ -129,7 +129,7 @@ impl Actor for Supervisor {
             SupervisorMessage::Released(id) => state.released(&myself, id).await?,
             SupervisorMessage::RestartDispatcher => state.start_dispatcher(&myself).await?,
             SupervisorMessage::HandTo(id, batch, runner) => state.lend(&myself, id, batch, runner).await?,
-            SupervisorMessage::Steal(thief, gift) => state.tell(DispatcherMessage::Steal(thief, gift)),
+            SupervisorMessage::Steal(thief, response) => state.tell(DispatcherMessage::Steal(thief, response)),
             SupervisorMessage::Session(session) => state.session(&myself, session).await?,
             SupervisorMessage::Drain(idle) => {
                 if let Some(dispatcher) = state.dispatcher.take() {

@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 
 /// The messages that the supervisor takes from outside the actors. A supervisor that has stopped drops them.
 pub(crate) trait SupervisorMailbox: Send + Sync {
-    fn steal(&self, thief: PeerLoad, reply: oneshot::Sender<Gift>);
+    fn steal(&self, thief: PeerLoad, reply: oneshot::Sender<StealResponse>);
     fn wake(&self);
 }
 
@@ -25,7 +25,7 @@ impl fmt::Debug for SupervisorHandle {
 
 /// What is given to a node that asks for work.
 #[derive(Debug, Default)]
-pub(crate) struct Gift {
+pub(crate) struct StealResponse {
     /// Whole migrations: the ledger must say so yet.
     pub(crate) whole: Vec<Fence>,
     /// Batches that are being handed over.
@@ -38,7 +38,7 @@ impl SupervisorHandle {
     }
 
     /// What may be given to `thief`; nothing when the actors do not run.
-    pub(crate) async fn steal(&self, thief: PeerLoad) -> Option<Gift> {
+    pub(crate) async fn steal(&self, thief: PeerLoad) -> Option<StealResponse> {
         let (reply, replied) = oneshot::channel();
         self.0.as_ref()?.steal(thief, reply);
         replied.await.ok()

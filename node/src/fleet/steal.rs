@@ -82,9 +82,11 @@ pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<
         return encode_answer(frame, &StealAnswer::default());
     }
     let node = thief.node;
-    let Some(gift) = core.supervisor().steal(thief).await else { return encode_answer(frame, &StealAnswer::default()) };
-    let given = give(core, node, gift.whole).await;
-    encode_answer(frame, &StealAnswer { given, lent: gift.lent })
+    let Some(response) = core.supervisor().steal(thief).await else {
+        return encode_answer(frame, &StealAnswer::default());
+    };
+    let given = give(core, node, response.whole).await;
+    encode_answer(frame, &StealAnswer { given, lent: response.lent })
 }
 
 /// Lets the ledger say that migrations belong to another node; how many do.
