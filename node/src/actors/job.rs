@@ -26,7 +26,7 @@ pub(super) enum End {
     /// Its outcome, whichever, is recorded; or somebody else's entry made it pointless.
     Done,
     /// The ledger refused its entry: the migration moved on meanwhile, or a pause is in order.
-    Moot,
+    Superseded,
     /// It did not succeed, and no entry says so: try later.
     Later(Problem),
 }

@@ -119,8 +119,8 @@ impl MigrationState {
                 if defects::is(Defect::EffectBeforeRecord) {
                     let core = self.core.clone();
                     tokio::spawn(async move { core.record(entry).await });
-                } else if !lends && let Recorded::Moot = self.core.record(entry).await? {
-                    return self.not_begun(job, moot(job)).await;
+                } else if !lends && let Recorded::Superseded = self.core.record(entry).await? {
+                    return self.not_begun(job, superseded(job)).await;
                 }
                 self.core.metrics.count(|stats| {
                     stats.batches_started += 1;
@@ -184,7 +184,7 @@ impl MigrationState {
         self.jobs.remove(&job);
         match outcome? {
             // Refused although nothing changed: again at once would be refused again.
-            End::Moot if self.is_wanted(precondition) => self.end(job, moot(job)),
+            End::Superseded if self.is_wanted(precondition) => self.end(job, superseded(job)),
             end => self.end(job, end),
         }
     }
@@ -243,7 +243,7 @@ impl MigrationState {
 }
 
 /// The end of a job whose entry was refused although its migration is where it was.
-fn moot(job: Job) -> End {
+fn superseded(job: Job) -> End {
     let why = "the ledger refused its entry, and the migration is where it was";
     End::Later(Problem::new(Code::Stale, format!("{job:?}"), why, "nothing: it is tried again"))
 }

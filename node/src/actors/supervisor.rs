@@ -304,7 +304,7 @@ impl SupervisorState {
             child.jobs.remove(&job);
         }
         match end {
-            End::Done | End::Moot => {
+            End::Done | End::Superseded => {
                 self.setbacks.remove(&id);
             }
             End::Later(problem) => {

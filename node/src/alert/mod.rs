@@ -135,8 +135,8 @@ impl Teller {
         let notes = told.iter().map(|one| self.core.record(Entry::AlertDelivered { incident: one.id, resolved }));
         let notes = futures::future::try_join_all(notes).await.map_err(|error| Failed(error.to_string()))?;
         // Told again at once, it would be told without end.
-        let moot = notes.iter().any(|note| matches!(note, Recorded::Moot));
-        if moot { Err(Failed("the ledger took no note of it".to_owned())) } else { Ok(()) }
+        let superseded = notes.iter().any(|note| matches!(note, Recorded::Superseded));
+        if superseded { Err(Failed("the ledger took no note of it".to_owned())) } else { Ok(()) }
     }
 
     fn rest(&mut self, failed: &Failed) {

@@ -90,7 +90,7 @@ pub(crate) enum Recorded {
     /// It is a fact.
     Fact,
     /// It came too late: the migration is elsewhere by now. Look at the record.
-    Moot,
+    Superseded,
 }
 
 /// Why a document could not be had.
@@ -227,9 +227,9 @@ impl Core {
                     self.metrics.count(|stats| stats.stale_entries += 1);
                     tracing::warn!(index, what = %problem.what, why = %problem.why, "refused: another owner goes on");
                 } else {
-                    tracing::debug!(index, code = %problem.code, what = %problem.what, why = %problem.why, "moot");
+                    tracing::debug!(index, code = %problem.code, what = %problem.what, why = %problem.why, "superseded");
                 }
-                Ok(Recorded::Moot)
+                Ok(Recorded::Superseded)
             }
             _ => Ok(Recorded::Fact),
         }

@@ -63,7 +63,7 @@ impl Worker {
             "end",
             match &end {
                 Ok(End::Done) => "recorded",
-                Ok(End::Moot) => "moot",
+                Ok(End::Superseded) => "moot",
                 Ok(End::Later(_)) => "later",
                 Err(_) => "error",
             },
@@ -108,7 +108,7 @@ impl Worker {
         self.closing.store(true, Ordering::Release);
         Ok(match self.core.record(entry).await? {
             Recorded::Fact => End::Done,
-            Recorded::Moot => End::Moot,
+            Recorded::Superseded => End::Superseded,
         })
     }
 

@@ -86,7 +86,7 @@ impl Worker {
         let recorded = self.core.record(Entry::TombstoneStaged { fence, location: location.clone() }).await?;
         Ok(match recorded {
             Recorded::Fact => Ok(Tombstone { location, uuid, placed: false, until: 0 }),
-            Recorded::Moot => Err(End::Moot),
+            Recorded::Superseded => Err(End::Superseded),
         })
     }
 
