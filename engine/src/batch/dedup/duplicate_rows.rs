@@ -1,6 +1,6 @@
 //! Rows that an earlier stage found to lose: they are left out of the writing.
 //!
-//! In: scratch files of the resolving stage. Out: for each input of a batch, its losing rows in order. Not here: why a row
+//! In: scratch files of the resolving stage. Out: for each input of a batch, its duplicate rows in order. Not here: why a row
 //! loses (`resolve`).
 
 use std::collections::BTreeMap;
@@ -16,14 +16,14 @@ use super::scratch;
 use crate::batch::work::Work;
 use crate::failure::internal;
 
-/// Bits of a losing row's rule.
+/// Bits of a duplicate row's rule.
 const RULE_BITS: u32 = 8;
 
-/// One losing row: its number in the source file, from 0, and below it which of the plan's rules removes it.
+/// One duplicate row: its number in the source file, from 0, and below it which of the plan's rules removes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Loser(u64);
+pub(crate) struct DuplicateRow(u64);
 
-impl Loser {
+impl DuplicateRow {
     /// Row of the source file, from 0.
     pub(crate) fn row(self) -> u64 {
         self.0 >> RULE_BITS
@@ -35,64 +35,64 @@ impl Loser {
     }
 }
 
-/// Losing rows of the files of one batch.
+/// Duplicate rows of the files of one batch.
 #[derive(Debug, Default)]
-pub(crate) struct Losers {
+pub(crate) struct DuplicateRows {
     by_file: BTreeMap<u32, OfFile>,
 }
 
-/// Losing rows of one file, of those that the batch reads.
+/// Duplicate rows of one file, of those that the batch reads.
 #[derive(Debug, Default)]
 struct OfFile {
     rows: Range<u64>,
-    losers: Vec<Loser>,
+    duplicates: Vec<DuplicateRow>,
 }
 
-impl Losers {
-    /// Reads the losing rows of the batch's files from what the stage before wrote.
+impl DuplicateRows {
+    /// Reads the duplicate rows of the batch's files from what the stage before wrote.
     pub(crate) fn read(work: &Work<'_>) -> Result<Self, Failure> {
         let mut by_file: BTreeMap<u32, OfFile> = BTreeMap::new();
         for input in &work.batch()?.inputs {
             let rows = rows_of(work, input);
-            let of = by_file.entry(input.file).or_insert_with(|| OfFile { rows: rows.clone(), losers: Vec::new() });
+            let of = by_file.entry(input.file).or_insert_with(|| OfFile { rows: rows.clone(), duplicates: Vec::new() });
             of.rows = of.rows.start.min(rows.start)..of.rows.end.max(rows.end);
         }
         let rules = work.plan().rules.len().min(1 << RULE_BITS);
         let mut number = 0_usize;
         let prior = work.request.prior.iter().filter(|file| matches!(file.kind, StagedKind::Losers { .. }));
         for staged in prior {
-            scratch::read(work, staged, &scratch::losers_schema(), |batch| {
+            scratch::read(work, staged, &scratch::duplicates_schema(), |batch| {
                 let files = batch.column(0).as_primitive::<UInt32Type>().values();
                 let rows = batch.column(1).as_primitive::<UInt64Type>().values();
                 let reasons = batch.column(2).as_primitive::<UInt32Type>().values();
                 for ((file, row), rule) in files.iter().zip(rows).zip(reasons) {
                     let rule = *rule as usize;
                     if rule >= rules {
-                        return Err(internal("reading losing rows", format!("the plan has no rule number {rule}")));
+                        return Err(internal("reading duplicate rows", format!("the plan has no rule number {rule}")));
                     }
                     if let Some(of) = by_file.get_mut(file).filter(|of| of.rows.contains(row)) {
-                        of.losers.push(Loser((*row << RULE_BITS) | rule as u64));
+                        of.duplicates.push(DuplicateRow((*row << RULE_BITS) | rule as u64));
                         number += 1;
                     }
                 }
                 fits(work, number)
             })?;
         }
-        for OfFile { losers, .. } in by_file.values_mut() {
-            losers.sort_unstable();
-            if losers.windows(2).any(|pair| pair[0].row() == pair[1].row()) {
-                return Err(internal("reading losing rows", "a row loses twice"));
+        for OfFile { duplicates, .. } in by_file.values_mut() {
+            duplicates.sort_unstable();
+            if duplicates.windows(2).any(|pair| pair[0].row() == pair[1].row()) {
+                return Err(internal("reading duplicate rows", "a row loses twice"));
             }
         }
         Ok(Self { by_file })
     }
 
-    /// The losing rows of `file` among `rows` (first and end), in order.
-    pub(crate) fn of(&self, file: u32, first: u64, end: u64) -> &[Loser] {
-        let losers = self.by_file.get(&file).map_or(&[][..], |of| of.losers.as_slice());
-        let from = losers.partition_point(|loser| loser.row() < first);
-        let to = losers.partition_point(|loser| loser.row() < end);
-        &losers[from..to]
+    /// The duplicate rows of `file` among `rows` (first and end), in order.
+    pub(crate) fn of(&self, file: u32, first: u64, end: u64) -> &[DuplicateRow] {
+        let duplicates = self.by_file.get(&file).map_or(&[][..], |of| of.duplicates.as_slice());
+        let from = duplicates.partition_point(|duplicate| duplicate.row() < first);
+        let to = duplicates.partition_point(|duplicate| duplicate.row() < end);
+        &duplicates[from..to]
     }
 }
 
@@ -105,12 +105,12 @@ fn rows_of(work: &Work<'_>, input: &BatchInput) -> Range<u64> {
     start..start + file.row_groups.iter().skip(first).take(count).sum::<u64>()
 }
 
-fn fits(work: &Work<'_>, losers: usize) -> Result<(), Failure> {
-    if losers.saturating_mul(size_of::<Loser>()) <= work.memory() {
+fn fits(work: &Work<'_>, duplicates: usize) -> Result<(), Failure> {
+    if duplicates.saturating_mul(size_of::<DuplicateRow>()) <= work.memory() {
         return Ok(());
     }
     let why = format!(
-        "more than {losers} rows of one batch lose, which take more than the {} bytes that are allowed",
+        "more than {duplicates} rows of one batch lose, which take more than the {} bytes that are allowed",
         work.memory()
     );
     let next =

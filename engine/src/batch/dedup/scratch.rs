@@ -1,7 +1,7 @@
 //! Scratch files between the stages of a plan: Parquet, written once, read by any node.
 //!
 //! In: batches of one of two schemas. Out: staged files, and these batches again. Holds: both schemas. Not here: what the
-//! columns mean (`identity`, `losers`).
+//! columns mean (`identity`, `duplicates`).
 
 use std::sync::Arc;
 
@@ -21,8 +21,8 @@ use crate::files::StagedWriter;
 /// Rows of a record batch read from scratch.
 const READ_ROWS: usize = 32 * 1024;
 
-/// Losing rows: file, row, rule.
-pub(crate) fn losers_schema() -> SchemaRef {
+/// Duplicate rows: file, row, rule.
+pub(crate) fn duplicates_schema() -> SchemaRef {
     Arc::new(Schema::new(vec![
         Field::new("file", DataType::UInt32, false),
         Field::new("row", DataType::UInt64, false),

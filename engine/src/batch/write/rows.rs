@@ -14,7 +14,7 @@ use skein_protocol::plan::Rule;
 use skein_protocol::types::DataType;
 
 use super::witness::WitnessRows;
-use crate::batch::dedup::duplicate_rows::Losers;
+use crate::batch::dedup::duplicate_rows::DuplicateRows;
 use crate::batch::dedup::exact::Duplicates;
 use crate::batch::failures::{placed, refused};
 use crate::batch::input::{Place, Readings, Sources};
@@ -37,7 +37,7 @@ pub(crate) struct Kept<'a> {
 enum Removal {
     Nothing,
     Here(Box<Duplicates>),
-    Before(Losers),
+    Before(DuplicateRows),
 }
 
 /// The passage, and what it has seen.
@@ -220,13 +220,14 @@ impl<'a> Passage<'a> {
                     }
                 }
             }
-            Removal::Before(losers) => {
-                for loser in losers.of(place.file, place.row, place.row + rows as u64) {
-                    let row = usize::try_from(loser.row() - place.row).expect("less than the rows of a record batch");
+            Removal::Before(duplicates) => {
+                for duplicate in duplicates.of(place.file, place.row, place.row + rows as u64) {
+                    let row =
+                        usize::try_from(duplicate.row() - place.row).expect("less than the rows of a record batch");
                     if !stays(keep, row) {
                         return Err(internal("leaving rows out", "a row that the filter removes was identified"));
                     }
-                    gone.push((row, loser.rule()));
+                    gone.push((row, duplicate.rule()));
                 }
             }
         }
@@ -289,7 +290,7 @@ impl<'a> Passage<'a> {
 fn removal(work: &Work<'_>, comparer: RowComparer) -> Result<Removal, Failure> {
     let plan = work.plan();
     if work.request.batch.stage.0 > 0 {
-        return Losers::read(work).map(Removal::Before);
+        return DuplicateRows::read(work).map(Removal::Before);
     }
     let mut removal = Removal::Nothing;
     for rule in &plan.rules {

@@ -1,6 +1,6 @@
 //! Keys that more rows have than fit into memory.
 //!
-//! In: a part of a range with few keys. Out: its losing rows. Holds: the best row of each key, and the first of equal rows for some
+//! In: a part of a range with few keys. Out: its duplicate rows. Holds: the best row of each key, and the first of equal rows for some
 //! of the rows at a time. The part's files are read once to find the best, and twice for each of these some.
 
 use std::collections::HashMap;
@@ -8,13 +8,13 @@ use std::collections::HashMap;
 use skein_protocol::data_plane::Failure;
 use skein_protocol::problem::{Code, Problem};
 
-use super::{Identity, Keys, Losing, Outcome, Part, Range};
+use super::{FoundDuplicates, Identity, Keys, Outcome, Part, Range};
 
 /// Memory that the first of equal rows takes in its table, bytes.
 const FIRST_BYTES: usize = 80;
 /// Memory that the best row of a key takes in its table beside its order, bytes.
 const BEST_BYTES: usize = 160;
-/// Losing rows that are written at once.
+/// Duplicate rows that are written at once.
 const LOSERS_AT_ONCE: usize = 64 << 10;
 
 /// The best row of a key so far.
@@ -35,12 +35,12 @@ impl Best {
     }
 }
 
-/// Finds the losing rows of `part`.
+/// Finds the duplicate rows of `part`.
 pub(super) fn resolve(range: &Range<'_>, part: Part, outcome: &mut Outcome) -> Result<(), Failure> {
     let (best, rows) = best(range, part)?;
     let mut found = Keys { keys: best.len() as u64, rows, ..Keys::default() };
     let mut winners = Vec::new();
-    let mut losing = Losing::default();
+    let mut losing = FoundDuplicates::default();
     let exact = range.question.exact.filter(|_| range.question.exact_first());
     let groups = match exact {
         None => 1,
@@ -71,14 +71,14 @@ pub(super) fn resolve(range: &Range<'_>, part: Part, outcome: &mut Outcome) -> R
                 None => winners.push(identity.key),
             }
             if losing.len() == LOSERS_AT_ONCE {
-                found.losers += losing.len();
-                outcome.losers.write(range.work, std::mem::take(&mut losing))?;
+                found.duplicates += losing.len();
+                outcome.duplicates.write(range.work, std::mem::take(&mut losing))?;
             }
             Ok(())
         })?;
     }
-    found.losers += losing.len();
-    outcome.losers.write(range.work, losing)?;
+    found.duplicates += losing.len();
+    outcome.duplicates.write(range.work, losing)?;
     found.winners = winners.len();
     found.winning_keys = super::distinct(&mut winners);
     outcome.keys.add(&found);

@@ -1,6 +1,6 @@
 //! The resolving stage: of the rows of one range of keys, finds those that lose.
 //!
-//! In: identities of one range, from all files. Out: one scratch file of losing rows, if there are any. Holds: what "the
+//! In: identities of one range, from all files. Out: one scratch file of duplicate rows, if there are any. Holds: what "the
 //! first" means. Not here: leaving rows out (`rows`).
 //!
 //! Whole rows are taken for equal if their `row128` is: here no row is at hand to compare values with. Among 10^9 rows
@@ -22,7 +22,7 @@ use crate::failure::internal;
 mod heavy;
 
 /// Memory that an identity takes here beside its order, bytes: two hashes, file, row, where its order ends, its position, the
-/// check's copies, the losing row.
+/// check's copies, the duplicate row.
 const IDENTITY_BYTES: usize = 16 + 16 + 4 + 8 + 8 + 4 + 2 * 16 + 24;
 /// Most parts of a range that are looked at one after the other. Whatever does not fit then has few keys with many rows.
 pub(crate) const MOST_PARTS: u32 = 1 << 12;
@@ -35,23 +35,23 @@ pub(crate) fn resolve(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let files: Vec<&StagedFile> = work.request.prior.iter().filter(of_range).collect();
     let (schema, rows) = (question.schema(), files.iter().map(|file| file.rows).sum::<u64>());
     let range = Range { work, question, files, schema };
-    let mut outcome = Outcome { keys: Keys::default(), losers: LoserFile::default() };
+    let mut outcome = Outcome { keys: Keys::default(), duplicates: DuplicatesFile::default() };
     let mut parts = Part::all_of(rows, work.memory());
     while let Some(part) = parts.pop() {
         work.cancel.check()?;
         match range.gather(part)? {
             Some(identities) => {
                 let sorted = identities.sorted();
-                let mut losing = Losing::default();
+                let mut losing = FoundDuplicates::default();
                 outcome.keys.add(&identities.judge(&range.question, &sorted, &mut losing));
-                outcome.losers.write(work, losing)?;
+                outcome.duplicates.write(work, losing)?;
             }
             None if part.of < MOST_PARTS => parts.extend(part.halves()),
             None => heavy::resolve(&range, part, &mut outcome)?,
         }
     }
     let check = outcome.keys.check(work, &range.question);
-    let file = outcome.losers.finish(work, work.batch()?.range.unwrap_or_default())?;
+    let file = outcome.duplicates.finish(work, work.batch()?.range.unwrap_or_default())?;
     Ok(BatchResult {
         files: file.into_iter().collect(),
         evidence: BatchEvidence { rules: vec![check], ..BatchEvidence::default() },
@@ -69,7 +69,7 @@ pub(crate) struct Range<'a> {
 /// What became of a range so far.
 pub(crate) struct Outcome {
     pub(crate) keys: Keys,
-    pub(crate) losers: LoserFile,
+    pub(crate) duplicates: DuplicatesFile,
 }
 
 /// The keys of a range whose hashes end alike: a range that does not fit into memory is looked at part by part, and each part
@@ -209,8 +209,8 @@ impl Gathered {
         sorted
     }
 
-    /// Finds the losing rows.
-    fn judge(&self, question: &Question<'_>, sorted: &[u32], losing: &mut Losing) -> Keys {
+    /// Finds the duplicate rows.
+    fn judge(&self, question: &Question<'_>, sorted: &[u32], losing: &mut FoundDuplicates) -> Keys {
         let mut winners = Vec::new();
         let mut before: Option<usize> = None;
         for at in sorted.iter().map(|at| *at as usize) {
@@ -234,7 +234,7 @@ impl Gathered {
             keys: distinct(&mut keys),
             winning_keys: distinct(&mut winners),
             winners: winners.len(),
-            losers: losing.row.len(),
+            duplicates: losing.row.len(),
         }
     }
 }
@@ -248,7 +248,7 @@ pub(crate) struct Keys {
     /// Different keys of the rows that win.
     pub(crate) winning_keys: u64,
     pub(crate) winners: usize,
-    pub(crate) losers: usize,
+    pub(crate) duplicates: usize,
 }
 
 impl Keys {
@@ -258,14 +258,14 @@ impl Keys {
         self.keys += part.keys;
         self.winning_keys += part.winning_keys;
         self.winners += part.winners;
-        self.losers += part.losers;
+        self.duplicates += part.duplicates;
     }
 
     fn check(&self, work: &Work<'_>, question: &Question<'_>) -> RuleCheck {
         let rule = question.keyed.or(question.exact).and_then(|position| work.plan().rules.get(position));
         let holds = self.keys == self.winning_keys
             && self.keys == self.winners as u64
-            && self.winners + self.losers == self.rows;
+            && self.winners + self.duplicates == self.rows;
         RuleCheck {
             rule: rule.map_or_else(String::new, |rule| rule.id.clone()),
             checked: format!(
@@ -273,20 +273,23 @@ impl Keys {
                 self.keys, self.rows
             ),
             holds,
-            found: format!("{} rows with {} keys are kept, {} are not", self.winners, self.winning_keys, self.losers),
+            found: format!(
+                "{} rows with {} keys are kept, {} are not",
+                self.winners, self.winning_keys, self.duplicates
+            ),
         }
     }
 }
 
-/// Losing rows with the number of the rule.
+/// Duplicate rows with the number of the rule.
 #[derive(Default)]
-pub(crate) struct Losing {
+pub(crate) struct FoundDuplicates {
     file: Vec<u32>,
     row: Vec<u64>,
     rule: Vec<u32>,
 }
 
-impl Losing {
+impl FoundDuplicates {
     pub(crate) fn push(&mut self, file: u32, row: u64, rule: usize) {
         self.file.push(file);
         self.row.push(row);
@@ -298,26 +301,26 @@ impl Losing {
     }
 }
 
-/// The file of losing rows, if there are any.
+/// The file of duplicate rows, if there are any.
 #[derive(Default)]
-pub(crate) struct LoserFile(Option<ScratchWriter>);
+pub(crate) struct DuplicatesFile(Option<ScratchWriter>);
 
-impl LoserFile {
+impl DuplicatesFile {
     /// Writes some of them, in the order of files and rows.
-    pub(crate) fn write(&mut self, work: &Work<'_>, losing: Losing) -> Result<(), Failure> {
+    pub(crate) fn write(&mut self, work: &Work<'_>, losing: FoundDuplicates) -> Result<(), Failure> {
         if losing.file.is_empty() {
             return Ok(());
         }
         let mut sorted: Vec<u32> = (0..losing.file.len() as u32).collect();
         sorted.sort_unstable_by_key(|at| (losing.file[*at as usize], losing.row[*at as usize]));
-        let schema = scratch::losers_schema();
+        let schema = scratch::duplicates_schema();
         let columns: Vec<ArrayRef> = vec![
             Arc::new(UInt32Array::from_iter_values(sorted.iter().map(|at| losing.file[*at as usize]))),
             Arc::new(UInt64Array::from_iter_values(sorted.iter().map(|at| losing.row[*at as usize]))),
             Arc::new(UInt32Array::from_iter_values(sorted.iter().map(|at| losing.rule[*at as usize]))),
         ];
         let batch = RecordBatch::try_new(Arc::clone(&schema), columns)
-            .map_err(|error| internal("writing losing rows", error.to_string()))?;
+            .map_err(|error| internal("writing duplicate rows", error.to_string()))?;
         let writer = match &mut self.0 {
             Some(writer) => writer,
             none => none.insert(ScratchWriter::new(work, 0, &schema)?),
