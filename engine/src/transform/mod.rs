@@ -31,13 +31,13 @@ const CONSTANT_ROWS: usize = 16 * 1024;
 pub struct Transform {
     source: SchemaRef,
     target: SchemaRef,
-    steps: Vec<Step>,
+    steps: Vec<ColumnTransform>,
     filter: Option<(String, RowFilter)>,
 }
 
 /// How one target column is made.
 #[derive(Debug)]
-enum Step {
+enum ColumnTransform {
     /// The source column as it is.
     Take(usize),
     /// The source column in a type that holds every value of its own.
@@ -61,7 +61,8 @@ impl Transform {
         let fields: Vec<Field> =
             plan.target.columns.iter().map(|c| Field::new(&c.name, arrow_type(&c.data_type), true)).collect();
         let target = Arc::new(Schema::new(fields));
-        let steps = plan.target.columns.iter().map(|column| Step::new(column, &source)).collect::<Result<_, _>>()?;
+        let steps =
+            plan.target.columns.iter().map(|column| ColumnTransform::new(column, &source)).collect::<Result<_, _>>()?;
         let mut filter = None;
         for rule in &plan.rules {
             if let Rule::Filter { sql } = &rule.rule {
@@ -102,11 +103,11 @@ impl Transform {
         for (position, step) in self.steps.iter_mut().enumerate() {
             let field = self.target.field(position);
             columns.push(match step {
-                Step::Take(index) => Arc::clone(batch.column(*index)),
-                Step::Widen(index) => cast::widen(field, batch.column(*index))?,
-                Step::Cast(index) => cast::cast(field, batch.column(*index))?,
-                Step::Trim(index) => cast::trim(field, batch.column(*index))?,
-                Step::Constant(values) => {
+                ColumnTransform::Take(index) => Arc::clone(batch.column(*index)),
+                ColumnTransform::Widen(index) => cast::widen(field, batch.column(*index))?,
+                ColumnTransform::Cast(index) => cast::cast(field, batch.column(*index))?,
+                ColumnTransform::Trim(index) => cast::trim(field, batch.column(*index))?,
+                ColumnTransform::Constant(values) => {
                     if values.len() < rows {
                         *values = repeat(field, values, rows)?;
                     }
@@ -120,7 +121,7 @@ impl Transform {
     }
 }
 
-impl Step {
+impl ColumnTransform {
     fn new(column: &TargetColumn, source: &Schema) -> Result<Self, TransformError> {
         let to = arrow_type(&column.data_type);
         let field = Field::new(&column.name, to.clone(), true);

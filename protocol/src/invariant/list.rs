@@ -5,7 +5,7 @@ use super::rules::audit::{self, Audited};
 use super::rules::requests::Keyed;
 use super::rules::whole::{self, Whole};
 use super::rules::{counts, failures, history, order, ownership, publishing, transitions};
-use super::step::Step;
+use super::step::AppliedChange;
 use super::world::{self, WorldView};
 
 /// One sentence that must always be true, and where it is checked.
@@ -23,7 +23,7 @@ pub struct Invariant {
 #[derive(Debug, Clone, Copy)]
 pub enum Check {
     /// After each applied entry, for each migration that it touched.
-    Step(fn(&Step<'_>) -> Verdict),
+    AppliedChange(fn(&AppliedChange<'_>) -> Verdict),
     /// After each applied entry, for the proposal itself.
     Proposal,
     /// After each applied request with a key.
@@ -77,7 +77,7 @@ impl Invariant {
     #[must_use]
     pub fn level(&self) -> Level {
         match self.check {
-            Check::Step(_) | Check::Proposal | Check::Keyed(_) | Check::Audit(_) => Level::Entry,
+            Check::AppliedChange(_) | Check::Proposal | Check::Keyed(_) | Check::Audit(_) => Level::Entry,
             Check::Whole(_) => Level::Full,
             Check::End | Check::World(_) => Level::End,
             Check::Auditor => Level::Auditor,
@@ -85,8 +85,8 @@ impl Invariant {
     }
 }
 
-const fn step(name: &'static str, check: fn(&Step<'_>) -> Verdict, sentence: &'static str) -> Invariant {
-    Invariant { name, sentence, check: Check::Step(check) }
+const fn step(name: &'static str, check: fn(&AppliedChange<'_>) -> Verdict, sentence: &'static str) -> Invariant {
+    Invariant { name, sentence, check: Check::AppliedChange(check) }
 }
 
 const fn whole(name: &'static str, check: fn(&Whole<'_>) -> Verdict, sentence: &'static str) -> Invariant {
@@ -323,9 +323,9 @@ pub const ALL: &[Invariant] = &[
 ];
 
 /// The name of the invariant that a function checks, for those that look at one migration.
-pub(super) fn steps() -> impl Iterator<Item = (&'static str, fn(&Step<'_>) -> Verdict)> {
+pub(super) fn steps() -> impl Iterator<Item = (&'static str, fn(&AppliedChange<'_>) -> Verdict)> {
     ALL.iter().filter_map(|invariant| match invariant.check {
-        Check::Step(check) => Some((invariant.name, check)),
+        Check::AppliedChange(check) => Some((invariant.name, check)),
         _ => None,
     })
 }

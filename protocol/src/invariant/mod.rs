@@ -25,7 +25,7 @@ pub use list::{ALL, Check, Invariant, Level};
 pub use rules::audit::Audited;
 pub use rules::requests::{Applied, Keyed};
 pub use rules::whole::Whole;
-pub use step::{Fleet, Step};
+pub use step::{AppliedChange, Fleet};
 pub use view::{BatchGlimpse, Glimpse, IntentGlimpse, Seen};
 pub use watch::Watch;
 

@@ -1,6 +1,6 @@
 //! One applied entry and one migration that it touched: what the cheap invariants look at.
 //!
-//! In: an entry, its answer, a migration before and after it. Out: [`Step`]. Holds: what an entry names. Not here: the
+//! In: an entry, its answer, a migration before and after it. Out: [`AppliedChange`]. Holds: what an entry names. Not here: the
 //! invariants; where the views come from (`watch`).
 
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ pub type Fleet = BTreeMap<NodeId, Seen>;
 
 /// An applied entry, and one migration before and after it.
 #[derive(Debug, Clone, Copy)]
-pub struct Step<'a> {
+pub struct AppliedChange<'a> {
     /// The entry's index.
     pub index: u64,
     /// When it was proposed, milliseconds since 1970.
@@ -46,7 +46,7 @@ pub struct Step<'a> {
     pub inverted: u64,
 }
 
-impl Step<'_> {
+impl AppliedChange<'_> {
     /// The fence under which the entry speaks for this migration, if it has one.
     #[must_use]
     pub fn fence(&self) -> Option<Fence> {

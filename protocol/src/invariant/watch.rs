@@ -10,7 +10,7 @@ use super::list::{APPLIED_ONCE, CHANGES_AUDITED, KEYS_HONOURED, steps, wholes};
 use super::rules::audit::{Audited, changes_are_audited};
 use super::rules::requests::{Applied, Keyed, keys_are_honoured};
 use super::rules::whole::Whole;
-use super::step::{Fleet, Step, is_about_nodes, named};
+use super::step::{AppliedChange, Fleet, is_about_nodes, named};
 use super::view::{Glimpse, Seen};
 use super::waiting::Waiting;
 use super::{Verdict, Violation, ensure};
@@ -187,7 +187,7 @@ impl Watch {
             let slots = self.fleet.get(&before.owner).map_or(0, |owner| owner.slots);
             inverted = self.waiting.inverted(state, &proposal.entry, (before, slots), proposal.at_millis);
         }
-        let step = Step {
+        let step = AppliedChange {
             index,
             at_millis: proposal.at_millis,
             actor: &proposal.actor,

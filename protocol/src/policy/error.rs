@@ -97,11 +97,11 @@ pub struct PolicyError {
 
 /// A place in a document's structure.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct Path(Vec<Step>);
+pub(crate) struct Path(Vec<PathSegment>);
 
 /// One step down.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Step {
+pub(crate) enum PathSegment {
     Key(String),
     Index(usize),
 }
@@ -109,24 +109,24 @@ pub(crate) enum Step {
 impl Path {
     /// The place that keys lead to, from the document's root: `spec.schema.add`.
     pub(super) fn of(keys: &str) -> Self {
-        Self(keys.split('.').map(|key| Step::Key(key.to_owned())).collect())
+        Self(keys.split('.').map(|key| PathSegment::Key(key.to_owned())).collect())
     }
 
     /// The place of `key` below this one.
     pub(super) fn key(&self, key: &str) -> Self {
         let mut path = self.clone();
-        path.push(Step::Key(key.to_owned()));
+        path.push(PathSegment::Key(key.to_owned()));
         path
     }
 
     /// The place of an item of this list.
     pub(super) fn item(&self, index: usize) -> Self {
         let mut path = self.clone();
-        path.push(Step::Index(index));
+        path.push(PathSegment::Index(index));
         path
     }
 
-    pub(super) fn push(&mut self, step: Step) {
+    pub(super) fn push(&mut self, step: PathSegment) {
         self.0.push(step);
     }
 
@@ -134,7 +134,7 @@ impl Path {
         self.0.pop();
     }
 
-    pub(super) fn steps(&self) -> &[Step] {
+    pub(super) fn steps(&self) -> &[PathSegment] {
         &self.0
     }
 }
@@ -143,13 +143,13 @@ impl fmt::Display for Path {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (position, step) in self.0.iter().enumerate() {
             match step {
-                Step::Index(index) => write!(f, "[{index}]")?,
-                Step::Key(key)
+                PathSegment::Index(index) => write!(f, "[{index}]")?,
+                PathSegment::Key(key)
                     if key.is_empty() || key.contains(|c: char| !c.is_ascii_alphanumeric() && c != '-' && c != '_') =>
                 {
                     write!(f, "[{key:?}]")?;
                 }
-                Step::Key(key) => write!(f, "{}{key}", if position == 0 { "" } else { "." })?,
+                PathSegment::Key(key) => write!(f, "{}{key}", if position == 0 { "" } else { "." })?,
             }
         }
         Ok(())

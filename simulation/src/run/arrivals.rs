@@ -15,7 +15,7 @@ const PAUSE: Duration = Duration::from_millis(400);
 /// A token is of use for this long.
 const TOKEN_SECONDS: u64 = 3600;
 
-enum Step {
+enum JoinState {
     /// Asks for a token from this time on.
     Wants(Duration),
     /// Waits for one.
@@ -27,7 +27,7 @@ enum Step {
 /// A machine on its way into the fleet.
 struct Arrival {
     machine: usize,
-    step: Step,
+    step: JoinState,
     tries: usize,
 }
 
@@ -37,18 +37,18 @@ pub(super) struct Arrivals(Vec<Arrival>);
 impl Arrivals {
     /// Machines, each with the time at which it comes.
     pub(super) fn new(machines: impl Iterator<Item = (usize, Duration)>) -> Self {
-        Self(machines.map(|(machine, at)| Arrival { machine, step: Step::Wants(at), tries: 0 }).collect())
+        Self(machines.map(|(machine, at)| Arrival { machine, step: JoinState::Wants(at), tries: 0 }).collect())
     }
 
     /// Whether a machine was started: from then on it crashes and restarts like any other.
     pub(super) fn has_come(&self, machine: usize) -> bool {
-        self.0.iter().all(|arrival| arrival.machine != machine || matches!(arrival.step, Step::Invited))
+        self.0.iter().all(|arrival| arrival.machine != machine || matches!(arrival.step, JoinState::Invited))
     }
 
     /// A machine's token was of no use (it was used by a start that died on the way): it asks for another.
     pub(super) fn asks_again(&mut self, machine: usize, now: Duration) {
         for arrival in self.0.iter_mut().filter(|arrival| arrival.machine == machine) {
-            arrival.step = Step::Wants(now + PAUSE);
+            arrival.step = JoinState::Wants(now + PAUSE);
         }
     }
 
@@ -63,7 +63,7 @@ impl Arrivals {
 impl Arrival {
     fn go_on(&mut self, fleet: &mut Fleet, now: Duration, tape: &Tape) {
         match &self.step {
-            Step::Wants(at) if now >= *at => {
+            JoinState::Wants(at) if now >= *at => {
                 let machines = fleet.machines.len();
                 let asked = (0..machines).map(|step| (step + self.tries) % machines);
                 let asked = asked
@@ -73,17 +73,17 @@ impl Arrival {
                 let call = Call::post("/v1/fleet/tokens", format!("{{\"validSeconds\":{TOKEN_SECONDS}}}"));
                 let underway = asked.and_then(|asked| Some((client::call(&fleet.machines[asked], call)?, asked)));
                 self.step = match underway {
-                    Some((underway, asked)) => Step::Asked { underway, asked, since: now },
-                    None => Step::Wants(now + PAUSE),
+                    Some((underway, asked)) => JoinState::Asked { underway, asked, since: now },
+                    None => JoinState::Wants(now + PAUSE),
                 };
             }
-            Step::Asked { underway, asked, since } => {
+            JoinState::Asked { underway, asked, since } => {
                 let gone = now > *since + 2 * DEADLINE || !fleet.machines[*asked].is_up();
                 match underway.take() {
                     Some(Said::Done(text)) => {
                         let answer: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
                         let Some(token) = answer["token"].as_str() else {
-                            self.step = Step::Wants(now + PAUSE);
+                            self.step = JoinState::Wants(now + PAUSE);
                             return;
                         };
                         let invitation = (fleet.machines[*asked].at, token.to_owned());
@@ -93,14 +93,14 @@ impl Arrival {
                         }
                         fleet.machines[self.machine].invitation = Some(invitation);
                         fleet.start(self.machine);
-                        self.step = Step::Invited;
+                        self.step = JoinState::Invited;
                     }
-                    Some(_) => self.step = Step::Wants(now + PAUSE),
-                    None if gone => self.step = Step::Wants(now + PAUSE),
+                    Some(_) => self.step = JoinState::Wants(now + PAUSE),
+                    None if gone => self.step = JoinState::Wants(now + PAUSE),
                     None => {}
                 }
             }
-            Step::Wants(_) | Step::Invited => {}
+            JoinState::Wants(_) | JoinState::Invited => {}
         }
     }
 }

@@ -21,7 +21,7 @@ struct Sum {
 
 /// One step, as it was.
 #[derive(Debug, Clone, PartialEq)]
-struct Step {
+struct Interval {
     /// Its number since the node started.
     number: u64,
     nodes: Vec<(NodeId, Sum)>,
@@ -30,7 +30,7 @@ struct Step {
 #[derive(Debug)]
 struct Ring {
     span: HistorySpan,
-    past: VecDeque<Step>,
+    past: VecDeque<Interval>,
     /// The step that goes on.
     now: (u64, BTreeMap<NodeId, Sum>),
 }
@@ -84,20 +84,22 @@ impl History {
     }
 
     /// The past; `now` is the same moment by the monotonic and by the wall clock (milliseconds since 1970).
-    fn past(&self, span: HistorySpan, now: (Duration, u64)) -> (Vec<u64>, Vec<Step>) {
+    fn past(&self, span: HistorySpan, now: (Duration, u64)) -> (Vec<u64>, Vec<Interval>) {
         let inner = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(ring) = inner.1.iter().find(|ring| ring.span == span) else { return Default::default() };
         let (seconds, most) = span.steps();
         let present = now.0.as_secs() / seconds;
         // The step that goes on is not told: half a step is not comparable.
-        let open = Step { number: ring.now.0, nodes: ring.now.1.iter().map(|(node, sum)| (*node, *sum)).collect() };
+        let open = Interval { number: ring.now.0, nodes: ring.now.1.iter().map(|(node, sum)| (*node, *sum)).collect() };
         let closed = ring.past.iter().chain(Some(&open)).filter(|step| step.number < present && !step.nodes.is_empty());
-        let known: BTreeMap<u64, &Step> = closed.map(|step| (step.number, step)).collect();
+        let known: BTreeMap<u64, &Interval> = closed.map(|step| (step.number, step)).collect();
         let oldest = present.saturating_sub(most as u64);
         let first = known.keys().next().map_or(present, |first| oldest.max(*first));
-        let of = |number: u64| known.get(&number).map_or(Step { number, nodes: Vec::new() }, |step| Step::clone(step));
+        let of = |number: u64| {
+            known.get(&number).map_or(Interval { number, nodes: Vec::new() }, |step| Interval::clone(step))
+        };
         let began = now.1.saturating_sub(u64::try_from(now.0.as_millis()).unwrap_or(u64::MAX));
-        let steps: Vec<Step> = (first..present).map(of).collect();
+        let steps: Vec<Interval> = (first..present).map(of).collect();
         (steps.iter().map(|step| began + step.number * seconds * 1000).collect(), steps)
     }
 }
@@ -109,7 +111,7 @@ impl Ring {
         if number != self.now.0 {
             let (number, nodes) = std::mem::replace(&mut self.now, (number, BTreeMap::new()));
             if !nodes.is_empty() {
-                self.past.push_back(Step { number, nodes: nodes.into_iter().collect() });
+                self.past.push_back(Interval { number, nodes: nodes.into_iter().collect() });
             }
             while self.past.len() > most {
                 self.past.pop_front();

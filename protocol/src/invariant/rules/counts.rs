@@ -1,14 +1,14 @@
 //! Rows: none is lost between what was planned, read, removed, written and published.
 //!
-//! In: a [`Step`]. Holds: the equations over the totals that the ledger keeps. Not here: sums of rows' hashes (`evidence`).
+//! In: a [`AppliedChange`]. Holds: the equations over the totals that the ledger keeps. Not here: sums of rows' hashes (`evidence`).
 
-use crate::invariant::step::Step;
+use crate::invariant::step::AppliedChange;
 use crate::invariant::{Verdict, ensure};
 use crate::ledger::entry::Entry;
 use crate::ledger::migration::Phase;
 
 /// Rows read are rows written and rows removed, batch by batch; together they are what the footers said, and what is published.
-pub(crate) fn rows_are_conserved(step: &Step<'_>) -> Verdict {
+pub(crate) fn rows_are_conserved(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
     let Some(last) = after.stages.last() else { return Ok(()) };
     let done = || last.iter().filter_map(|batch| batch.done).map(|(_, totals)| totals);

@@ -1,13 +1,13 @@
 //! Failures, deaths and the quarantine: what is counted, and when it is enough.
 //!
-//! In: a [`Step`]. Holds: the specification's numbers, written down a second time.
+//! In: a [`AppliedChange`]. Holds: the specification's numbers, written down a second time.
 
 use std::collections::BTreeSet;
 
 use super::transitions::short;
 use crate::data_plane::Class;
 use crate::ids::NodeId;
-use crate::invariant::step::Step;
+use crate::invariant::step::AppliedChange;
 use crate::invariant::view::{BatchGlimpse, Glimpse};
 use crate::invariant::{Verdict, ensure};
 use crate::ledger::entry::{Entry, Request};
@@ -21,7 +21,7 @@ const POISON_NODES: usize = 3;
 const POISON_DEATHS: usize = 10;
 
 /// Every recorded failure counts once, and nothing that is not one does.
-pub(crate) fn failures_count(step: &Step<'_>) -> Verdict {
+pub(crate) fn failures_count(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
     let Some(before) = step.before.filter(|before| before.run == after.run) else { return Ok(()) };
     let failed = match step.entry {
@@ -53,7 +53,7 @@ pub(crate) fn failures_count(step: &Step<'_>) -> Verdict {
 
 /// A node's end counts against the batches that it ran: not when it said goodbye, was drained, or many ended together; and a
 /// finished batch clears the migration.
-pub(crate) fn deaths_count(step: &Step<'_>) -> Verdict {
+pub(crate) fn deaths_count(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
     let Some(before) = step.before.filter(|before| before.run == after.run) else { return Ok(()) };
     let finished = step.is_fact() && matches!(step.entry, Entry::BatchDone { .. });
@@ -72,7 +72,7 @@ pub(crate) fn deaths_count(step: &Step<'_>) -> Verdict {
 }
 
 /// Whether what `runner` ran is suspected of having ended it.
-fn is_to_blame(step: &Step<'_>, runner: NodeId) -> bool {
+fn is_to_blame(step: &AppliedChange<'_>, runner: NodeId) -> bool {
     let was = |node: &NodeId| step.fleet_before.get(node).filter(|node| node.is_active());
     let ended = |node: &NodeId| step.fleet.get(node).is_some_and(|now| now.standing == Standing::Expired);
     match step.entry {
@@ -93,7 +93,7 @@ fn is_to_blame(step: &Step<'_>, runner: NodeId) -> bool {
 
 /// A migration comes into quarantine exactly when attempts are used up, a failure is permanent, a batch is poison, the dataset
 /// is refused, or its target belongs to another.
-pub(crate) fn quarantine_exactly_when(step: &Step<'_>) -> Verdict {
+pub(crate) fn quarantine_exactly_when(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
     let is_new =
         after.phase == Phase::Quarantined && step.before.is_none_or(|before| before.phase != Phase::Quarantined);
@@ -108,7 +108,7 @@ pub(crate) fn quarantine_exactly_when(step: &Step<'_>) -> Verdict {
 }
 
 /// Why this step must lead into quarantine.
-fn deserves(step: &Step<'_>) -> Option<String> {
+fn deserves(step: &AppliedChange<'_>) -> Option<String> {
     let after = step.after;
     let Some(before) = step.before else {
         return (after.problem == Some(Code::TargetCollision)).then(|| "its target belongs to another".to_owned());
@@ -149,7 +149,7 @@ fn is_poison(batch: &BatchGlimpse) -> bool {
 }
 
 /// A migration that stands still says why, and goes nowhere by itself.
-pub(crate) fn stops_are_explained(step: &Step<'_>) -> Verdict {
+pub(crate) fn stops_are_explained(step: &AppliedChange<'_>) -> Verdict {
     let (after, entered) = (step.after, step.before.is_none_or(|before| before.phase != step.after.phase));
     if !entered || !matches!(after.phase, Phase::Paused | Phase::Quarantined) {
         return Ok(());

@@ -1,9 +1,9 @@
 //! The history: every change has a line with its time, its actor and its reason.
 //!
-//! In: a [`Step`]. Holds: which changes are told elsewhere (batches have their own table, a preparation is told by its outcome).
+//! In: a [`AppliedChange`]. Holds: which changes are told elsewhere (batches have their own table, a preparation is told by its outcome).
 
 use super::transitions::short;
-use crate::invariant::step::Step;
+use crate::invariant::step::AppliedChange;
 use crate::invariant::{Verdict, ensure};
 use crate::ledger::entry::Entry;
 use crate::ledger::migration::Phase;
@@ -12,7 +12,7 @@ use crate::ledger::migration::Phase;
 pub(crate) const LINES_KEPT: usize = 500;
 
 /// Every change of phase, run, approval or owner writes a line, and every line says who, when and what.
-pub(crate) fn changes_are_told(step: &Step<'_>) -> Verdict {
+pub(crate) fn changes_are_told(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
     for line in step.told {
         ensure(line.actor == step.actor && line.at_millis == step.at_millis, || {
@@ -43,7 +43,7 @@ pub(crate) fn changes_are_told(step: &Step<'_>) -> Verdict {
     })
 }
 
-fn is_news(step: &Step<'_>) -> bool {
+fn is_news(step: &AppliedChange<'_>) -> bool {
     let after = step.after;
     let Some(before) = step.before else { return true };
     // Its outcome is told, and says what was prepared.

@@ -1,8 +1,8 @@
 //! Order: policies wait for those that they name, and nobody waits for ever behind others.
 //!
-//! In: a [`Step`], whose last two fields the one who watches has counted.
+//! In: a [`AppliedChange`], whose last two fields the one who watches has counted.
 
-use crate::invariant::step::Step;
+use crate::invariant::step::AppliedChange;
 use crate::invariant::{Verdict, ensure};
 use crate::ledger::entry::Entry;
 use crate::ledger::migration::Phase;
@@ -14,13 +14,13 @@ const ONE_IN: u64 = 8;
 pub(crate) const PATIENCE_MILLIS: u64 = 16 * 60 * 1000;
 
 /// A migration's first batch is handed out only when all migrations of every policy that its own waits for are committed.
-pub(crate) fn dependencies_are_respected(step: &Step<'_>) -> Verdict {
+pub(crate) fn dependencies_are_respected(step: &AppliedChange<'_>) -> Verdict {
     let begins = step.before.is_some_and(|before| before.phase == Phase::Ready) && step.after.phase == Phase::Execution;
     ensure(!begins || step.unmet.is_empty(), || format!("it began before {:?} were through", step.unmet))
 }
 
 /// Of two migrations of a node that could run, the more urgent one goes first.
-pub(crate) fn priority_is_respected(step: &Step<'_>) -> Verdict {
+pub(crate) fn priority_is_respected(step: &AppliedChange<'_>) -> Verdict {
     let Entry::BatchStarted { .. } = step.entry else { return Ok(()) };
     // So many hand-outs may have been decided before the more urgent ones came, and one was the turn of who waits longest.
     let slots = step.fleet.get(&step.after.owner).map_or(0, |owner| u64::from(owner.slots));
@@ -31,7 +31,7 @@ pub(crate) fn priority_is_respected(step: &Step<'_>) -> Verdict {
 }
 
 /// Of the hand-outs of a node, one in so many goes to who waits longest, whatever its priority.
-pub(crate) fn bypass_is_bounded(step: &Step<'_>) -> Verdict {
+pub(crate) fn bypass_is_bounded(step: &AppliedChange<'_>) -> Verdict {
     let Entry::BatchStarted { .. } = step.entry else { return Ok(()) };
     // Twice, for hand-outs that were decided and not yet recorded; a node has as many under way as it has slots.
     let slots = step.fleet.get(&step.after.owner).map_or(0, |owner| u64::from(owner.slots));

@@ -1,17 +1,17 @@
 //! Owners, epochs, attempts: who may speak for a migration, and that whoever is over cannot.
 //!
-//! In: a [`Step`].
+//! In: a [`AppliedChange`].
 
 use super::transitions::short;
 use crate::ids::{Attempt, Epoch, Run};
-use crate::invariant::step::{Step, is_about_nodes};
+use crate::invariant::step::{AppliedChange, is_about_nodes};
 use crate::invariant::{Verdict, ensure};
 use crate::ledger::entry::{Answer, Entry, Request};
 use crate::ledger::migration::Phase;
 
 /// Epochs and runs only grow; a new owner, or a new session of the old one, has a higher epoch, and what the old epoch had
 /// handed out is over.
-pub(crate) fn epochs_grow(step: &Step<'_>) -> Verdict {
+pub(crate) fn epochs_grow(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
     let Some(before) = step.before else {
         return ensure((after.epoch, after.run) == (Epoch(1), Run(1)), || {
@@ -42,7 +42,7 @@ pub(crate) fn epochs_grow(step: &Step<'_>) -> Verdict {
 
 /// An entry that speaks for a run or an epoch that is over changes nothing and is refused; so is the outcome of a hand-out that
 /// is not the open one.
-pub(crate) fn stale_is_refused(step: &Step<'_>) -> Verdict {
+pub(crate) fn stale_is_refused(step: &AppliedChange<'_>) -> Verdict {
     let (Some(before), Some(fence)) = (step.before, step.fence()) else { return Ok(()) };
     if step.is_named_twice() {
         return Ok(());
@@ -74,7 +74,7 @@ pub(crate) fn stale_is_refused(step: &Step<'_>) -> Verdict {
 }
 
 /// Every hand-out, of a batch or of other work, has a number that no other hand-out of the run had.
-pub(crate) fn attempts_are_fresh(step: &Step<'_>) -> Verdict {
+pub(crate) fn attempts_are_fresh(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
     let Some(before) = step.before.filter(|before| before.run == after.run) else {
         return ensure(after.next_attempt == Attempt(1), || {
@@ -99,7 +99,7 @@ pub(crate) fn attempts_are_fresh(step: &Step<'_>) -> Verdict {
 }
 
 /// Work goes to nodes with a session, and to a draining one only where no other is left.
-pub(crate) fn owners_take_work(step: &Step<'_>) -> Verdict {
+pub(crate) fn owners_take_work(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
     if step.before.is_some_and(|before| before.owner == after.owner) {
         return Ok(());

@@ -1,10 +1,10 @@
 //! From an approval to a visible target, and back: what may be published, once, and what takes it away again.
 //!
-//! In: a [`Step`].
+//! In: a [`AppliedChange`].
 
 use super::transitions::short;
 use crate::ids::TableUuid;
-use crate::invariant::step::Step;
+use crate::invariant::step::AppliedChange;
 use crate::invariant::{Verdict, ensure};
 use crate::ledger::entry::{Entry, Request};
 use crate::ledger::migration::{Phase, WithdrawReason};
@@ -13,7 +13,7 @@ use crate::ledger::migration::{Phase, WithdrawReason};
 const CLOCKS_DIFFER_MILLIS: u64 = 300_000;
 
 /// Nothing moves without an approval of exactly the present plan, by somebody who gave it.
-pub(crate) fn approval_is_bound(step: &Step<'_>) -> Verdict {
+pub(crate) fn approval_is_bound(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
     let given = match step.entry {
         Entry::Approved { items, .. } if step.is_fact() => {
@@ -36,7 +36,7 @@ pub(crate) fn approval_is_bound(step: &Step<'_>) -> Verdict {
 }
 
 /// A run has at most one intent, which says all that is ever registered for it, under names that no other run has.
-pub(crate) fn one_intent(step: &Step<'_>) -> Verdict {
+pub(crate) fn one_intent(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
     let same_run = step.before.filter(|before| before.run == after.run);
     let held = same_run.and_then(|before| before.intent.as_ref());
@@ -60,7 +60,7 @@ pub(crate) fn one_intent(step: &Step<'_>) -> Verdict {
 }
 
 /// A target becomes visible only after all its batches are done and validated, as exactly what was validated, once in a run.
-pub(crate) fn validated_before_published(step: &Step<'_>) -> Verdict {
+pub(crate) fn validated_before_published(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
     let past = matches!(after.phase, Phase::Validation | Phase::Commit | Phase::Committed);
     ensure(!past || after.is_executed(), || format!("it is in {} and not all its batches are done", after.phase))?;
@@ -86,7 +86,7 @@ pub(crate) fn validated_before_published(step: &Step<'_>) -> Verdict {
 }
 
 /// One result is taken for each batch, once, and stays; a batch that is done is not handed out again.
-pub(crate) fn batches_count_once(step: &Step<'_>) -> Verdict {
+pub(crate) fn batches_count_once(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
     let Some(before) = step.before.filter(|before| before.run == after.run && !before.stages.is_empty()) else {
         return ensure(after.batches().all(|batch| batch.done.is_none()), || {
@@ -123,7 +123,7 @@ fn shape(glimpse: &crate::invariant::Glimpse) -> Vec<usize> {
 }
 
 /// What was intended is taken back by a tombstone that stays until its time is over; nothing else ends such a run unpublished.
-pub(crate) fn withdrawals_keep_the_name(step: &Step<'_>) -> Verdict {
+pub(crate) fn withdrawals_keep_the_name(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
     let Some(before) = step.before else { return Ok(()) };
     let ended = before.phase != after.phase && matches!(after.phase, Phase::RolledBack | Phase::Cancelled);
@@ -161,7 +161,7 @@ pub(crate) fn withdrawals_keep_the_name(step: &Step<'_>) -> Verdict {
 }
 
 /// A rollback takes back what is published and nothing else, and asking twice is asking once.
-pub(crate) fn rollback_is_idempotent(step: &Step<'_>) -> Verdict {
+pub(crate) fn rollback_is_idempotent(step: &AppliedChange<'_>) -> Verdict {
     let Entry::Requested { request: Request::Rollback, .. } = step.entry else { return Ok(()) };
     let Some(before) = step.before else { return Ok(()) };
     if step.is_named_twice() {

@@ -1,15 +1,15 @@
 //! Phases: which follow which, by which entry, and that an end is an end.
 //!
-//! In: a [`Step`]. Holds: the table of the specification, written down a second time. Not here: `apply`'s own conditions.
+//! In: a [`AppliedChange`]. Holds: the table of the specification, written down a second time. Not here: `apply`'s own conditions.
 
-use crate::invariant::step::{Step, is_about_nodes};
+use crate::invariant::step::{AppliedChange, is_about_nodes};
 use crate::invariant::{Verdict, ensure};
 use crate::ledger::entry::{Entry, Request};
 use crate::ledger::migration::Phase;
 use crate::problem::Code;
 
 /// A migration changes its phase only along the edges that the entry allows.
-pub(crate) fn legal_transitions(step: &Step<'_>) -> Verdict {
+pub(crate) fn legal_transitions(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after.phase;
     let Some(before) = step.before else {
         let made = matches!(step.entry, Entry::PolicyApplied { .. });
@@ -46,7 +46,7 @@ fn may_stay(entry: &Entry, phase: Phase) -> bool {
 }
 
 /// The edges, each with the entries that lead along it.
-fn may_pass(step: &Step<'_>, from: Phase, to: Phase) -> bool {
+fn may_pass(step: &AppliedChange<'_>, from: Phase, to: Phase) -> bool {
     use Phase as P;
     match step.entry {
         Entry::PreparationStarted(_) => (from, to) == (P::Queued, P::Preparation),
@@ -77,7 +77,7 @@ fn may_pass(step: &Step<'_>, from: Phase, to: Phase) -> bool {
     }
 }
 
-fn may_be_asked(step: &Step<'_>, request: Request, from: Phase, to: Phase) -> bool {
+fn may_be_asked(step: &AppliedChange<'_>, request: Request, from: Phase, to: Phase) -> bool {
     use Phase as P;
     let Some(before) = step.before else { return false };
     match request {
@@ -106,7 +106,7 @@ fn may_be_asked(step: &Step<'_>, request: Request, from: Phase, to: Phase) -> bo
 }
 
 /// Within its run an end absorbs: only a request, or a newer generation, moves a migration on, and what the run did stays.
-pub(crate) fn ends_absorb(step: &Step<'_>) -> Verdict {
+pub(crate) fn ends_absorb(step: &AppliedChange<'_>) -> Verdict {
     let Some(before) = step.before.filter(|before| before.phase.is_end()) else { return Ok(()) };
     let after = step.after;
     if after.run != before.run {

@@ -7,7 +7,7 @@ mod watched;
 mod wholes;
 mod worlds;
 
-use super::step::{Fleet, Step};
+use super::step::{AppliedChange, Fleet};
 use super::{ALL, Glimpse, Level, Seen};
 use crate::hash::Hash256;
 use crate::ids::{BatchId, MigrationId, NodeId, PolicyName};
@@ -62,7 +62,7 @@ impl Scene {
 
     /// The invariants that do not hold.
     pub(super) fn broken(&self) -> Vec<&'static str> {
-        let step = Step {
+        let step = AppliedChange {
             index: 7,
             at_millis: self.at_millis,
             actor: &self.actor,

@@ -4,7 +4,7 @@
 //! changes nothing: what a form does not know, it does not lose.
 
 use super::{Draft, Part, steps};
-use crate::policy::error::Step;
+use crate::policy::error::PathSegment;
 use crate::policy::yaml::scalar::{Meaning, meaning};
 
 /// How a part of a document looks as one text.
@@ -213,13 +213,13 @@ impl Draft {
 }
 
 impl Part {
-    fn find(&mut self, steps: &[Step]) -> Option<&mut Self> {
+    fn find(&mut self, steps: &[PathSegment]) -> Option<&mut Self> {
         let Some((step, rest)) = steps.split_first() else { return Some(self) };
         match (step, self) {
-            (Step::Key(key), Self::Map(entries)) => {
+            (PathSegment::Key(key), Self::Map(entries)) => {
                 entries.iter_mut().find(|(name, _)| name == key).and_then(|(_, part)| part.find(rest))
             }
-            (Step::Index(index), Self::List(items)) => items.get_mut(*index).and_then(|part| part.find(rest)),
+            (PathSegment::Index(index), Self::List(items)) => items.get_mut(*index).and_then(|part| part.find(rest)),
             _ => None,
         }
     }

@@ -13,7 +13,7 @@ mod write;
 
 use saphyr_parser::{Event, Parser};
 
-use super::error::{PolicyError, Step};
+use super::error::{PathSegment, PolicyError};
 use super::yaml::scalar::Meaning;
 use super::yaml::tree::{self, Node, Value};
 pub use choice::{Looked, Selection};
@@ -109,8 +109,10 @@ impl Draft {
 
     fn at(&self, path: &str) -> Option<&Part> {
         steps(path).iter().try_fold(&self.root, |part, step| match (step, part) {
-            (Step::Key(key), Part::Map(entries)) => entries.iter().find(|(name, _)| name == key).map(|(_, part)| part),
-            (Step::Index(index), Part::List(items)) => items.get(*index),
+            (PathSegment::Key(key), Part::Map(entries)) => {
+                entries.iter().find(|(name, _)| name == key).map(|(_, part)| part)
+            }
+            (PathSegment::Index(index), Part::List(items)) => items.get(*index),
             _ => None,
         })
     }
@@ -159,13 +161,13 @@ impl Part {
     }
 
     /// Puts a part at the end of `steps`, or takes away what stands there, and what is empty without it.
-    fn put(&mut self, steps: &[Step], part: Option<Self>) {
+    fn put(&mut self, steps: &[PathSegment], part: Option<Self>) {
         let Some((step, rest)) = steps.split_first() else {
             *self = part.unwrap_or(Self::Map(Vec::new()));
             return;
         };
         match step {
-            Step::Key(key) => {
+            PathSegment::Key(key) => {
                 let Some(entries) = self.entries(part.is_some()) else { return };
                 let place = entries.iter().position(|(name, _)| name == key);
                 if rest.is_empty() && part.is_none() {
@@ -179,7 +181,7 @@ impl Part {
                     entries.remove(place);
                 }
             }
-            Step::Index(index) => {
+            PathSegment::Index(index) => {
                 let Some(items) = self.items(part.is_some()) else { return };
                 if rest.is_empty() && part.is_none() {
                     if *index < items.len() {
@@ -231,13 +233,13 @@ fn insert(entries: &mut Vec<(String, Part)>, key: &str) -> usize {
 }
 
 /// `spec.schema.add[0].name`, step by step. Keys with a dot are no part of such paths.
-fn steps(path: &str) -> Vec<Step> {
+fn steps(path: &str) -> Vec<PathSegment> {
     let mut steps = Vec::new();
     for part in path.split('.').filter(|part| !part.is_empty()) {
         let (key, indexes) = part.split_once('[').unwrap_or((part, ""));
-        steps.push(Step::Key(key.to_owned()));
+        steps.push(PathSegment::Key(key.to_owned()));
         let indexes = indexes.split('[').filter_map(|index| index.trim_end_matches(']').parse().ok());
-        steps.extend(indexes.map(Step::Index));
+        steps.extend(indexes.map(PathSegment::Index));
     }
     steps
 }

@@ -11,7 +11,7 @@ use super::scalar::{Meaning, Scalar};
 use super::tree::{Entry, Node, Position, Value};
 use crate::expr::nearest::nearest;
 use crate::expr::{Expression, Kind};
-use crate::policy::error::{Path, PolicyCode, PolicyError, Step};
+use crate::policy::error::{Path, PathSegment, PolicyCode, PolicyError};
 
 /// Something that a document holds.
 pub(crate) trait Decode: Sized {
@@ -62,7 +62,7 @@ impl<'t> Decoder<'t> {
     }
 
     /// Works one step further down.
-    pub(crate) fn within<T>(&mut self, step: Step, work: impl FnOnce(&mut Self) -> T) -> T {
+    pub(crate) fn within<T>(&mut self, step: PathSegment, work: impl FnOnce(&mut Self) -> T) -> T {
         self.path.push(step);
         let result = work(self);
         self.path.pop();
@@ -204,7 +204,7 @@ pub(crate) fn distinct<T: Decode + PartialEq>(node: &Node, decoder: &mut Decoder
     let Value::List(nodes) = &node.value else { return Vec::decode(node, decoder) };
     let mut items: Vec<(T, bool)> = Vec::with_capacity(nodes.len());
     for (index, node) in nodes.iter().enumerate() {
-        decoder.within(Step::Index(index), |decoder| {
+        decoder.within(PathSegment::Index(index), |decoder| {
             let before = decoder.errors.len();
             let item = T::decode(node, decoder);
             let good = decoder.errors.len() == before;

@@ -8,7 +8,7 @@ use super::decode::{Decode, Decoder, distinct};
 use super::scalar::Meaning;
 use super::tree::{Entry, Node, Position, Value};
 use crate::expr::nearest::nearest;
-use crate::policy::error::{PolicyCode, Step};
+use crate::policy::error::{PathSegment, PolicyCode};
 
 /// The keys of one mapping.
 pub(crate) struct Fields<'d, 'n, 't> {
@@ -89,7 +89,7 @@ impl<'d, 'n, 't> Fields<'d, 'n, 't> {
         if matches!(&entry.value.value, Value::Scalar(scalar) if scalar.meaning() == Meaning::Null) {
             return None;
         }
-        Some(self.decoder.within(Step::Key(key.to_owned()), |decoder| read(&entry.value, decoder)))
+        Some(self.decoder.within(PathSegment::Key(key.to_owned()), |decoder| read(&entry.value, decoder)))
     }
 
     /// True when it is a mapping without other keys than these.
@@ -116,7 +116,7 @@ impl<'d, 'n, 't> Fields<'d, 'n, 't> {
             Some(entry) => (entry.key_at, format!("the key `{key}` has no value")),
             None => (self.at, format!("the key `{key}` is missing")),
         };
-        self.decoder.within(Step::Key(key.to_owned()), |decoder| {
+        self.decoder.within(PathSegment::Key(key.to_owned()), |decoder| {
             decoder.report(at, PolicyCode::PolicyMissingKey, message, None);
         });
     }
@@ -135,7 +135,7 @@ impl<'d, 'n, 't> Fields<'d, 'n, 't> {
                 format!("known here: {}", self.known.join(", "))
             };
             let message = format!("the key `{}` is unknown here", entry.key);
-            self.decoder.within(Step::Key(entry.key.clone()), |decoder| {
+            self.decoder.within(PathSegment::Key(entry.key.clone()), |decoder| {
                 decoder.report(entry.key_at, PolicyCode::PolicyUnknownKey, message, Some(hint));
             });
         }

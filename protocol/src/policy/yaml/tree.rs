@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use saphyr_parser::{Event, Marker, Parser, ScanError, Span, Tag};
 
 use super::scalar::{Scalar, Style};
-use crate::policy::error::{Path, PolicyCode, PolicyError, Step};
+use crate::policy::error::{Path, PathSegment, PolicyCode, PolicyError};
 
 /// Largest document, bytes. A policy with a thousand column rules has about a tenth of it.
 pub const MAX_DOCUMENT_BYTES: usize = 256 * 1024;
@@ -65,10 +65,10 @@ impl Node {
         let mut node = self;
         for step in path.steps() {
             let next = match (step, &node.value) {
-                (Step::Key(key), Value::Map(entries)) => {
+                (PathSegment::Key(key), Value::Map(entries)) => {
                     entries.iter().find(|entry| entry.key == *key).map(|entry| &entry.value)
                 }
-                (Step::Index(index), Value::List(items)) => items.get(*index),
+                (PathSegment::Index(index), Value::List(items)) => items.get(*index),
                 _ => None,
             };
             match next {
@@ -287,9 +287,9 @@ fn path_of(open: &[Open], key: &str) -> String {
     for (depth, level) in open.iter().enumerate() {
         let innermost = depth + 1 == open.len();
         match level {
-            Open::List { items, .. } => path.push(Step::Index(items.len())),
-            Open::Map { .. } if innermost => path.push(Step::Key(key.to_owned())),
-            Open::Map { key: Some((key, _)), .. } => path.push(Step::Key(key.clone())),
+            Open::List { items, .. } => path.push(PathSegment::Index(items.len())),
+            Open::Map { .. } if innermost => path.push(PathSegment::Key(key.to_owned())),
+            Open::Map { key: Some((key, _)), .. } => path.push(PathSegment::Key(key.clone())),
             Open::Map { key: None, .. } => {}
         }
     }

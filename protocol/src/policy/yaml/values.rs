@@ -7,7 +7,7 @@ use super::decode::{BadText, Decode, Decoder};
 use super::names;
 use super::scalar::Meaning;
 use super::tree::{Node, Value};
-use crate::policy::error::{PolicyCode, Step};
+use crate::policy::error::{PathSegment, PolicyCode};
 use crate::types::DataType;
 
 impl Decode for bool {
@@ -38,7 +38,7 @@ impl<T: Decode> Decode for Vec<T> {
             Value::List(items) => items
                 .iter()
                 .enumerate()
-                .map(|(index, item)| decoder.within(Step::Index(index), |decoder| T::decode(item, decoder)))
+                .map(|(index, item)| decoder.within(PathSegment::Index(index), |decoder| T::decode(item, decoder)))
                 .collect(),
             _ => {
                 decoder.wrong_type(node, "a list");
@@ -77,7 +77,7 @@ pub(crate) fn texts_by_name(
     };
     let mut texts = BTreeMap::new();
     for entry in entries {
-        decoder.within(Step::Key(entry.key.clone()), |decoder| {
+        decoder.within(PathSegment::Key(entry.key.clone()), |decoder| {
             if let Err(bad) = name(&entry.key) {
                 decoder.report(entry.key_at, PolicyCode::PolicyBadName, bad.message, bad.hint);
             }

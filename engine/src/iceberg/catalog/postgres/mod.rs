@@ -46,7 +46,7 @@ pub(super) struct PostgresCatalog {
 }
 
 /// What became of a step that failed.
-enum Step {
+enum StatementError {
     /// It was not committed.
     NotDone(Error),
     /// The commit's answer is missing.
@@ -70,9 +70,9 @@ impl PostgresCatalog {
         let mut slot = self.slot();
         let mut open = self.open(&mut slot)?;
         let work = async {
-            let transaction = open.client.transaction().await.map_err(Step::NotDone)?;
-            let done = step(&transaction, open.has_type).await.map_err(Step::NotDone)?;
-            transaction.commit().await.map_err(Step::Unclear)?;
+            let transaction = open.client.transaction().await.map_err(StatementError::NotDone)?;
+            let done = step(&transaction, open.has_type).await.map_err(StatementError::NotDone)?;
+            transaction.commit().await.map_err(StatementError::Unclear)?;
             Ok(done)
         };
         let outcome = self.runtime.wait(async { tokio::time::timeout(STEP_TIMEOUT, work).await });
@@ -81,12 +81,16 @@ impl PostgresCatalog {
                 *slot = Some(open);
                 return Ok(done);
             }
-            Ok(Ok(Err(Step::NotDone(error)))) => Failure::transient(self.problem(&connection::sentence(&error))),
-            // A database that says no to a commit has rolled it back; silence says nothing.
-            Ok(Ok(Err(Step::Unclear(error)))) if error.as_db_error().is_some() => {
+            Ok(Ok(Err(StatementError::NotDone(error)))) => {
                 Failure::transient(self.problem(&connection::sentence(&error)))
             }
-            Ok(Ok(Err(Step::Unclear(error)))) => Failure::unknown(self.problem(&connection::sentence(&error))),
+            // A database that says no to a commit has rolled it back; silence says nothing.
+            Ok(Ok(Err(StatementError::Unclear(error)))) if error.as_db_error().is_some() => {
+                Failure::transient(self.problem(&connection::sentence(&error)))
+            }
+            Ok(Ok(Err(StatementError::Unclear(error)))) => {
+                Failure::unknown(self.problem(&connection::sentence(&error)))
+            }
             Ok(Err(_)) => Failure::unknown(self.problem("no answer in time")),
             Err(error) => Failure::transient(self.problem(&error.to_string())),
         };

@@ -15,7 +15,7 @@ use skein_protocol::inspection::{AvroFormat, SourceColumn};
 use super::blocks::{Block, Blocks, rows};
 use super::header::Header;
 use super::sink::Sink;
-use super::steps::{Rest, Step};
+use super::steps::{DecodeOp, Rest};
 use super::table::{TableSchema, in_file};
 use crate::files;
 use crate::source::formats::tail::{MAX_SHARED_SCHEMAS, Tail};
@@ -81,7 +81,7 @@ pub(crate) struct AvroReader {
     blocks: Blocks,
     watched: Watched,
     rows: u64,
-    step: Step,
+    step: DecodeOp,
     /// One part for each column that is made of the file's values.
     row: Sink,
     schema: SchemaRef,

@@ -1,6 +1,6 @@
 //! Resolves a file's schema against a table's, as Avro specifies: aliases, defaults, promotions and unions at any depth.
 //!
-//! In: both schemas. Out: the [`Step`]s that read the file's rows, and what people should know. Where Avro gives no value, but the file
+//! In: both schemas. Out: the [`DecodeOp`]s that read the file's rows, and what people should know. Where Avro gives no value, but the file
 //! has an obvious one, it is taken: an enum is a text, a fixed length is a length.
 
 use std::collections::{BTreeMap, HashMap};
@@ -8,14 +8,14 @@ use std::collections::{BTreeMap, HashMap};
 use serde_json::Value;
 
 use super::defaults::constant;
-use super::steps::Step;
+use super::steps::DecodeOp;
 use crate::source::schema::avro_schema::{Field, Kind, Record, Type};
 
 /// A file's rows as a table's, and differences that do no harm. Fields within columns are named by their paths.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Resolved {
     /// Reads a row: a part for each column that is made.
-    pub(super) step: Step,
+    pub(super) step: DecodeOp,
     /// Columns that are not made, by their number in the table's schema.
     pub(super) missing: Vec<usize>,
     /// Fields that the file lacks, with their defaults.
@@ -91,12 +91,12 @@ struct Resolver {
 }
 
 impl Resolver {
-    fn value(&mut self, file: &Type, table: &Type, path: &str) -> Result<Step, String> {
+    fn value(&mut self, file: &Type, table: &Type, path: &str) -> Result<DecodeOp, String> {
         if let Kind::Union(branches) = &file.kind {
             // A branch that does not fit matters only where a value has it.
-            let steps: Vec<Result<Step, String>> =
+            let steps: Vec<Result<DecodeOp, String>> =
                 branches.iter().map(|branch| self.value(branch, table, path)).collect();
-            let fits = |(step, branch): (&Result<Step, String>, &std::sync::Arc<Type>)| {
+            let fits = |(step, branch): (&Result<DecodeOp, String>, &std::sync::Arc<Type>)| {
                 step.is_ok() && (branch.kind != Kind::Null || branches.len() == 1)
             };
             if !steps.iter().zip(branches).any(fits)
@@ -104,48 +104,50 @@ impl Resolver {
             {
                 return Err(why.clone());
             }
-            let refuse = |why| Step::Refuse(format!("field {path:?}: {why}"));
-            return Ok(Step::Union(steps.into_iter().map(|step| step.unwrap_or_else(refuse)).collect()));
+            let refuse = |why| DecodeOp::Refuse(format!("field {path:?}: {why}"));
+            return Ok(DecodeOp::Union(steps.into_iter().map(|step| step.unwrap_or_else(refuse)).collect()));
         }
         let conflict = || Err(format!("the file has {}, the table {}", file.shown(), table.shown()));
         if file.kind == Kind::Null {
-            return if table.has_null() { Ok(Step::Null) } else { conflict() };
+            return if table.has_null() { Ok(DecodeOp::Null) } else { conflict() };
         }
         let Some(table) = table.only_branch() else { return conflict() };
         if table.decimal().is_some() && file.decimal().is_some() && file.logical != table.logical {
             self.found.other_decimals.push(path.to_owned());
         }
         Ok(match (&file.kind, &table.kind) {
-            (Kind::Boolean, Kind::Boolean) => Step::Boolean,
+            (Kind::Boolean, Kind::Boolean) => DecodeOp::Boolean,
             (Kind::Int | Kind::Long, Kind::Long) if table.unit().is_some() => {
                 if let Some(unit) = file.unit().filter(|unit| Some(*unit) != table.unit()) {
                     self.found.other_units.push(path.to_owned());
-                    return Ok(Step::Time(unit));
+                    return Ok(DecodeOp::Time(unit));
                 }
-                Step::Time(table.unit().expect("looked at above"))
+                DecodeOp::Time(table.unit().expect("looked at above"))
             }
-            (Kind::Int, Kind::Int) | (Kind::Int | Kind::Long, Kind::Long | Kind::Float | Kind::Double) => Step::Integer,
-            (Kind::Float, Kind::Float | Kind::Double) => Step::Float,
-            (Kind::Double, Kind::Double) => Step::Double,
+            (Kind::Int, Kind::Int) | (Kind::Int | Kind::Long, Kind::Long | Kind::Float | Kind::Double) => {
+                DecodeOp::Integer
+            }
+            (Kind::Float, Kind::Float | Kind::Double) => DecodeOp::Float,
+            (Kind::Double, Kind::Double) => DecodeOp::Double,
             (Kind::Bytes, Kind::Bytes) if table.decimal().is_some() => match file.decimal() {
-                Some(scale) => Step::Bytes(Some(scale)),
+                Some(scale) => DecodeOp::Bytes(Some(scale)),
                 None => return conflict(),
             },
-            (Kind::Bytes | Kind::String, Kind::Bytes | Kind::String) => Step::Bytes(None),
+            (Kind::Bytes | Kind::String, Kind::Bytes | Kind::String) => DecodeOp::Bytes(None),
             (Kind::Fixed { bytes }, Kind::Bytes) if table.decimal().is_some() => match file.decimal() {
-                Some(scale) => Step::Fixed(*bytes, Some(scale)),
+                Some(scale) => DecodeOp::Fixed(*bytes, Some(scale)),
                 None => return conflict(),
             },
-            (Kind::Fixed { bytes }, Kind::Bytes) => Step::Fixed(*bytes, None),
-            (Kind::Fixed { bytes }, Kind::Fixed { bytes: same }) if bytes == same => Step::Fixed(*bytes, None),
+            (Kind::Fixed { bytes }, Kind::Bytes) => DecodeOp::Fixed(*bytes, None),
+            (Kind::Fixed { bytes }, Kind::Fixed { bytes: same }) if bytes == same => DecodeOp::Fixed(*bytes, None),
             (Kind::Enum { symbols, .. }, Kind::Enum { symbols: known, default }) => {
                 let symbol =
                     |symbol: &String| if known.contains(symbol) { Some(symbol.clone()) } else { default.clone() };
-                Step::Symbol(symbols.iter().map(symbol).collect())
+                DecodeOp::Symbol(symbols.iter().map(symbol).collect())
             }
-            (Kind::Enum { symbols, .. }, Kind::String) => Step::Symbol(symbols.iter().cloned().map(Some).collect()),
-            (Kind::Array(from), Kind::Array(to)) => Step::List(Box::new(self.value(from, to, path)?)),
-            (Kind::Map(from), Kind::Map(to)) => Step::Map(Box::new(self.value(from, to, path)?)),
+            (Kind::Enum { symbols, .. }, Kind::String) => DecodeOp::Symbol(symbols.iter().cloned().map(Some).collect()),
+            (Kind::Array(from), Kind::Array(to)) => DecodeOp::List(Box::new(self.value(from, to, path)?)),
+            (Kind::Map(from), Kind::Map(to)) => DecodeOp::Map(Box::new(self.value(from, to, path)?)),
             (Kind::Record(from), Kind::Record(to)) => self.record(from, to, path, None)?,
             _ => return conflict(),
         })
@@ -158,7 +160,7 @@ impl Resolver {
         table: &Record,
         path: &str,
         mut missing: Option<&mut Vec<usize>>,
-    ) -> Result<Step, String> {
+    ) -> Result<DecodeOp, String> {
         let mut sources: Vec<Option<usize>> = vec![None; table.fields.len()];
         for (position, field) in file.fields.iter().enumerate() {
             let name = self.aliases.current(&file.name, &field.name);
@@ -171,7 +173,8 @@ impl Resolver {
                 return Err(format!("the file's fields {other:?} and {one:?} are both {:?}", table.fields[part].name));
             }
         }
-        let mut fields: Vec<(Step, Option<usize>)> = file.fields.iter().map(|field| (same(&field.of), None)).collect();
+        let mut fields: Vec<(DecodeOp, Option<usize>)> =
+            file.fields.iter().map(|field| (same(&field.of), None)).collect();
         let (mut absent, mut part) = (Vec::new(), 0);
         for (number, (to, source)) in table.fields.iter().zip(sources).enumerate() {
             let path = inner(path, &to.name);
@@ -195,7 +198,7 @@ impl Resolver {
             }
             part += 1;
         }
-        Ok(Step::Record { fields, absent })
+        Ok(DecodeOp::Record { fields, absent })
     }
 
     /// The number of the field called `name`.
@@ -214,22 +217,22 @@ fn inner(path: &str, name: &str) -> String {
 }
 
 /// The step that reads values as they are, or passes over them.
-pub(super) fn same(of: &Type) -> Step {
+pub(super) fn same(of: &Type) -> DecodeOp {
     match &of.kind {
-        Kind::Null => Step::Null,
-        Kind::Boolean => Step::Boolean,
-        Kind::Int | Kind::Long => of.unit().map_or(Step::Integer, Step::Time),
-        Kind::Float => Step::Float,
-        Kind::Double => Step::Double,
-        Kind::Bytes | Kind::String => Step::Bytes(of.decimal().filter(|_| of.kind == Kind::Bytes)),
-        Kind::Fixed { bytes } => Step::Fixed(*bytes, None),
-        Kind::Enum { symbols, .. } => Step::Symbol(symbols.iter().cloned().map(Some).collect()),
-        Kind::Array(items) => Step::List(Box::new(same(items))),
-        Kind::Map(values) => Step::Map(Box::new(same(values))),
-        Kind::Union(branches) => Step::Union(branches.iter().map(|branch| same(branch)).collect()),
+        Kind::Null => DecodeOp::Null,
+        Kind::Boolean => DecodeOp::Boolean,
+        Kind::Int | Kind::Long => of.unit().map_or(DecodeOp::Integer, DecodeOp::Time),
+        Kind::Float => DecodeOp::Float,
+        Kind::Double => DecodeOp::Double,
+        Kind::Bytes | Kind::String => DecodeOp::Bytes(of.decimal().filter(|_| of.kind == Kind::Bytes)),
+        Kind::Fixed { bytes } => DecodeOp::Fixed(*bytes, None),
+        Kind::Enum { symbols, .. } => DecodeOp::Symbol(symbols.iter().cloned().map(Some).collect()),
+        Kind::Array(items) => DecodeOp::List(Box::new(same(items))),
+        Kind::Map(values) => DecodeOp::Map(Box::new(same(values))),
+        Kind::Union(branches) => DecodeOp::Union(branches.iter().map(|branch| same(branch)).collect()),
         Kind::Record(record) => {
             let fields = record.fields.iter().enumerate().map(|(part, field)| (same(&field.of), Some(part)));
-            Step::Record { fields: fields.collect(), absent: Vec::new() }
+            DecodeOp::Record { fields: fields.collect(), absent: Vec::new() }
         }
     }
 }

@@ -1,6 +1,6 @@
 //! How a file's values become a column's, one step for each type of the file.
 //!
-//! In: a block's plain bytes, [`Step`]s that were resolved before (`resolve`). Out: values in a [`Sink`].
+//! In: a block's plain bytes, [`DecodeOp`]s that were resolved before (`resolve`). Out: values in a [`Sink`].
 //! Lengths and numbers are believed only as far as there are bytes.
 
 use super::sink::{Raw, Sink};
@@ -9,7 +9,7 @@ use crate::source::schema::decoding::DecodeFailure;
 
 /// What is done with the next value.
 #[derive(Debug, Clone, Default)]
-pub(super) enum Step {
+pub(super) enum DecodeOp {
     #[default]
     Null,
     Boolean,
@@ -26,12 +26,12 @@ pub(super) enum Step {
     /// A symbol by its number; none where the table has no such symbol.
     Symbol(Vec<Option<String>>),
     /// One of these, by its number.
-    Union(Vec<Step>),
-    List(Box<Step>),
-    Map(Box<Step>),
+    Union(Vec<DecodeOp>),
+    List(Box<DecodeOp>),
+    Map(Box<DecodeOp>),
     Record {
         /// For each field of the file, what is done with it, and which part of the column it becomes; `None` if it is passed over.
-        fields: Vec<(Step, Option<usize>)>,
+        fields: Vec<(DecodeOp, Option<usize>)>,
         /// Parts that the file lacks.
         absent: Vec<(usize, Constant)>,
     },
@@ -43,7 +43,7 @@ pub(super) enum Step {
 #[derive(Debug, Clone)]
 pub(super) struct Constant {
     pub(super) bytes: Vec<u8>,
-    pub(super) step: Step,
+    pub(super) step: DecodeOp,
 }
 
 /// A block's bytes that were not read yet.
@@ -118,7 +118,7 @@ fn cut_off() -> DecodeFailure {
     DecodeFailure::Damaged("a block does not hold the rows that it claims".to_owned())
 }
 
-impl Step {
+impl DecodeOp {
     /// Reads one value.
     pub(super) fn read(&self, rest: &mut Rest<'_>, into: &mut Sink) -> Result<(), DecodeFailure> {
         match self {

@@ -48,7 +48,7 @@ const SAMPLE_WAIT: Duration = Duration::from_secs(3);
 
 /// What the person looks at.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Step {
+enum WizardPage {
     Tables,
     Rules,
     Preview,
@@ -57,13 +57,13 @@ enum Step {
 }
 
 /// The steps in their order, as the page names them.
-const STEPS: [(Step, &str, &str); 3] = [
-    (Step::Tables, "tables", "Tables"),
-    (Step::Rules, "rules", "Rules"),
-    (Step::Preview, "preview", "Plan and submit"),
+const STEPS: [(WizardPage, &str, &str); 3] = [
+    (WizardPage::Tables, "tables", "Tables"),
+    (WizardPage::Rules, "rules", "Rules"),
+    (WizardPage::Preview, "preview", "Plan and submit"),
 ];
 
-impl Step {
+impl WizardPage {
     fn read(text: &str) -> Option<Self> {
         let known = STEPS.iter().find(|(_, name, _)| *name == text).map(|(step, ..)| *step);
         known.or((text == "yaml").then_some(Self::Yaml))
@@ -96,7 +96,7 @@ pub(crate) async fn open(
         None => Sheet::new(begun(&api, &visitor).write()),
     };
     let form = Turn { api: &api, visitor: &visitor, fields: Fields::default() };
-    form.page(Step::Tables, sheet, None).await
+    form.page(WizardPage::Tables, sheet, None).await
 }
 
 /// A document that says what is known already.
@@ -145,9 +145,9 @@ pub(crate) async fn turn(
     check_form(&visitor, fields.one("csrf"))?;
     check(&visitor, Permission::Operate, "a new migration")?;
     let mut sheet = Sheet::read(&fields).map_err(oops)?;
-    let step = Step::read(fields.one("step")).unwrap_or(Step::Tables);
+    let step = WizardPage::read(fields.one("step")).unwrap_or(WizardPage::Tables);
     let turn = Turn { api: &api, visitor: &visitor, fields };
-    if step == Step::Tables {
+    if step == WizardPage::Tables {
         turn.choose(&mut sheet).await;
     }
     if headers.contains_key("hx-request") {
@@ -155,7 +155,7 @@ pub(crate) async fn turn(
     }
     match turn.fields.one("go") {
         "submit" => turn.submit(sheet).await,
-        go => turn.page(Step::read(go).unwrap_or(step), sheet, None).await.map(IntoResponse::into_response),
+        go => turn.page(WizardPage::read(go).unwrap_or(step), sheet, None).await.map(IntoResponse::into_response),
     }
 }
 
@@ -193,7 +193,7 @@ impl Turn<'_> {
     /// Applies the policy. Whatever hinders that is told with the document still there.
     async fn submit(&self, sheet: Sheet) -> Result<Response, Oops> {
         let Some(policy) = &sheet.policy else {
-            return self.page(Step::Preview, sheet, None).await.map(IntoResponse::into_response);
+            return self.page(WizardPage::Preview, sheet, None).await.map(IntoResponse::into_response);
         };
         let why = reason(self.fields.one("reason")).map_err(|error| Oops::new(self.visitor, error))?;
         match policies::apply_for(self.api, &self.visitor.caller, policy, None, why).await {
@@ -203,33 +203,33 @@ impl Turn<'_> {
             }
             Err(error) => {
                 let problem = error.into_problem();
-                self.page(Step::Preview, sheet, Some(&problem)).await.map(IntoResponse::into_response)
+                self.page(WizardPage::Preview, sheet, Some(&problem)).await.map(IntoResponse::into_response)
             }
         }
     }
 
     /// A page with the form.
-    async fn page(&self, wanted: Step, sheet: Sheet, problem: Option<&Problem>) -> Page {
+    async fn page(&self, wanted: WizardPage, sheet: Sheet, problem: Option<&Problem>) -> Page {
         // A form shows no document that it could not give back as it is; a plan needs one without errors.
         let step = match wanted {
-            Step::Tables | Step::Rules | Step::Preview if sheet.draft.is_none() => Step::Yaml,
-            Step::Preview
+            WizardPage::Tables | WizardPage::Rules | WizardPage::Preview if sheet.draft.is_none() => WizardPage::Yaml,
+            WizardPage::Preview
                 if sheet.policy.is_none() && sheet.errors.iter().any(|error| error.path.starts_with("spec.source")) =>
             {
-                Step::Tables
+                WizardPage::Tables
             }
-            Step::Preview if sheet.policy.is_none() => Step::Rules,
+            WizardPage::Preview if sheet.policy.is_none() => WizardPage::Rules,
             step => step,
         };
         let held_up = step != wanted;
         let content = match step {
-            Step::Tables => {
+            WizardPage::Tables => {
                 let tables = Tables::new(self.api, self.visitor, &sheet, &self.fields).await;
                 tables::step(&sheet, &connections::rows(&self.api.core.config), &tables)
             }
-            Step::Rules => rules::step(&sheet, &self.known(&sheet).await),
-            Step::Preview => self.preview(&sheet).await,
-            Step::Yaml => yaml(&sheet),
+            WizardPage::Rules => rules::step(&sheet, &self.known(&sheet).await),
+            WizardPage::Preview => self.preview(&sheet).await,
+            WizardPage::Yaml => yaml(&sheet),
         };
         let content = html! {
             @if held_up { div.problem role="alert" {
@@ -241,18 +241,18 @@ impl Turn<'_> {
         Ok(inside(self.visitor, AT, "New migration", self.frame(step, &sheet, content)))
     }
 
-    fn frame(&self, step: Step, sheet: &Sheet, content: Markup) -> Markup {
+    fn frame(&self, step: WizardPage, sheet: &Sheet, content: Markup) -> Markup {
         let next = match step {
-            Step::Tables => Some(Step::Rules),
-            Step::Rules | Step::Yaml => Some(Step::Preview),
-            Step::Preview => None,
+            WizardPage::Tables => Some(WizardPage::Rules),
+            WizardPage::Rules | WizardPage::Yaml => Some(WizardPage::Preview),
+            WizardPage::Preview => None,
         };
-        let named = |wanted: Step| STEPS.iter().find(|(step, ..)| *step == wanted);
+        let named = |wanted: WizardPage| STEPS.iter().find(|(step, ..)| *step == wanted);
         html! {
             form #sheet method="post" action=(AT) autocomplete="off" {
                 input type="hidden" name="csrf" value=(self.visitor.csrf);
                 input type="hidden" name="step" value=(step.as_str());
-                @if step != Step::Yaml { (carried(sheet)) }
+                @if step != WizardPage::Yaml { (carried(sheet)) }
                 // The first button is the one that the return key presses.
                 button.unseen type="submit" tabindex="-1" { "Check" }
                 ol.steps { @for (number, (other, name, title)) in STEPS.iter().enumerate() { li {
@@ -265,14 +265,14 @@ impl Turn<'_> {
                             div.row { button.primary type="submit" name="go" value=(name) { "Next: " (title) } }
                         }
                     }
-                    aside #side.card aria-label="The policy's document" { (side::side(sheet, step == Step::Yaml)) }
+                    aside #side.card aria-label="The policy's document" { (side::side(sheet, step == WizardPage::Yaml)) }
                 }
             }
         }
     }
 
     /// What changed on the page since it was made.
-    async fn part(&self, step: Step, sheet: &Sheet) -> Markup {
+    async fn part(&self, step: WizardPage, sheet: &Sheet) -> Markup {
         let part = self.fields.one("part");
         if part == "plans" {
             let Some(policy) = &sheet.policy else { return html! {} };
@@ -284,12 +284,12 @@ impl Turn<'_> {
         if self.fields.has("look") {
             return self.looked(sheet).await;
         }
-        let side = html! { hx-partial hx-target="#side" { (side::side(sheet, step == Step::Yaml)) } };
+        let side = html! { hx-partial hx-target="#side" { (side::side(sheet, step == WizardPage::Yaml)) } };
         if part == "tables" {
             let tables = Tables::new(self.api, self.visitor, sheet, &self.fields).await;
             return html! { (tables::list(sheet, &tables)) (side) hx-partial hx-target="#document" hx-swap="outerHTML" { (carried(sheet)) } };
         }
-        let counted = if step == Step::Tables {
+        let counted = if step == WizardPage::Tables {
             tables::changed(sheet, &Tables::new(self.api, self.visitor, sheet, &self.fields).await)
         } else {
             html! {}
