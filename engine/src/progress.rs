@@ -10,9 +10,9 @@ type Listener = dyn Fn(usize, &str) + Send + Sync;
 
 /// Tells which files are being read.
 #[derive(Clone, Default)]
-pub struct Telling(Option<Arc<Listener>>);
+pub struct ReadProgress(Option<Arc<Listener>>);
 
-impl Telling {
+impl ReadProgress {
     /// Tells `listener`.
     pub(crate) fn to(listener: impl Fn(usize, &str) + Send + Sync + 'static) -> Self {
         Self(Some(Arc::new(listener)))
@@ -26,7 +26,7 @@ impl Telling {
     }
 }
 
-impl fmt::Debug for Telling {
+impl fmt::Debug for ReadProgress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(if self.0.is_some() { "Telling(to somebody)" } else { "Telling(to nobody)" })
     }

@@ -24,10 +24,10 @@ use crate::config::{ApiCertificate, Config};
 use crate::core::membership::Fleet;
 use crate::core::membership::gossip::inbox;
 use crate::core::membership::session::SessionState;
-use crate::core::{Core, Credentialed};
+use crate::core::{Core, NodeCredentials};
 use crate::env::Env;
 use crate::fabric::FabricSetup;
-use crate::fleet::{self, PEERS_FILE, Switchboard};
+use crate::fleet::{self, FrameRouter, PEERS_FILE};
 use crate::journal::Journal;
 use crate::ledger::{Boot, Ledger, LedgerError, Peers, Subscription};
 use crate::metrics::NodeStats;
@@ -100,7 +100,7 @@ impl Node {
     async fn open(config: &Config, env: &Env) -> Result<Opened, NodeError> {
         let (config, env) = (config.clone(), env.clone());
         let (gossip, inbox) = inbox();
-        let switchboard = Switchboard::new(gossip);
+        let frame_router = FrameRouter::new(gossip);
         let standing = credentials(&env).await?;
         let peers = match &config.fleet {
             None => Peers::alone(),
@@ -108,7 +108,7 @@ impl Node {
                 let node = identity_of(&env, &standing.identity).await?;
                 let listen = part.listen;
                 let setup = FabricSetup { node, listen, identity: standing.identity.clone() };
-                let fabric = env.fabrics.open(setup, switchboard.clone()).await;
+                let fabric = env.fabrics.open(setup, frame_router.clone()).await;
                 Peers::through(fabric.map_err(|source| NodeError::Fabric { at: listen, source })?)
             }
         };
@@ -132,7 +132,7 @@ impl Node {
         let part = config.fleet.clone().unwrap_or_default();
         let fleet = Fleet::new(ledger.boot().node, part, peers, inbox, config.slots);
         let core = Arc::new(Core::new(env, config, ledger, standing, fleet, (broken, journal)));
-        switchboard.connect(&core);
+        frame_router.connect(&core);
         Ok(Opened::Node(core))
     }
 
@@ -206,16 +206,16 @@ async fn close(peers: &Peers) {
 }
 
 /// What this node proves to others, from its files.
-async fn credentials(env: &Env) -> Result<Credentialed, NodeError> {
+async fn credentials(env: &Env) -> Result<NodeCredentials, NodeError> {
     let reading = env.clone();
-    let read = move || -> Result<Credentialed, pki::PkiError> {
+    let read = move || -> Result<NodeCredentials, pki::PkiError> {
         let files = reading.files.as_ref();
         let identity = pki::load(files)?.map_or_else(Identity::absent, Identity::new);
         let authority = Authority::load(files)?.map(Arc::new);
         let peers = files.read(PEERS_FILE).map_err(|source| pki::PkiError::File { name: PEERS_FILE, source })?;
         let peers = String::from_utf8(peers.unwrap_or_default()).unwrap_or_default();
         let first_peers = peers.lines().filter_map(|line| line.trim().parse().ok()).collect();
-        Ok(Credentialed { identity: Arc::new(identity), authority, first_peers })
+        Ok(NodeCredentials { identity: Arc::new(identity), authority, first_peers })
     };
     Ok(env.blocking.call(read).await.map_err(LedgerError::from)??)
 }

@@ -20,7 +20,7 @@ use skein_protocol::{judge, planner, policy};
 use super::{Cancel, Counters, Work, run_batch};
 use crate::checksum::RowHasher;
 use crate::files::Files;
-use crate::progress::Telling;
+use crate::progress::ReadProgress;
 use crate::source::HiveSource;
 
 /// Working memory of batches.
@@ -159,9 +159,9 @@ impl Warehouse {
         cancel: &Cancel,
         work: impl FnOnce(&Work<'_>) -> T,
     ) -> T {
-        let telling = &Telling::default();
+        let progress = &ReadProgress::default();
         let (files, counters, batch_rows) = (&self.files, &self.counters, self.batch_rows);
-        work(&Work { request, files, cancel, counters, telling, batch_rows, legacy_engine: None })
+        work(&Work { request, files, cancel, counters, progress, batch_rows, legacy_engine: None })
     }
 }
 

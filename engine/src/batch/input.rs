@@ -73,7 +73,7 @@ impl<'a> Sources<'a> {
     fn open(&mut self, input: BatchInput) -> Result<(), Failure> {
         let plan = self.work.plan();
         if let Some(file) = plan.source.files.get(input.file as usize) {
-            self.work.telling.reading(0, &file.path);
+            self.work.progress.reading(0, &file.path);
         }
         let reader = read_input(self.work.files, plan, &input, self.work.batch_rows)?;
         self.footer_rows = self.footer_rows.zip(reader.footer_rows()).map(|(sum, rows)| sum + rows);

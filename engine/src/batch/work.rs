@@ -10,7 +10,7 @@ use super::cancel::Cancel;
 use crate::failure::internal;
 use crate::files::Files;
 use crate::iceberg::names::{Handout, staged_path};
-use crate::progress::Telling;
+use crate::progress::ReadProgress;
 
 /// What the engine has done since it was made.
 #[derive(Debug, Default)]
@@ -45,7 +45,7 @@ pub struct Work<'a> {
     /// What is counted.
     pub counters: &'a Counters,
     /// Who is told which files are read.
-    pub telling: &'a Telling,
+    pub progress: &'a ReadProgress,
     /// Rows of a record batch.
     pub batch_rows: usize,
     /// The engine that is the plan's witness, where that is known.

@@ -37,7 +37,7 @@ use crate::iceberg::read::{self, Scan};
 use crate::iceberg::{collect, stage, tombstone};
 use crate::io_runtime::IoRuntime;
 use crate::metrics::EngineMetrics;
-use crate::progress::Telling;
+use crate::progress::ReadProgress;
 use crate::script;
 use crate::settings::EngineSettings;
 use crate::source::{HiveSource, IcebergSource, Source};
@@ -57,7 +57,7 @@ pub struct Engine {
     fsyncs: Arc<AtomicU64>,
     counters: Arc<Counters>,
     settings: EngineSettings,
-    telling: Telling,
+    progress: ReadProgress,
     /// Processes that decode foreign files; none: this one does.
     workers: Option<Arc<Workers>>,
 }
@@ -110,8 +110,8 @@ impl Engine {
                 }
             }
         }
-        let (counters, telling) = (Arc::default(), Telling::default());
-        Self { sources, targets, legacy, files, fsyncs, counters, settings, telling, workers: None }
+        let (counters, progress) = (Arc::default(), ReadProgress::default());
+        Self { sources, targets, legacy, files, fsyncs, counters, settings, progress, workers: None }
     }
 
     /// An engine over `connections` that decodes foreign files in processes that run `program`: what ends a decoder fails
@@ -130,13 +130,13 @@ impl Engine {
 
     /// The same engine, which tells what it reads.
     #[must_use]
-    pub(crate) fn telling(mut self, telling: Telling) -> Self {
+    pub(crate) fn progress(mut self, progress: ReadProgress) -> Self {
         for source in self.sources.values_mut().flatten() {
             if let Some(source) = Arc::get_mut(source) {
-                source.tell(telling.clone());
+                source.tell(progress.clone());
             }
         }
-        self.telling = telling;
+        self.progress = progress;
         self
     }
 
@@ -294,14 +294,14 @@ impl DataPlane for Engine {
         }
         let (files, counters, batch_rows) = (self.files.clone(), Arc::clone(&self.counters), self.settings.batch_rows);
         let target = self.target(&request.plan.target.connection)?;
-        let telling = self.telling.clone();
+        let progress = self.progress.clone();
         let witness = request.plan.checks.witness.as_ref();
         let legacy = witness.and_then(|witness| self.legacy.get(&witness.connection)).cloned();
         blocking("running a batch", move |cancel| {
             target.catalog.prepare(&request.plan.target.name)?;
-            let (request, files, counters, telling) = (&request, &files, &counters, &telling);
+            let (request, files, counters, progress) = (&request, &files, &counters, &progress);
             let legacy_engine = legacy.and_then(|legacy| legacy.engine());
-            let work = Work { request, files, cancel, counters, telling, batch_rows, legacy_engine };
+            let work = Work { request, files, cancel, counters, progress, batch_rows, legacy_engine };
             batch::run_batch(&work)
         })
         .await

@@ -18,7 +18,7 @@ use tokio::sync::mpsc;
 
 use super::Engine;
 use crate::failure::{internal, of_io};
-use crate::progress::Telling;
+use crate::progress::ReadProgress;
 use crate::worker::message::{Answer, Done, Order, Report};
 use crate::worker::{frame, limits};
 
@@ -104,11 +104,11 @@ impl Worker {
         match order {
             Order::Begin { connections, settings } => {
                 let reports = Arc::clone(&self.reports);
-                let telling = Telling::to(move |reader, path| {
+                let progress = ReadProgress::to(move |reader, path| {
                     // Who does not listen is gone; the thread that reads orders notices, too.
                     let _ = reports.say(&Report::Reading { reader, path: path.to_owned() });
                 });
-                self.engine = Some(Engine::new(connections.into_owned(), settings).telling(telling));
+                self.engine = Some(Engine::new(connections.into_owned(), settings).progress(progress));
                 Ok(())
             }
             Order::Plan(plan) => {

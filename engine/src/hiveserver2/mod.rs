@@ -23,7 +23,7 @@ use crate::batch::Cancel;
 use crate::failure::internal;
 use crate::io_runtime::IoRuntime;
 use error::ServerError;
-use session::{Patience, Session};
+use session::{QueryDeadline, Session};
 use turns::Turns;
 
 /// The first pause after nobody answered, and the longest.
@@ -109,7 +109,7 @@ impl LegacyServer {
     /// Asks everything about a table in one session.
     fn compute(&self, request: &WitnessRequest, cancel: &Cancel) -> Result<Answer, ServerError> {
         let until = Instant::now() + Duration::from_secs(request.seconds);
-        let patience = Patience { until, seconds: request.seconds, cancel };
+        let patience = QueryDeadline { until, seconds: request.seconds, cancel };
         let mut session = Session::open(&self.config, &self.runtime)?;
         let (said, version) = session.engine()?;
         let engine = self.config.engine.unwrap_or(said);

@@ -50,7 +50,7 @@ pub(super) struct Session {
 
 /// Until when a question may take, and who waits for it.
 #[derive(Clone, Copy)]
-pub(super) struct Patience<'a> {
+pub(super) struct QueryDeadline<'a> {
     pub(super) until: Instant,
     pub(super) seconds: u64,
     pub(super) cancel: &'a Cancel,
@@ -84,7 +84,7 @@ impl Session {
     }
 
     /// Runs a query that gives one row of texts.
-    pub(super) fn row(&mut self, sql: &str, patience: Patience<'_>) -> Result<Vec<Option<String>>, ServerError> {
+    pub(super) fn row(&mut self, sql: &str, patience: QueryDeadline<'_>) -> Result<Vec<Option<String>>, ServerError> {
         let left =
             i64::try_from(patience.until.saturating_duration_since(Instant::now()).as_secs() + 1).unwrap_or(i64::MAX);
         let request =
@@ -102,7 +102,7 @@ impl Session {
     }
 
     /// Waits until a query has come to its end.
-    fn wait(&mut self, operation: &Value, patience: Patience<'_>) -> Result<(), ServerError> {
+    fn wait(&mut self, operation: &Value, patience: QueryDeadline<'_>) -> Result<(), ServerError> {
         let mut pause = FIRST_PAUSE;
         loop {
             patience.cancel.check().map_err(|_| ServerError::Stopped)?;
@@ -180,7 +180,7 @@ impl Session {
         self.refused(name, &format!("its answer is none of HiveServer2's: {why}"))
     }
 
-    fn late(&self, patience: Patience<'_>) -> ServerError {
+    fn late(&self, patience: QueryDeadline<'_>) -> ServerError {
         ServerError::Late { address: self.address.clone(), seconds: patience.seconds }
     }
 }

@@ -8,7 +8,7 @@ use skein_protocol::inspection::{Inspection, SourceFile, TargetState};
 use skein_protocol::plan::Plan;
 
 use super::{HiveSource, IcebergSource};
-use crate::progress::Telling;
+use crate::progress::ReadProgress;
 
 /// A connection that is read.
 #[derive(Debug)]
@@ -21,10 +21,10 @@ pub enum Source {
 
 impl Source {
     /// From now on, inspections tell which files they read.
-    pub(crate) fn tell(&mut self, telling: Telling) {
+    pub(crate) fn tell(&mut self, progress: ReadProgress) {
         match self {
-            Self::Hive(source) => source.tell(telling),
-            Self::Iceberg(source) => source.tell(telling),
+            Self::Hive(source) => source.tell(progress),
+            Self::Iceberg(source) => source.tell(progress),
         }
     }
 

@@ -9,7 +9,7 @@ use skein_protocol::ids::TableName;
 use skein_protocol::problem::{Code, Problem};
 
 use super::location;
-use crate::progress::Telling;
+use crate::progress::ReadProgress;
 
 /// Most problems of one code that are listed: a broken table of 10,000 files should still have a readable plan.
 const MAX_OF_ONE_CODE: usize = 20;
@@ -30,24 +30,24 @@ pub(crate) struct Findings {
     problems: Vec<Problem>,
     seen: BTreeMap<Code, usize>,
     notes: Vec<String>,
-    telling: Telling,
+    progress: ReadProgress,
 }
 
 impl Findings {
     /// Nothing found yet of `dataset`.
     pub(super) fn new(dataset: &TableName) -> Self {
         let (problems, seen, notes) = (Vec::new(), BTreeMap::new(), Vec::new());
-        Self { dataset: dataset.clone(), problems, seen, notes, telling: Telling::default() }
+        Self { dataset: dataset.clone(), problems, seen, notes, progress: ReadProgress::default() }
     }
 
     /// The same, of an inspection that tells which files it reads.
-    pub(super) fn with_telling(self, telling: Telling) -> Self {
-        Self { telling, ..self }
+    pub(super) fn with_telling(self, progress: ReadProgress) -> Self {
+        Self { progress, ..self }
     }
 
     /// Who is told which files are read.
-    pub(super) fn telling(&self) -> &Telling {
-        &self.telling
+    pub(super) fn progress(&self) -> &ReadProgress {
+        &self.progress
     }
 
     /// Adds a problem.

@@ -33,7 +33,7 @@ use skein_protocol::problem::{Code, Problem};
 use skein_protocol::zone::Zone;
 
 use crate::files::Files;
-use crate::progress::Telling;
+use crate::progress::ReadProgress;
 pub use any::Source;
 pub(crate) use at::list_at;
 use description::metastore::{self, MetastoreTables};
@@ -54,7 +54,7 @@ pub struct HiveSource {
     connection: ConnectionName,
     origin: Origin,
     places: Places,
-    telling: Telling,
+    progress: ReadProgress,
 }
 
 /// Who knows of the tables.
@@ -72,19 +72,19 @@ impl HiveSource {
     #[must_use]
     pub fn new(connection: ConnectionName, config: HiveFiles, files: Files) -> Self {
         let origin = Origin::Files { config, cached: Mutex::new(None) };
-        Self { connection, origin, places: files.into(), telling: Telling::default() }
+        Self { connection, origin, places: files.into(), progress: ReadProgress::default() }
     }
 
     /// From now on, inspections tell which files they read.
-    pub(crate) fn tell(&mut self, telling: Telling) {
-        self.telling = telling;
+    pub(crate) fn tell(&mut self, progress: ReadProgress) {
+        self.progress = progress;
     }
 
     /// The connection `connection` to a metastore. Nothing is opened yet.
     #[must_use]
     pub fn of_metastore(connection: ConnectionName, config: HiveMetastore, files: Files) -> Self {
         let origin = Origin::Metastore(MetastoreTables { config });
-        Self { connection, origin, places: files.into(), telling: Telling::default() }
+        Self { connection, origin, places: files.into(), progress: ReadProgress::default() }
     }
 
     /// All tables: described ones, and those that have a folder; or those of the metastore. Sorted.
@@ -114,8 +114,8 @@ impl HiveSource {
     /// When it cannot even be looked at: the description file is missing or damaged, the metastore or a store does not answer.
     pub fn inspect(&self, dataset: &TableName, target: TargetState) -> Result<Inspection, Failure> {
         let (description, described_by) = self.told(dataset)?;
-        let mut findings = Findings::new(dataset).with_telling(self.telling.clone());
-        let look = inspection::Look {
+        let mut findings = Findings::new(dataset).with_telling(self.progress.clone());
+        let look = inspection::Inspector {
             source: self,
             dataset,
             description: description.as_deref(),

@@ -90,9 +90,9 @@ impl Death {
 
     /// The line that says most: that of the runtime, else the last one.
     fn last_words(&self) -> Option<&str> {
-        let telling = |line: &&str| line.contains(OUT_OF_MEMORY) || line.contains(OUT_OF_STACK);
+        let progress = |line: &&str| line.contains(OUT_OF_MEMORY) || line.contains(OUT_OF_STACK);
         let lines = || self.said.lines().rev().map(str::trim).filter(|line| !line.is_empty());
-        lines().find(telling).or_else(|| lines().next())
+        lines().find(progress).or_else(|| lines().next())
     }
 }
 

@@ -39,7 +39,7 @@ impl Alerts {
         let config = core.config.alerts.clone()?;
         let (stopping, stops) = watch::channel(false);
         let fleet = source::name(core);
-        let teller = Teller {
+        let teller = Notifier {
             delivery: Delivery::new(core.env.outbound.clone(), config, fleet.clone()),
             quorum: QuorumWatch::new(fleet, core.node),
             core: core.clone(),
@@ -59,7 +59,7 @@ impl Alerts {
     }
 }
 
-struct Teller {
+struct Notifier {
     core: Arc<Core>,
     delivery: Delivery,
     quorum: QuorumWatch,
@@ -71,7 +71,7 @@ struct Teller {
     looked_at: Option<u64>,
 }
 
-impl Teller {
+impl Notifier {
     async fn run(mut self, mut stops: watch::Receiver<bool>) {
         let mut ticks = interval(LOOK);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

@@ -28,7 +28,7 @@ pub use console::{Needs, Place, places};
 use handlers::connections;
 pub use handlers::migrations::actions::MAX_ITEMS;
 pub(crate) use handlers::overview::status_of;
-use lists::roster::Roster;
+use lists::roster::MigrationIndex;
 pub use request::auth::TOKEN_FILE;
 use request::auth::{Tokens, Uses};
 use request::middleware::{self, Guard};
@@ -43,7 +43,7 @@ pub(crate) struct Api {
     /// When the use of access tokens was recorded.
     uses: Uses,
     /// What lists of migrations look through.
-    roster: Roster,
+    roster: MigrationIndex,
     /// Failed attempts to sign in.
     sign_ins: SignIns,
     /// Who follows what happens.
@@ -70,7 +70,7 @@ pub(crate) async fn router(core: Arc<Core>) -> std::io::Result<Router> {
         uses: Uses::default(),
         sign_ins: SignIns::default(),
         streams: Streams::default(),
-        roster: Roster::default(),
+        roster: MigrationIndex::default(),
         listings: connections::Listings::default(),
         document: OnceLock::new(),
     });

@@ -64,7 +64,7 @@ impl Streams {
 
 /// What a stream tells.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Tells {
+pub(super) enum StreamContent {
     /// Every event, as a JSON document.
     Events,
     /// That something changed (`changed`), and now and then that the node is there (`beat`).
@@ -76,7 +76,7 @@ type Standing = Box<dyn Fn(&Api) -> Option<Rights> + Send + Sync>;
 
 /// A stream that is going to be opened.
 pub(super) struct Wanted {
-    pub(super) tells: Tells,
+    pub(super) tells: StreamContent,
     pub(super) selection: Selection,
     /// The stream begins after this entry.
     pub(super) after: u64,
@@ -108,7 +108,7 @@ pub(super) fn answer(api: &Arc<Api>, wanted: Wanted) -> Response {
     };
     let (to, from) = mpsc::channel::<Bytes>(WAITING);
     let telling =
-        Telling { api: api.clone(), at: wanted.after, wanted, closed: api.core.journal.closed(), to, _place: place };
+        OpenStream { api: api.clone(), at: wanted.after, wanted, closed: api.core.journal.closed(), to, _place: place };
     tokio::spawn(telling.run());
     let body = stream::unfold(from, async |mut from| Some((Ok::<_, Infallible>(from.recv().await?), from)));
     let headers = [
@@ -121,7 +121,7 @@ pub(super) fn answer(api: &Arc<Api>, wanted: Wanted) -> Response {
 }
 
 /// One open stream.
-struct Telling {
+struct OpenStream {
     api: Arc<Api>,
     wanted: Wanted,
     /// Everything up to this entry was told, or does not concern the reader.
@@ -131,7 +131,7 @@ struct Telling {
     _place: OwnedSemaphorePermit,
 }
 
-impl Telling {
+impl OpenStream {
     /// Tells until the reader goes, its token ends, or the node stops.
     async fn run(mut self) {
         let clock = self.api.core.env.clock.clone();
@@ -166,7 +166,7 @@ impl Telling {
             let chunk = core.journal.after(self.at, CHUNK);
             self.at = self.at.max(chunk.upto);
             match self.wanted.tells {
-                Tells::Events => {
+                StreamContent::Events => {
                     if let Some(gap) = chunk.gap {
                         text.push_str(&message(GAP_EVENT, gap.to, &gap));
                     }
@@ -176,7 +176,7 @@ impl Telling {
                     });
                     return chunk.more;
                 }
-                Tells::Changes => {
+                StreamContent::Changes => {
                     let concerns = || {
                         core.ledger.read(|state| chunk.events.iter().any(|one| one.concerns(state, rights, selection)))
                     };
@@ -196,8 +196,8 @@ impl Telling {
     /// Says that the node is there, and how far the reader is, though nothing concerned it.
     fn pulse(&self) -> String {
         match self.wanted.tells {
-            Tells::Events => format!(": the node is there\nid: {}\n\n", self.at),
-            Tells::Changes => message("beat", self.at, &self.at),
+            StreamContent::Events => format!(": the node is there\nid: {}\n\n", self.at),
+            StreamContent::Changes => message("beat", self.at, &self.at),
         }
     }
 
@@ -217,9 +217,9 @@ impl Telling {
     /// How long nothing is looked at after this.
     fn pause(&self, news: bool) -> Duration {
         match self.wanted.tells {
-            Tells::Events => GATHERING,
-            Tells::Changes if news => GLANCE.max(TURN * self.api.streams.open()),
-            Tells::Changes => GATHERING,
+            StreamContent::Events => GATHERING,
+            StreamContent::Changes if news => GLANCE.max(TURN * self.api.streams.open()),
+            StreamContent::Changes => GATHERING,
         }
     }
 
@@ -235,7 +235,9 @@ impl Telling {
         // One entry concerns many pages at once: they do not come back all at once.
         let turns = TURN.as_millis() as u64 * u64::from(self.api.streams.open());
         match self.wanted.tells {
-            Tells::Changes if go_on => self.rest(Duration::from_millis(self.api.core.random() % turns.max(1))).await,
+            StreamContent::Changes if go_on => {
+                self.rest(Duration::from_millis(self.api.core.random() % turns.max(1))).await
+            }
             _ => go_on,
         }
     }

@@ -78,7 +78,7 @@ pub(crate) struct Core {
 }
 
 /// What a node proves to others, and with what it begins to look for them.
-pub(crate) struct Credentialed {
+pub(crate) struct NodeCredentials {
     pub(crate) identity: Arc<Identity>,
     pub(crate) authority: Option<Arc<Authority>>,
     pub(crate) first_peers: Vec<SocketAddr>,
@@ -109,11 +109,11 @@ impl Core {
         env: Env,
         config: Config,
         ledger: Ledger<State>,
-        standing: Credentialed,
+        standing: NodeCredentials,
         fleet: Fleet,
         (broken, journal): (Arc<Broken>, Arc<Journal>),
     ) -> Self {
-        let Credentialed { identity, authority, first_peers } = standing;
+        let NodeCredentials { identity, authority, first_peers } = standing;
         let secrets = Secrets::new(config.connections.values().flat_map(Connection::secrets));
         Self {
             node: ledger.boot().node,

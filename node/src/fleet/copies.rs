@@ -9,7 +9,7 @@ use skein_protocol::ledger::{Migration, State};
 use tokio::time::sleep;
 
 use crate::core::Core;
-use crate::ledger::Keeper;
+use crate::ledger::BlobReplicator;
 
 /// Whether documents are missing is looked at this often.
 const LOOK: Duration = Duration::from_secs(5);
@@ -18,7 +18,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 /// Keeps a voter's documents complete, for as long as the node runs.
 pub(super) async fn keep(core: Arc<Core>) {
-    let mut keeper = Keeper::default();
+    let mut keeper = BlobReplicator::default();
     let mut seen = None;
     loop {
         sleep(LOOK).await;

@@ -22,7 +22,7 @@ use skein_protocol::wire::Kind;
 use tokio::time::sleep;
 
 use crate::core::Core;
-use crate::core::membership::gossip::{Inbox, Said};
+use crate::core::membership::gossip::{Inbox, PeerStatus};
 use crate::fabric::Fabric;
 use crate::ledger::FormatInUse;
 
@@ -80,7 +80,7 @@ async fn begin(core: &Core, fabric: &Arc<dyn Fabric>, inbox: &SharedInbox) -> an
         extra_liveness_predicate: None,
     };
     let format = core.fleet.peers.format().clone();
-    let carrier = Carrier { fabric: fabric.clone(), format, inbox: inbox.clone(), address };
+    let carrier = GossipTransport { fabric: fabric.clone(), format, inbox: inbox.clone(), address };
     spawn_chitchat(config, Vec::new(), &carrier).await
 }
 
@@ -105,7 +105,7 @@ async fn converse(core: &Core, handle: &ChitchatHandle) {
                 let (Some(node), Some(state)) = (number(&id.node_id), chitchat.node_state(id)) else { continue };
                 let value = |key| state.get(key).filter(|value| value.len() <= MAX_VALUE_BYTES);
                 let load = value(LOAD).and_then(|text| serde_json::from_str::<PeerLoad>(text).ok());
-                let said = Said {
+                let said = PeerStatus {
                     address: id.gossip_advertise_addr,
                     load: load.filter(|load| load.node == node),
                     leaving: value(LEAVING) == Some("1"),
@@ -137,7 +137,7 @@ fn is_member(core: &Core, node: NodeId) -> bool {
 }
 
 /// Members that the ledger knows and gossip does not are talked to once in a while.
-fn greet(core: &Core, handle: &ChitchatHandle, heard: &BTreeMap<NodeId, Said>) {
+fn greet(core: &Core, handle: &ChitchatHandle, heard: &BTreeMap<NodeId, PeerStatus>) {
     let random = core.random();
     let unheard: Vec<SocketAddr> = core.ledger.read(|state| {
         let members = state.members().values().filter(|member| member.standing != Standing::Removed);
@@ -163,14 +163,14 @@ fn number(name: &str) -> Option<NodeId> {
 }
 
 /// Carries chitchat's messages over the fabric.
-struct Carrier {
+struct GossipTransport {
     fabric: Arc<dyn Fabric>,
     format: FormatInUse,
     inbox: SharedInbox,
     address: SocketAddr,
 }
 
-struct Mouth {
+struct GossipSocket {
     fabric: Arc<dyn Fabric>,
     format: FormatInUse,
     inbox: SharedInbox,
@@ -178,16 +178,16 @@ struct Mouth {
 }
 
 #[async_trait]
-impl Transport for Carrier {
+impl Transport for GossipTransport {
     async fn open(&self, _: SocketAddr) -> Result<Box<dyn Socket>, anyhow::Error> {
         let Self { fabric, format, inbox, address } = self;
         let (fabric, format, inbox) = (fabric.clone(), format.clone(), inbox.clone());
-        Ok(Box::new(Mouth { fabric, format, inbox, address: *address }))
+        Ok(Box::new(GossipSocket { fabric, format, inbox, address: *address }))
     }
 }
 
 #[async_trait]
-impl Socket for Mouth {
+impl Socket for GossipSocket {
     async fn send(&mut self, to: SocketAddr, message: ChitchatMessage) -> Result<(), anyhow::Error> {
         let mut bytes = Vec::new();
         message.serialize(&mut bytes);

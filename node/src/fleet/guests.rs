@@ -30,7 +30,7 @@ pub(super) struct Reserved<'a> {
 }
 
 /// A slot that a guest has until this is dropped.
-struct Seated<'a>(&'a Core);
+struct BorrowedSlot<'a>(&'a Core);
 
 /// Keeps slots free for guests that are expected.
 pub(super) fn reserve(core: &Core, slots: u32) -> Reserved<'_> {
@@ -60,7 +60,7 @@ impl Drop for Reserved<'_> {
     }
 }
 
-impl Drop for Seated<'_> {
+impl Drop for BorrowedSlot<'_> {
     fn drop(&mut self) {
         {
             let mut slots = self.0.fleet.guests.lock();
@@ -71,7 +71,7 @@ impl Drop for Seated<'_> {
 }
 
 /// Takes a slot for a guest, if one is free.
-fn seat(core: &Core) -> Option<Seated<'_>> {
+fn seat(core: &Core) -> Option<BorrowedSlot<'_>> {
     let own = u32::try_from(core.metrics.stats().slots_busy).unwrap_or(u32::MAX);
     let most = u32::try_from(core.config.slots).unwrap_or(u32::MAX);
     let mut slots = core.fleet.guests.lock();
@@ -80,7 +80,7 @@ fn seat(core: &Core) -> Option<Seated<'_>> {
     }
     slots.running += 1;
     slots.reserved = slots.reserved.saturating_sub(1);
-    Some(Seated(core))
+    Some(BorrowedSlot(core))
 }
 
 /// Runs a batch for its owner.

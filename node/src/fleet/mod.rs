@@ -9,16 +9,16 @@
 mod admission;
 mod copies;
 mod drain;
+mod frame_router;
 mod gossip;
 mod guests;
 pub(crate) mod history;
+mod leader;
 mod log;
 mod rejoin;
 mod sealing;
 mod session;
 mod steal;
-mod steward;
-mod switchboard;
 pub(crate) mod view;
 
 use std::sync::Arc;
@@ -29,17 +29,17 @@ use crate::task::Task;
 pub use admission::{JOIN_TOKEN_FILE, PEERS_FILE};
 pub(crate) use admission::{issue_token, sign_api};
 pub(crate) use drain::hand_over;
+pub(crate) use frame_router::FrameRouter;
 pub(crate) use history::history;
 pub(crate) use log::of_migration as log_of;
 pub(crate) use rejoin::come_back;
-pub(crate) use switchboard::Switchboard;
 pub(crate) use view::{age_millis, has_quorum, view};
 
 /// Starts what a node does for the fleet all the time. The tasks end when this is dropped.
 pub(crate) fn start(core: &Arc<Core>) -> Vec<Task> {
     let mut tasks = vec![
         Task::start(session::keep(core.clone())),
-        Task::start(steward::serve(core.clone())),
+        Task::start(leader::serve(core.clone())),
         Task::start(sealing::keep(core.clone())),
     ];
     if core.fleet.peers.fabric().is_some() {
@@ -47,7 +47,7 @@ pub(crate) fn start(core: &Arc<Core>) -> Vec<Task> {
         tasks.push(Task::start(steal::look_for_work(core.clone())));
         tasks.push(Task::start(copies::keep(core.clone())));
         tasks.push(Task::start(drain::watch(core.clone())));
-        tasks.push(Task::start(switchboard::follow(core.clone())));
+        tasks.push(Task::start(frame_router::follow(core.clone())));
         tasks.push(Task::start(admission::keep_certificate(core.clone())));
         let founder = core.clone();
         tasks.push(Task::start(async move { admission::issue_first(&founder).await }));

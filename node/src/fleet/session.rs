@@ -2,7 +2,7 @@
 //!
 //! In: the leader's answers, the clock. Out: whether this node may act. Holds: the session's number and when the leader
 //! answered last. A node stops by itself before others may take its place: time is looked at again at each effect, so
-//! that a process that was stopped for a minute finds out before it does anything. Not here: expiring others (`steward`).
+//! that a process that was stopped for a minute finds out before it does anything. Not here: expiring others (`leader`).
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -70,7 +70,7 @@ impl Default for Journal {
 impl Journal {
     /// Who writes it.
     pub(crate) fn witness(self: &Arc<Self>) -> Box<dyn Witness<State>> {
-        Box::new(Scribe { journal: self.clone(), before: Before::default() })
+        Box::new(JournalWriter { journal: self.clone(), before: Before::default() })
     }
 
     /// The first events after an index, so many at most.
@@ -125,12 +125,12 @@ impl Kept {
 }
 
 /// Writes the journal while entries are applied.
-struct Scribe {
+struct JournalWriter {
     journal: Arc<Journal>,
     before: Before,
 }
 
-impl Witness<State> for Scribe {
+impl Witness<State> for JournalWriter {
     fn applying(&mut self, proposal: &Proposal<Entry>, state: &State) {
         self.before = Before::of(&proposal.entry, state);
     }

@@ -18,11 +18,11 @@ const REMEMBERED: usize = 1 << 20;
 
 /// What was seen to be here.
 #[derive(Debug, Default)]
-pub struct Keeper {
+pub struct BlobReplicator {
     here: BTreeSet<Hash256>,
 }
 
-impl Keeper {
+impl BlobReplicator {
     /// Fetches what is missing of `named` from `others`; how many documents came, and whether all are here now.
     ///
     /// # Errors

@@ -35,11 +35,11 @@ pub use blobs::{Blobs, MAX_BLOB_BYTES};
 pub use boot::{BOOT_FILE, Boot};
 pub use error::LedgerError;
 pub(crate) use format::FormatInUse;
-pub use keeper::Keeper;
+pub use keeper::BlobReplicator;
 pub use membership::RaftView;
 pub use metrics::{Latency, LedgerMetrics, LedgerStats};
 pub use peers::Peers;
-use proposals::funnel::Funnel;
+use proposals::funnel::LogAppender;
 pub use proposals::proposer::MAX_IN_FLIGHT;
 use proposals::proposer::Proposer;
 #[cfg(any(test, feature = "defects"))]
@@ -86,7 +86,7 @@ struct Inner<F: Fold> {
     raft: Raft<Types<F>>,
     view: Arc<View<F>>,
     proposer: Proposer<F>,
-    funnel: Arc<Funnel<F>>,
+    funnel: Arc<LogAppender<F>>,
     peers: Arc<Peers>,
     store: Store,
     blobs: Blobs,

@@ -16,7 +16,7 @@ use skein_protocol::wire::{self, Kind};
 use tokio::time::{Instant, timeout_at};
 
 use super::blobs::{HOLDERS, Holders};
-use super::proposals::funnel::Funnel;
+use super::proposals::funnel::LogAppender;
 use super::proposals::proposer::{Proposer, Way};
 use super::raft::{LogStore, Machine, Network, Types, View};
 use super::store::{Store, Stored, Write};
@@ -93,7 +93,7 @@ async fn start<F: Fold>(
         boot = env.clone().blocking.call(move || boot.found(&env).map(|()| boot)).await??;
     }
     tracing::info!(node = %boot.node, boots = boot.boots, index = view.read(|index, _| index), "ledger open");
-    let funnel = Arc::new(Funnel::start(raft.clone()));
+    let funnel = Arc::new(LogAppender::start(raft.clone()));
     let (voting, node) = (raft.metrics(), boot.node);
     let known = peers.clone();
     let holders = move || {

@@ -16,7 +16,7 @@ pub struct UnknownColumns(pub Vec<String>);
 
 /// How tightly a form binds; operands that bind less are put in brackets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Bond {
+enum Precedence {
     /// `IS DISTINCT FROM`: some readers take everything that follows for its right side, so it always needs brackets.
     Distinct,
     Or,
@@ -42,25 +42,25 @@ struct Renderer<'a> {
     unknown: Vec<String>,
 }
 
-fn bond(node: &Node) -> Bond {
+fn bond(node: &Node) -> Precedence {
     match node {
-        Node::Binary(_, Operator::Distinct | Operator::NotDistinct, _) => Bond::Distinct,
-        Node::Binary(_, Operator::Or, _) => Bond::Or,
-        Node::Binary(_, Operator::And, _) => Bond::And,
-        Node::Not(_) => Bond::Not,
-        Node::Binary(_, Operator::Concat, _) => Bond::Concat,
-        Node::Binary(_, Operator::Plus | Operator::Minus, _) => Bond::Sum,
-        Node::Binary(_, Operator::Times | Operator::Divide | Operator::Modulo, _) => Bond::Product,
+        Node::Binary(_, Operator::Distinct | Operator::NotDistinct, _) => Precedence::Distinct,
+        Node::Binary(_, Operator::Or, _) => Precedence::Or,
+        Node::Binary(_, Operator::And, _) => Precedence::And,
+        Node::Not(_) => Precedence::Not,
+        Node::Binary(_, Operator::Concat, _) => Precedence::Concat,
+        Node::Binary(_, Operator::Plus | Operator::Minus, _) => Precedence::Sum,
+        Node::Binary(_, Operator::Times | Operator::Divide | Operator::Modulo, _) => Precedence::Product,
         Node::Binary(..) | Node::Is { .. } | Node::Like { .. } | Node::In { .. } | Node::Between { .. } => {
-            Bond::Predicate
+            Precedence::Predicate
         }
         Node::Call(function, arguments)
             if function.name == "regexp_like" && matches!(arguments.as_slice(), [_, Node::Text(_)]) =>
         {
-            Bond::Predicate
+            Precedence::Predicate
         }
-        Node::Negate(_) => Bond::Sign,
-        _ => Bond::Atom,
+        Node::Negate(_) => Precedence::Sign,
+        _ => Precedence::Atom,
     }
 }
 
@@ -70,7 +70,7 @@ impl Renderer<'_> {
     }
 
     /// A node in brackets unless it binds at least as tightly as `least`.
-    fn operand(&mut self, node: &Node, least: Bond) {
+    fn operand(&mut self, node: &Node, least: Precedence) {
         if bond(node) >= least {
             self.node(node);
         } else {
@@ -97,7 +97,7 @@ impl Renderer<'_> {
                 None => self.unknown.push(column.name.clone()),
             },
             Node::Field(value, field) => {
-                self.operand(value, Bond::Atom);
+                self.operand(value, Precedence::Atom);
                 self.text(&format!("[{}]", quote_text(field)));
             }
             Node::Null => self.text("NULL"),
@@ -108,36 +108,36 @@ impl Renderer<'_> {
             Node::Text(text) => self.text(&quote_text(text)),
             Node::Not(value) => {
                 self.text("NOT ");
-                self.operand(value, Bond::Atom);
+                self.operand(value, Precedence::Atom);
             }
             Node::Negate(value) => {
                 self.text("-");
-                self.operand(value, Bond::Atom);
+                self.operand(value, Precedence::Atom);
             }
             Node::Binary(left, operator, right) => self.binary(left, *operator, right, bond(node)),
             Node::Is { value, what, negated } => {
-                self.operand(value, Bond::Concat);
+                self.operand(value, Precedence::Concat);
                 self.text(if *negated { " IS NOT " } else { " IS " });
                 self.text(what.sql());
             }
             Node::Like { value, pattern, any_case, negated } => {
-                self.operand(value, Bond::Concat);
+                self.operand(value, Precedence::Concat);
                 self.text(if *negated { " NOT" } else { "" });
                 self.text(if *any_case { " ILIKE " } else { " LIKE " });
-                self.operand(pattern, Bond::Concat);
+                self.operand(pattern, Precedence::Concat);
             }
             Node::In { value, list, negated } => {
-                self.operand(value, Bond::Concat);
+                self.operand(value, Precedence::Concat);
                 self.text(if *negated { " NOT IN (" } else { " IN (" });
                 self.list(list);
                 self.text(")");
             }
             Node::Between { value, low, high, negated } => {
-                self.operand(value, Bond::Concat);
+                self.operand(value, Precedence::Concat);
                 self.text(if *negated { " NOT BETWEEN " } else { " BETWEEN " });
-                self.operand(low, Bond::Concat);
+                self.operand(low, Precedence::Concat);
                 self.text(" AND ");
-                self.operand(high, Bond::Concat);
+                self.operand(high, Precedence::Concat);
             }
             Node::Case { operand, branches, otherwise } => {
                 self.case(operand.as_deref(), branches, otherwise.as_deref())
@@ -157,7 +157,7 @@ impl Renderer<'_> {
     fn call(&mut self, function: &Function, arguments: &[Node]) {
         match (function.name, arguments) {
             ("regexp_like", [text, pattern @ Node::Text(_)]) => {
-                self.operand(text, Bond::Atom);
+                self.operand(text, Precedence::Atom);
                 self.text(" RLIKE ");
                 self.node(pattern);
             }
@@ -182,23 +182,23 @@ impl Renderer<'_> {
         }
     }
 
-    fn binary(&mut self, left: &Node, operator: Operator, right: &Node, own: Bond) {
+    fn binary(&mut self, left: &Node, operator: Operator, right: &Node, own: Precedence) {
         // Chains of one operator lean to the left, as they are read; comparisons make no chains.
         let least = match own {
-            Bond::Predicate | Bond::Distinct => Bond::Concat,
+            Precedence::Predicate | Precedence::Distinct => Precedence::Concat,
             // Readers differ in how tightly || binds beside + and *.
-            Bond::Concat if bond(left) != Bond::Concat => Bond::Atom,
+            Precedence::Concat if bond(left) != Precedence::Concat => Precedence::Atom,
             _ => own,
         };
         self.operand(left, least);
         let _ = write!(self.out, " {} ", operator.sql());
         let tighter = match own {
-            Bond::Or => Bond::And,
-            Bond::And => Bond::Not,
-            Bond::Predicate | Bond::Distinct => Bond::Concat,
-            Bond::Concat => Bond::Atom,
-            Bond::Sum => Bond::Product,
-            _ => Bond::Sign,
+            Precedence::Or => Precedence::And,
+            Precedence::And => Precedence::Not,
+            Precedence::Predicate | Precedence::Distinct => Precedence::Concat,
+            Precedence::Concat => Precedence::Atom,
+            Precedence::Sum => Precedence::Product,
+            _ => Precedence::Sign,
         };
         self.operand(right, tighter);
     }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::view::{Glimpse, Seen};
+use super::view::{MigrationView, Seen};
 use crate::ids::{MigrationId, NodeId, PolicyName};
 use crate::ledger::entry::{Answer, Entry, Fence};
 use crate::ledger::migration::HistoryItem;
@@ -29,9 +29,9 @@ pub struct AppliedChange<'a> {
     /// The migration.
     pub id: MigrationId,
     /// As it was; none: the entry made it.
-    pub before: Option<&'a Glimpse>,
+    pub before: Option<&'a MigrationView>,
     /// As it is.
-    pub after: &'a Glimpse,
+    pub after: &'a MigrationView,
     /// The lines of its history that this entry wrote.
     pub told: &'a [HistoryItem],
     /// The nodes as they were.

@@ -1,6 +1,6 @@
 //! Plain views of migrations and nodes, small enough to be kept for every one of them.
 //!
-//! In: records of the ledger. Out: [`Glimpse`]s and [`Seen`]s, which the invariants compare before and after an entry.
+//! In: records of the ledger. Out: [`MigrationView`]s and [`Seen`]s, which the invariants compare before and after an entry.
 //! Not here: what must be true of them.
 
 use crate::hash::Hash256;
@@ -12,7 +12,7 @@ use crate::problem::Code;
 
 /// A migration as far as the invariants look at it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Glimpse {
+pub struct MigrationView {
     /// Its policy.
     pub policy: PolicyName,
     /// The generation of the policy that it stands for.
@@ -38,7 +38,7 @@ pub struct Glimpse {
     /// The approved plan, and who approved it.
     pub approved: Option<(Hash256, String)>,
     /// Batches by stage.
-    pub stages: Vec<Vec<BatchGlimpse>>,
+    pub stages: Vec<Vec<BatchView>>,
     /// Number of the next hand-out.
     pub next_attempt: Attempt,
     /// The present hand-out of work that is not a batch.
@@ -46,7 +46,7 @@ pub struct Glimpse {
     /// Failures of that work in the present phase.
     pub work_failures: u32,
     /// The intent of the run.
-    pub intent: Option<Box<IntentGlimpse>>,
+    pub intent: Option<Box<IntentView>>,
     /// Why the target is being taken back.
     pub withdrawing: Option<WithdrawReason>,
     /// The tombstone: where, whether it stands, until when.
@@ -61,7 +61,7 @@ pub struct Glimpse {
 
 /// A batch as far as the invariants look at it.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct BatchGlimpse {
+pub struct BatchView {
     /// The open hand-out.
     pub running: Option<Attempt>,
     /// Who runs it.
@@ -78,7 +78,7 @@ pub struct BatchGlimpse {
 
 /// A table that is going to be published, or was.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct IntentGlimpse {
+pub struct IntentView {
     /// The run.
     pub run: Run,
     /// The plan.
@@ -97,7 +97,7 @@ pub struct IntentGlimpse {
     pub evidence: Hash256,
 }
 
-impl Glimpse {
+impl MigrationView {
     /// What is seen of a migration.
     #[must_use]
     pub fn of(migration: &Migration) -> Self {
@@ -114,12 +114,12 @@ impl Glimpse {
             problem: migration.problem.as_ref().map(|problem| problem.code),
             plan: migration.plan.as_ref().map(|plan| (plan.hash, plan.rows)),
             approved: migration.approved.as_ref().map(|approved| (approved.0, approved.1.clone())),
-            stages: migration.stages.iter().map(|batches| batches.iter().map(BatchGlimpse::of).collect()).collect(),
+            stages: migration.stages.iter().map(|batches| batches.iter().map(BatchView::of).collect()).collect(),
             next_attempt: migration.next_attempt,
             work_attempt: migration.work.attempt,
             work_failures: migration.work.failures,
             intent: migration.intent.as_ref().map(|intent| {
-                Box::new(IntentGlimpse {
+                Box::new(IntentView {
                     run: intent.run,
                     plan: intent.plan,
                     location: intent.table.metadata_location.clone(),
@@ -143,12 +143,12 @@ impl Glimpse {
 
     /// One batch.
     #[must_use]
-    pub fn batch(&self, id: BatchId) -> Option<&BatchGlimpse> {
+    pub fn batch(&self, id: BatchId) -> Option<&BatchView> {
         self.stages.get(id.stage.0 as usize)?.get(id.batch.0 as usize)
     }
 
     /// All batches.
-    pub fn batches(&self) -> impl Iterator<Item = &BatchGlimpse> {
+    pub fn batches(&self) -> impl Iterator<Item = &BatchView> {
         self.stages.iter().flatten()
     }
 
@@ -165,7 +165,7 @@ impl Glimpse {
     }
 }
 
-impl BatchGlimpse {
+impl BatchView {
     fn of(batch: &BatchState) -> Self {
         Self {
             running: batch.running,

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::rules::order::PATIENCE_MILLIS;
-use super::view::Glimpse;
+use super::view::MigrationView;
 use crate::ids::{BatchId, Generation, MigrationId, NodeId, PolicyName};
 use crate::ledger::entry::Entry;
 use crate::ledger::migration::{Migration, Phase};
@@ -53,11 +53,12 @@ impl Waiting {
         &mut self,
         (index, state): (u64, &State),
         id: MigrationId,
-        before: Option<&Glimpse>,
-        after: &Glimpse,
+        before: Option<&MigrationView>,
+        after: &MigrationView,
     ) {
         let Some(record) = state.policies().get(&after.policy) else { return };
-        let counted = |glimpse: &Glimpse| u64::from(is_open(glimpse.phase, glimpse.generation, record.generation));
+        let counted =
+            |glimpse: &MigrationView| u64::from(is_open(glimpse.phase, glimpse.generation, record.generation));
         // New migrations are counted with their policy.
         if let Some(before) = before
             && counted(before) != counted(after)
@@ -73,7 +74,7 @@ impl Waiting {
     }
 
     /// The policies that a migration waits for, and that were not through since it has been ready.
-    pub(super) fn unmet(&self, state: &State, id: MigrationId, migration: &Glimpse) -> Vec<PolicyName> {
+    pub(super) fn unmet(&self, state: &State, id: MigrationId, migration: &MigrationView) -> Vec<PolicyName> {
         let Some(record) = state.policies().get(&migration.policy) else { return Vec::new() };
         let since = self.ready_since.get(&id).copied().unwrap_or_default();
         let was_through = |name: &&PolicyName| match self.open.get(*name) {
@@ -96,7 +97,7 @@ impl Waiting {
         &mut self,
         state: &State,
         entry: &Entry,
-        (before, slots): (&Glimpse, u32),
+        (before, slots): (&MigrationView, u32),
         at_millis: u64,
     ) -> u64 {
         let Entry::BatchStarted { fence, runner, .. } = entry else { return 0 };
@@ -115,7 +116,7 @@ impl Waiting {
     }
 
     /// How often, this hand-out included, `owner` has passed by who waits longest.
-    pub(super) fn passed_by(&mut self, state: &State, entry: &Entry, before: &Glimpse, at_millis: u64) -> u64 {
+    pub(super) fn passed_by(&mut self, state: &State, entry: &Entry, before: &MigrationView, at_millis: u64) -> u64 {
         let Entry::BatchStarted { fence, runner, .. } = entry else { return 0 };
         // What is lent goes to who asked, and takes nobody's turn here.
         if *runner != before.owner {
@@ -138,7 +139,7 @@ impl Waiting {
 
 /// How many migrations of the owner are more urgent than the one that was started, and could run at once over the same
 /// connections; no more than `enough` are counted.
-fn more_urgent(state: &State, started: (&Glimpse, u8), enough: usize, at_millis: u64) -> usize {
+fn more_urgent(state: &State, started: (&MigrationView, u8), enough: usize, at_millis: u64) -> usize {
     let (started, priority) = started;
     let wanted = connections(state, &started.policy);
     let mut count = 0;
@@ -163,7 +164,7 @@ fn more_urgent(state: &State, started: (&Glimpse, u8), enough: usize, at_millis:
 
 /// Who of the owner's migrations waits longest: it could run at once, over the same connections as the one that was started,
 /// nothing of it runs, and it has waited for long.
-fn oldest(state: &State, started: &Glimpse, but: MigrationId, at_millis: u64) -> Option<(u64, MigrationId)> {
+fn oldest(state: &State, started: &MigrationView, but: MigrationId, at_millis: u64) -> Option<(u64, MigrationId)> {
     let connections = connections(state, &started.policy);
     let mut oldest: Option<(u64, MigrationId)> = None;
     let is_long = |since: u64| since + PATIENCE_MILLIS <= at_millis;

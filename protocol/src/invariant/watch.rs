@@ -11,7 +11,7 @@ use super::rules::audit::{Audited, changes_are_audited};
 use super::rules::requests::{Applied, Keyed, keys_are_honoured};
 use super::rules::whole::Whole;
 use super::step::{AppliedChange, Fleet, is_about_nodes, named};
-use super::view::{Glimpse, Seen};
+use super::view::{MigrationView, Seen};
 use super::waiting::Waiting;
 use super::{Verdict, Violation, ensure};
 use crate::audit::Head;
@@ -31,7 +31,7 @@ const SESSIONS_KEPT: usize = 4096;
 #[derive(Debug, Clone, Default)]
 pub struct Watch {
     index: u64,
-    known: BTreeMap<MigrationId, Glimpse>,
+    known: BTreeMap<MigrationId, MigrationView>,
     fleet: Fleet,
     generations: BTreeMap<PolicyName, Generation>,
     answers: BTreeMap<String, (Hash256, Answer)>,
@@ -175,7 +175,7 @@ impl Watch {
         migration: &Migration,
         found: &mut Found,
     ) {
-        let (id, after) = (migration.id, Glimpse::of(migration));
+        let (id, after) = (migration.id, MigrationView::of(migration));
         let before = self.known.get(&id);
         let lines = migration.history.iter().rev().take_while(|line| line.index == index).count();
         let (mut unmet, mut passed_by, mut inverted) = (Vec::new(), 0, 0);
@@ -259,7 +259,7 @@ impl Watch {
     fn take(&mut self, index: u64, state: &State) {
         self.index = index;
         self.audited = state.audit().head();
-        self.known = state.migrations().iter().map(|(id, migration)| (*id, Glimpse::of(migration))).collect();
+        self.known = state.migrations().iter().map(|(id, migration)| (*id, MigrationView::of(migration))).collect();
         self.fleet = fleet_of(state);
         self.waiting = Waiting::default();
         for (name, record) in state.policies() {

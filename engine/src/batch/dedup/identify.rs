@@ -8,7 +8,7 @@ use arrow::compute::filter_record_batch;
 use skein_protocol::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
 use skein_protocol::evidence::{BatchEvidence, RuleCheck};
 
-use super::identity::{Identities, Question, range_of};
+use super::identity::{Identities, KeyColumns, range_of};
 use super::order::OrderEncoder;
 use super::scratch::ScratchWriter;
 use crate::batch::failures::placed;
@@ -55,7 +55,7 @@ pub(crate) fn identify(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Fail
 
 struct Identifier<'a> {
     work: &'a Work<'a>,
-    question: Question<'a>,
+    question: KeyColumns<'a>,
     rows: RowHasher,
     keys: Option<(RowHasher, OrderEncoder)>,
     ranges: Vec<(Identities, Option<ScratchWriter>)>,
@@ -70,7 +70,7 @@ struct Identifier<'a> {
 impl<'a> Identifier<'a> {
     fn new(work: &'a Work<'a>, ranges: u32) -> Result<Self, Failure> {
         let plan = work.plan();
-        let question = Question::of(plan)?;
+        let question = KeyColumns::of(plan)?;
         let schema = crate::types::source_schema(&plan.source.columns);
         let hasher = |columns: &[usize]| {
             RowHasher::new(&schema, columns).map_err(|error| crate::batch::failures::refused(work, error))

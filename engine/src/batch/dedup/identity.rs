@@ -19,7 +19,7 @@ pub(crate) const HASH_BYTES: usize = 16;
 
 /// What the rules of a plan that are resolved over all files need to know of a row.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Question<'a> {
+pub(crate) struct KeyColumns<'a> {
     /// The key's columns; none if whole rows are compared.
     pub(crate) key: Option<&'a [String]>,
     /// The order among rows of one key.
@@ -30,7 +30,7 @@ pub(crate) struct Question<'a> {
     pub(crate) exact: Option<usize>,
 }
 
-impl<'a> Question<'a> {
+impl<'a> KeyColumns<'a> {
     /// The question of `plan`.
     pub(crate) fn of(plan: &'a Plan) -> Result<Self, Failure> {
         let mut question = Self { key: None, order: &[], keyed: None, exact: None };

@@ -24,7 +24,7 @@ use expected::{Expected, Expecting};
 use extremes::Columns;
 use layout::Layout;
 use read_back::Found;
-use rows::{Passage, Passed};
+use rows::{RowPass, RowPassTotals};
 use sink::Sink;
 
 /// Runs a writing batch.
@@ -40,14 +40,14 @@ fn is_summed(work: &Work<'_>) -> bool {
 }
 
 /// The first half: reads and writes.
-pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<(Vec<StagedFile>, Passed<'a>, Expected), Failure> {
+pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<(Vec<StagedFile>, RowPassTotals<'a>, Expected), Failure> {
     let plan = work.plan();
     let summed = is_summed(work);
     let layout = Layout::of(plan);
     let mut sink = Sink::new(work)?;
     let mut expecting = Expecting::new(work, &layout, summed)?;
-    let passage = Passage::new(work, summed)?;
-    let passed = passage.run(|kept| {
+    let pass = RowPass::new(work, summed)?;
+    let passed = pass.run(|kept| {
         expecting.add(work, kept)?;
         sink.write(kept.target)
     })?;
@@ -58,7 +58,7 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<(Vec<StagedFile>, Pa
 pub(super) fn prove(
     work: &Work<'_>,
     files: &[StagedFile],
-    passed: Passed<'_>,
+    passed: RowPassTotals<'_>,
     expected: Expected,
 ) -> Result<BatchEvidence, Failure> {
     let plan = work.plan();

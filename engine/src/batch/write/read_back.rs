@@ -11,7 +11,7 @@ use skein_protocol::evidence::{Difference, RowSum};
 use super::expected::Expected;
 use super::extremes::Columns;
 use super::layout::Layout;
-use super::rows::{Passage, add};
+use super::rows::{RowPass, add};
 use super::witness::WitnessRows;
 use crate::batch::dedup::exact::distinct;
 use crate::batch::failures::{changed, refused};
@@ -119,7 +119,7 @@ pub(crate) fn first_difference(
     let mut expected = vec![RowSum::default(); layout.target.len()];
     let mut found = expected.clone();
     // The same passage again: it keeps the same rows.
-    Passage::new(work, false)?
+    RowPass::new(work, false)?
         .run(|kept| hasher.add_each(kept.target, &mut expected).map_err(|error| refused(work, error)))?;
     for file in files {
         for batch in Reading::of(work, file)? {

@@ -41,7 +41,7 @@ enum Removal {
 }
 
 /// The passage, and what it has seen.
-pub(crate) struct Passage<'a> {
+pub(crate) struct RowPass<'a> {
     work: &'a Work<'a>,
     transform: Transform,
     removal: Removal,
@@ -59,7 +59,7 @@ pub(crate) struct Passage<'a> {
 }
 
 /// What a passage has seen, all rows gone by.
-pub(crate) struct Passed<'a> {
+pub(crate) struct RowPassTotals<'a> {
     pub(crate) footer_rows: Option<u64>,
     pub(crate) source: RowSum,
     pub(crate) removed: Vec<Removed>,
@@ -76,7 +76,7 @@ struct FilterCheck {
     removed_passing: u64,
 }
 
-impl<'a> Passage<'a> {
+impl<'a> RowPass<'a> {
     /// A passage that computes sums, or counts only.
     pub(crate) fn new(work: &'a Work<'a>, summed: bool) -> Result<Self, Failure> {
         let plan = work.plan();
@@ -112,7 +112,10 @@ impl<'a> Passage<'a> {
     }
 
     /// Lets all rows pass; `take` gets the kept ones.
-    pub(crate) fn run(mut self, mut take: impl FnMut(&Kept<'_>) -> Result<(), Failure>) -> Result<Passed<'a>, Failure> {
+    pub(crate) fn run(
+        mut self,
+        mut take: impl FnMut(&Kept<'_>) -> Result<(), Failure>,
+    ) -> Result<RowPassTotals<'a>, Failure> {
         let mut sources = Sources::new(self.work)?;
         while let Some((batch, place)) = sources.next()? {
             self.begin(place);
@@ -256,7 +259,7 @@ impl<'a> Passage<'a> {
         Ok(())
     }
 
-    fn passed(mut self, sources: Sources<'_>) -> Passed<'a> {
+    fn passed(mut self, sources: Sources<'_>) -> RowPassTotals<'a> {
         let rules = &self.work.plan().rules;
         let mut checks = Vec::new();
         if let Some((rule, _)) = self.transform.filter() {
@@ -273,7 +276,7 @@ impl<'a> Passage<'a> {
             checks.extend(duplicates.checks());
         }
         let removed = rules.iter().zip(self.removed).map(|(rule, rows)| Removed { rule: rule.id.clone(), rows });
-        Passed {
+        RowPassTotals {
             footer_rows: sources.footer_rows,
             source: self.source,
             removed: removed.collect(),

@@ -2,7 +2,7 @@
 
 use super::TableDescription;
 use super::known::classes::{self, Input, Serde};
-use crate::source::formats::kind::{Format, SelfTold};
+use crate::source::formats::kind::{Format, SelfDescribing};
 
 /// The format that a description names, if it names one.
 pub(crate) fn described(table: &TableDescription) -> Option<Format> {
@@ -25,10 +25,14 @@ pub(crate) fn of_classes(serde_class: &Option<String>, input_format: &Option<Str
         (_, Some(Input::Other(name))) => Format::Other(name),
         // Spark reads such a table as Parquet; Hive cannot read it at all.
         (Some(Serde::Parquet), None | Some(Input::Parquet | Input::Lines)) | (None, Some(Input::Parquet)) => {
-            Format::SelfTold(SelfTold::Parquet)
+            Format::SelfDescribing(SelfDescribing::Parquet)
         }
-        (Some(Serde::Orc) | None, Some(Input::Orc)) | (Some(Serde::Orc), None) => Format::SelfTold(SelfTold::Orc),
-        (Some(Serde::Avro) | None, Some(Input::Avro)) | (Some(Serde::Avro), None) => Format::SelfTold(SelfTold::Avro),
+        (Some(Serde::Orc) | None, Some(Input::Orc)) | (Some(Serde::Orc), None) => {
+            Format::SelfDescribing(SelfDescribing::Orc)
+        }
+        (Some(Serde::Avro) | None, Some(Input::Avro)) | (Some(Serde::Avro), None) => {
+            Format::SelfDescribing(SelfDescribing::Avro)
+        }
         (Some(Serde::Delimited), None | Some(Input::Lines)) | (None, Some(Input::Lines)) => Format::Text,
         (Some(Serde::OpenCsv), None | Some(Input::Lines)) => Format::OpenCsv,
         (Some(Serde::Json), None | Some(Input::Lines)) => Format::JsonLines,
@@ -52,7 +56,7 @@ mod tests {
             (
                 format!("{hive}.ql.io.parquet.serde.ParquetHiveSerDe"),
                 format!("{hive}.ql.io.parquet.MapredParquetInputFormat"),
-                Format::SelfTold(SelfTold::Parquet),
+                Format::SelfDescribing(SelfDescribing::Parquet),
             ),
             (
                 format!("{hive}.serde2.lazy.LazySimpleSerDe"),
@@ -67,12 +71,12 @@ mod tests {
             (
                 format!("{hive}.ql.io.orc.OrcSerde"),
                 format!("{hive}.ql.io.orc.OrcInputFormat"),
-                Format::SelfTold(SelfTold::Orc),
+                Format::SelfDescribing(SelfDescribing::Orc),
             ),
             (
                 format!("{hive}.serde2.avro.AvroSerDe"),
                 format!("{hive}.ql.io.avro.AvroContainerInputFormat"),
-                Format::SelfTold(SelfTold::Avro),
+                Format::SelfDescribing(SelfDescribing::Avro),
             ),
             (
                 format!("{hive}.serde2.OpenCSVSerde"),

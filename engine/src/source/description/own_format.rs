@@ -33,7 +33,7 @@ pub(crate) fn settings(format: Option<&Format>, properties: &Properties) -> Resu
         Some(Format::OpenCsv) => Some(SourceFormat::OpenCsv(properties::open_csv_format(properties)?)),
         Some(Format::JsonLines) => Some(SourceFormat::JsonLines(properties::json_lines_format(properties)?)),
         // Hive hands the table's properties to their readers, never a partition's.
-        Some(Format::SelfTold(_) | Format::Other(_)) | None => None,
+        Some(Format::SelfDescribing(_) | Format::Other(_)) | None => None,
     })
 }
 

@@ -9,7 +9,7 @@ use skein_protocol::zone::Zone;
 
 use super::TableDescription;
 use super::properties::Properties;
-use crate::source::formats::kind::{Format, SelfTold};
+use crate::source::formats::kind::{Format, SelfDescribing};
 
 /// Makes Hive find the columns of Parquet files by their order.
 const BY_POSITION: &str = "parquet.column.index.access";
@@ -47,9 +47,9 @@ pub(crate) fn of_avro(table: &TableDescription, zone: Option<Zone>) -> AvroForma
 pub(crate) fn is_nameless(properties: &Properties, format: Option<&Format>, version: HiveVersion) -> bool {
     let forced = |name: &str| flag(properties, name) == Some(true);
     match format {
-        Some(Format::SelfTold(SelfTold::Parquet)) => forced(BY_POSITION),
-        Some(Format::SelfTold(SelfTold::Orc)) => forced(FORCED) || orders_orc(properties, version),
-        Some(Format::SelfTold(SelfTold::Avro)) => {
+        Some(Format::SelfDescribing(SelfDescribing::Parquet)) => forced(BY_POSITION),
+        Some(Format::SelfDescribing(SelfDescribing::Orc)) => forced(FORCED) || orders_orc(properties, version),
+        Some(Format::SelfDescribing(SelfDescribing::Avro)) => {
             ["avro.schema.literal", "avro.schema.url"].iter().any(|name| properties.contains_key(*name))
         }
         _ => false,

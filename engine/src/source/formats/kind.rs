@@ -4,7 +4,7 @@
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Format {
     /// Parquet, ORC or Avro.
-    SelfTold(SelfTold),
+    SelfDescribing(SelfDescribing),
     /// Delimited text, LazySimpleSerDe.
     Text,
     /// Quoted text, OpenCSVSerde.
@@ -17,7 +17,7 @@ pub(crate) enum Format {
 
 /// A format whose files name their columns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum SelfTold {
+pub(crate) enum SelfDescribing {
     /// Parquet.
     Parquet,
     /// ORC.
@@ -26,7 +26,7 @@ pub(crate) enum SelfTold {
     Avro,
 }
 
-impl SelfTold {
+impl SelfDescribing {
     /// Its name.
     pub(crate) fn name(self) -> &'static str {
         match self {

@@ -6,7 +6,7 @@
 use std::io::{self, Read};
 use std::path::Path;
 
-use super::kind::SelfTold;
+use super::kind::SelfDescribing;
 use crate::files::Opened;
 use crate::source::location::places::Places;
 
@@ -17,7 +17,7 @@ const MAGIC_BYTES: usize = 4 << 10;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Magic {
     /// Parquet, ORC or Avro.
-    SelfTold(SelfTold),
+    SelfDescribing(SelfDescribing),
     /// A codec that text may be packed with.
     Packed(Packing),
     /// A format that is not supported, by its name.
@@ -69,9 +69,9 @@ pub(crate) fn first_bytes(file: &Opened) -> io::Result<Vec<u8>> {
 /// The meaning of a file's first bytes.
 pub(crate) fn magic(first: &[u8]) -> Magic {
     let known: [(&[u8], Magic); 14] = [
-        (b"PAR1", Magic::SelfTold(SelfTold::Parquet)),
-        (b"ORC", Magic::SelfTold(SelfTold::Orc)),
-        (b"Obj\x01", Magic::SelfTold(SelfTold::Avro)),
+        (b"PAR1", Magic::SelfDescribing(SelfDescribing::Parquet)),
+        (b"ORC", Magic::SelfDescribing(SelfDescribing::Orc)),
+        (b"Obj\x01", Magic::SelfDescribing(SelfDescribing::Avro)),
         (b"\x1f\x8b", Magic::Packed(Packing::Gzip)),
         (b"\x28\xb5\x2f\xfd", Magic::Packed(Packing::Zstd)),
         (b"PARE", Magic::Other("encrypted Parquet")),
@@ -108,8 +108,8 @@ pub(crate) fn packing(path: &str, first: &[u8]) -> Result<Option<Packing>, &'sta
         // The marks of bzip2 are letters; what follows them is not.
         Magic::Packed(Packing::Bzip2) if !path.ends_with(".bz2") && is_utf8(first) => Ok(by_name()),
         Magic::Packed(packing) => Ok(Some(packing)),
-        Magic::SelfTold(_) | Magic::Other(_) if is_text(first) => Ok(by_name()),
-        Magic::SelfTold(format) => Err(format.name()),
+        Magic::SelfDescribing(_) | Magic::Other(_) if is_text(first) => Ok(by_name()),
+        Magic::SelfDescribing(format) => Err(format.name()),
         Magic::Other(name) => Err(name),
         Magic::Unknown if path.ends_with(".lzo_deflate") => Err("lzo"),
         Magic::Unknown => Ok(by_name()),
@@ -127,9 +127,9 @@ mod tests {
 
     #[test]
     fn first_bytes_tell_formats_apart() {
-        assert_eq!(magic(b"PAR1\x15\x04"), Magic::SelfTold(SelfTold::Parquet));
+        assert_eq!(magic(b"PAR1\x15\x04"), Magic::SelfDescribing(SelfDescribing::Parquet));
         assert_eq!(magic(b"\x1f\x8b\x08"), Magic::Packed(Packing::Gzip));
-        assert_eq!(magic(b"ORC\n"), Magic::SelfTold(SelfTold::Orc));
+        assert_eq!(magic(b"ORC\n"), Magic::SelfDescribing(SelfDescribing::Orc));
         assert_eq!(magic(b"SEQ\x06"), Magic::Other("SequenceFile"));
         assert_eq!(magic(b"0,1,2"), Magic::Unknown);
         assert_eq!(magic(b""), Magic::Unknown);

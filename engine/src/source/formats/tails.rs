@@ -5,11 +5,11 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use super::kind::SelfTold;
+use super::kind::SelfDescribing;
 use super::tail::Tail;
 use super::{avro, orc, parquet};
 use crate::files::Opened;
-use crate::progress::Telling;
+use crate::progress::ReadProgress;
 use crate::source::location::places::{self, Places};
 use crate::source::schema::decoding::{DecodeFailure, guarded};
 
@@ -23,21 +23,21 @@ const FILES_A_THREAD: usize = 16;
 /// The tails of all files at `paths`, in their order.
 pub(crate) fn tails(
     places: &Places,
-    format: SelfTold,
+    format: SelfDescribing,
     paths: &[&Path],
-    telling: &Telling,
+    progress: &ReadProgress,
 ) -> Vec<Result<Tail, DecodeFailure>> {
     match format {
-        SelfTold::Parquet => beside_each_other(places, paths, telling, parquet::tail),
-        SelfTold::Orc => beside_each_other(places, paths, telling, orc::tail),
-        SelfTold::Avro => beside_each_other(places, paths, telling, avro::tail),
+        SelfDescribing::Parquet => beside_each_other(places, paths, progress, parquet::tail),
+        SelfDescribing::Orc => beside_each_other(places, paths, progress, orc::tail),
+        SelfDescribing::Avro => beside_each_other(places, paths, progress, avro::tail),
     }
 }
 
 fn beside_each_other<S: Default>(
     places: &Places,
     paths: &[&Path],
-    telling: &Telling,
+    progress: &ReadProgress,
     read: impl Fn(Opened, &mut S) -> Result<Tail, DecodeFailure> + Sync,
 ) -> Vec<Result<Tail, DecodeFailure>> {
     let threads = match paths.first().and_then(|path| places::object(path)) {
@@ -50,7 +50,7 @@ fn beside_each_other<S: Default>(
         loop {
             let index = next.fetch_add(1, Ordering::Relaxed);
             let Some(path) = paths.get(index) else { return done };
-            telling.reading(reader, &path.to_string_lossy());
+            progress.reading(reader, &path.to_string_lossy());
             done.push((index, guarded(|| read(places.open(path)?, &mut shapes))));
         }
     };

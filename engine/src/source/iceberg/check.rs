@@ -14,7 +14,7 @@ use super::data_files::{DataFiles, Promised};
 use super::table::Table;
 use super::text;
 use crate::source::findings::Findings;
-use crate::source::formats::kind::SelfTold;
+use crate::source::formats::kind::SelfDescribing;
 use crate::source::formats::parquet::by_id;
 use crate::source::formats::tail::Tail;
 use crate::source::inspection::seen_files::Tails;
@@ -41,7 +41,7 @@ pub(super) fn files(
     findings: &mut Findings,
 ) -> Vec<SourceFile> {
     let listing = &files.listing;
-    let tails = Tails::read(roots.places(), SelfTold::Parquet, listing, findings);
+    let tails = Tails::read(roots.places(), SelfDescribing::Parquet, listing, findings);
     let mut met: HashMap<*const FileSchema, Option<Vec<i32>>> = HashMap::new();
     let mut absent = Absent::default();
     for ((found, promised), tail) in listing.files.iter().zip(&files.promised).zip(tails.by_file(listing)) {

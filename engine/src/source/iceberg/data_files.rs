@@ -156,7 +156,7 @@ fn named(table: &Table, roots: &Roots, findings: &mut Findings) -> Result<Vec<Na
     let Some(snapshot) = metadata.current_snapshot() else { return Ok(Vec::new()) };
     let location = snapshot.manifest_list();
     let bytes = read_file(roots, location)?;
-    findings.telling().reading(0, location);
+    findings.progress().reading(0, location);
     let list = parsed(location, || ManifestList::parse_with_version(&bytes, metadata.format_version()))?;
     let mut named = Vec::new();
     let mut deletes = 0_usize;
@@ -167,7 +167,7 @@ fn named(table: &Table, roots: &Roots, findings: &mut Findings) -> Result<Vec<Na
             findings.add(encrypted(location));
             continue;
         }
-        findings.telling().reading(0, location);
+        findings.progress().reading(0, location);
         let manifest = parsed(location, || Manifest::parse_avro(&bytes))?;
         let alive = manifest.entries().iter().filter(|entry| entry.is_alive());
         if listed.content == ManifestContentType::Deletes {

@@ -35,7 +35,7 @@ use super::location::places::Places;
 use super::location::{self, Roots};
 use crate::files::Files;
 use crate::iceberg::catalog::{Catalog, Listed};
-use crate::progress::Telling;
+use crate::progress::ReadProgress;
 use data_files::DataFiles;
 use table::Table;
 
@@ -52,7 +52,7 @@ pub struct IcebergSource {
     /// Folders under which all files must lie.
     roots: Vec<String>,
     places: Places,
-    telling: Telling,
+    progress: ReadProgress,
 }
 
 impl IcebergSource {
@@ -64,12 +64,12 @@ impl IcebergSource {
         // Metadata names places in stores as readers know them.
         let told = roots.iter().filter(|root| is_object(root)).map(|root| published(root, &config.storage));
         let roots = roots.iter().cloned().chain(told).collect();
-        Self { connection, catalog, roots, places: files.into(), telling: Telling::default() }
+        Self { connection, catalog, roots, places: files.into(), progress: ReadProgress::default() }
     }
 
     /// From now on, inspections tell which files they read.
-    pub(crate) fn tell(&mut self, telling: Telling) {
-        self.telling = telling;
+    pub(crate) fn tell(&mut self, progress: ReadProgress) {
+        self.progress = progress;
     }
 
     /// All tables in namespaces of one level but for tombstones, sorted.
@@ -120,7 +120,7 @@ impl IcebergSource {
     /// `NOT_FOUND`; when the catalog or a store does not answer.
     pub fn inspect(&self, dataset: &TableName, target: TargetState) -> Result<Inspection, Failure> {
         let metadata = self.metadata_of(dataset)?;
-        let mut findings = Findings::new(dataset).with_telling(self.telling.clone());
+        let mut findings = Findings::new(dataset).with_telling(self.progress.clone());
         let roots = Roots::under(&self.roots, &self.places);
         let table = Table::read(&roots, &metadata, &mut findings);
         let mut inspection = Inspection {

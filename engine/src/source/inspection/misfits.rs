@@ -9,7 +9,7 @@ use skein_protocol::inspection::{OtherFormat, SourceColumn, SourceFile, SourceFo
 use skein_protocol::shown;
 use skein_protocol::types::DataType;
 
-use super::{Look, Seen};
+use super::{Inspector, Seen};
 use crate::source::findings::Findings;
 use crate::source::location::places::place_of;
 use crate::source::read::decoder;
@@ -26,7 +26,7 @@ const MAX_BYTES: usize = 1 << 20;
 /// Most columns that get a note: with a wrong separator, all have such values.
 const MAX_NOTED: usize = 20;
 
-impl Look<'_> {
+impl Inspector<'_> {
     /// Notes the columns whose values do not fit, as far as a few rows tell.
     pub(crate) fn note_misfits(&self, seen: &Seen, findings: &mut Findings) {
         let columns: Vec<SourceColumn> = seen.columns.iter().filter(|column| !column.partition).cloned().collect();
@@ -38,7 +38,7 @@ impl Look<'_> {
         let mut readings = vec![ColumnReading::default(); columns.len()];
         for (number, file) in chosen(&seen.files) {
             let path = place_of(&seen.location, &file.path);
-            findings.telling().reading(0, &file.path);
+            findings.progress().reading(0, &file.path);
             if let Err(failure) = self.sample(format_of(number), &columns, file, &path, &mut readings) {
                 // The batch that reads this file would fail as well.
                 let failure = decode_failure(failure, self.roots.places(), &path, file, self.dataset);

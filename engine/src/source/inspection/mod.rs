@@ -22,13 +22,13 @@ use skein_protocol::types::DataType;
 use skein_protocol::zone::Zone;
 
 use super::HiveSource;
-use super::description::known::keepers::Keeper;
+use super::description::known::keepers::ManagedFormat;
 use super::description::known::properties;
 use super::description::own_format::OwnFormat;
 use super::description::{Description, TableDescription, declared_format, metastore, table_reading, views};
 use super::findings::{Findings, unsupported};
 use super::formats::avro::TableSchema;
-use super::formats::kind::{Format, SelfTold};
+use super::formats::kind::{Format, SelfDescribing};
 use super::formats::magic::Magic;
 use super::listing::{self, Listing, Partitions, described_partitions};
 use super::location::{Located, Roots};
@@ -63,7 +63,7 @@ impl Seen {
 }
 
 /// One look at one table.
-pub(super) struct Look<'a> {
+pub(super) struct Inspector<'a> {
     pub(super) source: &'a HiveSource,
     pub(super) dataset: &'a TableName,
     pub(super) description: Option<&'a Description>,
@@ -71,7 +71,7 @@ pub(super) struct Look<'a> {
     pub(super) roots: Roots,
 }
 
-impl Look<'_> {
+impl Inspector<'_> {
     /// Looks at the table; stops where nothing more can be known.
     pub(super) fn at_table(&self, findings: &mut Findings) -> Seen {
         let described = self.description.and_then(|description| description.tables.get(self.dataset));
@@ -92,7 +92,7 @@ impl Look<'_> {
         if table.is_view() {
             return views::refuse(self.dataset, table, findings);
         }
-        if let Some((keeper, told)) = Keeper::of_table(table) {
+        if let Some((keeper, told)) = ManagedFormat::of_table(table) {
             return keeper.refuse(&told, findings);
         }
         let named = declared_format::described(table);
@@ -108,7 +108,7 @@ impl Look<'_> {
         };
         seen.location = located.path.display().to_string();
         // Without a class, the files' first bytes decide later on.
-        let may_be_avro = matches!(named, None | Some(Format::SelfTold(SelfTold::Avro)));
+        let may_be_avro = matches!(named, None | Some(Format::SelfDescribing(SelfDescribing::Avro)));
         let avro = match may_be_avro.then(|| self.avro_schema(table)).transpose() {
             Ok(avro) => avro.flatten(),
             Err(problem) => return findings.add(problem),
@@ -148,15 +148,19 @@ impl Look<'_> {
             Some(format) => format,
             None => match first_magic(self.roots.places(), &listing, findings) {
                 Some(Magic::Other(name)) => return unsupported(name, "its files' first bytes say so", findings),
-                Some(Magic::SelfTold(format)) => Format::SelfTold(format),
-                None => Format::SelfTold(SelfTold::Parquet),
+                Some(Magic::SelfDescribing(format)) => Format::SelfDescribing(format),
+                None => Format::SelfDescribing(SelfDescribing::Parquet),
                 Some(Magic::Packed(_) | Magic::Unknown) => Format::Text,
             },
         };
         let keys: Vec<String> = partition_columns.iter().map(|(name, _)| name.clone()).collect();
         let file_columns = match format {
-            Format::SelfTold(SelfTold::Avro) => self.avro(avro, table, file_columns, &keys, &listing, seen, findings),
-            Format::SelfTold(format) => self.self_told(format, table, file_columns, &keys, &listing, seen, findings),
+            Format::SelfDescribing(SelfDescribing::Avro) => {
+                self.avro(avro, table, file_columns, &keys, &listing, seen, findings)
+            }
+            Format::SelfDescribing(format) => {
+                self.self_told(format, table, file_columns, &keys, &listing, seen, findings)
+            }
             Format::Text => self.text(Lines::Delimited, table, file_columns, &listing, seen, findings),
             Format::OpenCsv => self.text(Lines::OpenCsv, table, file_columns, &listing, seen, findings),
             Format::JsonLines => self.text(Lines::Json, table, file_columns, &listing, seen, findings),
@@ -174,7 +178,7 @@ impl Look<'_> {
     #[expect(clippy::too_many_arguments, reason = "one step of the look, cut out for its length")]
     pub(super) fn self_told(
         &self,
-        format: SelfTold,
+        format: SelfDescribing,
         table: &TableDescription,
         columns: Vec<(String, DataType)>,
         keys: &[String],
@@ -185,15 +189,15 @@ impl Look<'_> {
         let mut tails = Tails::read(self.roots.places(), format, listing, findings);
         let zone = self.writer_zone(&columns);
         let version = self.source.hive_version();
-        let otherwise = format == SelfTold::Orc
+        let otherwise = format == SelfDescribing::Orc
             && tails.known.iter().any(|tail| !tail.schema.is_nameless() && tail.schema.is_ordered_otherwise(&columns));
         let ordered = otherwise && table_reading::orders_orc(&table.properties, version);
         let planned = match format {
-            SelfTold::Orc => SourceFormat::Orc(table_reading::of_orc(table, ordered, zone)),
+            SelfDescribing::Orc => SourceFormat::Orc(table_reading::of_orc(table, ordered, zone)),
             _ => SourceFormat::Parquet(table_reading::of_parquet(table, zone)),
         };
         let reading = Reading::of(&planned);
-        let nameless = format == SelfTold::Orc && tails.known.iter().any(|tail| tail.schema.is_nameless());
+        let nameless = format == SelfDescribing::Orc && tails.known.iter().any(|tail| tail.schema.is_nameless());
         if reading.positional_levels > 0 || nameless {
             let why = if ordered {
                 "Hive 4 finds the columns of ORC by their order in the files, and some have other names there"
@@ -219,7 +223,7 @@ impl Look<'_> {
             );
         }
         let names: Vec<&str> = columns.iter().map(|(name, _)| name.as_str()).collect();
-        tails.find(&names, |tail| if format == SelfTold::Orc { reading.of_file(&tail.schema) } else { reading });
+        tails.find(&names, |tail| if format == SelfDescribing::Orc { reading.of_file(&tail.schema) } else { reading });
         columns::check(format, &columns, keys, &tails.known, &tails.paths(listing), reading, findings);
         seen.format = Some(planned);
         seen.files = tails.files(listing);
@@ -239,7 +243,7 @@ impl Look<'_> {
         seen: &mut Seen,
         findings: &mut Findings,
     ) -> Option<Vec<(String, DataType)>> {
-        let mut tails = Tails::read(self.roots.places(), SelfTold::Avro, listing, findings);
+        let mut tails = Tails::read(self.roots.places(), SelfDescribing::Avro, listing, findings);
         let columns: Vec<(String, DataType)> =
             columns.into_iter().map(|(name, data_type)| (name, avro_table::shown(&data_type))).collect();
         let mut format = table_reading::of_avro(table, self.writer_zone(&columns));
@@ -257,7 +261,7 @@ impl Look<'_> {
         avro_table::fit(&schema, &columns, &mut tails, &paths, findings);
         if !findings.prevented() {
             let reading = Reading::of_avro(&format);
-            columns::check(SelfTold::Avro, &columns, keys, &tails.known, &paths, reading, findings);
+            columns::check(SelfDescribing::Avro, &columns, keys, &tails.known, &paths, reading, findings);
         }
         seen.format = Some(SourceFormat::Avro(format));
         seen.files = tails.files(listing);
@@ -308,7 +312,7 @@ impl Look<'_> {
         seen.location = located.path.display().to_string();
         let listing = listing::list(&located, &self.roots, &Partitions::FromFolders, findings);
         let format = match first_magic(self.roots.places(), &listing, findings) {
-            Some(Magic::SelfTold(format)) => format,
+            Some(Magic::SelfDescribing(format)) => format,
             Some(Magic::Other(name)) => return unsupported(name, "its files' first bytes say so", findings),
             Some(Magic::Packed(_) | Magic::Unknown) => {
                 let why = "its files are no Parquet, ORC or Avro, and text does not tell its columns";
@@ -340,9 +344,9 @@ impl Look<'_> {
         let keys = listing.keys.iter().map(|key| (key.clone(), DataType::String)).collect();
         let writer_time_zone = self.writer_zone(&columns);
         seen.format = Some(match format {
-            SelfTold::Parquet => SourceFormat::Parquet(ParquetFormat { writer_time_zone, ..Default::default() }),
-            SelfTold::Orc => SourceFormat::Orc(OrcFormat { writer_time_zone, ..Default::default() }),
-            SelfTold::Avro => SourceFormat::Avro(AvroFormat { writer_time_zone, ..Default::default() }),
+            SelfDescribing::Parquet => SourceFormat::Parquet(ParquetFormat { writer_time_zone, ..Default::default() }),
+            SelfDescribing::Orc => SourceFormat::Orc(OrcFormat { writer_time_zone, ..Default::default() }),
+            SelfDescribing::Avro => SourceFormat::Avro(AvroFormat { writer_time_zone, ..Default::default() }),
         });
         seen.files = tails.files(&listing);
         seen.columns = with_partitions(columns, keys);

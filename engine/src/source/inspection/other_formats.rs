@@ -12,11 +12,11 @@ use skein_protocol::problem::Code;
 use skein_protocol::types::DataType;
 
 use super::text_table::Lines;
-use super::{Look, Seen, avro_table};
+use super::{Inspector, Seen, avro_table};
 use crate::source::description::own_format::OwnFormat;
 use crate::source::description::{TableDescription, declared_format};
 use crate::source::findings::Findings;
-use crate::source::formats::kind::{Format, SelfTold};
+use crate::source::formats::kind::{Format, SelfDescribing};
 use crate::source::listing::{Found, Listing};
 
 /// Takes the files of partitions with formats of their own out of `listing`.
@@ -36,7 +36,7 @@ pub(crate) fn split_off(listing: &mut Listing) -> BTreeMap<Arc<OwnFormat>, Listi
     others
 }
 
-impl Look<'_> {
+impl Inspector<'_> {
     /// Looks at the files of partitions with formats of their own, and adds them to those of the table that were `seen`. `columns` are
     /// the table's.
     pub(crate) fn at_own_formats(
@@ -100,7 +100,7 @@ impl Look<'_> {
         findings: &mut Findings,
     ) -> Option<Vec<(String, DataType)>> {
         match declared_format::described(table)? {
-            Format::SelfTold(SelfTold::Avro) => {
+            Format::SelfDescribing(SelfDescribing::Avro) => {
                 let schema = self.avro_schema(table).map_err(|problem| findings.add(problem)).ok()?;
                 if let Some((_, schema)) = &schema
                     && avro_table::columns(schema, findings) != columns
@@ -115,7 +115,7 @@ impl Look<'_> {
                 }
                 self.avro(schema, table, columns, keys, listing, seen, findings)
             }
-            Format::SelfTold(format) => self.self_told(format, table, columns, keys, listing, seen, findings),
+            Format::SelfDescribing(format) => self.self_told(format, table, columns, keys, listing, seen, findings),
             Format::Text => self.text(Lines::Delimited, table, columns, listing, seen, findings),
             Format::OpenCsv => self.text(Lines::OpenCsv, table, columns, listing, seen, findings),
             Format::JsonLines => self.text(Lines::Json, table, columns, listing, seen, findings),

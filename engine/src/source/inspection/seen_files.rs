@@ -9,7 +9,7 @@ use skein_protocol::inspection::SourceFile;
 use skein_protocol::problem::Code;
 
 use crate::source::findings::Findings;
-use crate::source::formats::kind::SelfTold;
+use crate::source::formats::kind::SelfDescribing;
 use crate::source::formats::magic::{self, Magic};
 use crate::source::formats::tail::Tail;
 use crate::source::formats::tails::tails;
@@ -41,10 +41,10 @@ pub(crate) struct Tails {
 
 impl Tails {
     /// Reads the tails of all listed files.
-    pub(crate) fn read(places: &Places, format: SelfTold, listing: &Listing, findings: &mut Findings) -> Self {
+    pub(crate) fn read(places: &Places, format: SelfDescribing, listing: &Listing, findings: &mut Findings) -> Self {
         let paths: Vec<&Path> = listing.files.iter().map(|found| found.path.as_path()).collect();
         let mut all = Self { known: Vec::with_capacity(paths.len()), of: Vec::with_capacity(paths.len()) };
-        for (index, tail) in tails(places, format, &paths, findings.telling()).into_iter().enumerate() {
+        for (index, tail) in tails(places, format, &paths, findings.progress()).into_iter().enumerate() {
             match tail {
                 Ok(tail) => {
                     all.known.push(tail);
@@ -87,11 +87,11 @@ impl Tails {
     }
 }
 
-fn refused(places: &Places, format: SelfTold, found: &Found, failure: DecodeFailure, findings: &mut Findings) {
+fn refused(places: &Places, format: SelfDescribing, found: &Found, failure: DecodeFailure, findings: &mut Findings) {
     let (name, relative) = (format.name(), &found.relative);
     let other = match magic::magic_of(places, &found.path) {
         Ok(Magic::Other(name)) => Some(name),
-        Ok(Magic::SelfTold(other)) if other != format => Some(other.name()),
+        Ok(Magic::SelfDescribing(other)) if other != format => Some(other.name()),
         _ => None,
     };
     match (other, failure) {

@@ -11,7 +11,7 @@ use skein_protocol::types::DataType;
 
 use super::column_order::{self, Cut, Sample};
 use super::seen_files::source_file;
-use super::{Look, Seen};
+use super::{Inspector, Seen};
 use crate::source::description::{TableDescription, properties};
 use crate::source::findings::Findings;
 use crate::source::formats::magic;
@@ -34,7 +34,7 @@ pub(crate) enum Lines {
     Json,
 }
 
-impl Look<'_> {
+impl Inspector<'_> {
     /// Fills in what text files tell; the columns in the order of the text's fields, and as the SerDe has them.
     pub(crate) fn text(
         &self,

@@ -7,7 +7,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use super::Walk;
-use crate::source::description::known::keepers::Keeper;
+use crate::source::description::known::keepers::ManagedFormat;
 use crate::source::location::places::Places;
 
 /// Folders that formats put into a table's folder, as far as they can be asked for one by one.
@@ -20,7 +20,8 @@ impl Walk<'_> {
             return true;
         }
         let within = |name: &str| texts(self.tree.names(&folder.join(name)).unwrap_or_default());
-        let Some((keeper, name)) = Keeper::of_names(names.iter().filter_map(|name| name.to_str()), within) else {
+        let Some((keeper, name)) = ManagedFormat::of_names(names.iter().filter_map(|name| name.to_str()), within)
+        else {
             return false;
         };
         self.keep(&keeper, &format!("{} has {name:?}", folder.display()));
@@ -28,7 +29,7 @@ impl Walk<'_> {
     }
 
     /// Refuses the table, once.
-    pub(super) fn keep(&mut self, keeper: &Keeper, told: &str) {
+    pub(super) fn keep(&mut self, keeper: &ManagedFormat, told: &str) {
         if !std::mem::replace(&mut self.kept, true) {
             keeper.refuse(told, self.findings);
         }
@@ -62,7 +63,7 @@ fn around(folder: &Path) -> BTreeSet<PathBuf> {
 }
 
 /// The format's mark in a folder that is not listed: it may have a hundred thousand partitions.
-fn mark(places: &Places, folder: &Path) -> Option<(Keeper, &'static str)> {
+fn mark(places: &Places, folder: &Path) -> Option<(ManagedFormat, &'static str)> {
     // What cannot be looked at marks nothing.
     let found = MARKS.into_iter().filter(|name| places.is_folder(&folder.join(name)));
     let manifest = places.is_folder(&folder.join("manifest")).then_some("manifest");
@@ -71,5 +72,5 @@ fn mark(places: &Places, folder: &Path) -> Option<(Keeper, &'static str)> {
         let entries = places.entries(&folder.join(name)).unwrap_or_default();
         texts(entries.into_iter().map(|entry| entry.name).collect())
     };
-    Keeper::of_names(found.iter().copied(), within)
+    ManagedFormat::of_names(found.iter().copied(), within)
 }

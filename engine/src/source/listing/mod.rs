@@ -18,7 +18,7 @@ use std::sync::Arc;
 use skein_protocol::problem::Code;
 use skein_protocol::types::DataType;
 
-use super::description::known::keepers::Keeper;
+use super::description::known::keepers::ManagedFormat;
 use super::description::metastore::PlacedPartition;
 use super::description::own_format::OwnFormat;
 use super::findings::Findings;
@@ -184,7 +184,7 @@ impl Walk<'_> {
     }
 
     fn subfolder(&mut self, path: &Path, name: &str, relative: &str, values: &mut Vec<Option<String>>) {
-        if let Some(keeper) = Keeper::of_folder(name) {
+        if let Some(keeper) = ManagedFormat::of_folder(name) {
             return self.keep(&keeper, &format!("{relative} is a folder of theirs"));
         }
         if self.is_of_union(path, name, values) {

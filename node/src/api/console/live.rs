@@ -17,13 +17,13 @@ use serde::Deserialize;
 use skein_protocol::api::EventFilter;
 use skein_protocol::ids::{MigrationId, PolicyName};
 
-use super::parts::page::{Oops, encoded};
+use super::parts::page::{ErrorPage, encoded};
 use super::{Visitor, session};
 use crate::api::Api;
 use crate::api::handlers::events;
 use crate::api::request::extract::Params;
 use crate::api::server::serve::Hangup;
-use crate::api::streaming::{self, Tells, Wanted};
+use crate::api::streaming::{self, StreamContent, Wanted};
 
 /// What a live part is about: it is made anew only when something of that happened.
 #[derive(Debug, Clone, Copy)]
@@ -80,13 +80,13 @@ pub(super) async fn follow(
     hangup: Option<Extension<Hangup>>,
     headers: HeaderMap,
     Params(following): Params<Following>,
-) -> Result<Response, Oops> {
+) -> Result<Response, ErrorPage> {
     let Following { after, policy, migration, kind } = following;
     let filter = EventFilter { policy, migration, kind, ..EventFilter::default() };
-    let oops = |error| Oops::new(&visitor, error);
+    let oops = |error| ErrorPage::new(&visitor, error);
     let selection = events::selection(&api, &visitor.caller.rights, &filter).map_err(oops)?;
     let after = streaming::last_event(&headers).map_err(oops)?.unwrap_or(after);
     let standing = move |api: &Api| session::visitor(api, &headers).map(|visitor| visitor.caller.rights);
-    let (tells, hangup) = (Tells::Changes, hangup.map(|Extension(hangup)| hangup));
+    let (tells, hangup) = (StreamContent::Changes, hangup.map(|Extension(hangup)| hangup));
     Ok(streaming::answer(&api, Wanted { tells, selection, after, standing: Box::new(standing), hangup }))
 }

@@ -30,7 +30,7 @@ use skein_protocol::access::Permission;
 use super::Api;
 use super::error::ApiError;
 use super::request::auth::Caller;
-use parts::page::Oops;
+use parts::page::ErrorPage;
 pub use place::{Needs, Place};
 pub(super) use session::SignIns;
 
@@ -60,7 +60,7 @@ pub(super) struct Waiting {
 }
 
 /// A page, or why there is none.
-type Page = Result<Markup, Oops>;
+type Page = Result<Markup, ErrorPage>;
 
 /// The console's routes, as their table says.
 pub(super) fn router(api: &Arc<Api>) -> Router<Arc<Api>> {
@@ -101,6 +101,6 @@ pub(super) async fn guarded(request: Request, next: Next) -> Response {
 }
 
 /// Refuses a page or form that the visitor's token does not allow.
-fn check(visitor: &Visitor, permission: Permission, what: &str) -> Result<(), Oops> {
-    visitor.caller.rights.check(permission, what).map_err(|problem| Oops::new(visitor, ApiError::from(problem)))
+fn check(visitor: &Visitor, permission: Permission, what: &str) -> Result<(), ErrorPage> {
+    visitor.caller.rights.check(permission, what).map_err(|problem| ErrorPage::new(visitor, ApiError::from(problem)))
 }

@@ -16,7 +16,7 @@ use super::bundle::pages;
 use super::pages::fleet::{self, node};
 use super::pages::migrations::{self, filters};
 use super::pages::{act, activity, approvals, audit, bulk, errors, migration, new, policies, quarantine, reports};
-use super::parts::page::Oops;
+use super::parts::page::ErrorPage;
 use super::place::{Needs, Place};
 use super::{Visitor, assets, live, session};
 use crate::api::Api;
@@ -47,8 +47,11 @@ fn open(method: Method, path: &'static str, what: &'static str, handler: Handler
 }
 
 /// A page for who mistyped an address.
-async fn nowhere(Extension(visitor): Extension<Visitor>, uri: Uri) -> Oops {
-    Oops::new(&visitor, ApiError::not_found(format!("the page {}", uri.path()), "go on from one of the places above"))
+async fn nowhere(Extension(visitor): Extension<Visitor>, uri: Uri) -> ErrorPage {
+    ErrorPage::new(
+        &visitor,
+        ApiError::not_found(format!("the page {}", uri.path()), "go on from one of the places above"),
+    )
 }
 
 /// Everything that the console answers.

@@ -20,7 +20,7 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::{Entry, Phase};
 use skein_protocol::problem::{Code, Problem};
 
-use super::parts::page::{self, MOST_COUNTED, Oops};
+use super::parts::page::{self, ErrorPage, MOST_COUNTED};
 use super::{Needs, Place, Visitor, Waiting, check};
 use crate::api::Api;
 use crate::api::error::ApiError;
@@ -127,7 +127,7 @@ pub(super) async fn same_origin(request: Request, next: Next) -> Response {
     }
     let why = "it comes from a page of another site, or does not say where it comes from";
     let problem = Problem::new(Code::Forbidden, "the form", why, "use the console's own pages");
-    Oops::outside(ApiError::from(problem)).into_response()
+    ErrorPage::outside(ApiError::from(problem)).into_response()
 }
 
 /// Browsers compare themselves where they come over TLS or from this machine, whatever name a proxy calls this node by; elsewhere the
@@ -150,13 +150,13 @@ fn origin(headers: &HeaderMap) -> Option<(&str, &str)> {
 }
 
 /// Whether a form carries what its session's forms carry.
-pub(super) fn check_form(visitor: &Visitor, given: &str) -> Result<(), Oops> {
+pub(super) fn check_form(visitor: &Visitor, given: &str) -> Result<(), ErrorPage> {
     if Hash256::of(given.as_bytes()) == Hash256::of(visitor.csrf.as_bytes()) {
         return Ok(());
     }
     let why = "it was made for another session";
     let problem = Problem::new(Code::Forbidden, "the form", why, "load the page again, and send it from there");
-    Err(Oops::new(visitor, ApiError::from(problem)))
+    Err(ErrorPage::new(visitor, ApiError::from(problem)))
 }
 
 /// The form of somebody who wants in.
@@ -221,7 +221,7 @@ pub(super) async fn sign_in(
         expires_at,
     };
     if let Err(problem) = source::record(core, entry, &caller.name).await {
-        return Oops::outside(ApiError::from(problem)).into_response();
+        return ErrorPage::outside(ApiError::from(problem)).into_response();
     }
     let life = (expires_at - now) / 1000;
     // Behind a proxy, the page alone knows that it came over TLS.
@@ -240,12 +240,12 @@ pub(super) async fn sign_out(
     Extension(visitor): Extension<Visitor>,
     headers: HeaderMap,
     Form(leaving): Form<Leaving>,
-) -> Result<Response, Oops> {
+) -> Result<Response, ErrorPage> {
     check_form(&visitor, &leaving.csrf)?;
     if let Some(secret) = cookie(&headers) {
         let entry = Entry::SignedOut { session: Hash256::of(secret.as_bytes()) };
         let recorded = source::record(&api.core, entry, &visitor.caller.name).await;
-        recorded.map_err(|problem| Oops::new(&visitor, ApiError::from(problem)))?;
+        recorded.map_err(|problem| ErrorPage::new(&visitor, ApiError::from(problem)))?;
     }
     let gone = [true, false].map(|safe| (SET_COOKIE, kept("", 0, safe)));
     Ok((AppendHeaders(gone), Redirect::to("/console/sign-in")).into_response())

@@ -93,7 +93,7 @@ impl Wanted {
     }
 
     /// The first `most` of `records` that are wanted and seen, in the order that is asked for.
-    fn pick(&self, records: &[Record], sight: &Sight, most: usize) -> Vec<Record> {
+    fn pick(&self, records: &[Record], sight: &AuditScope, most: usize) -> Vec<Record> {
         let wanted = |record: &&Record| self.matches(record) && sight.sees(record);
         if self.oldest_first {
             records.iter().filter(wanted).take(most).cloned().collect()
@@ -112,14 +112,14 @@ fn action(text: &str) -> Result<Action, ApiError> {
 }
 
 /// Which records a caller sees.
-struct Sight {
+struct AuditScope {
     /// What belongs to no policy.
     general: bool,
     /// The policies; none: all.
     policies: Option<BTreeSet<PolicyName>>,
 }
 
-impl Sight {
+impl AuditScope {
     fn of(state: &LedgerState, rights: &Rights) -> Self {
         let seen = || state.policies().values().filter(|record| sees_policy(rights, record));
         let policies = rights.teams.is_some().then(|| seen().map(|record| record.policy.name.clone()).collect());
@@ -139,7 +139,7 @@ pub(crate) async fn page(core: &Core, rights: &Rights, wanted: &Wanted) -> Resul
     // One more than is shown says whether there is more.
     let most = wanted.limit.saturating_add(1);
     let (sight, mut sealed, recent) = core.ledger.read(|state| {
-        let (sight, log) = (Sight::of(state, rights), state.audit());
+        let (sight, log) = (AuditScope::of(state, rights), state.audit());
         let sealed: Vec<Sealed> = log.sealed().iter().copied().filter(|sealed| wanted.reaches(sealed)).collect();
         let recent = wanted.pick(log.recent(), &sight, most);
         (sight, sealed, recent)

@@ -18,7 +18,7 @@ use crate::api::request::auth::Caller;
 use crate::api::request::extract::Params;
 use crate::api::request::paging;
 use crate::api::server::serve::Hangup;
-use crate::api::streaming::{self, Tells, Wanted};
+use crate::api::streaming::{self, StreamContent, Wanted};
 use crate::journal::Oldest;
 
 /// Events that are looked at in one go while a page is filled.
@@ -47,7 +47,7 @@ pub(crate) async fn list(
         let caller = api.core.ledger.read(|state| api.tokens.caller(&headers, state, now));
         caller.ok().map(|caller| caller.rights)
     };
-    let (tells, hangup) = (Tells::Events, hangup.map(|Extension(hangup)| hangup));
+    let (tells, hangup) = (StreamContent::Events, hangup.map(|Extension(hangup)| hangup));
     Ok(streaming::answer(&api, Wanted { tells, selection, after, standing: Box::new(standing), hangup }))
 }
 

@@ -1,7 +1,7 @@
 //! All migrations in the form in which lists look through them.
 //!
 //! In: the state with its index. Out: [`Rows`]: a short row for each migration, in the order of their ids, and what those of one policy
-//! have in common. Holds: [`Roster`], which all callers share: each state of the ledger is looked at once, however many look
+//! have in common. Holds: [`MigrationIndex`], which all callers share: each state of the ledger is looked at once, however many look
 //! at lists. Names are put in order, and texts made ready for a search, only when policies or migrations were added.
 //! It follows from the ledger and is stored nowhere.
 
@@ -17,9 +17,9 @@ use super::merging::key;
 
 /// What lists look through, shared by everybody who looks.
 #[derive(Default)]
-pub(crate) struct Roster(Mutex<Arc<Rows>>);
+pub(crate) struct MigrationIndex(Mutex<Arc<Rows>>);
 
-impl Roster {
+impl MigrationIndex {
     /// The rows of `state`, which has this index.
     pub(crate) fn at(&self, index: u64, state: &State) -> Arc<Rows> {
         let mut rows = self.0.lock().unwrap_or_else(PoisonError::into_inner);

@@ -10,7 +10,7 @@ use skein_protocol::problem::{Code, Problem};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use super::entrance::Entrance;
+use super::entrance::Acceptor;
 use crate::config::ApiCertificate;
 use crate::core::Core;
 use crate::fleet;
@@ -39,9 +39,9 @@ type Presenting = watch::Sender<Option<ApiCredentials>>;
 ///
 /// # Errors
 /// When a certificate that the configuration names cannot be used, or none can be made where that is possible.
-pub(crate) async fn entrance(core: &Arc<Core>) -> Result<(Entrance, Option<Task>), PkiError> {
+pub(crate) async fn entrance(core: &Arc<Core>) -> Result<(Acceptor, Option<Task>), PkiError> {
     let listening = &core.config.api;
-    let Some(tls) = &listening.tls else { return Ok((Entrance::plain(&listening.proxies), None)) };
+    let Some(tls) = &listening.tls else { return Ok((Acceptor::plain(&listening.proxies), None)) };
     let (presenting, presented) = watch::channel(None);
     let task = match &tls.certificate {
         ApiCertificate::Own => {
@@ -57,7 +57,7 @@ pub(crate) async fn entrance(core: &Arc<Core>) -> Result<(Entrance, Option<Task>
             Task::start(keep_given(core.clone(), files, first, presenting))
         }
     };
-    let entrance = Entrance::encrypted(&listening.proxies, presented, core.env.clock.clone());
+    let entrance = Acceptor::encrypted(&listening.proxies, presented, core.env.clock.clone());
     Ok((entrance.map_err(|error| PkiError::Certificate(error.to_string()))?, Some(task)))
 }
 

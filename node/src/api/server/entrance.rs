@@ -32,7 +32,7 @@ pub(crate) type Presented = watch::Receiver<Option<ApiCredentials>>;
 
 /// The way in.
 #[derive(Clone)]
-pub(crate) struct Entrance {
+pub(crate) struct Acceptor {
     tls: Option<Tls>,
     proxies: Arc<[IpNet]>,
 }
@@ -51,7 +51,7 @@ pub(crate) enum Arrived {
     Plain(Box<dyn ByteStream>),
 }
 
-impl Entrance {
+impl Acceptor {
     /// One without encryption.
     pub(crate) fn plain(proxies: &[IpNet]) -> Self {
         Self { tls: None, proxies: proxies.into() }
@@ -132,7 +132,7 @@ mod tests {
 
     #[test]
     fn a_caller_is_who_the_last_believed_proxy_heard() {
-        let entrance = Entrance::plain(&["10.0.0.0/24".parse().unwrap(), "::1/128".parse().unwrap()]);
+        let entrance = Acceptor::plain(&["10.0.0.0/24".parse().unwrap(), "::1/128".parse().unwrap()]);
         let caller = |from: &str, said: &[&str]| {
             let mut headers = HeaderMap::new();
             for said in said {

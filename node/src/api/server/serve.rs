@@ -18,7 +18,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tower::ServiceExt;
 
-use super::entrance::{Arrived, Entrance};
+use super::entrance::{Acceptor, Arrived};
 use super::unencrypted;
 use crate::env::Env;
 use crate::host::{ByteStream, HttpListener};
@@ -60,7 +60,7 @@ pub(crate) struct Server {
 
 impl Server {
     /// Listens at `at`, lets callers in by `entrance`, and answers with `router`.
-    pub(crate) async fn start(env: &Env, at: SocketAddr, entrance: Entrance, router: Router) -> std::io::Result<Self> {
+    pub(crate) async fn start(env: &Env, at: SocketAddr, entrance: Acceptor, router: Router) -> std::io::Result<Self> {
         let listener = env.network.listen(at).await?;
         let address = listener.local_addr()?;
         let (stopping, stops) = watch::channel(false);
@@ -84,7 +84,7 @@ impl Server {
     }
 }
 
-async fn accept(mut listener: HttpListener, entrance: Entrance, router: Router, mut stops: watch::Receiver<bool>) {
+async fn accept(mut listener: HttpListener, entrance: Acceptor, router: Router, mut stops: watch::Receiver<bool>) {
     let permits = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     loop {
         let permit = tokio::select! {
@@ -110,7 +110,7 @@ async fn accept(mut listener: HttpListener, entrance: Entrance, router: Router, 
 async fn receive(
     stream: Box<dyn ByteStream>,
     from: SocketAddr,
-    entrance: &Entrance,
+    entrance: &Acceptor,
     router: Router,
     mut stops: watch::Receiver<bool>,
 ) {
@@ -129,7 +129,7 @@ async fn receive(
 async fn answer(
     stream: Box<dyn ByteStream>,
     from: SocketAddr,
-    entrance: &Entrance,
+    entrance: &Acceptor,
     router: Router,
     mut stops: watch::Receiver<bool>,
 ) {

@@ -21,7 +21,7 @@ pub(crate) fn inbox() -> (mpsc::Sender<(SocketAddr, Vec<u8>)>, Inbox) {
 
 /// What is heard of a node.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Said {
+pub(crate) struct PeerStatus {
     /// Where it is.
     pub(crate) address: SocketAddr,
     /// What it has and has room for.
@@ -35,7 +35,7 @@ pub(crate) struct Said {
 /// What this node hears.
 pub(crate) struct Gossip {
     inbox: Mutex<Option<Inbox>>,
-    heard: Mutex<BTreeMap<NodeId, Said>>,
+    heard: Mutex<BTreeMap<NodeId, PeerStatus>>,
 }
 
 impl Gossip {
@@ -48,17 +48,17 @@ impl Gossip {
         self.inbox.lock().unwrap_or_else(PoisonError::into_inner).take()
     }
 
-    pub(crate) fn set_live(&self, live: BTreeMap<NodeId, Said>) {
+    pub(crate) fn set_live(&self, live: BTreeMap<NodeId, PeerStatus>) {
         *self.heard.lock().unwrap_or_else(PoisonError::into_inner) = live;
     }
 
     /// The nodes that seem to live, this one included.
-    pub(crate) fn live(&self) -> BTreeMap<NodeId, Said> {
+    pub(crate) fn live(&self) -> BTreeMap<NodeId, PeerStatus> {
         self.heard.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// What was heard of a node.
-    pub(crate) fn said(&self, node: NodeId) -> Option<Said> {
+    pub(crate) fn said(&self, node: NodeId) -> Option<PeerStatus> {
         self.heard.lock().unwrap_or_else(PoisonError::into_inner).get(&node).cloned()
     }
 

@@ -8,7 +8,7 @@ use skein_protocol::plan::Plan;
 
 /// Slots that guests have or will have soon.
 #[derive(Default)]
-pub(crate) struct Guests {
+pub(crate) struct BorrowedBatches {
     slots: Mutex<Slots>,
     pub(crate) plans: Mutex<BTreeMap<Hash256, Arc<Plan>>>,
 }
@@ -20,7 +20,7 @@ pub(crate) struct Slots {
     pub(crate) reserved: u32,
 }
 
-impl Guests {
+impl BorrowedBatches {
     /// Slots that this node's own work cannot have.
     pub(crate) fn taken(&self) -> u32 {
         let slots = self.lock();

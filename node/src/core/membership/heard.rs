@@ -8,9 +8,9 @@ use skein_protocol::ids::NodeId;
 
 /// When nodes were heard last, monotonic.
 #[derive(Debug, Default)]
-pub(crate) struct Heard(Mutex<BTreeMap<NodeId, Duration>>);
+pub(crate) struct LastHeard(Mutex<BTreeMap<NodeId, Duration>>);
 
-impl Heard {
+impl LastHeard {
     pub(crate) fn note(&self, node: NodeId, now: Duration) {
         self.lock().insert(node, now);
     }

@@ -18,8 +18,8 @@ use super::Core;
 use crate::config::FleetConfig;
 use crate::ledger::Peers;
 use gossip::Gossip;
-use guests::Guests;
-use heard::Heard;
+use guests::BorrowedBatches;
+use heard::LastHeard;
 use history::History;
 use session::Session;
 
@@ -30,8 +30,8 @@ pub(crate) struct Fleet {
     pub(crate) peers: Arc<Peers>,
     pub(crate) session: Session,
     pub(crate) gossip: Gossip,
-    pub(crate) heard: Heard,
-    pub(crate) guests: Guests,
+    pub(crate) heard: LastHeard,
+    pub(crate) guests: BorrowedBatches,
     /// How busy the nodes were.
     pub(crate) history: History,
     /// What this node has and what it has room for, as its dispatcher said last.
@@ -56,8 +56,8 @@ impl Fleet {
             node,
             session: Session::new(alone, config.session_millis),
             gossip: Gossip::new(inbox),
-            heard: Heard::default(),
-            guests: Guests::default(),
+            heard: LastHeard::default(),
+            guests: BorrowedBatches::default(),
             history: History::default(),
             load: watch::Sender::new(load),
             leaving: AtomicBool::new(false),

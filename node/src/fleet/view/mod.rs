@@ -12,7 +12,7 @@ use skein_protocol::ledger::fold::Fold;
 use skein_protocol::ledger::{Member, Phase, State};
 
 use crate::core::Core;
-use crate::core::membership::gossip::Said;
+use crate::core::membership::gossip::PeerStatus;
 use crate::ledger::RaftView;
 
 /// A leader whose quorum was silent for longer than this has none.
@@ -54,7 +54,7 @@ pub(crate) fn view(core: &Core) -> FleetView {
     }
 }
 
-fn rows(core: &Core, state: &State, raft: &RaftView, live: &BTreeMap<NodeId, Said>) -> Vec<NodeRow> {
+fn rows(core: &Core, state: &State, raft: &RaftView, live: &BTreeMap<NodeId, PeerStatus>) -> Vec<NodeRow> {
     let mut work: BTreeMap<NodeId, (u32, u32)> = BTreeMap::new();
     for migration in state.migrations().values().filter(|one| !one.phase.is_end()) {
         let counts = work.entry(migration.owner).or_default();

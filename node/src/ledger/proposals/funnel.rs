@@ -48,7 +48,7 @@ struct Offer<F: Fold> {
 }
 
 /// Takes batches into the log, if this node leads.
-pub(crate) struct Funnel<F: Fold> {
+pub(crate) struct LogAppender<F: Fold> {
     /// Absent once the ledger is stopping. Bounded by the proposers: each has one batch under way.
     queue: Mutex<Option<mpsc::UnboundedSender<Offer<F>>>>,
     task: Mutex<Option<JoinHandle<()>>>,
@@ -56,7 +56,7 @@ pub(crate) struct Funnel<F: Fold> {
     hands_over: AtomicBool,
 }
 
-impl<F: Fold> Funnel<F> {
+impl<F: Fold> LogAppender<F> {
     /// Starts on the current runtime.
     pub(crate) fn start(raft: Raft<Types<F>>) -> Self {
         let (queue, queued) = mpsc::unbounded_channel();

@@ -16,7 +16,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::funnel::{Funnel, GROUP_BYTES, Missed};
+use super::funnel::{GROUP_BYTES, LogAppender, Missed};
 use super::gather::{Most, Weighed, gather};
 use crate::env::Env;
 use crate::host::Clock;
@@ -134,7 +134,7 @@ impl<F: Fold> Proposer<F> {
 pub(crate) struct Way<F: Fold> {
     pub(crate) node: u64,
     pub(crate) raft: Raft<Types<F>>,
-    pub(crate) funnel: Arc<Funnel<F>>,
+    pub(crate) funnel: Arc<LogAppender<F>>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) view: Arc<View<F>>,
 }

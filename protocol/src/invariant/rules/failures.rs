@@ -8,7 +8,7 @@ use super::transitions::short;
 use crate::data_plane::Class;
 use crate::ids::NodeId;
 use crate::invariant::step::AppliedChange;
-use crate::invariant::view::{BatchGlimpse, Glimpse};
+use crate::invariant::view::{BatchView, MigrationView};
 use crate::invariant::{Verdict, ensure};
 use crate::ledger::entry::{Entry, Request};
 use crate::ledger::members::Standing;
@@ -139,11 +139,11 @@ fn enough(class: Class, failures: u32, attempts: u32) -> Option<String> {
     }
 }
 
-fn deaths_grew(before: &Glimpse, after: &Glimpse) -> bool {
+fn deaths_grew(before: &MigrationView, after: &MigrationView) -> bool {
     after.batches().zip(before.batches()).any(|(one, other)| one.deaths.len() > other.deaths.len())
 }
 
-fn is_poison(batch: &BatchGlimpse) -> bool {
+fn is_poison(batch: &BatchView) -> bool {
     let nodes: BTreeSet<NodeId> = batch.deaths.iter().copied().collect();
     nodes.len() >= POISON_NODES || batch.deaths.len() >= POISON_DEATHS
 }

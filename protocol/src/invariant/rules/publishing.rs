@@ -118,7 +118,7 @@ pub(crate) fn batches_count_once(step: &AppliedChange<'_>) -> Verdict {
     Ok(())
 }
 
-fn shape(glimpse: &crate::invariant::Glimpse) -> Vec<usize> {
+fn shape(glimpse: &crate::invariant::MigrationView) -> Vec<usize> {
     glimpse.stages.iter().map(Vec::len).collect()
 }
 

@@ -125,7 +125,8 @@ pub(crate) fn ends_absorb(step: &AppliedChange<'_>) -> Verdict {
     ensure(after.intent == before.intent && after.plan == before.plan, || {
         format!("{} changed the plan or the intent of a run that had ended", short(step.entry))
     })?;
-    let done = |glimpse: &crate::invariant::Glimpse| glimpse.batches().map(|batch| batch.done).collect::<Vec<_>>();
+    let done =
+        |glimpse: &crate::invariant::MigrationView| glimpse.batches().map(|batch| batch.done).collect::<Vec<_>>();
     ensure(done(before) == done(after), || format!("{} changed batches of a run that had ended", short(step.entry)))
 }
 

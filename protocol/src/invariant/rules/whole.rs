@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::LINES_KEPT;
 use crate::ids::{Generation, MigrationId, NodeId, PolicyName};
-use crate::invariant::view::{Glimpse, Seen};
+use crate::invariant::view::{MigrationView, Seen};
 use crate::invariant::{Verdict, ensure};
 use crate::ledger::migration::Phase;
 use crate::ledger::state::State;
@@ -29,7 +29,7 @@ pub struct Whole<'a> {
     /// The state.
     pub state: &'a State,
     /// Each migration as the last entry that touched it left it.
-    pub known: &'a BTreeMap<MigrationId, Glimpse>,
+    pub known: &'a BTreeMap<MigrationId, MigrationView>,
     /// The greatest generation of each policy.
     pub generations: &'a BTreeMap<PolicyName, Generation>,
 }
@@ -59,13 +59,13 @@ pub(crate) fn submits_survive(whole: &Whole<'_>) -> Verdict {
 pub(crate) fn nothing_changes_by_itself(whole: &Whole<'_>) -> Verdict {
     for (id, migration) in whole.state.migrations().iter() {
         let known = whole.known.get(id).ok_or_else(|| format!("migration {id} came without an entry"))?;
-        let found = Glimpse::of(migration);
+        let found = MigrationView::of(migration);
         ensure(*known == found, || format!("migration {id} changed without an entry: {}", difference(known, &found)))?;
     }
     Ok(())
 }
 
-fn difference(known: &Glimpse, found: &Glimpse) -> String {
+fn difference(known: &MigrationView, found: &MigrationView) -> String {
     let (known, found) = (format!("{known:?}"), format!("{found:?}"));
     let at = known.bytes().zip(found.bytes()).take_while(|(one, other)| one == other).count();
     let about = |text: &str| {

@@ -8,7 +8,7 @@ mod wholes;
 mod worlds;
 
 use super::step::{AppliedChange, Fleet};
-use super::{ALL, Glimpse, Level, Seen};
+use super::{ALL, Level, MigrationView, Seen};
 use crate::hash::Hash256;
 use crate::ids::{BatchId, MigrationId, NodeId, PolicyName};
 use crate::ledger::entry::{Answer, BatchTotals, Entry};
@@ -22,8 +22,8 @@ pub(super) struct Scene {
     actor: String,
     at_millis: u64,
     id: MigrationId,
-    before: Option<Glimpse>,
-    after: Glimpse,
+    before: Option<MigrationView>,
+    after: MigrationView,
     told: Vec<HistoryItem>,
     fleet_before: Fleet,
     fleet: Fleet,
@@ -39,7 +39,7 @@ fn fleet(scenario: &Scenario) -> Fleet {
 impl Scene {
     /// Applies an entry, and looks at what it did to a migration.
     pub(super) fn of(scenario: &mut Scenario, id: MigrationId, entry: Entry) -> Self {
-        let (before, fleet_before) = (scenario.state.migration(id).map(Glimpse::of), fleet(scenario));
+        let (before, fleet_before) = (scenario.state.migration(id).map(MigrationView::of), fleet(scenario));
         let answer = scenario.apply(entry.clone());
         let migration = scenario.migration(id);
         let told = migration.history.iter().filter(|line| line.index == scenario.entries).cloned().collect();
@@ -50,7 +50,7 @@ impl Scene {
             at_millis: 1000 * scenario.entries,
             id,
             before,
-            after: Glimpse::of(migration),
+            after: MigrationView::of(migration),
             told,
             fleet_before,
             fleet: fleet(scenario),

@@ -359,7 +359,7 @@ fn a_result_that_is_taken_twice_or_changes_is_seen() {
         scene.after.stages[0][0].done = Some((Hash256::of(b"another"), totals(10, 2, 8)));
     });
     committed(&mut scenario, id).holds().breaks("batches-count-once", |scene| {
-        scene.after.stages[0].push(super::super::BatchGlimpse::default());
+        scene.after.stages[0].push(super::super::BatchView::default());
     });
 }
 

@@ -14,7 +14,7 @@ use skein_protocol::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
 use skein_protocol::evidence::{BatchEvidence, RuleCheck};
 
 use super::exact::distinct;
-use super::identity::Question;
+use super::identity::KeyColumns;
 use super::scratch::{self, ScratchWriter};
 use crate::batch::work::Work;
 use crate::failure::internal;
@@ -29,7 +29,7 @@ pub(crate) const MOST_PARTS: u32 = 1 << 12;
 
 /// Runs a resolving batch.
 pub(crate) fn resolve(work: &Work<'_>) -> Result<BatchResult, Failure> {
-    let question = Question::of(work.plan())?;
+    let question = KeyColumns::of(work.plan())?;
     let range = work.batch()?.range.ok_or_else(|| internal("resolving a range", "the batch has no range"))?;
     let of_range = |file: &&StagedFile| file.kind == StagedKind::Identities { range };
     let files: Vec<&StagedFile> = work.request.prior.iter().filter(of_range).collect();
@@ -61,7 +61,7 @@ pub(crate) fn resolve(work: &Work<'_>) -> Result<BatchResult, Failure> {
 /// The identities of a range, and what is asked about them.
 pub(crate) struct Range<'a> {
     pub(crate) work: &'a Work<'a>,
-    pub(crate) question: Question<'a>,
+    pub(crate) question: KeyColumns<'a>,
     files: Vec<&'a StagedFile>,
     schema: SchemaRef,
 }
@@ -210,7 +210,7 @@ impl Gathered {
     }
 
     /// Finds the duplicate rows.
-    fn judge(&self, question: &Question<'_>, sorted: &[u32], losing: &mut FoundDuplicates) -> Keys {
+    fn judge(&self, question: &KeyColumns<'_>, sorted: &[u32], losing: &mut FoundDuplicates) -> Keys {
         let mut winners = Vec::new();
         let mut before: Option<usize> = None;
         for at in sorted.iter().map(|at| *at as usize) {
@@ -261,7 +261,7 @@ impl Keys {
         self.duplicates += part.duplicates;
     }
 
-    fn check(&self, work: &Work<'_>, question: &Question<'_>) -> RuleCheck {
+    fn check(&self, work: &Work<'_>, question: &KeyColumns<'_>) -> RuleCheck {
         let rule = question.keyed.or(question.exact).and_then(|position| work.plan().rules.get(position));
         let holds = self.keys == self.winning_keys
             && self.keys == self.winners as u64

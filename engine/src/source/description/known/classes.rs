@@ -2,7 +2,7 @@
 //!
 //! In: names of classes. Out: what each makes of a table's files. Packages do not count: tools leave them out, and Hive has moved some.
 
-use super::keepers::Keeper;
+use super::keepers::ManagedFormat;
 
 /// How an input format finds records.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,7 +18,7 @@ pub(crate) enum Input {
     /// The folder's files are lists of the data files, which lie elsewhere. The SerDe says what is in those.
     Lists,
     /// Another format says which files count.
-    Kept(Keeper),
+    Kept(ManagedFormat),
     /// None of these, by its name.
     Other(String),
 }
@@ -49,7 +49,7 @@ pub(crate) fn short(class: &str) -> &str {
 
 /// What an input format is.
 pub(crate) fn input(class: &str) -> Input {
-    if let Some(keeper) = Keeper::of_class(class) {
+    if let Some(keeper) = ManagedFormat::of_class(class) {
         return Input::Kept(keeper);
     }
     match short(class) {

@@ -1,7 +1,7 @@
 //! What keeps a table's rows where files in folders are not all there is: Delta Lake, Hudi, Iceberg, Paimon, Hive's transactions, other
 //! systems. Each says by lists of its own which files count. Whoever reads all of them shows deleted rows, and old versions of others.
 //!
-//! In: properties, classes, names in a folder. Out: [`Keeper`], and the refusal with what to do instead.
+//! In: properties, classes, names in a folder. Out: [`ManagedFormat`], and the refusal with what to do instead.
 
 use skein_protocol::problem::Code;
 
@@ -12,7 +12,7 @@ use crate::source::findings::{Findings, unsupported};
 
 /// What decides which files of a table count.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Keeper {
+pub(crate) enum ManagedFormat {
     /// Delta Lake.
     Delta,
     /// Apache Hudi.
@@ -32,17 +32,17 @@ pub(crate) enum Keeper {
 /// Properties whose value names a format.
 const NAMES_OF_FORMATS: [&str; 2] = ["table_type", "spark.sql.sources.provider"];
 /// Properties that one format alone writes.
-const MARKS: [(&str, Keeper); 7] = [
-    ("metadata_location", Keeper::Iceberg),
-    ("delta.minReaderVersion", Keeper::Delta),
-    ("delta.lastUpdateVersion", Keeper::Delta),
-    ("delta.lastCommitTimestamp", Keeper::Delta),
-    ("last_commit_time_sync", Keeper::Hudi),
-    ("last_commit_completion_time_sync", Keeper::Hudi),
-    ("hoodie.table.name", Keeper::Hudi),
+const MARKS: [(&str, ManagedFormat); 7] = [
+    ("metadata_location", ManagedFormat::Iceberg),
+    ("delta.minReaderVersion", ManagedFormat::Delta),
+    ("delta.lastUpdateVersion", ManagedFormat::Delta),
+    ("delta.lastCommitTimestamp", ManagedFormat::Delta),
+    ("last_commit_time_sync", ManagedFormat::Hudi),
+    ("last_commit_completion_time_sync", ManagedFormat::Hudi),
+    ("hoodie.table.name", ManagedFormat::Hudi),
 ];
 
-impl Keeper {
+impl ManagedFormat {
     /// Who keeps a described table's rows, and what says so.
     pub(crate) fn of_table(table: &TableDescription) -> Option<(Self, String)> {
         let classes = [&table.input_format, &table.serde];
@@ -208,34 +208,34 @@ impl Keeper {
 mod tests {
     use super::*;
 
-    fn by_property(name: &str, value: &str) -> Option<Keeper> {
-        Keeper::of_properties(&[(name.to_owned(), value.to_owned())].into()).map(|(keeper, _)| keeper)
+    fn by_property(name: &str, value: &str) -> Option<ManagedFormat> {
+        ManagedFormat::of_properties(&[(name.to_owned(), value.to_owned())].into()).map(|(keeper, _)| keeper)
     }
 
-    fn by_names(names: &[&str], metadata: &[&str]) -> Option<Keeper> {
+    fn by_names(names: &[&str], metadata: &[&str]) -> Option<ManagedFormat> {
         let within = |_: &str| metadata.iter().map(|name| (*name).to_owned()).collect();
-        Keeper::of_names(names.iter().copied(), within).map(|(keeper, _)| keeper)
+        ManagedFormat::of_names(names.iter().copied(), within).map(|(keeper, _)| keeper)
     }
 
     #[test]
     fn properties_tell_who_keeps_a_tables_rows() {
         for (name, value, keeper) in [
-            ("transactional", "TRUE", Keeper::Transactions),
-            ("TRANSACTIONAL", "true", Keeper::Transactions),
-            ("transactional_properties", "insert_only", Keeper::InsertOnly),
-            ("table_type", "iceberg", Keeper::Iceberg),
-            ("table_type", "PAIMON", Keeper::Paimon),
-            ("spark.sql.sources.provider", "DELTA", Keeper::Delta),
-            ("spark.sql.sources.provider", "hudi", Keeper::Hudi),
-            ("storage_handler", "org.apache.iceberg.mr.hive.HiveIcebergStorageHandler", Keeper::Iceberg),
-            ("storage_handler", "org.apache.paimon.hive.PaimonStorageHandler", Keeper::Paimon),
-            ("storage_handler", "io.delta.hive.DeltaStorageHandler", Keeper::Delta),
+            ("transactional", "TRUE", ManagedFormat::Transactions),
+            ("TRANSACTIONAL", "true", ManagedFormat::Transactions),
+            ("transactional_properties", "insert_only", ManagedFormat::InsertOnly),
+            ("table_type", "iceberg", ManagedFormat::Iceberg),
+            ("table_type", "PAIMON", ManagedFormat::Paimon),
+            ("spark.sql.sources.provider", "DELTA", ManagedFormat::Delta),
+            ("spark.sql.sources.provider", "hudi", ManagedFormat::Hudi),
+            ("storage_handler", "org.apache.iceberg.mr.hive.HiveIcebergStorageHandler", ManagedFormat::Iceberg),
+            ("storage_handler", "org.apache.paimon.hive.PaimonStorageHandler", ManagedFormat::Paimon),
+            ("storage_handler", "io.delta.hive.DeltaStorageHandler", ManagedFormat::Delta),
             (
                 "storage_handler",
                 "org.apache.hive.storage.jdbc.JdbcStorageHandler",
-                Keeper::Other("JdbcStorageHandler".into()),
+                ManagedFormat::Other("JdbcStorageHandler".into()),
             ),
-            ("last_commit_time_sync", "20240101000000", Keeper::Hudi),
+            ("last_commit_time_sync", "20240101000000", ManagedFormat::Hudi),
         ] {
             assert_eq!(by_property(name, value), Some(keeper), "{name}={value}");
         }
@@ -253,16 +253,16 @@ mod tests {
 
     #[test]
     fn folders_tell_who_keeps_a_tables_rows() {
-        assert_eq!(by_names(&["_delta_log", "part-0.parquet"], &[]), Some(Keeper::Delta));
-        assert_eq!(by_names(&[".hoodie", "day=1"], &[]), Some(Keeper::Hudi));
-        assert_eq!(by_names(&[".hoodie_partition_metadata", "f.parquet"], &[]), Some(Keeper::Hudi));
-        assert_eq!(by_names(&["data", "metadata"], &["v1.metadata.json"]), Some(Keeper::Iceberg));
-        assert_eq!(by_names(&["metadata"], &["00000-x.gz.metadata.json"]), Some(Keeper::Iceberg));
-        assert_eq!(by_names(&["bucket-0", "manifest", "schema", "snapshot"], &[]), Some(Keeper::Paimon));
+        assert_eq!(by_names(&["_delta_log", "part-0.parquet"], &[]), Some(ManagedFormat::Delta));
+        assert_eq!(by_names(&[".hoodie", "day=1"], &[]), Some(ManagedFormat::Hudi));
+        assert_eq!(by_names(&[".hoodie_partition_metadata", "f.parquet"], &[]), Some(ManagedFormat::Hudi));
+        assert_eq!(by_names(&["data", "metadata"], &["v1.metadata.json"]), Some(ManagedFormat::Iceberg));
+        assert_eq!(by_names(&["metadata"], &["00000-x.gz.metadata.json"]), Some(ManagedFormat::Iceberg));
+        assert_eq!(by_names(&["bucket-0", "manifest", "schema", "snapshot"], &[]), Some(ManagedFormat::Paimon));
         assert_eq!(by_names(&["metadata", "snapshot", "part-0"], &["notes.txt"]), None);
         for (name, kept) in [("base_5", true), ("delta_0000001_0000001_0000", true), ("delete_delta_1_1", true)] {
-            assert_eq!(Keeper::of_folder(name).is_some(), kept, "{name}");
+            assert_eq!(ManagedFormat::of_folder(name).is_some(), kept, "{name}");
         }
-        assert_eq!(Keeper::of_folder("base_x").or(Keeper::of_folder("delta_")), None);
+        assert_eq!(ManagedFormat::of_folder("base_x").or(ManagedFormat::of_folder("delta_")), None);
     }
 }

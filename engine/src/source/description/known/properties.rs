@@ -10,7 +10,7 @@
 use skein_protocol::problem::{Code, Problem};
 
 use crate::source::description::properties::Properties;
-use crate::source::formats::kind::{Format, SelfTold};
+use crate::source::formats::kind::{Format, SelfDescribing};
 
 /// What becomes of a property.
 #[derive(Debug, Clone, Copy)]
@@ -237,9 +237,9 @@ pub(crate) fn unknown(format: &Format, properties: &Properties) -> Option<String
         Format::Text => &[&FILES, &LINES, &DELIMITED],
         Format::OpenCsv => &[&FILES, &LINES, &OPEN_CSV],
         Format::JsonLines => &[&FILES, &LINES, &JSON],
-        Format::SelfTold(SelfTold::Parquet) => &[&FILES, &ROWS, &PARQUET],
-        Format::SelfTold(SelfTold::Orc) => &[&FILES, &ROWS, &ORC],
-        Format::SelfTold(SelfTold::Avro) => &[&FILES, &ROWS, &AVRO],
+        Format::SelfDescribing(SelfDescribing::Parquet) => &[&FILES, &ROWS, &PARQUET],
+        Format::SelfDescribing(SelfDescribing::Orc) => &[&FILES, &ROWS, &ORC],
+        Format::SelfDescribing(SelfDescribing::Avro) => &[&FILES, &ROWS, &AVRO],
         // It is refused altogether.
         Format::Other(_) => &[],
     };
@@ -286,9 +286,9 @@ mod tests {
         Format::Text,
         Format::OpenCsv,
         Format::JsonLines,
-        Format::SelfTold(SelfTold::Parquet),
-        Format::SelfTold(SelfTold::Orc),
-        Format::SelfTold(SelfTold::Avro),
+        Format::SelfDescribing(SelfDescribing::Parquet),
+        Format::SelfDescribing(SelfDescribing::Orc),
+        Format::SelfDescribing(SelfDescribing::Avro),
     ];
 
     fn with(name: &str, value: &str) -> Properties {
@@ -368,19 +368,22 @@ mod tests {
             (Format::OpenCsv, "skip.blank.lines", "true"),
             (Format::JsonLines, "text.ignore.extra.fields", "false"),
             (Format::JsonLines, "json.path", "$.a"),
-            (Format::SelfTold(SelfTold::Parquet), "parquet.mr.int96.write.zone", "CET"),
-            (Format::SelfTold(SelfTold::Parquet), "hive.parquet.timestamp.skip.conversion", "false"),
-            (Format::SelfTold(SelfTold::Parquet), "skip.header.line.count", "1"),
-            (Format::SelfTold(SelfTold::Orc), "orc.mask", "nullify,ssn"),
-            (Format::SelfTold(SelfTold::Avro), "avro.schema.retriever", "com.acme.Schemas"),
-            (Format::SelfTold(SelfTold::Orc), "mapreduce.input.pathFilter.class", "com.acme.Newest"),
+            (Format::SelfDescribing(SelfDescribing::Parquet), "parquet.mr.int96.write.zone", "CET"),
+            (Format::SelfDescribing(SelfDescribing::Parquet), "hive.parquet.timestamp.skip.conversion", "false"),
+            (Format::SelfDescribing(SelfDescribing::Parquet), "skip.header.line.count", "1"),
+            (Format::SelfDescribing(SelfDescribing::Orc), "orc.mask", "nullify,ssn"),
+            (Format::SelfDescribing(SelfDescribing::Avro), "avro.schema.retriever", "com.acme.Schemas"),
+            (Format::SelfDescribing(SelfDescribing::Orc), "mapreduce.input.pathFilter.class", "com.acme.Newest"),
         ];
         for (format, name, value) in refused {
             assert_eq!(unknown(&format, &with(name, value)), Some(format!("{name}={value:?}")), "{format:?}");
         }
         assert_eq!(unknown(&Format::Text, &with("serialization.escape.crlf", "FALSE")), None);
-        assert_eq!(unknown(&Format::SelfTold(SelfTold::Parquet), &with("serialization.trim", "x")), None);
-        assert_eq!(unknown(&Format::SelfTold(SelfTold::Avro), &with("skip.header.line.count", "0")), None);
-        assert_eq!(unknown(&Format::SelfTold(SelfTold::Parquet), &with("avro.schema.url", "s3://b/s.avsc")), None);
+        assert_eq!(unknown(&Format::SelfDescribing(SelfDescribing::Parquet), &with("serialization.trim", "x")), None);
+        assert_eq!(unknown(&Format::SelfDescribing(SelfDescribing::Avro), &with("skip.header.line.count", "0")), None);
+        assert_eq!(
+            unknown(&Format::SelfDescribing(SelfDescribing::Parquet), &with("avro.schema.url", "s3://b/s.avsc")),
+            None
+        );
     }
 }

@@ -15,7 +15,7 @@ use skein_protocol::ids::TableName;
 use skein_protocol::inspection::{Documentation, HIVE_NULL_PARTITION, SourceFormat};
 use skein_protocol::problem::Code;
 
-use super::known::keepers::Keeper;
+use super::known::keepers::ManagedFormat;
 use super::known::{self, classes};
 use super::own_format::{self, OwnFormat};
 use super::properties::{Properties, merged};
@@ -124,7 +124,7 @@ impl MetastoreTables {
         let mut partitions = Vec::new();
         let classes = [&table.storage.input_format, &table.storage.serde].map(Option::as_deref);
         // Such a table is refused, however many partitions it has.
-        let kept = Keeper::of(&merged(&table.properties, &table.storage.serde_properties), classes).is_some();
+        let kept = ManagedFormat::of(&merged(&table.properties, &table.storage.serde_properties), classes).is_some();
         if !table.partition_columns.is_empty() && !kept {
             let mut own = Own::of(&table.storage, &table.properties, self.config.hive_version);
             session.partitions(dataset, |partition| partitions.push(own.place(partition)))?;

@@ -8,7 +8,7 @@ use skein_protocol::ids::TableName;
 use skein_protocol::types::DataType;
 
 use super::{Hint, Sample};
-use crate::progress::Telling;
+use crate::progress::ReadProgress;
 use crate::source::description::{DescribedColumn, Description, TableDescription, declared_format};
 use crate::source::formats::kind::Format;
 use crate::source::formats::tail::Tail;
@@ -72,7 +72,7 @@ fn names_in_order(table: &TableDescription, description_folder: &Path, roots: &R
     if table.columns.ordered {
         return vec![table.columns.columns.iter().map(|column| column.name.clone()).collect()];
     }
-    let Some(Format::SelfTold(format)) = declared_format::described(table) else { return Vec::new() };
+    let Some(Format::SelfDescribing(format)) = declared_format::described(table) else { return Vec::new() };
     let located = table
         .location
         .as_deref()
@@ -87,7 +87,7 @@ fn names_in_order(table: &TableDescription, description_folder: &Path, roots: &R
             .collect();
     let paths: Vec<&Path> = files.iter().map(PathBuf::as_path).collect();
     let names = |tail: Tail| tail.schema.fields.iter().map(|field| field.name().clone()).collect();
-    tails(roots.places(), format, &paths, &Telling::default()).into_iter().flatten().map(names).collect()
+    tails(roots.places(), format, &paths, &ReadProgress::default()).into_iter().flatten().map(names).collect()
 }
 
 /// The types that tables of the same database give to columns of these names, each set of types once.

@@ -15,7 +15,7 @@ use skein_protocol::types::DataType;
 
 use crate::source::description::DescribedColumn;
 use crate::source::findings::Findings;
-use crate::source::formats::kind::SelfTold;
+use crate::source::formats::kind::SelfDescribing;
 use crate::source::formats::tail::Tail;
 use crate::source::schema::adapter::{Adapter, RowsContext, found};
 use crate::source::schema::file_schema::{FileSchema, plain_name, type_in_file};
@@ -116,7 +116,7 @@ fn alike(tails: &[Tail]) -> Vec<Alike<'_>> {
 
 /// Holds described columns against what the files tell, whose columns have the table's names already ([`FileSchema::as_found`]).
 pub(crate) fn check(
-    format: SelfTold,
+    format: SelfDescribing,
     columns: &[(String, DataType)],
     partition_keys: &[String],
     tails: &[Tail],
@@ -196,7 +196,7 @@ pub(crate) fn other_decimals(name: &str, first: &str) -> String {
 
 /// Columns of files, where nothing describes them; partition columns come from the folders.
 pub(crate) fn from_tails(
-    format: SelfTold,
+    format: SelfDescribing,
     partition_keys: &[String],
     tails: &[Tail],
     paths: &[&str],
@@ -325,17 +325,17 @@ impl Differences {
         }
     }
 
-    fn note(self, format: SelfTold, all: usize, findings: &mut Findings) {
+    fn note(self, format: SelfDescribing, all: usize, findings: &mut Findings) {
         for (name, seen) in &self.missing {
             let files = format!("{} of {all} files", seen.files);
             let other = self.extra.keys().find(|extra| *extra != name && extra.to_lowercase() == name.to_lowercase());
             match (other, format) {
-                (Some(other), SelfTold::Orc) => findings.note(format!(
+                (Some(other), SelfDescribing::Orc) => findings.note(format!(
                     "Column {name:?} is null, as Hive shows it: {files} call it {other:?}, and Hive tells the case of names in ORC apart. \
                      Set orc.schema.evolution.case.sensitive=false on the table if its values are wanted ({:?}).",
                     seen.first
                 )),
-                (Some(other), SelfTold::Avro) => findings.note(format!(
+                (Some(other), SelfDescribing::Avro) => findings.note(format!(
                     "Column {name:?} is null, as Hive shows it: {files} call it {other:?}, and Hive tells the case of names in Avro apart. \
                      Give the table the files' schema as avro.schema.literal if its values are wanted ({:?}).",
                     seen.first

@@ -30,7 +30,7 @@ fn against(columns: &str, files: &[&str]) -> (Vec<Problem>, Vec<String>) {
     let paths: Vec<&str> = paths.iter().map(String::as_str).collect();
     let mut findings = Findings::new(&TableName::new("d", "t"));
     let keys = ["dt".to_owned()];
-    check(SelfTold::Parquet, &described(columns), &keys, &footers, &paths, Reading::default(), &mut findings);
+    check(SelfDescribing::Parquet, &described(columns), &keys, &footers, &paths, Reading::default(), &mut findings);
     findings.finish()
 }
 
@@ -39,7 +39,7 @@ fn learnt(files: &[&str]) -> (Vec<(String, DataType)>, Vec<Problem>) {
     let paths = ["f0", "f1", "f2"];
     let mut findings = Findings::new(&TableName::new("d", "t"));
     let (keys, paths) = (["dt".to_owned()], &paths[..files.len()]);
-    let columns = from_tails(SelfTold::Parquet, &keys, &footers, paths, Reading::default(), &mut findings);
+    let columns = from_tails(SelfDescribing::Parquet, &keys, &footers, paths, Reading::default(), &mut findings);
     (columns, findings.finish().0)
 }
 
@@ -124,7 +124,7 @@ fn what_is_assumed_of_writers_is_said_and_a_zone_that_nobody_named_first() {
         let reading = Reading { writer_zone: zone.as_ref(), ..Reading::default() };
         let mut findings = Findings::new(&TableName::new("d", "t"));
         findings.note("something else");
-        check(SelfTold::Parquet, &described("ts timestamp|dd date"), &[], &[old], &["f"], reading, &mut findings);
+        check(SelfDescribing::Parquet, &described("ts timestamp|dd date"), &[], &[old], &["f"], reading, &mut findings);
         findings.finish().1
     };
     let hive = "parquet-mr version 1.6";

@@ -9,7 +9,7 @@ use skein_protocol::types::DataType;
 
 use super::Alike;
 use crate::source::findings::Findings;
-use crate::source::formats::kind::SelfTold;
+use crate::source::formats::kind::SelfDescribing;
 use crate::source::schema::calendar::WriterZone;
 use crate::source::schema::reading::Reading;
 
@@ -43,7 +43,7 @@ impl Column<'_> {
 
 /// What has to be assumed of the files' writers.
 pub(crate) fn note(
-    format: SelfTold,
+    format: SelfDescribing,
     groups: &[Alike<'_>],
     columns: &[(String, DataType)],
     reading: Reading<'_>,
@@ -53,8 +53,8 @@ pub(crate) fn note(
     let all: Vec<Column<'_>> = groups.iter().flat_map(of_group).collect();
     zones(format, &all, reading, findings);
     let in_nanos = |column: &Column<'_>| match format {
-        SelfTold::Parquet if column.int96 => true,
-        SelfTold::Orc => column.holds(&is_time),
+        SelfDescribing::Parquet if column.int96 => true,
+        SelfDescribing::Orc => column.holds(&is_time),
         _ => column.holds(&|leaf| matches!(leaf, ArrowType::Timestamp(TimeUnit::Nanosecond, _))),
     };
     if let Some(names) = named(&all, in_nanos) {
@@ -80,11 +80,11 @@ fn named(all: &[Column<'_>], wanted: impl Fn(&Column<'_>) -> bool) -> Option<Str
 }
 
 /// Whose wall clock times mean that files keep in UTC.
-fn zones(format: SelfTold, all: &[Column<'_>], reading: Reading<'_>, findings: &mut Findings) {
+fn zones(format: SelfDescribing, all: &[Column<'_>], reading: Reading<'_>, findings: &mut Findings) {
     let is_unsaid = |column: &Column<'_>| match &column.group.tail.calendar.zone {
         WriterZone::Said(..) => false,
         // ORC's first writers counted from a moment of their own zone, and did not note it.
-        WriterZone::Unsaid if format == SelfTold::Orc => column.holds(&is_time),
+        WriterZone::Unsaid if format == SelfDescribing::Orc => column.holds(&is_time),
         WriterZone::Unsaid | WriterZone::Kept => column.is_turned(),
     };
     if let Some(names) = named(all, is_unsaid) {

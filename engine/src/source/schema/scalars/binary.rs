@@ -15,7 +15,7 @@ pub(crate) fn binary(text: &[u8], version: HiveVersion) -> Cow<'_, [u8]> {
 
 /// Base64 as Hive's versions before 4 take it: both alphabets, white space skipped, padding optional.
 fn lenient(text: &[u8]) -> Option<Vec<u8>> {
-    let mut sixes = Sixes::with_room(text.len());
+    let mut sixes = Base64Bits::with_room(text.len());
     let mut ended = false;
     for byte in text {
         let six = match byte {
@@ -45,7 +45,7 @@ fn strict(text: &[u8]) -> Option<Vec<u8>> {
         3 => matches!(padding, 0 | 1),
         _ => false,
     };
-    let mut sixes = Sixes::with_room(plain.len());
+    let mut sixes = Base64Bits::with_room(plain.len());
     for byte in plain {
         sixes.push(six(*byte)?);
     }
@@ -64,13 +64,13 @@ fn six(byte: u8) -> Option<u8> {
 }
 
 /// Groups of six bits that become bytes.
-struct Sixes {
+struct Base64Bits {
     bytes: Vec<u8>,
     bits: u32,
     held: u32,
 }
 
-impl Sixes {
+impl Base64Bits {
     fn with_room(letters: usize) -> Self {
         Self { bytes: Vec::with_capacity(letters / 4 * 3 + 2), bits: 0, held: 0 }
     }

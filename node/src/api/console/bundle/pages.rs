@@ -17,7 +17,7 @@ use skein_protocol::shown;
 use crate::api::Api;
 use crate::api::console::pages::reports;
 use crate::api::console::parts::highlight;
-use crate::api::console::parts::page::{Oops, badge, explained, facts, time};
+use crate::api::console::parts::page::{ErrorPage, badge, explained, facts, time};
 use crate::api::console::{Visitor, assets, bundle};
 
 /// The stylesheet that filed pages load.
@@ -141,14 +141,15 @@ pub(crate) async fn of_migration(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
-) -> Result<Response, Oops> {
-    bundle::migration(&api.core, &visitor.caller.rights, &name).map_err(|error| Oops::new(&visitor, error))
+) -> Result<Response, ErrorPage> {
+    bundle::migration(&api.core, &visitor.caller.rights, &name).map_err(|error| ErrorPage::new(&visitor, error))
 }
 
 pub(crate) async fn of_policy(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
-) -> Result<Response, Oops> {
-    bundle::policy(&api.core, &visitor.caller.rights, &PolicyName(name)).map_err(|error| Oops::new(&visitor, error))
+) -> Result<Response, ErrorPage> {
+    bundle::policy(&api.core, &visitor.caller.rights, &PolicyName(name))
+        .map_err(|error| ErrorPage::new(&visitor, error))
 }

@@ -16,7 +16,7 @@ use super::migration::Subject;
 use crate::api::Api;
 use crate::api::console::parts::confirm::{CONFIRMED, Question};
 use crate::api::console::parts::form::{Fields, invalid};
-use crate::api::console::parts::page::{Oops, explained, inside};
+use crate::api::console::parts::page::{ErrorPage, explained, inside};
 use crate::api::console::session::check_form;
 use crate::api::console::{Page, Visitor, check};
 use crate::api::error::ApiError;
@@ -68,7 +68,7 @@ impl Asked {
 }
 
 pub(crate) async fn act(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>, body: Bytes) -> Page {
-    let oops = |error: ApiError| Oops::new(&visitor, error);
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
     let asked = Asked::read(&fields).map_err(oops)?;
     check_form(&visitor, &asked.csrf)?;

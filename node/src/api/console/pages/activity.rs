@@ -10,7 +10,7 @@ use skein_protocol::shown;
 
 use crate::api::Api;
 use crate::api::console::live::{About, live};
-use crate::api::console::parts::page::{Oops, badge, encoded, inside, time};
+use crate::api::console::parts::page::{ErrorPage, badge, encoded, inside, time};
 use crate::api::console::{Page, Visitor};
 use crate::api::handlers::events;
 use crate::api::request::extract::Params;
@@ -69,7 +69,7 @@ pub(crate) async fn show(
     Extension(visitor): Extension<Visitor>,
     Params(filter): Params<EventFilter>,
 ) -> Page {
-    let oops = |error| Oops::new(&visitor, error);
+    let oops = |error| ErrorPage::new(&visitor, error);
     // A form sends its empty fields, too.
     let filter = EventFilter {
         limit: Some(filter.limit.unwrap_or(ON_A_PAGE)),

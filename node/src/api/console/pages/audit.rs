@@ -13,7 +13,7 @@ use skein_protocol::audit::{Action, Head, Record};
 use skein_protocol::shown;
 
 use crate::api::Api;
-use crate::api::console::parts::page::{Oops, encoded, inside, time};
+use crate::api::console::parts::page::{ErrorPage, encoded, inside, time};
 use crate::api::console::{Page, Visitor};
 use crate::api::handlers::audit::{self, Wanted};
 use crate::api::request::extract::Params;
@@ -29,7 +29,7 @@ pub(crate) async fn list(
     Params(filter): Params<AuditFilter>,
 ) -> Page {
     let filter = AuditFilter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
-    let oops = |error| Oops::new(&visitor, error);
+    let oops = |error| ErrorPage::new(&visitor, error);
     let wanted = Wanted::new(filter.clone()).map_err(oops)?;
     let page = audit::page(&api.core, &visitor.caller.rights, &wanted).await.map_err(oops)?;
     let head = api.core.ledger.read(|state| state.audit().head());
@@ -42,9 +42,9 @@ pub(crate) async fn export(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Params(filter): Params<AuditFilter>,
-) -> Result<Response, Oops> {
+) -> Result<Response, ErrorPage> {
     let lines = audit::lines(&api, visitor.caller.rights.clone(), filter);
-    let mut response = lines.map_err(|error| Oops::new(&visitor, error))?;
+    let mut response = lines.map_err(|error| ErrorPage::new(&visitor, error))?;
     let file = HeaderValue::from_static("attachment; filename=\"audit.jsonl\"");
     response.headers_mut().insert(CONTENT_DISPOSITION, file);
     Ok(response)

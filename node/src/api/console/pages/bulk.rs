@@ -19,7 +19,7 @@ use skein_protocol::shown;
 
 use crate::api::Api;
 use crate::api::console::parts::form::{Fields, invalid, return_key_sends_nothing};
-use crate::api::console::parts::page::{Oops, badge, code, encoded, inside};
+use crate::api::console::parts::page::{ErrorPage, badge, code, encoded, inside};
 use crate::api::console::session::check_form;
 use crate::api::console::{Page, Visitor};
 use crate::api::error::ApiError;
@@ -99,7 +99,7 @@ fn action(fields: &Fields) -> Result<BulkAction, ApiError> {
 
 /// The page that says what would be done.
 pub(crate) async fn preview(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>, body: Bytes) -> Page {
-    let oops = |error: ApiError| Oops::new(&visitor, error);
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
     fields.only(&["csrf", "query", "which", "chosen", "action"]).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
@@ -201,7 +201,7 @@ fn left_alone(refused: &[Refusals]) -> Markup {
 
 /// Does what the page said.
 pub(crate) async fn confirm(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>, body: Bytes) -> Page {
-    let oops = |error: ApiError| Oops::new(&visitor, error);
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
     fields.only(&["csrf", "query", "action", "seen", "reason"]).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;

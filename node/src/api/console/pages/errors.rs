@@ -10,7 +10,7 @@ use pulldown_cmark::{Event, HeadingLevel, Parser, Tag, TagEnd};
 use skein_protocol::problem::Code;
 
 use crate::api::Api;
-use crate::api::console::parts::page::{self, Oops, inside, outside};
+use crate::api::console::parts::page::{self, ErrorPage, inside, outside};
 use crate::api::console::{Page, session};
 use crate::api::error::ApiError;
 
@@ -32,8 +32,8 @@ pub(crate) async fn show(State(api): State<Arc<Api>>, Path(name): Path<String>, 
     let Some(code) = Code::ALL.iter().copied().find(|code| code.as_str().eq_ignore_ascii_case(&name)) else {
         let error = ApiError::not_found(format!("the code {name}"), "look at the list of codes");
         return Err(match session::visitor(&api, &headers) {
-            Some(visitor) => Oops::new(&visitor, error),
-            None => Oops::outside(error),
+            Some(visitor) => ErrorPage::new(&visitor, error),
+            None => ErrorPage::outside(error),
         });
     };
     let content = html! {

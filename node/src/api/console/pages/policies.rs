@@ -13,7 +13,7 @@ use skein_protocol::shown;
 
 use crate::api::Api;
 use crate::api::console::live::{About, live};
-use crate::api::console::parts::page::{Oops, badge, encoded, facts, inside, time};
+use crate::api::console::parts::page::{ErrorPage, badge, encoded, facts, inside, time};
 use crate::api::console::parts::{chart, highlight};
 use crate::api::console::{Page, Visitor};
 use crate::api::handlers::policies;
@@ -31,7 +31,7 @@ pub(crate) async fn list(
 ) -> Page {
     let filter = PolicyFilter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
     let rows = policies::page(&api.core, &visitor.caller.rights, filter.clone());
-    let rows = rows.map_err(|error| Oops::new(&visitor, error))?;
+    let rows = rows.map_err(|error| ErrorPage::new(&visitor, error))?;
     let content = html! {
         form.filter method="get" action=(AT) role="search" {
             div { label for="text" { "Policy or team" } input #text name="text" type="search" value=[filter.text.as_deref()]; }
@@ -113,7 +113,7 @@ pub(crate) async fn show(
     Path(name): Path<String>,
 ) -> Page {
     let detail = policies::detail(&api.core, &visitor.caller.rights, &PolicyName(name));
-    let PolicyDetail { row, generations, document } = detail.map_err(|error| Oops::new(&visitor, error))?;
+    let PolicyDetail { row, generations, document } = detail.map_err(|error| ErrorPage::new(&visitor, error))?;
     // What has no YAML form is shown as it is.
     let document = serde_yaml_ng::to_string(&document).unwrap_or_else(|_| document.to_string());
     let content = html! {

@@ -18,7 +18,7 @@ use super::bulk::words;
 use crate::api::Api;
 use crate::api::console::parts::confirm::{CONFIRMED, Question};
 use crate::api::console::parts::form::{Fields, invalid, return_key_sends_nothing};
-use crate::api::console::parts::page::{Oops, code, encoded, explained, inside, time};
+use crate::api::console::parts::page::{ErrorPage, code, encoded, explained, inside, time};
 use crate::api::console::session::check_form;
 use crate::api::console::{Page, Visitor, check, place};
 use crate::api::error::ApiError;
@@ -62,7 +62,7 @@ pub(crate) async fn list(
         });
         Ok((number, count, shown.collect::<Vec<_>>()))
     });
-    let (causes, count, with_rows) = found.map_err(|error: ApiError| Oops::new(&visitor, error))?;
+    let (causes, count, with_rows) = found.map_err(|error: ApiError| ErrorPage::new(&visitor, error))?;
     let content = html! {
         (search(&filter))
         p role="status" {
@@ -202,7 +202,7 @@ fn address(filter: &QuarantineFilter, cause: &str, cursor: Option<&str>) -> Stri
 }
 
 pub(crate) async fn act(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>, body: Bytes) -> Page {
-    let oops = |error: ApiError| Oops::new(&visitor, error);
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
     let (request, name, all) = match fields.one("verb") {

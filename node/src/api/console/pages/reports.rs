@@ -15,7 +15,7 @@ use skein_protocol::shown;
 
 use crate::api::Api;
 use crate::api::console::parts::chart::{self, Axes, Part};
-use crate::api::console::parts::page::{Oops, badge, code, encoded, inside, time};
+use crate::api::console::parts::page::{ErrorPage, badge, code, encoded, inside, time};
 use crate::api::console::{Page, Visitor};
 use crate::api::handlers::reports;
 use crate::api::request::extract::Params;
@@ -32,7 +32,7 @@ pub(crate) async fn show(
     Params(query): Params<ReportQuery>,
 ) -> Page {
     let rights = &visitor.caller.rights;
-    let summary = reports::of(&api.core, rights, &query).await.map_err(|error| Oops::new(&visitor, error))?;
+    let summary = reports::of(&api.core, rights, &query).await.map_err(|error| ErrorPage::new(&visitor, error))?;
     let content = html! {
         (form(&query, &names(&api, rights)))
         p.screen-only {
@@ -51,8 +51,8 @@ pub(crate) async fn json(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Params(query): Params<ReportQuery>,
-) -> Result<Response, Oops> {
-    let oops = |error| Oops::new(&visitor, error);
+) -> Result<Response, ErrorPage> {
+    let oops = |error| ErrorPage::new(&visitor, error);
     let summary = reports::of(&api.core, &visitor.caller.rights, &query).await.map_err(oops)?;
     let headers =
         [(CONTENT_TYPE, "application/json"), (CONTENT_DISPOSITION, "attachment; filename=\"skein-report.json\"")];
@@ -63,8 +63,8 @@ pub(crate) async fn csv(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Params(query): Params<ReportQuery>,
-) -> Result<Response, Oops> {
-    let oops = |error| Oops::new(&visitor, error);
+) -> Result<Response, ErrorPage> {
+    let oops = |error| ErrorPage::new(&visitor, error);
     let query = ReportQuery { details: Some(false), ..query };
     let summary = reports::of(&api.core, &visitor.caller.rights, &query).await.map_err(oops)?;
     let headers =

@@ -93,9 +93,9 @@ fn frame(title: &str, body: Markup) -> Markup {
 
 /// A refused or failed request, as a page.
 #[derive(Debug)]
-pub(crate) struct Oops(Box<(ApiError, Option<Visitor>)>);
+pub(crate) struct ErrorPage(Box<(ApiError, Option<Visitor>)>);
 
-impl Oops {
+impl ErrorPage {
     pub(crate) fn new(visitor: &Visitor, error: ApiError) -> Self {
         Self(Box::new((error, Some(visitor.clone()))))
     }
@@ -106,7 +106,7 @@ impl Oops {
     }
 }
 
-impl IntoResponse for Oops {
+impl IntoResponse for ErrorPage {
     fn into_response(self) -> Response {
         let (error, visitor) = *self.0;
         let (status, problem) = (error.status, error.into_problem());

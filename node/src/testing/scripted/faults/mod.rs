@@ -11,7 +11,7 @@ use std::time::Duration;
 use skein_protocol::ids::TableName;
 
 use fault::{Call, Effect, Fault};
-use weather::{Raging, Storm};
+use weather::{ActiveStorm, Storm};
 
 /// Something that goes wrong with one call.
 #[derive(Debug, Clone)]
@@ -26,7 +26,7 @@ pub(super) struct Strike {
 pub(super) struct Faults {
     seed: u64,
     scripted: Vec<Fault>,
-    storms: Vec<Raging>,
+    storms: Vec<ActiveStorm>,
     inflicted: BTreeMap<&'static str, u64>,
 }
 
@@ -41,7 +41,7 @@ impl Faults {
 
     pub(super) fn storm(&mut self, storm: Storm) {
         let before = self.storms.iter().filter(|raging| raging.weather() == storm.weather).count();
-        self.storms.push(Raging::new(storm, self.seed, before as u64));
+        self.storms.push(ActiveStorm::new(storm, self.seed, before as u64));
     }
 
     /// Nothing goes wrong any more.

@@ -175,12 +175,12 @@ pub struct Storm {
 
 /// A storm with its own dice, so that leaving out another storm changes nothing about it.
 #[derive(Debug)]
-pub(crate) struct Raging {
+pub(crate) struct ActiveStorm {
     storm: Storm,
     random: ChaCha8Rng,
 }
 
-impl Raging {
+impl ActiveStorm {
     /// The `number`-th storm of this weather.
     pub(crate) fn new(storm: Storm, seed: u64, number: u64) -> Self {
         let own = seed ^ 0x7765_6174_6865_7200 ^ (storm.weather as u64) ^ (number << 32);

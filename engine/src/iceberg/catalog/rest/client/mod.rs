@@ -69,13 +69,13 @@ pub(super) struct Client {
     config: Config,
     runtime: Arc<IoRuntime>,
     http: OnceLock<reqwest::Client>,
-    told: OnceLock<Told>,
+    told: OnceLock<ServerConfig>,
     token: Mutex<Option<Token>>,
 }
 
 /// What a catalog says of itself before anything else is asked.
 #[derive(Debug)]
-struct Told {
+struct ServerConfig {
     /// The root of all paths, `…/v1/<prefix>`.
     root: Url,
     endpoints: Offered,
@@ -320,7 +320,7 @@ impl Client {
     }
 
     /// What the catalog says of itself, asked for once.
-    fn told(&self) -> Result<&Told, Failure> {
+    fn told(&self) -> Result<&ServerConfig, Failure> {
         if let Some(told) = self.told.get() {
             return Ok(told);
         }
@@ -353,7 +353,7 @@ impl Client {
             let path = format!("{}/{}", root.path().trim_end_matches('/'), prefix.trim_matches('/'));
             root.set_path(&path);
         }
-        Ok(self.told.get_or_init(|| Told { root, endpoints: Offered::of(config.endpoints) }))
+        Ok(self.told.get_or_init(|| ServerConfig { root, endpoints: Offered::of(config.endpoints) }))
     }
 
     /// Whether an address that the catalog tells is one of the machine that the configuration names.

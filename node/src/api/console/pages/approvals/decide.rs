@@ -20,7 +20,7 @@ use super::AT;
 use crate::api::console::pages::bulk::words;
 use crate::api::console::parts::confirm::{CONFIRMED, Question};
 use crate::api::console::parts::form::{Fields, invalid};
-use crate::api::console::parts::page::{Oops, explained, inside};
+use crate::api::console::parts::page::{ErrorPage, explained, inside};
 use crate::api::console::session::check_form;
 use crate::api::console::{Page, Visitor, check};
 use crate::api::error::ApiError;
@@ -103,7 +103,7 @@ pub(super) fn hash_of(items: &[PlanDecision]) -> Hash256 {
 }
 
 pub(crate) async fn decide(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>, body: Bytes) -> Page {
-    let oops = |error: ApiError| Oops::new(&visitor, error);
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
     let decision = Decision::read(&fields).map_err(oops)?;

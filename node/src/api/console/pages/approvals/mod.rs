@@ -20,7 +20,7 @@ use skein_protocol::shown;
 use super::migration::{Subject, changes, whole};
 use crate::api::Api;
 use crate::api::console::parts::form::return_key_sends_nothing;
-use crate::api::console::parts::page::{Oops, encoded, inside, time};
+use crate::api::console::parts::page::{ErrorPage, encoded, inside, time};
 use crate::api::console::{Page, Visitor, place};
 use crate::api::error::ApiError;
 use crate::api::handlers::migrations::approvals::{self, waiting};
@@ -86,7 +86,7 @@ pub(crate) async fn list(
             })
             .collect::<Vec<Group>>())
     });
-    let groups = groups.map_err(|error: ApiError| Oops::new(&visitor, error))?;
+    let groups = groups.map_err(|error: ApiError| ErrorPage::new(&visitor, error))?;
     let count: usize = groups.iter().map(|group| group.count).sum();
     let content = html! {
         (choice(&filter, decides, mine))
@@ -204,7 +204,7 @@ pub(crate) async fn review(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let oops = |error: ApiError| Oops::new(&visitor, error);
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let Subject { detail, waiting } = Subject::find(&api, &visitor, &name).map_err(oops)?;
     let row = &detail.row;
     let Some(waiting) = waiting else {

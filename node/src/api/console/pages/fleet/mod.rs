@@ -16,7 +16,7 @@ use skein_protocol::shown;
 use crate::api::Api;
 use crate::api::console::live::{About, live};
 use crate::api::console::parts::chart::{self, Axes, Line};
-use crate::api::console::parts::page::{Oops, badge, inside, progress};
+use crate::api::console::parts::page::{ErrorPage, badge, inside, progress};
 use crate::api::console::{Page, Visitor};
 use crate::api::handlers::overview;
 use crate::api::request::extract::Params;
@@ -30,7 +30,7 @@ pub(crate) async fn show(
 ) -> Page {
     let (view, status) = (source::view(&api.core), overview::status_of(&api.core, None, &visitor.caller.rights));
     let past = source::history(&api.core, query.span);
-    let moved = moves(&api, &visitor.caller.rights).map_err(|error| Oops::new(&visitor, error))?;
+    let moved = moves(&api, &visitor.caller.rights).map_err(|error| ErrorPage::new(&visitor, error))?;
     let content = html! {
         (attention(&view, &status))
         (tiles(&view, &status, api.core.now()))

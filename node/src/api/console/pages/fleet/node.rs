@@ -17,7 +17,7 @@ use crate::api::console::live::{About, live};
 use crate::api::console::parts::chart;
 use crate::api::console::parts::confirm::{CONFIRMED, Question};
 use crate::api::console::parts::form::{Fields, return_key_sends_nothing};
-use crate::api::console::parts::page::{Oops, badge, facts, inside, progress, time};
+use crate::api::console::parts::page::{ErrorPage, badge, facts, inside, progress, time};
 use crate::api::console::session::check_form;
 use crate::api::console::{Page, Visitor, check};
 use crate::api::handlers::fleet;
@@ -54,7 +54,7 @@ pub(crate) async fn show(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let detail = fleet::detail(&api, &visitor.caller.rights, &name).map_err(|error| Oops::new(&visitor, error))?;
+    let detail = fleet::detail(&api, &visitor.caller.rights, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
     let NodeDetail { row, phases, running } = &detail;
     let content = html! {
         p { a href="/console" { "Back to the fleet" } }
@@ -147,8 +147,8 @@ pub(crate) async fn drain(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
     body: Bytes,
-) -> Result<Response, Oops> {
-    let oops = |error| Oops::new(&visitor, error);
+) -> Result<Response, ErrorPage> {
+    let oops = |error| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
     fields.only(&["csrf", "cancel", "reason", CONFIRMED]).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;

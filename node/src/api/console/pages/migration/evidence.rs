@@ -14,7 +14,7 @@ use skein_protocol::{report as sentences, shown};
 
 use super::Subject;
 use crate::api::console::parts::highlight;
-use crate::api::console::parts::page::Oops;
+use crate::api::console::parts::page::ErrorPage;
 use crate::api::console::{Page, Visitor};
 use crate::api::error::ApiError;
 use crate::api::handlers::migrations;
@@ -25,7 +25,7 @@ pub(crate) async fn report(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let oops = |error: ApiError| Oops::new(&visitor, error);
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let subject = Subject::find(&api, &visitor, &name).map_err(oops)?;
     let migration = api.core.ledger.read(|state| state.migration(subject.detail.row.id).cloned());
     let migration = migration.ok_or_else(|| oops(migrations::none(&name)))?;

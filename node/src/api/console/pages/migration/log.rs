@@ -10,7 +10,7 @@ use skein_protocol::shown;
 
 use super::Subject;
 use crate::api::Api;
-use crate::api::console::parts::page::{Oops, time};
+use crate::api::console::parts::page::{ErrorPage, time};
 use crate::api::console::{Page, Visitor};
 use crate::fleet;
 
@@ -19,7 +19,7 @@ pub(crate) async fn log(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let subject = Subject::find(&api, &visitor, &name).map_err(|error| Oops::new(&visitor, error))?;
+    let subject = Subject::find(&api, &visitor, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
     let id = subject.detail.row.id;
     let log = fleet::log_of(&api.core, id, DEFAULT_LOG_LINES).await;
     let content = html! {

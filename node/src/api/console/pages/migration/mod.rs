@@ -21,7 +21,7 @@ use skein_protocol::shown;
 
 use crate::api::Api;
 use crate::api::console::live::{About, live};
-use crate::api::console::parts::page::{Oops, badge, code, inside, time};
+use crate::api::console::parts::page::{ErrorPage, badge, code, inside, time};
 use crate::api::console::{Page, Visitor};
 use crate::api::error::ApiError;
 use crate::api::handlers::migrations::{self, approvals};
@@ -74,7 +74,7 @@ pub(crate) async fn show(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let subject = Subject::find(&api, &visitor, &name).map_err(|error| Oops::new(&visitor, error))?;
+    let subject = Subject::find(&api, &visitor, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
     let (detail, now) = (&subject.detail, api.core.env.clock.wall_millis());
     let content = html! {
         (head::facts_of(detail))

@@ -13,7 +13,7 @@ use skein_protocol::shown;
 use super::{Subject, schema};
 use crate::api::Api;
 use crate::api::console::parts::highlight;
-use crate::api::console::parts::page::{Oops, explained, facts};
+use crate::api::console::parts::page::{ErrorPage, explained, facts};
 use crate::api::console::{Page, Visitor};
 use crate::api::error::ApiError;
 use crate::api::handlers::migrations::{self, approvals, documents};
@@ -23,7 +23,7 @@ pub(crate) async fn plan(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let oops = |error: ApiError| Oops::new(&visitor, error);
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let subject = Subject::find(&api, &visitor, &name).map_err(oops)?;
     let (plan, refusal) = documents(&api, &visitor.caller.rights, &name).map_err(oops)?;
     let planned = match (plan, refusal) {

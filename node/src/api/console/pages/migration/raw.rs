@@ -13,7 +13,7 @@ use skein_protocol::problem::{Code, Problem};
 use super::{AT, Subject};
 use crate::api::Api;
 use crate::api::console::parts::highlight;
-use crate::api::console::parts::page::Oops;
+use crate::api::console::parts::page::ErrorPage;
 use crate::api::console::{Page, Visitor};
 use crate::api::error::ApiError;
 use crate::api::handlers::{migrations, overview};
@@ -27,9 +27,9 @@ pub(crate) async fn json(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let subject = Subject::find(&api, &visitor, &name).map_err(|error| Oops::new(&visitor, error))?;
+    let subject = Subject::find(&api, &visitor, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
     let row = &subject.detail.row;
-    let text = pretty(&subject.detail).map_err(|error| Oops::new(&visitor, error))?;
+    let text = pretty(&subject.detail).map_err(|error| ErrorPage::new(&visitor, error))?;
     let shown = &text[..text.floor_char_boundary(SHOWN_BYTES)];
     let content = html! {
         ul.links {
@@ -51,7 +51,7 @@ pub(crate) async fn document(
     state: State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Path((name, document)): Path<(String, String)>,
-) -> Result<Response, Oops> {
+) -> Result<Response, ErrorPage> {
     let (caller, path) = (Extension::<Caller>(visitor.caller.clone()), Path(name));
     let text = match document.as_str() {
         "migration" => migrations::show(state, caller, path).await.and_then(|found| pretty(&found.0)),
@@ -59,7 +59,7 @@ pub(crate) async fn document(
         "report" => migrations::show_report(state, caller, path).await.and_then(|found| pretty(&found.0)),
         other => Err(ApiError::not_found(format!("the document {other}"), "ask for migration, plan or report")),
     };
-    let text = text.map_err(|error| Oops::new(&visitor, error))?;
+    let text = text.map_err(|error| ErrorPage::new(&visitor, error))?;
     Ok(([(header::CONTENT_TYPE, "application/json")], text).into_response())
 }
 
@@ -68,8 +68,8 @@ pub(crate) async fn blob(
     state: State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     hash: Path<String>,
-) -> Result<Response, Oops> {
-    overview::blob(state, hash).await.map_err(|error| Oops::new(&visitor, error))
+) -> Result<Response, ErrorPage> {
+    overview::blob(state, hash).await.map_err(|error| ErrorPage::new(&visitor, error))
 }
 
 fn pretty(document: &impl Serialize) -> Result<String, ApiError> {

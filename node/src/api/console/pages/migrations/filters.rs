@@ -18,7 +18,7 @@ use super::address;
 use crate::api::Api;
 use crate::api::console::Visitor;
 use crate::api::console::parts::form::{Fields, invalid};
-use crate::api::console::parts::page::Oops;
+use crate::api::console::parts::page::ErrorPage;
 use crate::api::console::session::check_form;
 use crate::api::error::ApiError;
 use crate::api::handlers::views;
@@ -221,8 +221,8 @@ pub(crate) async fn save(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     body: Bytes,
-) -> Result<Redirect, Oops> {
-    let oops = |error: ApiError| Oops::new(&visitor, error);
+) -> Result<Redirect, ErrorPage> {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
     fields.only(&["csrf", "query", "name", "audience"]).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
@@ -245,8 +245,8 @@ pub(crate) async fn delete(
     Extension(visitor): Extension<Visitor>,
     Path(id): Path<u64>,
     body: Bytes,
-) -> Result<Redirect, Oops> {
-    let oops = |error: ApiError| Oops::new(&visitor, error);
+) -> Result<Redirect, ErrorPage> {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
     fields.only(&["csrf", "query"]).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;

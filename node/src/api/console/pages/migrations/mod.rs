@@ -20,7 +20,7 @@ use super::bulk;
 use crate::api::Api;
 use crate::api::console::live::{About, live};
 use crate::api::console::parts::form::return_key_sends_nothing;
-use crate::api::console::parts::page::{Oops, badge, code, encoded, inside, look, progress, time};
+use crate::api::console::parts::page::{ErrorPage, badge, code, encoded, inside, look, progress, time};
 use crate::api::console::{Page, Visitor};
 use crate::api::handlers::views;
 use crate::api::lists::listing::Wanted;
@@ -45,7 +45,7 @@ pub(crate) async fn list(
     Extension(visitor): Extension<Visitor>,
     Params(filter): Params<Filter>,
 ) -> Page {
-    let oops = |error| Oops::new(&visitor, error);
+    let oops = |error| ErrorPage::new(&visitor, error);
     let filter = Filter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
     let wanted = Wanted::new(filter.clone(), &visitor.caller.rights).map_err(oops)?;
     let (rows, facets) = wanted.page_with_facets(&api, line).map_err(oops)?;

@@ -24,7 +24,7 @@ use super::sheet::Sheet;
 use crate::api::Api;
 use crate::api::console::parts::form::{Fields, invalid};
 use crate::api::console::parts::highlight;
-use crate::api::console::parts::page::{Oops, explained, inside};
+use crate::api::console::parts::page::{ErrorPage, explained, inside};
 use crate::api::console::session::check_form;
 use crate::api::console::{Page, Visitor, check};
 use crate::api::error::ApiError;
@@ -158,7 +158,7 @@ pub(crate) async fn show(
     Path(name): Path<String>,
 ) -> Page {
     check(&visitor, Permission::Operate, "a change of a mapping")?;
-    let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| Oops::new(&visitor, error))?;
+    let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| ErrorPage::new(&visitor, error))?;
     Ok(page(&visitor, &subject, &Form::of(&subject), html! {}))
 }
 
@@ -167,8 +167,8 @@ pub(crate) async fn change(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
     body: Bytes,
-) -> Result<Response, Oops> {
-    let oops = |error: ApiError| Oops::new(&visitor, error);
+) -> Result<Response, ErrorPage> {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
     check(&visitor, Permission::Operate, "a change of a mapping")?;

@@ -30,7 +30,7 @@ use tokio::time::timeout;
 
 use crate::api::Api;
 use crate::api::console::parts::form::Fields;
-use crate::api::console::parts::page::{Oops, encoded, explained, inside};
+use crate::api::console::parts::page::{ErrorPage, encoded, explained, inside};
 use crate::api::console::session::check_form;
 use crate::api::console::{Page, Visitor, check};
 use crate::api::error::ApiError;
@@ -91,7 +91,7 @@ pub(crate) async fn open(
     check(&visitor, Permission::Operate, "a new migration")?;
     let sheet = match begin.policy {
         Some(name) => {
-            Sheet::new(document(&api, &visitor, &PolicyName(name)).map_err(|error| Oops::new(&visitor, error))?)
+            Sheet::new(document(&api, &visitor, &PolicyName(name)).map_err(|error| ErrorPage::new(&visitor, error))?)
         }
         None => Sheet::new(begun(&api, &visitor).write()),
     };
@@ -139,8 +139,8 @@ pub(crate) async fn turn(
     Extension(visitor): Extension<Visitor>,
     headers: HeaderMap,
     body: Bytes,
-) -> Result<Response, Oops> {
-    let oops = |error: ApiError| Oops::new(&visitor, error);
+) -> Result<Response, ErrorPage> {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
     check(&visitor, Permission::Operate, "a new migration")?;
@@ -191,11 +191,11 @@ impl Turn<'_> {
     }
 
     /// Applies the policy. Whatever hinders that is told with the document still there.
-    async fn submit(&self, sheet: Sheet) -> Result<Response, Oops> {
+    async fn submit(&self, sheet: Sheet) -> Result<Response, ErrorPage> {
         let Some(policy) = &sheet.policy else {
             return self.page(WizardPage::Preview, sheet, None).await.map(IntoResponse::into_response);
         };
-        let why = reason(self.fields.one("reason")).map_err(|error| Oops::new(self.visitor, error))?;
+        let why = reason(self.fields.one("reason")).map_err(|error| ErrorPage::new(self.visitor, error))?;
         match policies::apply_for(self.api, &self.visitor.caller, policy, None, why).await {
             Ok(answer) => {
                 let place = format!("/console/migrations?policy={}", encoded(&answer.policy.0));

@@ -1,4 +1,4 @@
-//! The steward: what the leader does for the fleet. It ends the sessions of silent nodes and keeps the voters.
+//! What the leader does for the fleet. It ends the sessions of silent nodes and keeps the voters.
 //!
 //! In: heartbeats, gossip, the ledger's members, the consensus' own view. Out: entries, changes of the membership. Holds:
 //! when each node was heard last, from the moment on that this node leads. Not here: deciding (`fleet::expiry`,
@@ -18,7 +18,7 @@ use super::history;
 use crate::core::Core;
 use crate::ledger::{LedgerError, RaftView};
 
-/// The steward looks this often.
+/// The leader looks this often.
 const LOOK: Duration = Duration::from_millis(250);
 /// Session times after which a node that said goodbye is not waited for any more.
 const GONE_SESSIONS: u64 = 12;
@@ -29,8 +29,8 @@ const HAND_OVER_PAUSE: Duration = Duration::from_secs(20);
 /// A learner that lacks no more entries than this keeps up.
 const NEARLY: u64 = 512;
 
-/// What the steward remembers while its node leads.
-struct Reign {
+/// What the leader remembers while its node leads.
+struct LeaderTerm {
     term: u64,
     since: Duration,
     mass: MassDeath,
@@ -42,22 +42,22 @@ struct Reign {
 
 /// Serves for as long as the node runs; does something only while it leads.
 pub(super) async fn serve(core: Arc<Core>) {
-    let mut reign: Option<Reign> = None;
+    let mut leadership: Option<LeaderTerm> = None;
     loop {
         sleep(LOOK).await;
         // Every node remembers, whoever leads.
         history::look(&core);
         let raft = core.ledger.raft_view();
         if raft.leader != Some(core.node) {
-            reign = None;
+            leadership = None;
             continue;
         }
         let now = core.env.clock.monotonic();
-        if reign.as_ref().is_none_or(|reign| reign.term != raft.term) {
+        if leadership.as_ref().is_none_or(|leadership| leadership.term != raft.term) {
             core.fleet.heard.clear();
             tracing::info!(term = raft.term, "this node leads");
             core.metrics.count(|stats| stats.elections_won += 1);
-            reign = Some(Reign {
+            leadership = Some(LeaderTerm {
                 term: raft.term,
                 since: now,
                 mass: MassDeath::default(),
@@ -65,23 +65,23 @@ pub(super) async fn serve(core: Arc<Core>) {
                 leads_until: now,
             });
         }
-        let Some(reign) = &mut reign else { continue };
-        if let Err(error) = expire(&core, reign, now).await {
+        let Some(leadership) = &mut leadership else { continue };
+        if let Err(error) = expire(&core, leadership, now).await {
             tracing::warn!(%error, "sessions cannot be expired now");
         }
-        if let Err(error) = keep_voters(&core, reign, &raft, now).await {
+        if let Err(error) = keep_voters(&core, leadership, &raft, now).await {
             tracing::debug!(%error, "the voters cannot be changed now");
         }
     }
 }
 
-fn silent_millis(core: &Core, reign: &Reign, node: NodeId, now: Duration) -> u64 {
-    let heard = core.fleet.heard.at(node).unwrap_or_default().max(reign.since);
+fn silent_millis(core: &Core, leadership: &LeaderTerm, node: NodeId, now: Duration) -> u64 {
+    let heard = core.fleet.heard.at(node).unwrap_or_default().max(leadership.since);
     u64::try_from(now.saturating_sub(heard).as_millis()).unwrap_or(u64::MAX)
 }
 
 /// Ends the sessions of nodes that were silent for too long.
-async fn expire(core: &Core, reign: &mut Reign, now: Duration) -> Result<(), LedgerError> {
+async fn expire(core: &Core, leadership: &mut LeaderTerm, now: Duration) -> Result<(), LedgerError> {
     if core.fleet.peers.fabric().is_none() {
         return Ok(());
     }
@@ -90,12 +90,12 @@ async fn expire(core: &Core, reign: &mut Reign, now: Duration) -> Result<(), Led
         .iter()
         .map(|member| SessionView {
             node: member.node,
-            silent_millis: silent_millis(core, reign, member.node, now),
+            silent_millis: silent_millis(core, leadership, member.node, now),
             draining: member.draining,
         })
         .collect();
     let now_millis = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
-    let verdict = expiry::decide(&views, core.fleet.config.session_millis, &mut reign.mass, now_millis);
+    let verdict = expiry::decide(&views, core.fleet.config.session_millis, &mut leadership.mass, now_millis);
     if verdict.expire.is_empty() {
         return Ok(());
     }
@@ -112,7 +112,12 @@ async fn expire(core: &Core, reign: &mut Reign, now: Duration) -> Result<(), Led
 }
 
 /// One step towards the voters that the fleet should have.
-async fn keep_voters(core: &Core, reign: &mut Reign, raft: &RaftView, now: Duration) -> Result<(), LedgerError> {
+async fn keep_voters(
+    core: &Core,
+    leadership: &mut LeaderTerm,
+    raft: &RaftView,
+    now: Duration,
+) -> Result<(), LedgerError> {
     if core.fleet.peers.fabric().is_none() {
         return Ok(());
     }
@@ -124,7 +129,7 @@ async fn keep_voters(core: &Core, reign: &mut Reign, raft: &RaftView, now: Durat
     if let Some(gone) = removed(&members, raft, core.now()) {
         let mut voters = raft.voters.clone();
         return if voters.remove(&gone) && !voters.is_empty() {
-            change_voters(core, reign, raft, voters, now).await
+            change_voters(core, leadership, raft, voters, now).await
         } else {
             core.ledger.remove_learners(BTreeSet::from([gone])).await
         };
@@ -133,7 +138,7 @@ async fn keep_voters(core: &Core, reign: &mut Reign, raft: &RaftView, now: Durat
     let candidates: Vec<Candidate> = members
         .iter()
         .filter(|member| member.standing != Standing::Removed)
-        .map(|member| candidate(core, reign, raft, member, live.contains_key(&member.node), now))
+        .map(|member| candidate(core, leadership, raft, member, live.contains_key(&member.node), now))
         .collect();
     let rules = Rules { most: core.fleet.config.voters, stable_millis: core.fleet.config.stable_millis };
     match voters::next(&candidates, core.node, rules) {
@@ -143,7 +148,7 @@ async fn keep_voters(core: &Core, reign: &mut Reign, raft: &RaftView, now: Durat
             tracing::info!(%node, "the node learns the ledger");
             core.ledger.add_learner(node, &address.unwrap_or_default()).await
         }
-        Some(Change::Voters(voters)) => change_voters(core, reign, raft, voters, now).await,
+        Some(Change::Voters(voters)) => change_voters(core, leadership, raft, voters, now).await,
         Some(Change::RemoveLearner(node)) => core.ledger.remove_learners(BTreeSet::from([node])).await,
     }
 }
@@ -151,7 +156,7 @@ async fn keep_voters(core: &Core, reign: &mut Reign, raft: &RaftView, now: Durat
 /// Makes these the voters. A leader that is none of them lets another one lead first, which then takes its vote.
 async fn change_voters(
     core: &Core,
-    reign: &mut Reign,
+    leadership: &mut LeaderTerm,
     raft: &RaftView,
     wanted: BTreeSet<NodeId>,
     now: Duration,
@@ -161,11 +166,11 @@ async fn change_voters(
         core.metrics.count(|stats| stats.voter_changes += 1);
         return core.ledger.change_voters(voters).await;
     }
-    if now < reign.leads_until {
+    if now < leadership.leads_until {
         return Ok(());
     }
     tracing::info!("another node is to lead");
-    reign.leads_until = now + HAND_OVER_PAUSE;
+    leadership.leads_until = now + HAND_OVER_PAUSE;
     core.ledger.hand_over().await
 }
 
@@ -178,14 +183,14 @@ fn removed(members: &[Member], raft: &RaftView, now: u64) -> Option<NodeId> {
 
 fn candidate(
     core: &Core,
-    reign: &mut Reign,
+    leadership: &mut LeaderTerm,
     raft: &RaftView,
     member: &Member,
     gossips: bool,
     now: Duration,
 ) -> Candidate {
     let node = member.node;
-    let silent = silent_millis(core, reign, node, now);
+    let silent = silent_millis(core, leadership, node, now);
     let alive = match member.standing {
         // Half a session: a voter should be replaced soon, but not for one lost packet.
         Standing::Active => silent < core.fleet.config.session_millis / 2,
@@ -193,9 +198,9 @@ fn candidate(
         Standing::Expired | Standing::Left => gossips,
         Standing::Removed => false,
     };
-    let since = if alive { *reign.alive_since.entry(node).or_insert(now) } else { now };
+    let since = if alive { *leadership.alive_since.entry(node).or_insert(now) } else { now };
     if !alive {
-        reign.alive_since.remove(&node);
+        leadership.alive_since.remove(&node);
     }
     let steady = matches!(member.standing, Standing::Active);
     let stable = now.saturating_sub(since);

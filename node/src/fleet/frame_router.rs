@@ -26,12 +26,12 @@ use crate::ledger::{Notice, encode_answer, malformed};
 const LAST_ANSWER: Duration = Duration::from_secs(5);
 
 /// Takes frames to where they are answered.
-pub(crate) struct Switchboard {
+pub(crate) struct FrameRouter {
     core: OnceLock<Weak<Core>>,
     gossip: mpsc::Sender<(SocketAddr, Vec<u8>)>,
 }
 
-impl Switchboard {
+impl FrameRouter {
     /// Nothing is answered yet; gossip goes to `gossip`.
     pub(crate) fn new(gossip: mpsc::Sender<(SocketAddr, Vec<u8>)>) -> Arc<Self> {
         Arc::new(Self { core: OnceLock::new(), gossip })
@@ -49,7 +49,7 @@ impl Switchboard {
 }
 
 #[async_trait]
-impl Answering for Switchboard {
+impl Answering for FrameRouter {
     async fn answer(&self, from: Peer, frame: Vec<u8>) -> Result<Vec<u8>, Problem> {
         let Some(core) = self.core() else {
             let why = "this node is starting or stopping";
