@@ -14,6 +14,7 @@ use arrow::array::{
     ArrayRef, Float64Builder, Int32Builder, Int64Builder, RecordBatch, StringBuilder, TimestampMicrosecondBuilder,
 };
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef, TimeUnit};
+use skein_protocol::time::civil::date_parts;
 
 use crate::random::Random;
 use crate::shape::Shape;
@@ -166,15 +167,7 @@ fn write_title(text: &mut String, rank: u64) {
 
 /// `YYYY-MM-DD` of a day counted from 1970-01-01 (proleptic Gregorian, years of era arithmetic).
 pub(crate) fn date_text(days: i64) -> String {
-    let days = days + 719_468;
-    let era = days.div_euclid(146_097);
-    let of_era = days.rem_euclid(146_097);
-    let year_of_era = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
-    let of_year = of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let month = (5 * of_year + 2) / 153;
-    let day = of_year - (153 * month + 2) / 5 + 1;
-    let (year, month) =
-        if month < 10 { (year_of_era + era * 400, month + 3) } else { (year_of_era + era * 400 + 1, month - 9) };
+    let (year, month, day) = date_parts(days);
     format!("{year:04}-{month:02}-{day:02}")
 }
 

@@ -5,6 +5,8 @@
 //! Holds: any row can be made without the rows before it, so a copy of a row is made from its number alone.
 //! Not here: secrets; this is no cryptography.
 
+use skein_protocol::random::{self, STEP};
+
 /// SplitMix64: a counter and a mixer; passes the usual statistical tests, needs no table.
 pub(crate) struct Random {
     state: u64,
@@ -19,7 +21,7 @@ impl Random {
 
     /// The next 64 bits.
     pub(crate) fn next(&mut self) -> u64 {
-        self.state = self.state.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        self.state = self.state.wrapping_add(STEP);
         mix(self.state)
     }
 
@@ -41,9 +43,7 @@ impl Random {
 }
 
 fn mix(value: u64) -> u64 {
-    let value = (value ^ (value >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    let value = (value ^ (value >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    value ^ (value >> 31)
+    random::mix(value.wrapping_sub(STEP))
 }
 
 #[cfg(test)]

@@ -28,6 +28,7 @@ use skein_protocol::data_plane::{BatchRequest, DataPlane, InspectRequest};
 use skein_protocol::evidence::RowSum;
 use skein_protocol::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName};
 use skein_protocol::plan::{Plan, Planned};
+use skein_protocol::random::Random;
 use skein_protocol::{judge, planner, policy};
 
 mod cpu;
@@ -156,28 +157,6 @@ async fn batches(engine: &Engine, plan: &Arc<Plan>) -> Result<String> {
     Ok(format!("{rows} rows in {files} files, {} MB", bytes / 1_000_000))
 }
 
-/// Numbers without pattern, the same for the same key.
-struct Random(u64);
-
-impl Random {
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        mixed ^ (mixed >> 31)
-    }
-
-    fn below(&mut self, end: u64) -> u64 {
-        self.next() % end
-    }
-
-    /// Below `end`, small numbers more often.
-    fn skewed(&mut self, end: u64) -> u64 {
-        let part = self.below(1 << 20) as f64 / f64::from(1 << 20);
-        (part * part * part * end as f64) as u64
-    }
-}
-
 fn generate(warehouse: &Path, rows: u64) -> Result<()> {
     let partial = warehouse.with_extension("partial");
     let _ = fs::remove_dir_all(&partial);
@@ -237,16 +216,16 @@ fn rows_of(day: u64, rows: std::ops::Range<u64>) -> Result<RecordBatch> {
         let key = if row > 0 && choice.below(ONE_DUPLICATE_IN) == 0 { choice.below(row) } else { row };
         let mut random = Random(key.wrapping_mul(31) ^ (day << 40));
         ids.append_value(i64::try_from(((day + 1) << 32) + key * 16 + random.below(16))?);
-        owners.append_value(1000 + i64::try_from(random.skewed(2_000_000))?);
-        let title = random.skewed(30_000);
+        owners.append_value(1000 + i64::try_from(skewed(&mut random, 2_000_000))?);
+        let title = skewed(&mut random, 30_000);
         titles.append_value(if title.is_multiple_of(257) {
             String::new()
         } else {
             format!("Mood{} Thing{} {}", title % 16, title / 16 % 16, title / 256)
         });
-        let genre = GENRES[usize::try_from(random.skewed(16))?];
+        let genre = GENRES[usize::try_from(skewed(&mut random, 16))?];
         genres.append_option((random.below(33) > 0).then_some(genre));
-        let count = random.skewed(400);
+        let count = skewed(&mut random, 400);
         tracks.append_value(i32::try_from(count)?);
         let seconds = (count * 360 + random.below(count * 120 + 1)) as f64 / 2.0;
         durations.append_option((random.below(100) > 0).then_some(seconds));
@@ -262,4 +241,10 @@ fn rows_of(day: u64, rows: std::ops::Range<u64>) -> Result<RecordBatch> {
         ("created_at", Arc::new(created.finish())),
     ];
     Ok(RecordBatch::try_from_iter_with_nullable(columns.into_iter().map(|(name, column)| (name, column, true)))?)
+}
+
+/// Below `end`, small numbers more often.
+fn skewed(random: &mut Random, end: u64) -> u64 {
+    let part = random.below(1 << 20) as f64 / f64::from(1 << 20);
+    (part * part * part * end as f64) as u64
 }

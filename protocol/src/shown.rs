@@ -1,5 +1,7 @@
 //! Numbers, sizes and times as people read them, on the command line and in the console.
 
+use crate::time::civil::date_parts;
+
 /// A number with separators between its thousands.
 #[must_use]
 pub fn number(number: u64) -> String {
@@ -65,19 +67,11 @@ pub fn took(millis: u64) -> String {
     }
 }
 
-/// A time in UTC, from milliseconds since 1970 (civil-from-days, H. Hinnant, "chrono-Compatible Low-Level Date Algorithms").
+/// A time in UTC, from milliseconds since 1970.
 #[must_use]
 pub fn time(millis: u64) -> String {
     let seconds = millis / 1000;
-    let days = i64::try_from(seconds / 86_400).unwrap_or(0) + 719_468;
-    let era = days.div_euclid(146_097);
-    let day_of_era = days.rem_euclid(146_097);
-    let year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let month_shifted = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * month_shifted + 2) / 5 + 1;
-    let month = if month_shifted < 10 { month_shifted + 3 } else { month_shifted - 9 };
-    let year = year_of_era + era * 400 + i64::from(month <= 2);
+    let (year, month, day) = date_parts((seconds / 86_400).cast_signed());
     let of_day = seconds % 86_400;
     format!("{year:04}-{month:02}-{day:02} {:02}:{:02}:{:02}Z", of_day / 3600, of_day % 3600 / 60, of_day % 60)
 }

@@ -10,7 +10,6 @@ mod generators;
 mod hive;
 mod lines;
 mod partitions;
-mod random;
 mod site;
 mod skein;
 mod table;
@@ -18,13 +17,14 @@ mod values;
 
 use std::sync::{LazyLock, Mutex, PoisonError};
 
+use skein_protocol::random::Random;
+
 use arrow_writer::ArrowWriter;
 use findings::Findings;
 use generators::files::{self, Made};
 use generators::json;
 use generators::text::{self, Text};
 use hive::{Hive, VERSIONS};
-use random::Random;
 use site::Site;
 
 /// Rows of each kind of text unless somebody wants more.
@@ -49,7 +49,7 @@ fn compare(seed: u64, rows: u64, mut one: impl FnMut(&mut Findings, &mut Site, &
     let (mut findings, mut tried) = (Findings::default(), 0);
     for number in 0.. {
         site.judge = number % VERSIONS.len();
-        tried += one(&mut findings, &mut site, &mut Random::new((seed << 32) | number as u64)) as u64;
+        tried += one(&mut findings, &mut site, &mut Random((seed << 32) | number as u64)) as u64;
         if tried >= rows {
             break;
         }

@@ -1,9 +1,10 @@
 //! Tables of text whose partitions have columns and properties of their own, as a metastore tells of them.
 
+use skein_protocol::random::Random;
+
 use crate::findings::{Findings, general, kind};
 use crate::generators::text::{self, Text, any_type};
 use crate::lines::fewer;
-use crate::random::Random;
 use crate::site::{Site, everybody, other_types};
 use crate::skein::Read;
 use crate::table::{CSV, Partition, Table};
@@ -22,17 +23,17 @@ pub(crate) struct Parted {
 
 /// A table whose partitions were made before and after its properties were altered.
 pub(crate) fn parted(random: &mut Random) -> Parted {
-    let first = if random.once_in(2) { text::csv(random) } else { text::lazy(random) };
+    let first = if random.one_in(2) { text::csv(random) } else { text::lazy(random) };
     let mut table = first.table.clone();
-    let (data_type, values) = *random.of(&[
+    let (data_type, values) = *random.pick(&[
         &("string", ["a", "B 1", "é"]),
         &("int", ["1", "-7", "__HIVE_DEFAULT_PARTITION__"]),
         &("date", ["2024-01-02", "1999-12-31", "2000-02-29"]),
     ]);
     table.partition_columns.push(("p".to_owned(), data_type.to_owned()));
     let mut lines = Vec::new();
-    for (number, value) in values.iter().take(random.below(3) + 1).enumerate() {
-        let made = if random.once_in(3) { first.clone() } else { altered(random, &first.table) };
+    for (number, value) in values.iter().take(random.place(3) + 1).enumerate() {
+        let made = if random.one_in(3) { first.clone() } else { altered(random, &first.table) };
         let (values, folder) = (vec![(*value).to_owned()], format!("p{number}"));
         table.partitions.push(Partition { values, folder, own: made.table });
         lines.push(made.lines.into_iter().take(LINES).collect());
@@ -43,7 +44,7 @@ pub(crate) fn parted(random: &mut Random) -> Parted {
 /// The same table with other properties, and with another type now and then.
 fn altered(random: &mut Random, table: &Table) -> Text {
     let mut types: Vec<String> = table.columns.iter().map(|(_, text)| text.clone()).collect();
-    if random.once_in(6) {
+    if random.one_in(6) {
         types[0] = any_type(random, 0);
     }
     if table.classes == CSV { text::csv_of(random, types.len()) } else { text::lazy_of(random, &types) }

@@ -7,6 +7,7 @@ use arrow::datatypes::{
     DataType as ArrowType, Date32Type, Decimal128Type, Float32Type, Float64Type, Int8Type, Int16Type, Int32Type,
     Int64Type, TimestampMicrosecondType,
 };
+use skein_protocol::time::civil::date_parts;
 use skein_protocol::types::DataType;
 
 /// Appends the value at `row` of `array`.
@@ -148,13 +149,6 @@ fn length(row: &mut &[u8]) -> usize {
 
 /// The date of a day since 1970, in a calendar without a gap.
 fn day(days: i64) -> String {
-    // Years begin in March here, so that leap days come last.
-    let shifted = days + 719_468;
-    let (era, of_era) = (shifted.div_euclid(146_097), shifted.rem_euclid(146_097));
-    let year_of_era = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
-    let of_year = of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let part = (5 * of_year + 2) / 153;
-    let month = if part < 10 { part + 3 } else { part - 9 };
-    let year = era * 400 + year_of_era + i64::from(month <= 2);
-    format!("{year:04}-{month:02}-{:02}", of_year - (153 * part + 2) / 5 + 1)
+    let (year, month, day) = date_parts(days);
+    format!("{year:04}-{month:02}-{day:02}")
 }

@@ -11,10 +11,11 @@ use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 use parquet::basic::Encoding;
 use parquet::file::metadata::ParquetMetaData;
 use parquet::file::statistics::Statistics;
+use skein_protocol::random::Random;
 
 use super::dictionary::expected_distinct;
 use super::{Codec, FileEncoder, FileFormat, hybrid};
-use crate::batch::fixture::{Random, table};
+use crate::batch::fixture::table;
 
 fn encode(batches: &[RecordBatch], expected: u64) -> Bytes {
     let mut codec = Codec::new(3).unwrap();
@@ -56,7 +57,7 @@ fn values_of_every_flat_type_survive_with_and_without_nulls() {
         let mut all = |make: &mut dyn FnMut(&mut Random) -> i64| -> Vec<Option<i64>> {
             (0..rows).map(|_| random.maybe(one_null_in, |random| make(random))).collect()
         };
-        let words = all(&mut |random| random.next().cast_signed());
+        let words = all(&mut |random| random.bits().cast_signed());
         let few = all(&mut |random| random.below(20).cast_signed() - 10);
         let map =
             |values: &[Option<i64>], f: fn(i64) -> i64| values.iter().map(|value| value.map(f)).collect::<Vec<_>>();
@@ -115,7 +116,7 @@ fn a_dictionary_stays_where_it_pays_and_goes_where_it_does_not() {
     let mut random = Random(1);
     let rows = 60_000;
     let few: ArrayRef = Arc::new(Int64Array::from_iter_values((0..rows).map(|_| random.below(1000).cast_signed())));
-    let unique: ArrayRef = Arc::new(Int64Array::from_iter_values((0..rows).map(|_| random.next().cast_signed())));
+    let unique: ArrayRef = Arc::new(Int64Array::from_iter_values((0..rows).map(|_| random.bits().cast_signed())));
     let texts: ArrayRef = Arc::new(StringArray::from_iter_values(
         (0..rows).map(|n| format!("a text that is longer than sixteen bytes {}", n % 50)),
     ));

@@ -1,6 +1,7 @@
 //! Parts of times, and times made of parts.
 
 use skein_protocol::expr::typed::{Operation, TimePart, times};
+use skein_protocol::time::civil::date_parts;
 
 use super::evaluate::Call;
 use super::values::{Column, Why, decimals, wholes};
@@ -20,7 +21,7 @@ fn weekday(days: i64) -> i64 {
 
 fn part(part: TimePart, micros: i64) -> i64 {
     let (days, of_day) = (micros.div_euclid(times::DAY_MICROS), micros.rem_euclid(times::DAY_MICROS));
-    let (year, month, day) = times::date_parts(days);
+    let (year, month, day) = date_parts(days);
     match part {
         TimePart::Year => year,
         TimePart::Quarter => (month + 2) / 3,
@@ -29,7 +30,7 @@ fn part(part: TimePart, micros: i64) -> i64 {
         TimePart::Week => {
             // A week belongs to the year of its Thursday.
             let thursday = days - weekday(days) + 3;
-            (thursday - day_number(times::date_parts(thursday).0, 1, 1)) / 7 + 1
+            (thursday - day_number(date_parts(thursday).0, 1, 1)) / 7 + 1
         }
         TimePart::DayOfWeek => (weekday(days) + 1) % 7 + 1,
         TimePart::DayOfYear => days - day_number(year, 1, 1) + 1,
@@ -44,7 +45,7 @@ fn part(part: TimePart, micros: i64) -> i64 {
 
 fn beginning(unit: TimePart, micros: i64) -> i64 {
     let days = micros.div_euclid(times::DAY_MICROS);
-    let (year, month, _) = times::date_parts(days);
+    let (year, month, _) = date_parts(days);
     let of_unit = |length: i64| micros - micros.rem_euclid(length);
     let first = match unit {
         TimePart::Year => day_number(year, 1, 1),

@@ -15,6 +15,7 @@ use arrow::datatypes::{
 };
 use arrow::error::ArrowError;
 use skein_protocol::partitioning::Transform;
+use skein_protocol::time::civil::date_parts;
 
 use super::calendar::{self, MICROS_PER_DAY, MICROS_PER_HOUR};
 use super::value::shortest_big_endian;
@@ -79,7 +80,7 @@ fn in_time(transform: Transform, column: &ArrayRef, part: impl Fn(i128) -> i64) 
 
 fn civil_of(micros: i128) -> (i64, i64, i64) {
     // At most 2^63 microseconds, or 2^31 days: their days fit easily.
-    calendar::civil(micros.div_euclid(i128::from(MICROS_PER_DAY)) as i64)
+    date_parts(micros.div_euclid(i128::from(MICROS_PER_DAY)) as i64)
 }
 
 fn bucket(transform: Transform, buckets: u32, column: &ArrayRef) -> Result<ArrayRef, ArrowError> {

@@ -7,6 +7,7 @@ use arrow::array::{
     TimestampMicrosecondBuilder,
 };
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef, TimeUnit};
+use skein_protocol::random::mix;
 
 /// Columns and their types as Hive names them.
 pub(super) const COLUMNS: [(&str, &str); 8] = [
@@ -74,14 +75,6 @@ impl Playlists {
         }
         columns.finish()
     }
-}
-
-/// SplitMix64's finaliser (S. Vigna): spreads consecutive numbers over all 64 bits.
-fn mix(number: u64) -> u64 {
-    let mut z = number.wrapping_add(0x9E37_79B9_7F4A_7C15);
-    z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-    z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-    z ^ (z >> 31)
 }
 
 struct Columns {

@@ -30,7 +30,7 @@ use skein_protocol::inspection::{AvroFormat, DescribedBy, Inspection, SourceFile
 use skein_protocol::machine;
 use skein_protocol::plan::Plan;
 use skein_protocol::problem::{Code, Problem};
-use skein_protocol::zone::Zone;
+use skein_protocol::time::zone::Zone;
 
 use crate::files::Files;
 use crate::progress::ReadProgress;

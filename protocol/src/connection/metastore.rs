@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{HiveVersion, StorageOptions, WriterZones, ZoneOfTables};
-use crate::zone::Zone;
+use crate::time::zone::Zone;
 
 /// How long a connection may take to come about, unless the configuration says otherwise: another address is tried then.
 const CONNECT_SECONDS: u64 = 10;

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use crate::ids::ConnectionName;
 use crate::outgoing::{Unfit, destination};
 use crate::secret::Secret;
-use crate::zone::Zone;
+use crate::time::zone::Zone;
 pub use hive_version::{HiveVersion, NotAHiveVersion};
 pub use hiveserver2::{HiveServer2, LegacyEngine, ServerAuthentication, Transport};
 pub use location::{in_store, is_object, published};

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::TableName;
 use crate::policy::Glob;
-use crate::zone::Zone;
+use crate::time::zone::Zone;
 
 /// Tables whose writer was in another zone than those of the others.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Before, Happened, Selection};
 use crate::access::{Rights, Role};
 use crate::api::{Event, EventKind, SHOWN_MIGRATIONS, Transfer, TransferCause};
-use crate::chance::Chance;
 use crate::ids::{MigrationId, NodeId};
 use crate::invariant::tests::chance::{entry, founding};
 use crate::ledger::entry::{Request, TransferReason};
 use crate::ledger::fold::{Fold, Proposal};
 use crate::ledger::scenario::{NODE, Scenario, opened, opened_by};
 use crate::ledger::{Answer, Entry, Phase, State};
+use crate::random::Random;
 
 /// Applies an entry as the next one, and says what happened.
 fn event(scenario: &mut Scenario, entry: Entry) -> Option<Happened> {
@@ -36,7 +36,7 @@ fn shown(state: &State) -> BTreeMap<MigrationId, (Phase, u64)> {
 fn whatever_changes_a_migration_is_an_event_that_names_it_with_its_phase() {
     let mut kinds = BTreeSet::new();
     for log in 1..=6 {
-        let (mut chance, mut state, mut founding) = (Chance(log), State::default(), founding());
+        let (mut chance, mut state, mut founding) = (Random(log), State::default(), founding());
         for index in 1..3_000 {
             let entry = founding.next().unwrap_or_else(|| entry(&mut chance, &state));
             let (before, old) = (Before::of(&entry, &state), shown(&state));
@@ -105,7 +105,7 @@ fn a_transfer_says_from_where_to_where_and_why() {
 fn a_request_that_is_repeated_with_its_key_is_one_event() {
     let mut scenario = Scenario::default();
     scenario.fact(opened(1));
-    let mut chance = Chance(3);
+    let mut chance = Random(3);
     let keyed = loop {
         let entry = entry(&mut chance, &State::default());
         if matches!(&entry, Entry::PolicyApplied { key: Some(_), .. }) {

@@ -1,5 +1,5 @@
 use super::*;
-use crate::chance::Chance;
+use crate::random::Random;
 
 fn canonical(source: &str, kind: Kind) -> String {
     Expression::parse(source, kind).unwrap_or_else(|errors| panic!("{source}: {errors}")).to_string()
@@ -240,7 +240,7 @@ fn expressions_are_bounded_in_length_and_depth() {
 
 #[test]
 fn broken_texts_are_refused_and_never_panic() {
-    let mut random = Chance(0x5eed);
+    let mut random = Random(0x5eed);
     let pieces = [
         "(", ")", "[", "]", ",", "'", "\"", "`", "::", "case", "when", "then", "end", "cast", "as", "int", "a", "b.c",
         "1", ".5", "--", "/*", "*/", "count", "*", "distinct", "not", "is", "null", "between", "and", "or", "in",
@@ -267,7 +267,7 @@ fn broken_texts_are_refused_and_never_panic() {
 
 #[test]
 fn random_expressions_keep_their_meaning_in_the_canonical_form() {
-    let mut random = Chance(7);
+    let mut random = Random(7);
     for _ in 0..2_000 {
         let source = expression(&mut random, 5);
         let Ok(expression) = Expression::parse(&source, Kind::Row) else { continue };
@@ -285,7 +285,7 @@ fn random_expressions_keep_their_meaning_in_the_canonical_form() {
 }
 
 /// An expression as deep as that.
-fn expression(random: &mut Chance, depth: usize) -> String {
+fn expression(random: &mut Random, depth: usize) -> String {
     if depth == 0 {
         return ["a", "b", "1", "'x'", "true", "null"][random.place(6)].to_owned();
     }

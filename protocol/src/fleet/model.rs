@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use super::expiry::{self, MassDeath, SessionView};
 use super::load::{PeerLoad, load};
 use super::stealing::{choose_victim, consent, lend, wants};
-use crate::chance::mix;
 use crate::data_plane::StagedTable;
 use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId, MigrationId, NodeId, SessionNo, TableUuid};
@@ -17,6 +16,7 @@ use crate::ledger::fold::{Fold, Proposal};
 use crate::ledger::migration::Phase;
 use crate::ledger::scenario::{NODE, Scenario, opened_by};
 use crate::machine::Step;
+use crate::random::mix;
 use crate::schedule::{Dispatch, Limits, Running, decide};
 
 /// How often a node without work asks for some.

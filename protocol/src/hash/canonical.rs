@@ -114,7 +114,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::chance::Chance;
+    use crate::random::Random;
 
     #[test]
     fn keys_are_sorted_by_their_bytes_and_escapes_do_not_count() {
@@ -140,7 +140,7 @@ mod tests {
         assert!(canonical_json(&BTreeMap::from([(vec![1], 1)])).is_err());
     }
 
-    fn any(random: &mut Chance, depth: usize) -> Value {
+    fn any(random: &mut Random, depth: usize) -> Value {
         match random.place(if depth == 0 { 4 } else { 6 }) {
             0 => Value::Null,
             1 => json!(random.place(1_000_000)),
@@ -149,7 +149,7 @@ mod tests {
             4 => (0..random.place(4)).map(|_| any(random, depth - 1)).collect(),
             _ => {
                 let key =
-                    |random: &mut Chance| ["k", "\"", "\\\"", "é", "\u{7f}", "\t", "", "zz", "k,"][random.place(9)];
+                    |random: &mut Random| ["k", "\"", "\\\"", "é", "\u{7f}", "\t", "", "zz", "k,"][random.place(9)];
                 (0..random.place(9)).map(|_| (key(random).to_owned(), any(random, depth - 1))).collect()
             }
         }
@@ -157,7 +157,7 @@ mod tests {
 
     #[test]
     fn any_document_has_the_text_of_its_sorted_tree() {
-        let mut random = Chance(7);
+        let mut random = Random(7);
         for _ in 0..2_000 {
             let document = any(&mut random, 4);
             let mut tree = document.clone();

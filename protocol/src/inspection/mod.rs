@@ -13,8 +13,8 @@ use crate::hash::Hash256;
 use crate::ids::{ConnectionName, TableName};
 use crate::partitioning::PartitionField;
 use crate::problem::Problem;
+use crate::time::zone::Zone;
 use crate::types::DataType;
-use crate::zone::Zone;
 pub use text::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat};
 
 /// The name of the folder that stands for a null partition value in Hive's layout.

@@ -9,8 +9,8 @@ use std::fmt::Write as _;
 use crate::expr::{quote_identifier as name, quote_text as text};
 use crate::inspection::SourceFormat;
 use crate::plan::{Conversion, OrderBy, Origin, Plan, Rule, TargetColumn};
+use crate::time::zone::Zone;
 use crate::types::DataType;
-use crate::zone::Zone;
 
 /// The whole script of `plan`.
 #[must_use]

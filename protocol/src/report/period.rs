@@ -3,6 +3,7 @@
 //! In: text. Out: milliseconds since 1970, or why it is none.
 
 use crate::shown;
+use crate::time::civil::days_of;
 
 const DAY_MILLIS: u64 = 24 * 60 * 60 * 1000;
 
@@ -37,10 +38,7 @@ fn moment(text: &str) -> Result<(u64, bool), String> {
     if year < 1970 || !(1..=12).contains(&month) || !(1..=31).contains(&date) {
         return Err(wrong());
     }
-    // Years from March on, as in `shown::time`, which must give the same text back.
-    let (year, month) = if month <= 2 { (year - 1, month + 9) } else { (year, month - 3) };
-    let days = year * 365 + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + date - 1;
-    let days = days.checked_sub(719_468).ok_or_else(wrong)?;
+    let days = days_of(year.cast_signed(), month.cast_signed(), date.cast_signed()).cast_unsigned();
     let at = days * DAY_MILLIS + (hour * 3600 + minute * 60 + second) * 1000;
     if shown::time(at) == whole { Ok((at, day)) } else { Err(wrong()) }
 }

@@ -1,16 +1,11 @@
 //! Randomness that depends on what it is for and on nothing else: no generator is passed round, so that the order in which
 //! things are asked for does not matter.
 
+use skein_protocol::random::mix;
+
 /// A number for `what`, spread over all 64 bits (SplitMix64's last step over the words, one after the other).
 pub(super) fn mixed(words: &[u64]) -> u64 {
-    words.iter().fold(0x5157_11ab_90c3_6d2f, |hash: u64, word| step(hash ^ word))
-}
-
-fn step(number: u64) -> u64 {
-    let mut z = number.wrapping_add(0x9e37_79b9_7f4a_7c15);
-    z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    z ^ (z >> 31)
+    words.iter().fold(0x5157_11ab_90c3_6d2f, |hash: u64, word| mix(hash ^ word))
 }
 
 /// Between 0 and 1, without 1.

@@ -1,10 +1,10 @@
 //! Schemas of Avro for Hive's types, and values in Avro's JSON form.
 
 use serde_json::{Value as Json, json};
+use skein_protocol::random::Random;
 use skein_protocol::types::DataType;
 
 use super::value::Value;
-use crate::random::Random;
 
 /// The schema of a column; nulls are allowed.
 pub(crate) fn schema(random: &mut Random, data_type: &DataType) -> Json {
@@ -31,10 +31,10 @@ pub(crate) fn schema(random: &mut Random, data_type: &DataType) -> Json {
                 .map(|field| json!({ "name": field.name, "type": schema(random, &field.data_type) }))
                 .collect();
             // Names of records are given once in a schema.
-            json!({ "type": "record", "name": format!("r{:x}", random.next()), "fields": fields })
+            json!({ "type": "record", "name": format!("r{:x}", random.bits()), "fields": fields })
         }
     };
-    if random.once_in(4) { json!([plain, "null"]) } else { json!(["null", plain]) }
+    if random.one_in(4) { json!([plain, "null"]) } else { json!(["null", plain]) }
 }
 
 /// The schema of a whole record. Half of the fields have a default.
@@ -43,7 +43,7 @@ pub(crate) fn record(name: &str, columns: &[(String, String)], random: &mut Rand
     for (column, text) in columns {
         let union = schema(random, &text.parse().expect("it is one of Hive's types"));
         let mut field = json!({ "name": column, "type": union });
-        if union[0] == "null" && random.once_in(2) {
+        if union[0] == "null" && random.one_in(2) {
             field["default"] = Json::Null;
         }
         fields.push(field);

@@ -2,12 +2,12 @@
 //! in another order, under another name, of another type, or not at all.
 
 use serde_json::{Value as Json, json};
+use skein_protocol::random::Random;
 use skein_protocol::types::DataType;
 
 use super::avro;
 use super::text::{any_type, fields_of};
 use super::value::{FIRST_DAY, NEW_CALENDAR_DAY, Value};
-use crate::random::Random;
 use crate::table::{AVRO, Classes, ORC, PARQUET, Table};
 
 /// Rows of a file.
@@ -44,22 +44,22 @@ pub(crate) struct Made {
 
 /// A table of Parquet.
 pub(crate) fn parquet(random: &mut Random) -> Made {
-    let codec = *random.of(&[&"none", &"snappy", &"gzip"]);
+    let codec = *random.pick(&[&"none", &"snappy", &"gzip"]);
     let options = json!({
         "compression": codec,
-        "version": random.of(&["1.0", "2.4", "2.6"]),
-        "data_page_version": random.of(&["1.0", "2.0"]),
-        "use_dictionary": random.once_in(2),
-        "use_deprecated_int96_timestamps": !random.once_in(3),
-        "store_decimal_as_integer": random.once_in(2),
-        "use_compliant_nested_type": random.once_in(2),
+        "version": random.pick(&["1.0", "2.4", "2.6"]),
+        "data_page_version": random.pick(&["1.0", "2.0"]),
+        "use_dictionary": random.one_in(2),
+        "use_deprecated_int96_timestamps": !random.one_in(3),
+        "store_decimal_as_integer": random.one_in(2),
+        "use_compliant_nested_type": random.one_in(2),
     });
     made(random, PARQUET, "parquet", options)
 }
 
 /// A table of ORC.
 pub(crate) fn orc(random: &mut Random) -> Made {
-    let options = json!({ "compression": random.of(&["uncompressed", "snappy", "zlib"]) });
+    let options = json!({ "compression": random.pick(&["uncompressed", "snappy", "zlib"]) });
     made(random, ORC, "orc", options)
 }
 
@@ -70,7 +70,7 @@ fn made(random: &mut Random, classes: Classes, format: &'static str, options: Js
         let plain = form.replace("dictionary(int32(), string())", "string()").replace(", 'UTC'", "");
         json!(if classes == ORC { plain } else { form })
     });
-    let writer = if random.once_in(2) { Writer::Hive(random.below(3)) } else { Writer::Arrow { format, options } };
+    let writer = if random.one_in(2) { Writer::Hive(random.place(3)) } else { Writer::Arrow { format, options } };
     let rows = rows(random, &columns, &writer);
     Made { table, writer, columns, rows }
 }
@@ -78,13 +78,13 @@ fn made(random: &mut Random, classes: Classes, format: &'static str, options: Js
 /// A table of Avro.
 pub(crate) fn avro(random: &mut Random) -> Made {
     let (mut table, columns) = evolved(random, AVRO, avro::schema);
-    if random.once_in(3) {
+    if random.one_in(3) {
         let literal = avro::record("reader", &table.columns, random).to_string();
-        let properties = if random.once_in(2) { &mut table.storage } else { &mut table.properties };
+        let properties = if random.one_in(2) { &mut table.storage } else { &mut table.properties };
         properties.insert("avro.schema.literal".to_owned(), literal);
     }
-    let codec = *random.of(&[&"null", &"deflate", &"snappy"]);
-    let writer = if random.once_in(3) { Writer::Hive(random.below(3)) } else { Writer::Avro { codec } };
+    let codec = *random.pick(&[&"null", &"deflate", &"snappy"]);
+    let writer = if random.one_in(3) { Writer::Hive(random.place(3)) } else { Writer::Avro { codec } };
     let rows = rows(random, &columns, &writer);
     Made { table, writer, columns, rows }
 }
@@ -93,7 +93,7 @@ fn rows(random: &mut Random, columns: &[Written], writer: &Writer) -> Vec<Vec<Va
     let first = match writer {
         Writer::Hive(_) => FIRST_DAY,
         // It writes fractions of a second before 1970 as no version of Hive reads them: few files have such.
-        Writer::Arrow { format: "orc", .. } if !random.once_in(8) => 0,
+        Writer::Arrow { format: "orc", .. } if !random.one_in(8) => 0,
         // Hive's versions do not agree on older days in files of other programs.
         Writer::Arrow { .. } | Writer::Avro { .. } => NEW_CALENDAR_DAY,
     };
@@ -110,25 +110,25 @@ fn evolved(
     form: impl Fn(&mut Random, &DataType) -> Json,
 ) -> (Table, Vec<Written>) {
     let depth = if classes == AVRO { 1 } else { 2 };
-    let types: Vec<String> = (0..random.below(4) + 2).map(|_| any_type(random, depth)).collect();
+    let types: Vec<String> = (0..random.place(4) + 2).map(|_| any_type(random, depth)).collect();
     // Hive refuses other keys of Avro's maps when the table is made.
     let types: Vec<String> =
         types.iter().map(|text| if classes == AVRO { text_keys(text) } else { text.clone() }).collect();
     let table = Table::new(classes, &types.iter().map(String::as_str).collect::<Vec<_>>());
-    let changed = random.once_in(2);
+    let changed = random.one_in(2);
     let mut columns = Vec::new();
     for (name, text) in &table.columns {
-        let before = if changed && random.once_in(4) { earlier(random, text) } else { text.clone() };
+        let before = if changed && random.one_in(4) { earlier(random, text) } else { text.clone() };
         let data_type: DataType = before.parse().expect("it is one of Hive's types");
-        let name = if changed && random.once_in(8) { format!("old_{name}") } else { name.clone() };
-        if !(changed && random.once_in(8)) {
+        let name = if changed && random.one_in(8) { format!("old_{name}") } else { name.clone() };
+        if !(changed && random.one_in(8)) {
             columns.push(Written { name, form: form(random, &data_type), data_type });
         }
     }
-    if changed && random.once_in(4) || columns.is_empty() {
+    if changed && random.one_in(4) || columns.is_empty() {
         columns.push(Written { name: "gone".to_owned(), data_type: DataType::Int, form: form(random, &DataType::Int) });
     }
-    if changed && random.once_in(4) {
+    if changed && random.one_in(4) {
         let last = columns.len() - 1;
         columns.swap(0, last);
     }
@@ -161,7 +161,7 @@ fn earlier(random: &mut Random, now: &str) -> String {
         "boolean" => &["int", "string"],
         _ => return now.to_owned(),
     };
-    random.of(before).to_owned()
+    random.pick(before).to_owned()
 }
 
 /// The type for pyarrow.
@@ -176,12 +176,12 @@ fn arrow_type(random: &mut Random, data_type: &DataType) -> String {
         DataType::Double => "float64()".to_owned(),
         DataType::Decimal { precision, scale } => format!("decimal128({precision}, {scale})"),
         DataType::String | DataType::Char { .. } | DataType::Varchar { .. } => {
-            random.of(&["string()", "string()", "large_string()", "dictionary(int32(), string())"]).to_owned()
+            random.pick(&["string()", "string()", "large_string()", "dictionary(int32(), string())"]).to_owned()
         }
         DataType::Binary => "binary()".to_owned(),
         DataType::Date => "date32()".to_owned(),
         DataType::Timestamp | DataType::TimestampTz => {
-            random.of(&["timestamp('us')", "timestamp('us')", "timestamp('ms')", "timestamp('us', 'UTC')"]).to_owned()
+            random.pick(&["timestamp('us')", "timestamp('us')", "timestamp('ms')", "timestamp('us', 'UTC')"]).to_owned()
         }
         DataType::Array(element) => format!("list_({})", arrow_type(random, element)),
         DataType::Map(key, value) => format!("map_({}, {})", arrow_type(random, key), arrow_type(random, value)),

@@ -1,14 +1,15 @@
 //! Tables of JSON lines: objects whose values fit their columns, nearly fit, or do not.
 
+use skein_protocol::random::Random;
+
 use super::text::{Text, any_type, fields_of, odd_value};
-use crate::random::Random;
 use crate::table::{JSON, Table};
 
 const LINES: usize = 500;
 
 /// Lines for JsonSerDe.
 pub(crate) fn json(random: &mut Random) -> Text {
-    let types: Vec<String> = (0..=random.below(4)).map(|_| any_type(random, 2)).collect();
+    let types: Vec<String> = (0..=random.place(4)).map(|_| any_type(random, 2)).collect();
     let table = Table::new(JSON, &types.iter().map(String::as_str).collect::<Vec<_>>());
     let columns: Vec<(String, String)> = table.columns.clone();
     let lines = (0..LINES).map(|_| line(random, &columns)).collect();
@@ -16,17 +17,17 @@ pub(crate) fn json(random: &mut Random) -> Text {
 }
 
 fn line(random: &mut Random, columns: &[(String, String)]) -> Vec<u8> {
-    if random.once_in(200) {
+    if random.one_in(200) {
         return random
-            .of(&["", "null", "[]", "1", "{", "{}", "{} {}", "{}x", "\"a\"", "  ", "{\"a\"}", "{'a':1}"])
+            .pick(&["", "null", "[]", "1", "{", "{}", "{} {}", "{}x", "\"a\"", "  ", "{\"a\"}", "{'a':1}"])
             .into();
     }
     let mut text = object(random, columns);
     // Something broken, rarely: what is no JSON is refused line by line, and teaches little.
-    if random.once_in(150) {
-        let at = random.below(text.chars().count() + 1);
+    if random.one_in(150) {
+        let at = random.place(text.chars().count() + 1);
         let mut characters: Vec<char> = text.chars().collect();
-        characters.insert(at, random.of(&["\"", ",", "}", "]", "\\", "x", "0", " "]).chars().next().expect("one"));
+        characters.insert(at, random.pick(&["\"", ",", "}", "]", "\\", "x", "0", " "]).chars().next().expect("one"));
         text = characters.into_iter().collect();
     }
     text.into_bytes()
@@ -35,40 +36,40 @@ fn line(random: &mut Random, columns: &[(String, String)]) -> Vec<u8> {
 fn object(random: &mut Random, fields: &[(String, String)]) -> String {
     let mut members = Vec::new();
     for (name, data_type) in fields {
-        if random.once_in(12) {
+        if random.one_in(12) {
             continue;
         }
-        let name = if random.once_in(10) { name.to_uppercase() } else { name.clone() };
-        members.push(format!("\"{name}\"{}{}", random.of(&[":", ":", ": ", " : "]), value(random, data_type)));
-        if random.once_in(30) {
+        let name = if random.one_in(10) { name.to_uppercase() } else { name.clone() };
+        members.push(format!("\"{name}\"{}{}", random.pick(&[":", ":", ": ", " : "]), value(random, data_type)));
+        if random.one_in(30) {
             members.push(format!("\"{name}\":{}", value(random, data_type)));
         }
     }
-    if random.once_in(10) {
+    if random.one_in(10) {
         members.push(format!("\"other\":{}", any_value(random, 2)));
     }
-    if random.once_in(4) && members.len() > 1 {
+    if random.one_in(4) && members.len() > 1 {
         let last = members.len() - 1;
         members.swap(0, last);
     }
-    format!("{{{}}}", members.join(random.of(&[",", ",", ", "])))
+    format!("{{{}}}", members.join(random.pick(&[",", ",", ", "])))
 }
 
 /// A value of a column, as its type wants it or not.
 fn value(random: &mut Random, data_type: &str) -> String {
     let inner = |prefix: &str| data_type.strip_prefix(prefix)?.strip_prefix('<')?.strip_suffix('>').map(fields_of);
-    match random.below(40) {
+    match random.place(40) {
         0 | 1 => return "null".to_owned(),
         2 => return any_value(random, 1),
         _ => {}
     }
     if let Some(element) = inner("array") {
-        let items: Vec<String> = (0..random.below(4)).map(|_| value(random, &element[0])).collect();
+        let items: Vec<String> = (0..random.place(4)).map(|_| value(random, &element[0])).collect();
         return format!("[{}]", items.join(","));
     }
     if let Some(parts) = inner("map") {
         let (key, of) = (&parts[0], parts[1..].join(","));
-        let entries: Vec<String> = (0..random.below(4))
+        let entries: Vec<String> = (0..random.place(4))
             .map(|_| format!("{}:{}", quoted(&String::from_utf8_lossy(&odd_value(random, key))), value(random, &of)))
             .collect();
         return format!("{{{}}}", entries.join(","));
@@ -88,12 +89,12 @@ fn value(random: &mut Random, data_type: &str) -> String {
         "string" | "char" | "varchar" | "binary" | "date" | "timestamp" => false,
         _ => is_number(&text),
     };
-    if bare && !random.once_in(15) { text } else { quoted(&text) }
+    if bare && !random.one_in(15) { text } else { quoted(&text) }
 }
 
 /// Any JSON.
 fn any_value(random: &mut Random, depth: usize) -> String {
-    match random.below(if depth > 0 { 10 } else { 8 }) {
+    match random.place(if depth > 0 { 10 } else { 8 }) {
         0 => "true".to_owned(),
         1 => "false".to_owned(),
         2 => "null".to_owned(),

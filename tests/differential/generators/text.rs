@@ -2,7 +2,8 @@
 //!
 //! In: random numbers. Out: a table's description and its lines. Not here: what the lines mean.
 
-use crate::random::Random;
+use skein_protocol::random::Random;
+
 use crate::table::{CSV, LAZY, Table};
 
 /// Lines of a table.
@@ -42,20 +43,20 @@ const KEY_TYPES: [&str; 8] = ["string", "int", "bigint", "date", "decimal(5,2)",
 
 /// A type that nests at most `depth` levels.
 pub(crate) fn any_type(random: &mut Random, depth: usize) -> String {
-    match if depth > 0 { random.below(12) } else { 11 } {
+    match if depth > 0 { random.place(12) } else { 11 } {
         0 => format!("array<{}>", any_type(random, depth - 1)),
-        1 => format!("map<{},{}>", random.of(&KEY_TYPES), any_type(random, depth - 1)),
+        1 => format!("map<{},{}>", random.pick(&KEY_TYPES), any_type(random, depth - 1)),
         2 => {
             let fields: Vec<String> =
-                (0..=random.below(3)).map(|index| format!("f{index}:{}", any_type(random, depth - 1))).collect();
+                (0..=random.place(3)).map(|index| format!("f{index}:{}", any_type(random, depth - 1))).collect();
             format!("struct<{}>", fields.join(","))
         }
-        _ => random.of(&PLAIN_TYPES).to_owned(),
+        _ => random.pick(&PLAIN_TYPES).to_owned(),
     }
 }
 
 fn types(random: &mut Random, depth: usize) -> Vec<String> {
-    (0..=random.below(4)).map(|_| any_type(random, depth)).collect()
+    (0..=random.place(4)).map(|_| any_type(random, depth)).collect()
 }
 
 fn table(classes: crate::table::Classes, types: &[String]) -> Table {
@@ -73,36 +74,36 @@ pub(crate) fn lazy_of(random: &mut Random, types: &[String]) -> Text {
     let mut table = table(LAZY, types);
     let mut separators: Vec<u8> = (1..=8).collect();
     // Spark and Hive write both, one of them, or none.
-    if !random.once_in(4) {
-        separators[0] = *random.of(&[&b',', &b'\t', &b'|', &b';', &b' ', &b':', &b'1']);
+    if !random.one_in(4) {
+        separators[0] = *random.pick(&[&b',', &b'\t', &b'|', &b';', &b' ', &b':', &b'1']);
         let text = char::from(separators[0]).to_string();
-        if random.once_in(2) {
+        if random.one_in(2) {
             table.storage.insert("serialization.format".to_owned(), text.clone());
         }
         table.storage.insert("field.delim".to_owned(), text);
     }
     for (level, name) in [(1, "colelction.delim"), (2, "mapkey.delim")] {
-        if random.once_in(2) {
-            separators[level] = *random.of(&[&b'-', &b'#', &b'$', &b':', &b'=', &b'.', &b',']);
+        if random.one_in(2) {
+            separators[level] = *random.pick(&[&b'-', &b'#', &b'$', &b':', &b'=', &b'.', &b',']);
             table.storage.insert(name.to_owned(), char::from(separators[level]).to_string());
         }
     }
-    let escape = random.once_in(3).then(|| *random.of(&[&b'\\', &b'\\', &b'!', &b'"']));
+    let escape = random.one_in(3).then(|| *random.pick(&[&b'\\', &b'\\', &b'!', &b'"']));
     if let Some(escape) = escape {
         table.storage.insert("escape.delim".to_owned(), char::from(escape).to_string());
     }
-    if random.once_in(4) {
-        let null = random.of(&["", "NULL", "null", "-", "\\\\N", "0"]);
+    if random.one_in(4) {
+        let null = random.pick(&["", "NULL", "null", "-", "\\\\N", "0"]);
         table.storage.insert("serialization.null.format".to_owned(), null.to_owned());
     }
-    if random.once_in(6) {
+    if random.one_in(6) {
         table.storage.insert("serialization.last.column.takes.rest".to_owned(), "true".to_owned());
     }
     scattered(random, &mut table);
     let lines = (0..LINES)
         .map(|_| {
             let mut line = Vec::new();
-            let wanted = types.len() + usize::from(random.once_in(8)) - usize::from(random.once_in(8));
+            let wanted = types.len() + usize::from(random.one_in(8)) - usize::from(random.one_in(8));
             for index in 0..wanted {
                 if index > 0 {
                     line.push(separators[0]);
@@ -119,7 +120,7 @@ pub(crate) fn lazy_of(random: &mut Random, types: &[String]) -> Text {
 /// Moves a property from the SerDe to the table now and then, or gives it to both with different values.
 fn scattered(random: &mut Random, table: &mut Table) {
     for (key, value) in table.storage.clone() {
-        match random.below(12) {
+        match random.place(12) {
             0 => {
                 table.storage.remove(&key);
                 table.properties.insert(key, value);
@@ -146,10 +147,10 @@ fn delimited(
     let inner = |text: &str, prefix: &str| -> Option<String> {
         text.strip_prefix(prefix)?.strip_prefix('<')?.strip_suffix('>').map(str::to_owned)
     };
-    if random.once_in(15) {
-        line.extend(random.of(&["\\N", "", "NULL"]).as_bytes());
+    if random.one_in(15) {
+        line.extend(random.pick(&["\\N", "", "NULL"]).as_bytes());
     } else if let Some(element) = inner(data_type, "array") {
-        for item in 0..random.below(4) {
+        for item in 0..random.place(4) {
             if item > 0 {
                 line.push(separator);
             }
@@ -158,19 +159,19 @@ fn delimited(
     } else if let Some(entry) = inner(data_type, "map") {
         let (key, value) = split_types(&entry);
         let between = separators.get(level + 1).copied().unwrap_or(b'?');
-        for item in 0..random.below(4) {
+        for item in 0..random.place(4) {
             if item > 0 {
                 line.push(separator);
             }
             delimited(random, &key, level + 2, separators, escape, line);
-            if !random.once_in(12) {
+            if !random.one_in(12) {
                 line.push(between);
                 delimited(random, &value, level + 2, separators, escape, line);
             }
         }
     } else if let Some(fields) = inner(data_type, "struct") {
         for (index, field) in fields_of(&fields).iter().enumerate() {
-            if random.once_in(15) {
+            if random.one_in(15) {
                 break;
             }
             if index > 0 {
@@ -182,7 +183,7 @@ fn delimited(
     } else {
         let value = odd_value(random, data_type);
         for byte in value {
-            if separators[..3].contains(&byte) && !random.once_in(6) {
+            if separators[..3].contains(&byte) && !random.one_in(6) {
                 match escape {
                     Some(escape) => line.extend([escape, byte]),
                     None => line.push(b'_'),
@@ -220,7 +221,7 @@ pub(crate) fn fields_of(text: &str) -> Vec<String> {
 
 /// Lines for OpenCSVSerde.
 pub(crate) fn csv(random: &mut Random) -> Text {
-    let count = random.below(4) + 1;
+    let count = random.place(4) + 1;
     csv_of(random, count)
 }
 
@@ -228,41 +229,41 @@ pub(crate) fn csv(random: &mut Random) -> Text {
 pub(crate) fn csv_of(random: &mut Random, count: usize) -> Text {
     let mut table = table(CSV, &vec!["string".to_owned(); count]);
     let (mut separator, mut quote, mut escape) = (b',', b'"', b'\\');
-    if random.once_in(2) {
-        separator = *random.of(&[&b';', &b'\t', &b'|', &b',']);
+    if random.one_in(2) {
+        separator = *random.pick(&[&b';', &b'\t', &b'|', &b',']);
         table.storage.insert("separatorChar".to_owned(), char::from(separator).to_string());
     }
-    if random.once_in(3) {
-        quote = *random.of(&[&b'\'', &b'"']);
+    if random.one_in(3) {
+        quote = *random.pick(&[&b'\'', &b'"']);
         table.storage.insert("quoteChar".to_owned(), char::from(quote).to_string());
     }
-    if random.once_in(3) {
-        escape = *random.of(&[&b'\\', &b'"', &b'!']);
+    if random.one_in(3) {
+        escape = *random.pick(&[&b'\\', &b'"', &b'!']);
         table.storage.insert("escapeChar".to_owned(), char::from(escape).to_string());
     }
     scattered(random, &mut table);
     let lines = (0..LINES)
         .map(|_| {
             let mut line = Vec::new();
-            let wanted = count + usize::from(random.once_in(8)) - usize::from(random.once_in(8));
+            let wanted = count + usize::from(random.one_in(8)) - usize::from(random.one_in(8));
             for index in 0..wanted {
                 if index > 0 {
                     line.push(separator);
                 }
-                let quoted = random.once_in(2);
+                let quoted = random.one_in(2);
                 if quoted {
-                    line.extend(random.of(&["", "", "", "", " ", "x", "  ", "\u{a0}"]).as_bytes());
+                    line.extend(random.pick(&["", "", "", "", " ", "x", "  ", "\u{a0}"]).as_bytes());
                     line.push(quote);
                 }
                 for byte in odd_value(random, "string") {
-                    if byte == quote && !random.once_in(4) {
-                        line.push(*random.of(&[&quote, &escape]));
+                    if byte == quote && !random.one_in(4) {
+                        line.push(*random.pick(&[&quote, &escape]));
                     }
                     line.push(byte);
                 }
-                if quoted && !random.once_in(20) {
+                if quoted && !random.one_in(20) {
                     line.push(quote);
-                    line.extend(random.of(&["", "", "", "", " ", "x", "\u{3000}"]).as_bytes());
+                    line.extend(random.pick(&["", "", "", "", " ", "x", "\u{3000}"]).as_bytes());
                 }
             }
             disturbed(random, line, &[separator, quote, quote, escape], Some(escape))
@@ -274,14 +275,14 @@ pub(crate) fn csv_of(random: &mut Random, count: usize) -> Text {
 /// `line` with some bytes changed, now and then. Line ends are left out: lines are cut in a test of their own.
 fn disturbed(random: &mut Random, mut line: Vec<u8>, marks: &[u8], escape: Option<u8>) -> Vec<u8> {
     const PLAIN: &[u8] = b" 019.-+eE:TZtfNaxX\\\"'\t\0\x0b\x1f,;{}[]";
-    while random.once_in(4) {
-        let byte = match random.below(4) {
-            0 => marks[random.below(marks.len())],
+    while random.one_in(4) {
+        let byte = match random.place(4) {
+            0 => marks[random.place(marks.len())],
             1 => escape.unwrap_or(b'\\'),
-            _ => PLAIN[random.below(PLAIN.len())],
+            _ => PLAIN[random.place(PLAIN.len())],
         };
-        let at = random.below(line.len() + 1);
-        match random.below(3) {
+        let at = random.place(line.len() + 1);
+        match random.place(3) {
             0 if at < line.len() => line[at] = byte,
             1 if at < line.len() => {
                 line.remove(at);
@@ -290,7 +291,7 @@ fn disturbed(random: &mut Random, mut line: Vec<u8>, marks: &[u8], escape: Optio
         }
     }
     // Half a character: no table of text can hold it, so that it is rare here.
-    if !random.once_in(300) {
+    if !random.one_in(300) {
         line = String::from_utf8_lossy(&line).into_owned().into_bytes();
     }
     line.retain(|byte| *byte != b'\n' && *byte != b'\r');
@@ -299,37 +300,37 @@ fn disturbed(random: &mut Random, mut line: Vec<u8>, marks: &[u8], escape: Optio
 
 /// A text that is a value of `data_type`, or nearly one.
 pub(crate) fn odd_value(random: &mut Random, data_type: &str) -> Vec<u8> {
-    let kind = if random.once_in(40) { random.of(&PLAIN_TYPES) } else { data_type };
+    let kind = if random.one_in(40) { random.pick(&PLAIN_TYPES) } else { data_type };
     let mut text = match kind.split('(').next().unwrap_or(kind) {
         "boolean" => boolean(random),
         "date" => date(random),
         "timestamp" => timestamp(random),
         "string" | "char" | "varchar" => string(random),
-        "binary" if random.once_in(2) => string(random),
+        "binary" if random.one_in(2) => string(random),
         "binary" => base64(random),
         "float" | "double" => number(random, true),
         "decimal" => {
-            let with_exponent = random.once_in(3);
+            let with_exponent = random.one_in(3);
             number(random, with_exponent)
         }
-        _ if random.once_in(5) => number(random, true),
+        _ if random.one_in(5) => number(random, true),
         _ => integer(random),
     };
-    if kind != "string" && random.once_in(25) {
-        let around = random.of(&[" ", "\t", "  ", "\u{a0}", "+", "0", "\0", "\u{3000}", "\u{b}"]);
-        text = if random.once_in(2) { format!("{around}{text}") } else { format!("{text}{around}") };
+    if kind != "string" && random.one_in(25) {
+        let around = random.pick(&[" ", "\t", "  ", "\u{a0}", "+", "0", "\0", "\u{3000}", "\u{b}"]);
+        text = if random.one_in(2) { format!("{around}{text}") } else { format!("{text}{around}") };
     }
     text.into_bytes()
 }
 
 fn boolean(random: &mut Random) -> String {
     random
-        .of(&["true", "false", "TRUE", "False", "t", "f", "T", "1", "0", "yes", "no", "on", "tru", "FALSE"])
+        .pick(&["true", "false", "TRUE", "False", "t", "f", "T", "1", "0", "yes", "no", "on", "tru", "FALSE"])
         .to_owned()
 }
 
 fn digits(random: &mut Random, most: usize) -> String {
-    (0..random.below(most) + 1).map(|_| char::from(b'0' + u8::try_from(random.below(10)).expect("a digit"))).collect()
+    (0..random.place(most) + 1).map(|_| char::from(b'0' + u8::try_from(random.place(10)).expect("a digit"))).collect()
 }
 
 fn integer(random: &mut Random) -> String {
@@ -359,10 +360,10 @@ fn integer(random: &mut Random) -> String {
         "１２",
         "٣",
     ];
-    match random.below(8) {
-        0 => random.of(&EDGES).to_owned(),
+    match random.place(8) {
+        0 => random.pick(&EDGES).to_owned(),
         1 => digits(random, 22),
-        2 => format!("{}{}", random.of(&["-", "+", "00", "-0"]), digits(random, 4)),
+        2 => format!("{}{}", random.pick(&["-", "+", "00", "-0"]), digits(random, 4)),
         _ => digits(random, 3),
     }
 }
@@ -400,23 +401,22 @@ fn number(random: &mut Random, with_exponent: bool) -> String {
         "e5",
         "0.1e-1",
     ];
-    if random.once_in(10) {
-        return random.of(&EDGES).to_owned();
+    if random.one_in(10) {
+        return random.pick(&EDGES).to_owned();
     }
-    let sign = random.of(&["", "", "", "-", "+"]);
-    let whole =
-        if random.once_in(10) { String::new() } else { digits(random, *random.clone().of(&[&2, &5, &20, &40])) };
-    let fraction = match random.below(6) {
+    let sign = random.pick(&["", "", "", "-", "+"]);
+    let whole = if random.one_in(10) { String::new() } else { digits(random, random.clone().pick(&[2, 5, 20, 40])) };
+    let fraction = match random.place(6) {
         0 => ".".to_owned(),
         1 | 2 => String::new(),
-        _ => format!(".{}", digits(random, *random.clone().of(&[&2, &3, &19, &40]))),
+        _ => format!(".{}", digits(random, random.clone().pick(&[2, 3, 19, 40]))),
     };
-    let exponent = if with_exponent && random.once_in(3) {
+    let exponent = if with_exponent && random.one_in(3) {
         format!(
             "{}{}{}",
-            random.of(&["e", "E"]),
-            random.of(&["", "-", "+"]),
-            digits(random, *random.clone().of(&[&1, &1, &2, &3]))
+            random.pick(&["e", "E"]),
+            random.pick(&["", "-", "+"]),
+            digits(random, random.clone().pick(&[1, 1, 2, 3]))
         )
     } else {
         String::new()
@@ -453,12 +453,12 @@ fn date(random: &mut Random) -> String {
         "2024-01-01x",
         "2024-01-01Z",
     ];
-    if random.once_in(5) {
-        return random.of(&EDGES).to_owned();
+    if random.one_in(5) {
+        return random.pick(&EDGES).to_owned();
     }
-    let year = random.of(&[&1970, &1969, &2024, &1900, &1, &1583, &1581, &9999, &2000]);
-    let (month, day) = (random.below(12) + 1, random.below(31) + 1);
-    if random.once_in(6) { format!("{year}-{month}-{day}") } else { format!("{year:04}-{month:02}-{day:02}") }
+    let year = random.pick(&[&1970, &1969, &2024, &1900, &1, &1583, &1581, &9999, &2000]);
+    let (month, day) = (random.place(12) + 1, random.place(31) + 1);
+    if random.one_in(6) { format!("{year}-{month}-{day}") } else { format!("{year:04}-{month:02}-{day:02}") }
 }
 
 fn timestamp(random: &mut Random) -> String {
@@ -488,18 +488,18 @@ fn timestamp(random: &mut Random) -> String {
         "2024-03-10 02:30:00",
         "1883-11-18 12:00:00",
     ];
-    match random.below(10) {
-        0 => return random.of(&EDGES).to_owned(),
+    match random.place(10) {
+        0 => return random.pick(&EDGES).to_owned(),
         1 => return date(random),
         _ => {}
     }
-    let between = if random.once_in(8) { random.of(&["T", "t", "_", "\t"]) } else { " " };
-    let (hour, minute, second) = (random.below(24), random.below(60), random.below(60));
-    let fraction = match random.below(3) {
+    let between = if random.one_in(8) { random.pick(&["T", "t", "_", "\t"]) } else { " " };
+    let (hour, minute, second) = (random.place(24), random.place(60), random.place(60));
+    let fraction = match random.place(3) {
         0 => format!(".{}", digits(random, 9)),
         _ => String::new(),
     };
-    let zone = if random.once_in(20) { random.of(&["Z", "z", "+00:00", " Europe/Berlin", " "]) } else { "" };
+    let zone = if random.one_in(20) { random.pick(&["Z", "z", "+00:00", " Europe/Berlin", " "]) } else { "" };
     format!("{}{between}{hour:02}:{minute:02}:{second:02}{fraction}{zone}", date(random))
 }
 
@@ -509,13 +509,13 @@ fn string(random: &mut Random) -> String {
         "\u{85}", "\\", "\\\\", "\\n", "\\N", "\\t", "\"", "\"\"", "'", ",", ";", "|", "\t", "\u{1}", "\u{2}", "\u{3}",
         "\0", "NULL",
     ];
-    if random.once_in(40) {
-        return "x".repeat(random.below(3_000));
+    if random.one_in(40) {
+        return "x".repeat(random.place(3_000));
     }
-    (0..random.below(8)).map(|_| random.of(&PARTS)).collect()
+    (0..random.place(8)).map(|_| random.pick(&PARTS)).collect()
 }
 
 fn base64(random: &mut Random) -> String {
     const LETTERS: &[u8] = b"ABCDWXYZabcdwxyz012789+/-_=";
-    (0..random.below(13)).map(|_| char::from(LETTERS[random.below(LETTERS.len())])).collect()
+    (0..random.place(13)).map(|_| char::from(LETTERS[random.place(LETTERS.len())])).collect()
 }

@@ -3,9 +3,9 @@
 //! In: a type, random numbers. Out: [`Value`]: as bytes (`values`) for Hive's writers, as JSON for pyarrow and Avro.
 
 use serde_json::{Value as Json, json};
+use skein_protocol::random::Random;
 use skein_protocol::types::DataType;
 
-use crate::random::Random;
 use crate::values::hex;
 
 /// A value of a file.
@@ -36,13 +36,13 @@ const LAST_DAY: i64 = 2_932_896;
 impl Value {
     /// A value of `data_type`, an odd one now and then.
     pub(crate) fn random(random: &mut Random, data_type: &DataType) -> Self {
-        if random.once_in(10) { Self::Null } else { Self::present(random, data_type) }
+        if random.one_in(10) { Self::Null } else { Self::present(random, data_type) }
     }
 
     fn present(random: &mut Random, data_type: &DataType) -> Self {
         let whole = |random: &mut Random, bits: u32| {
-            let value = random.next().cast_signed() >> (64 - bits);
-            match random.below(8) {
+            let value = random.bits().cast_signed() >> (64 - bits);
+            match random.place(8) {
                 0 => i64::MAX >> (64 - bits),
                 1 => i64::MIN >> (64 - bits),
                 2 => value,
@@ -50,11 +50,11 @@ impl Value {
             }
         };
         match data_type {
-            DataType::Boolean => Self::Boolean(random.once_in(2)),
+            DataType::Boolean => Self::Boolean(random.one_in(2)),
             DataType::TinyInt => Self::Whole(whole(random, 8)),
             DataType::SmallInt => Self::Whole(whole(random, 16)),
             DataType::Int => Self::Whole(whole(random, 32)),
-            DataType::BigInt => Self::Whole(random.next().cast_signed() >> random.below(64)),
+            DataType::BigInt => Self::Whole(random.bits().cast_signed() >> random.place(64)),
             DataType::Float => Self::Float(float(random) as f32),
             DataType::Double => Self::Double(float(random)),
             DataType::Decimal { precision, scale } => Self::Decimal(decimal(random, *precision, *scale)),
@@ -62,22 +62,22 @@ impl Value {
             DataType::Char { length } | DataType::Varchar { length } => {
                 Self::Text(text(random, usize::try_from(*length).expect("32 bits fit")))
             }
-            DataType::Binary => Self::Bytes((0..random.below(9)).map(|_| random.next().to_be_bytes()[0]).collect()),
+            DataType::Binary => Self::Bytes((0..random.place(9)).map(|_| random.bits().to_be_bytes()[0]).collect()),
             DataType::Date => Self::Whole(day(random)),
             DataType::Timestamp | DataType::TimestampTz => {
-                let clock = match random.below(4) {
+                let clock = match random.place(4) {
                     0 => 0,
-                    1 => i64::try_from(random.below(86_400)).expect("a second") * 1_000_000,
-                    _ => random.next().cast_signed().rem_euclid(DAY_MICROS),
+                    1 => i64::try_from(random.place(86_400)).expect("a second") * 1_000_000,
+                    _ => random.bits().cast_signed().rem_euclid(DAY_MICROS),
                 };
                 Self::Whole(day(random) * DAY_MICROS + clock)
             }
             DataType::Array(element) => {
-                Self::List((0..random.below(4)).map(|_| Self::random(random, element)).collect())
+                Self::List((0..random.place(4)).map(|_| Self::random(random, element)).collect())
             }
             DataType::Map(key, value) => {
                 let mut entries: Vec<(Self, Self)> = Vec::new();
-                for _ in 0..random.below(4) {
+                for _ in 0..random.place(4) {
                     let entry = (Self::present(random, key), Self::random(random, value));
                     if entries.iter().all(|(known, _)| *known != entry.0) {
                         entries.push(entry);
@@ -165,33 +165,33 @@ impl Value {
 fn float(random: &mut Random) -> f64 {
     const ODD: [f64; 10] =
         [f64::NAN, f64::INFINITY, f64::NEG_INFINITY, 0.0, -0.0, 0.1, 1e300, -1e-300, f64::MIN_POSITIVE, f64::MAX];
-    match random.below(4) {
-        0 => ODD[random.below(ODD.len())],
-        1 => f64::from_bits(random.next()),
-        _ => (random.below(200_000) as f64 - 100_000.0) / 64.0,
+    match random.place(4) {
+        0 => ODD[random.place(ODD.len())],
+        1 => f64::from_bits(random.bits()),
+        _ => (random.place(200_000) as f64 - 100_000.0) / 64.0,
     }
 }
 
 fn decimal(random: &mut Random, precision: u8, scale: u8) -> String {
-    let digits = random.below(usize::from(precision)) + 1;
-    let digits: String = (0..digits).map(|_| if random.once_in(4) { '0' } else { '9' }).collect();
+    let digits = random.place(usize::from(precision)) + 1;
+    let digits: String = (0..digits).map(|_| if random.one_in(4) { '0' } else { '9' }).collect();
     let scale = usize::from(scale);
     let digits = format!("{digits:0>width$}", width = scale + 1);
     let (whole, fraction) = digits.split_at(digits.len() - scale);
-    let sign = if random.once_in(2) { "-" } else { "" };
+    let sign = if random.one_in(2) { "-" } else { "" };
     if fraction.is_empty() { format!("{sign}{whole}") } else { format!("{sign}{whole}.{fraction}") }
 }
 
 fn text(random: &mut Random, most: usize) -> String {
     const LETTERS: [char; 16] =
         ['a', 'b', 'Z', '0', ' ', ' ', 'é', 'ß', '中', '🦢', '\0', '\n', '"', '\\', '\u{301}', '\u{a0}'];
-    (0..random.below(most + 1)).map(|_| LETTERS[random.below(LETTERS.len())]).collect()
+    (0..random.place(most + 1)).map(|_| LETTERS[random.place(LETTERS.len())]).collect()
 }
 
 fn day(random: &mut Random) -> i64 {
     let within =
-        |random: &mut Random, first: i64, last: i64| first + random.next().cast_signed().rem_euclid(last - first + 1);
-    match random.below(8) {
+        |random: &mut Random, first: i64, last: i64| first + random.bits().cast_signed().rem_euclid(last - first + 1);
+    match random.place(8) {
         0 => within(random, FIRST_DAY, LAST_DAY),
         1 => within(random, -141_500, -141_400),
         2 => FIRST_DAY,

@@ -38,7 +38,7 @@ impl Load {
     }
 
     fn run(&self) {
-        let mut random = Random::new(4);
+        let mut random = Random(4);
         while !self.ends.load(Ordering::Relaxed) {
             let number = self.submitted.load(Ordering::Relaxed);
             let client = self.client.lock().expect("nobody panicked").clone();

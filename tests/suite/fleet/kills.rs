@@ -86,7 +86,7 @@ fn rounds(scratch: &Scratch, lake: &Lake, nodes: usize, datasets: u32) {
 }
 
 fn round(fleet: &mut Fleet, lake: &Lake, number: u32, datasets: u32) -> Round {
-    let mut random = Random::new(u64::from(number));
+    let mut random = Random(u64::from(number));
     let (name, late) = (format!("round-{number}"), format!("late-{number}"));
     let nodes = fleet.nodes.len();
     let mut tables = lake.write(&format!("round_{number}"), datasets);
@@ -144,8 +144,8 @@ fn choose(
     let others: Vec<usize> = (0..fleet.nodes.len()).filter(|place| *place != leader).collect();
     let place = match victim {
         Victim::Leader => leader,
-        Victim::Anyone => random.of(&others),
-        Victim::Publisher => publisher(fleet, client, policy, datasets).unwrap_or_else(|| random.of(&others)),
+        Victim::Anyone => random.pick(&others),
+        Victim::Publisher => publisher(fleet, client, policy, datasets).unwrap_or_else(|| random.pick(&others)),
     };
     (place, client.count(policy, "committed"))
 }

@@ -20,24 +20,17 @@ const HUGE: [u64; 10] = [
     0x0fff_ffff,
 ];
 
-/// Numbers without pattern.
-pub(crate) struct Random(u64);
+/// Draws places in a file.
+pub(crate) struct Random(skein_protocol::random::Random);
 
 impl Random {
     pub(crate) fn new(seed: u64) -> Self {
-        Self(seed)
-    }
-
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        mixed ^ (mixed >> 31)
+        Self(skein_protocol::random::Random(seed))
     }
 
     /// A number below `end`; 0 if there is none.
     fn below(&mut self, end: usize) -> usize {
-        usize::try_from(self.next() >> 1).expect("63 bits") % end.max(1)
+        usize::try_from(self.0.bits() >> 1).expect("63 bits") % end.max(1)
     }
 
     /// A place in `bytes` bytes, every other time near an end.

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use arrow::array::{Array, ArrayRef, AsArray, Int64Array, RecordBatch, StringArray};
 use arrow::compute::{concat_batches, take_record_batch};
 use arrow::datatypes::Int64Type;
+use skein_protocol::random::Random;
 
-use crate::batch::fixture::{MEMORY, Random, Warehouse, hashes, rows_of, staged, table};
+use crate::batch::fixture::{MEMORY, Warehouse, hashes, rows_of, staged, table};
 use crate::checksum::RowHasher;
 
 /// Different tables that are tried; each with all rules.

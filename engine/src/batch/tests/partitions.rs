@@ -3,8 +3,9 @@ use std::sync::Arc;
 
 use arrow::array::{ArrayRef, Date32Array, Int64Array, RecordBatch, StringArray};
 use skein_protocol::data_plane::StagedFile;
+use skein_protocol::random::Random;
 
-use crate::batch::fixture::{FIRST, MEMORY, Random, Warehouse, hashes, request, rows_of, table};
+use crate::batch::fixture::{FIRST, MEMORY, Warehouse, hashes, request, rows_of, table};
 use crate::batch::run_batch;
 use crate::iceberg::partition::Partitioner;
 

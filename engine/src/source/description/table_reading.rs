@@ -4,8 +4,8 @@
 
 use skein_protocol::connection::HiveVersion;
 use skein_protocol::inspection::{AvroFormat, OrcFormat, ParquetFormat};
+use skein_protocol::time::zone::Zone;
 use skein_protocol::types::DataType;
-use skein_protocol::zone::Zone;
 
 use super::TableDescription;
 use super::properties::Properties;

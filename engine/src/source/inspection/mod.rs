@@ -18,8 +18,8 @@ use skein_protocol::inspection::{
     SourceFormat,
 };
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::time::zone::Zone;
 use skein_protocol::types::DataType;
-use skein_protocol::zone::Zone;
 
 use super::HiveSource;
 use super::description::known::keepers::ManagedFormat;

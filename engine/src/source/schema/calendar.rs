@@ -7,7 +7,8 @@
 //! What such a writer calls 1500-03-01 is stored as the number of another day; what counts is its label.
 
 use parquet::file::metadata::KeyValue;
-use skein_protocol::zone::{Classes, Zone};
+use skein_protocol::time::civil::days_of;
+use skein_protocol::time::zone::{Classes, Zone};
 
 /// Day number of 1582-10-15, the first day of the Gregorian calendar.
 pub(crate) const REFORM_DAY: i32 = -141_427;
@@ -131,15 +132,6 @@ fn numbers(version: &str) -> (u32, u32) {
 pub(crate) fn days_from_civil(year: i32, month: i32, day: i32) -> i32 {
     i32::try_from(days_of(year.into(), month.into(), day.into()))
         .expect("the caller's date lies within 32 bits of days")
-}
-
-/// The same for any year.
-pub(crate) fn days_of(year: i64, month: i64, day: i64) -> i64 {
-    let year = if month <= 2 { year - 1 } else { year };
-    let era = year.div_euclid(400);
-    let year_of_era = year.rem_euclid(400);
-    let day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    era * 146_097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year - 719_468
 }
 
 /// Whether the date is a 29th of February that only the Julian calendar has, in the time when it was in use.

@@ -3,7 +3,7 @@
 //! In: formats of plans. Out: [`Reading`]. Not here: what files say themselves (`calendar`), finding columns (`file_schema`).
 
 use skein_protocol::inspection::{AvroFormat, OrcFormat, ParquetFormat, SourceFormat};
-use skein_protocol::zone::Zone;
+use skein_protocol::time::zone::Zone;
 
 use super::file_schema::FileSchema;
 

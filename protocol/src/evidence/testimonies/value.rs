@@ -5,6 +5,7 @@
 use std::cmp::Ordering;
 use std::fmt;
 
+use crate::time::civil::{date_parts, days_of};
 use crate::types::DataType;
 
 /// Characters of a text that are compared and shown; what is cut is cut on both sides.
@@ -148,7 +149,7 @@ fn date(text: &str) -> Option<i64> {
     };
     let mut parts = rest.splitn(3, '-').map(|part| part.parse::<i64>().ok());
     let (year, month, day) = (sign * parts.next()??, parts.next()??, parts.next()??);
-    ((1..=12).contains(&month) && (1..=31).contains(&day) && year.abs() < 1_000_000).then(|| days(year, month, day))
+    ((1..=12).contains(&month) && (1..=31).contains(&day) && year.abs() < 1_000_000).then(|| days_of(year, month, day))
 }
 
 /// Microseconds of `HH:mm:ss` with up to nine digits of a fraction, of which those beyond the sixth are cut off.
@@ -161,30 +162,10 @@ fn micros(text: &str) -> Option<i64> {
     Some(((hour * 60 + minute) * 60 + second) * 1_000_000 + fraction)
 }
 
-/// Days since 1970 in the proleptic Gregorian calendar (days-from-civil, H. Hinnant, "chrono-Compatible Low-Level Date Algorithms").
-fn days(year: i64, month: i64, day: i64) -> i64 {
-    let year = if month <= 2 { year - 1 } else { year };
-    let (era, of_era) = (year.div_euclid(400), year.rem_euclid(400));
-    let of_year = (153 * (month + if month > 2 { -3 } else { 9 }) + 2) / 5 + day - 1;
-    era * 146_097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719_468
-}
-
-/// Year, month and day (civil-from-days, as above).
-fn civil(days: i64) -> (i64, i64, i64) {
-    let shifted = days + 719_468;
-    let (era, of_era) = (shifted.div_euclid(146_097), shifted.rem_euclid(146_097));
-    let year = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
-    let of_year = of_era - (365 * year + year / 4 - year / 100);
-    let shifted_month = (5 * of_year + 2) / 153;
-    let month = if shifted_month < 10 { shifted_month + 3 } else { shifted_month - 9 };
-    let day = of_year - (153 * shifted_month + 2) / 5 + 1;
-    (year + era * 400 + i64::from(month <= 2), month, day)
-}
-
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let day = |days: i64| {
-            let (year, month, day) = civil(days);
+            let (year, month, day) = date_parts(days);
             format!("{year:04}-{month:02}-{day:02}")
         };
         match self {

@@ -3,6 +3,8 @@
 //! What all versions of Hive and Spark read in the same way has a value; what none of them reads has none; the rest is in
 //! doubt: `2024-02-30` is the first of March for Hive 2 and 3, and null for Hive 4 and Spark.
 
+use crate::time::civil::{date_parts, days_of};
+
 /// Microseconds of a day.
 pub const DAY_MICROS: i64 = 86_400_000_000;
 
@@ -17,11 +19,7 @@ pub fn days(year: i64, month: i64, day: i64) -> Option<i32> {
     if !(1..=12).contains(&month) || day < 1 || day > days_of_month(year, month) {
         return None;
     }
-    let shifted = if month <= 2 { year - 1 } else { year };
-    let (era, of_era) = (shifted.div_euclid(400), shifted.rem_euclid(400));
-    let of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    let days = era * 146_097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719_468;
-    i32::try_from(days).ok()
+    i32::try_from(days_of(year, month, day)).ok()
 }
 
 fn days_of_month(year: i64, month: i64) -> i64 {
@@ -31,19 +29,6 @@ fn days_of_month(year: i64, month: i64) -> i64 {
         4 | 6 | 9 | 11 => 30,
         _ => 31,
     }
-}
-
-/// Year, month and day of a number of days since 1970-01-01.
-#[must_use]
-pub fn date_parts(days: i64) -> (i64, i64, i64) {
-    let days = days + 719_468;
-    let (era, of_era) = (days.div_euclid(146_097), days.rem_euclid(146_097));
-    let year_of_era = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
-    let of_year = of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let shifted = (5 * of_year + 2) / 153;
-    let month = if shifted < 10 { shifted + 3 } else { shifted - 9 };
-    let year = year_of_era + era * 400 + i64::from(month <= 2);
-    (year, month, of_year - (153 * shifted + 2) / 5 + 1)
 }
 
 /// A date as text.

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use super::totals;
-use crate::chance::Chance;
 use crate::data_plane::{Class, StagedTable};
 use crate::hash::Hash256;
 use crate::ids::{
@@ -16,6 +15,7 @@ use crate::ledger::members::Seat;
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::State;
 use crate::problem::{Code, Problem};
+use crate::random::Random;
 
 /// Nodes of the fleet.
 const NODES: u64 = 4;
@@ -24,21 +24,21 @@ const ENTRIES: u64 = 3_000;
 /// Logs.
 const LOGS: u64 = 12;
 
-fn any_node(chance: &mut Chance) -> NodeId {
+fn any_node(chance: &mut Random) -> NodeId {
     NodeId(1 + chance.below(NODES))
 }
 
-fn problem(chance: &mut Chance) -> Problem {
+fn problem(chance: &mut Random) -> Problem {
     let code = chance.pick(&[Code::Io, Code::SourceChanged, Code::FileDamaged]);
     Problem::new(code, "work", "chance would have it", "wait")
 }
 
-fn class(chance: &mut Chance) -> Class {
+fn class(chance: &mut Random) -> Class {
     if chance.one_in(6) { Class::Permanent } else { Class::Transient }
 }
 
 /// The fence of a migration, now and then an old or a coming one.
-fn fence(chance: &mut Chance, migration: &Migration) -> Fence {
+fn fence(chance: &mut Random, migration: &Migration) -> Fence {
     let mut fence = migration.fence();
     if chance.one_in(8) {
         fence.epoch = Epoch((fence.epoch.0 + 1).saturating_sub(chance.below(3)));
@@ -49,7 +49,7 @@ fn fence(chance: &mut Chance, migration: &Migration) -> Fence {
     fence
 }
 
-fn policy(chance: &mut Chance) -> Entry {
+fn policy(chance: &mut Random) -> Entry {
     let number = chance.below(4);
     let name = format!("p{number}");
     let tables = 1 + chance.below(5);
@@ -80,7 +80,7 @@ fn policy(chance: &mut Chance) -> Entry {
     Entry::PolicyApplied { policy, owner: any_node(chance), key, reason: "chance".to_owned() }
 }
 
-fn of_nodes(chance: &mut Chance, state: &State) -> Entry {
+fn of_nodes(chance: &mut Random, state: &State) -> Entry {
     let node = any_node(chance);
     let session = |node: NodeId| state.member(node).map_or(SessionNo(0), |member| member.session);
     let seat = Seat { slots: 2, ..Seat::default() };
@@ -99,13 +99,13 @@ fn of_nodes(chance: &mut Chance, state: &State) -> Entry {
     }
 }
 
-fn batch_of(chance: &mut Chance, migration: &Migration) -> BatchId {
+fn batch_of(chance: &mut Random, migration: &Migration) -> BatchId {
     let stage = chance.below(migration.stages.len().max(1) as u64);
     let batches = migration.stages.get(stage as usize).map_or(1, |batches| batches.len().max(1));
     BatchId { stage: StageNo(stage as u32), batch: BatchNo(chance.below(batches as u64) as u32) }
 }
 
-fn plan(chance: &mut Chance, migration: &Migration) -> PlanSummary {
+fn plan(chance: &mut Random, migration: &Migration) -> PlanSummary {
     let batches: Vec<u32> = (0..chance.below(3)).map(|_| chance.below(4) as u32).collect();
     let rows = batches.last().map_or(0, |last| u64::from(*last) * 10);
     let plan = format!("{} {batches:?} {}", migration.id, chance.below(2));
@@ -121,7 +121,7 @@ fn plan(chance: &mut Chance, migration: &Migration) -> PlanSummary {
     }
 }
 
-fn intent(chance: &mut Chance, migration: &Migration) -> Entry {
+fn intent(chance: &mut Random, migration: &Migration) -> Entry {
     let fence = fence(chance, migration);
     let plan = migration.plan.as_ref().map(|plan| plan.hash).unwrap_or_default();
     let done = migration.totals();
@@ -137,7 +137,7 @@ fn intent(chance: &mut Chance, migration: &Migration) -> Entry {
 }
 
 /// Something that could come next for a migration, or could not.
-fn of_work(chance: &mut Chance, migration: &Migration) -> Entry {
+fn of_work(chance: &mut Random, migration: &Migration) -> Entry {
     let fence = fence(chance, migration);
     let batch = batch_of(chance, migration);
     let open = migration.batch(batch).and_then(|batch| batch.running);
@@ -192,12 +192,12 @@ fn of_work(chance: &mut Chance, migration: &Migration) -> Entry {
     }
 }
 
-fn failed(chance: &mut Chance, fence: Fence, work: Work) -> Entry {
+fn failed(chance: &mut Random, fence: Fence, work: Work) -> Entry {
     Entry::WorkFailed { fence, work, problem: problem(chance), class: class(chance), retry_at: 0 }
 }
 
 /// Something that is proposed in this state.
-pub(crate) fn entry(chance: &mut Chance, state: &State) -> Entry {
+pub(crate) fn entry(chance: &mut Random, state: &State) -> Entry {
     let ids: Vec<MigrationId> = state.migrations().keys().copied().collect();
     let kind = if ids.is_empty() { chance.below(10) } else { chance.below(100) };
     match kind {
@@ -237,7 +237,7 @@ pub(crate) fn founding() -> impl Iterator<Item = Entry> {
 fn the_ledger_keeps_every_invariant_whatever_is_proposed() {
     let mut reached: BTreeMap<Phase, u64> = BTreeMap::new();
     for log in 1..=LOGS {
-        let (mut chance, mut follower, mut state) = (Chance(log), Follower::default(), State::default());
+        let (mut chance, mut follower, mut state) = (Random(log), Follower::default(), State::default());
         let mut index = 0;
         for entry in founding() {
             index += 1;

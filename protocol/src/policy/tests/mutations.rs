@@ -1,16 +1,16 @@
 //! Documents that were damaged at random: whatever they have become, reading them ends with a policy or with errors.
 
 use super::documented;
-use crate::chance::Chance;
 use crate::hash::canonical_json;
 use crate::policy::parse;
+use crate::random::Random;
 
 const PIECES: [&str; 36] = [
     ":", ": ", "\n", "\n  ", "- ", "[", "]", "{", "}", "\"", "'", "|\n", ">", "&a ", "*a", "!!str ", "#", "\t", "~",
     "null", "true", "0x", "1e9", "---\n", "? ", ",", "é", "𝄞", "\u{0}", "\r", "%", "<<", "now()", "(", ")", "\u{feff}",
 ];
 
-fn damage(text: &str, random: &mut Chance) -> String {
+fn damage(text: &str, random: &mut Random) -> String {
     let mut chars: Vec<char> = text.chars().collect();
     for _ in 0..=random.place(4) {
         let at = random.place(chars.len());
@@ -41,7 +41,7 @@ fn damage(text: &str, random: &mut Chance) -> String {
 
 #[test]
 fn damaged_documents_give_a_policy_or_errors_and_never_panic() {
-    let mut random = Chance(20_240_131);
+    let mut random = Random(20_240_131);
     let json = canonical_json(&parse(documented()[1]).unwrap()).unwrap();
     let texts = [documented()[0], documented()[1], json.as_str()];
     let (mut accepted, mut refused) = (0, 0);

@@ -6,7 +6,6 @@ mod lake;
 mod namespaces;
 mod node;
 mod paced;
-mod random;
 mod scratch;
 
 pub(crate) use client::{Client, Refusal};
@@ -15,8 +14,8 @@ pub(crate) use lake::{Lake, policy};
 pub(crate) use namespaces::{Networks, in_a_world_of_its_own};
 pub(crate) use node::{Config, Node};
 pub(crate) use paced::{Call, Group, PacedWorld};
-pub(crate) use random::Random;
 pub(crate) use scratch::Scratch;
+pub(crate) use skein_protocol::random::Random;
 
 /// A number from the environment, for longer runs of the same tests.
 pub(crate) fn number(variable: &str, usual: u32) -> u32 {

@@ -2,7 +2,7 @@
 //!
 //! In: the zone that the stripe names, the plan's. Out: seconds that were counted from the beginning of 2015 there, as local time.
 
-use skein_protocol::zone::{Classes, Zone};
+use skein_protocol::time::zone::{Classes, Zone};
 
 use crate::source::schema::decoding::DecodeFailure;
 

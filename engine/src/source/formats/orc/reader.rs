@@ -11,7 +11,7 @@ use orc_rust::ArrowReader;
 use orc_rust::projection::ProjectionMask;
 use skein_protocol::evidence::ColumnReading;
 use skein_protocol::inspection::{OrcFormat, SourceColumn};
-use skein_protocol::zone::Zone;
+use skein_protocol::time::zone::Zone;
 
 use super::chunks::Chunks;
 use super::clock::Clock;

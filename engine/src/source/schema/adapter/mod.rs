@@ -17,8 +17,8 @@ use arrow::datatypes::{
 };
 use arrow::error::ArrowError;
 use skein_protocol::evidence::ColumnReading;
+use skein_protocol::time::zone::{Classes, Zone};
 use skein_protocol::types::DataType;
-use skein_protocol::zone::{Classes, Zone};
 
 use super::calendar::{REFORM_DAY, REFORM_MICROS, WriterCalendar, day_from_julian, micros_from_julian};
 use super::char_length::{limit, pad};

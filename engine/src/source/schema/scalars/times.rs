@@ -4,9 +4,10 @@
 //! Where nobody said which version it was, a value counts if 4 shows one, or if 2 and 3 show the same.
 
 use skein_protocol::connection::HiveVersion;
+use skein_protocol::time::civil::days_of;
 
 use super::{DAY_MICROS, Read, all_digits, trimmed};
-use crate::source::schema::calendar::{days_from_civil, days_of, is_julian_leap_day};
+use crate::source::schema::calendar::{days_from_civil, is_julian_leap_day};
 
 /// Shorter texts are not looked at.
 const SHORTEST: usize = 8;

@@ -1,0 +1,4 @@
+//! Calendars and time zones.
+
+pub mod civil;
+pub mod zone;
