@@ -3,8 +3,11 @@
 //! In: a line. Out: [`Json`], borrowing from the line where nothing is escaped. Not here: columns (`json`).
 
 use std::borrow::Cow;
+use std::fmt;
 
 use hashbrown::HashMap;
+use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
+use serde_json::value::RawValue;
 
 /// Deepest nesting; a type's text may nest 24 levels.
 const MAX_DEPTH: usize = 64;
@@ -29,7 +32,8 @@ pub(super) enum Json<'a> {
 /// and where.
 pub(super) fn parse(line: &[u8]) -> Result<Members<'_>, String> {
     let line = std::str::from_utf8(line).map_err(|_| "it is not UTF-8".to_owned())?;
-    match (Parser { line, at: 0 }).value(0)? {
+    let parsed = serde_json::Deserializer::from_str(line).deserialize_any(Container { depth: 0 });
+    match parsed.map_err(|error| error.to_string().replace("at line 1 column", "at byte"))? {
         Json::Object(members) => Ok(members),
         _ => Err("it is JSON, and no object".to_owned()),
     }
@@ -91,186 +95,82 @@ fn quoted(text: &str) -> String {
     quoted + "\""
 }
 
-struct Parser<'a> {
-    line: &'a str,
-    at: usize,
+/// The tree of `raw`, whose syntax `serde_json` has checked.
+fn tree(raw: &RawValue, depth: usize) -> serde_json::Result<Json<'_>> {
+    let text = raw.get();
+    Ok(match text.as_bytes().first() {
+        Some(b'{' | b'[') => serde_json::Deserializer::from_str(text).deserialize_any(Container { depth })?,
+        Some(b'"') => Json::Text(string(raw)?),
+        Some(b'n') => Json::Null,
+        Some(b't') => Json::Bool(true),
+        Some(b'f') => Json::Bool(false),
+        _ => Json::Number(text),
+    })
 }
 
-impl<'a> Parser<'a> {
-    fn wrong(&self, what: &str) -> String {
-        format!("{what} at byte {}", self.at)
+/// The value of a string literal.
+fn string(raw: &RawValue) -> serde_json::Result<Cow<'_, str>> {
+    let text = raw.get();
+    if text.as_bytes().contains(&b'\\') {
+        serde_json::Deserializer::from_str(text).deserialize_bytes(JavaString).map(Cow::Owned)
+    } else {
+        Ok(Cow::Borrowed(&text[1..text.len() - 1]))
     }
+}
 
-    fn peek(&self) -> Option<u8> {
-        self.line.as_bytes().get(self.at).copied()
-    }
+/// Reads an object or an array.
+struct Container {
+    depth: usize,
+}
 
-    fn skip_blanks(&mut self) {
-        while matches!(self.peek(), Some(b' ' | b'\t' | b'\n' | b'\r')) {
-            self.at += 1;
+impl Container {
+    fn child<'a, E: Error>(&self, raw: &'a RawValue) -> Result<Json<'a>, E> {
+        if self.depth >= MAX_DEPTH {
+            return Err(E::custom(format_args!("it is nested more than {MAX_DEPTH} deep")));
         }
+        tree(raw, self.depth + 1).map_err(E::custom)
+    }
+}
+
+impl<'a> Visitor<'a> for Container {
+    type Value = Json<'a>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
     }
 
-    /// Takes `byte` if it is next, blanks left out.
-    fn takes(&mut self, byte: u8) -> bool {
-        self.skip_blanks();
-        let next = self.peek() == Some(byte);
-        self.at += usize::from(next);
-        next
-    }
-
-    fn expect(&mut self, byte: u8) -> Result<(), String> {
-        if self.takes(byte) { Ok(()) } else { Err(self.wrong(&format!("{:?} is missing", char::from(byte)))) }
-    }
-
-    fn value(&mut self, depth: usize) -> Result<Json<'a>, String> {
-        if depth > MAX_DEPTH {
-            return Err(self.wrong("it is nested too deep"));
-        }
-        self.skip_blanks();
-        match self.peek() {
-            Some(b'{') => self.object(depth),
-            Some(b'[') => self.array(depth),
-            Some(b'"') => Ok(Json::Text(self.text()?)),
-            Some(b'-' | b'0'..=b'9') => self.number(),
-            _ => {
-                let words = [("null", Json::Null), ("true", Json::Bool(true)), ("false", Json::Bool(false))];
-                let found = words.into_iter().find(|(word, _)| self.line[self.at..].starts_with(word));
-                let (word, value) = found.ok_or_else(|| self.wrong("there is no value"))?;
-                self.at += word.len();
-                Ok(value)
-            }
-        }
-    }
-
-    fn object(&mut self, depth: usize) -> Result<Json<'a>, String> {
-        self.expect(b'{')?;
+    fn visit_map<A: MapAccess<'a>>(self, mut map: A) -> Result<Json<'a>, A::Error> {
         let mut members = Vec::new();
-        if self.takes(b'}') {
-            return Ok(Json::Object(members));
+        while let Some((key, value)) = map.next_entry()? {
+            members.push((string(key).map_err(Error::custom)?, self.child(value)?));
         }
-        loop {
-            self.skip_blanks();
-            let key = self.text()?;
-            self.expect(b':')?;
-            members.push((key, self.value(depth + 1)?));
-            if !self.takes(b',') {
-                self.expect(b'}')?;
-                return Ok(Json::Object(members));
-            }
-        }
+        Ok(Json::Object(members))
     }
 
-    fn array(&mut self, depth: usize) -> Result<Json<'a>, String> {
-        self.expect(b'[')?;
+    fn visit_seq<A: SeqAccess<'a>>(self, mut array: A) -> Result<Json<'a>, A::Error> {
         let mut items = Vec::new();
-        if self.takes(b']') {
-            return Ok(Json::Array(items));
+        while let Some(item) = array.next_element()? {
+            items.push(self.child(item)?);
         }
-        loop {
-            items.push(self.value(depth + 1)?);
-            if !self.takes(b',') {
-                self.expect(b']')?;
-                return Ok(Json::Array(items));
-            }
-        }
+        Ok(Json::Array(items))
+    }
+}
+
+/// Reads a string as Java writes it to UTF-8: an unpaired surrogate becomes a question mark.
+struct JavaString;
+
+impl Visitor<'_> for JavaString {
+    type Value = String;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a string")
     }
 
-    fn digits(&mut self) -> usize {
-        let start = self.at;
-        while self.peek().is_some_and(|byte| byte.is_ascii_digit()) {
-            self.at += 1;
-        }
-        self.at - start
-    }
-
-    fn number(&mut self) -> Result<Json<'a>, String> {
-        let start = self.at;
-        self.at += usize::from(self.peek() == Some(b'-'));
-        let leading_zero = self.peek() == Some(b'0');
-        let whole = self.digits();
-        let mut fine = whole == 1 || (whole > 1 && !leading_zero);
-        if self.peek() == Some(b'.') {
-            self.at += 1;
-            fine &= self.digits() > 0;
-        }
-        if matches!(self.peek(), Some(b'e' | b'E')) {
-            self.at += 1;
-            self.at += usize::from(matches!(self.peek(), Some(b'+' | b'-')));
-            fine &= self.digits() > 0;
-        }
-        if fine { Ok(Json::Number(&self.line[start..self.at])) } else { Err(self.wrong("a number is not finished")) }
-    }
-
-    fn text(&mut self) -> Result<Cow<'a, str>, String> {
-        if self.peek() != Some(b'"') {
-            return Err(self.wrong("a text is missing"));
-        }
-        self.at += 1;
-        let mut start = self.at;
-        let mut owned: Option<String> = None;
-        loop {
-            let Some(byte) = self.peek() else { return Err(self.wrong("a text has no end")) };
-            match byte {
-                b'"' | b'\\' => {
-                    let piece = &self.line[start..self.at];
-                    self.at += 1;
-                    if byte == b'"' {
-                        return Ok(match owned {
-                            Some(text) => Cow::Owned(text + piece),
-                            None => Cow::Borrowed(piece),
-                        });
-                    }
-                    let escaped = self.escaped()?;
-                    let text = owned.get_or_insert_default();
-                    text.push_str(piece);
-                    text.push(escaped);
-                    start = self.at;
-                }
-                0..=0x1f => return Err(self.wrong("a text has a control character")),
-                _ => self.at += 1,
-            }
-        }
-    }
-
-    fn escaped(&mut self) -> Result<char, String> {
-        let byte = self.peek().ok_or_else(|| self.wrong("a text has no end"))?;
-        self.at += 1;
-        Ok(match byte {
-            b'"' | b'\\' | b'/' => char::from(byte),
-            b'b' => '\u{8}',
-            b'f' => '\u{c}',
-            b'n' => '\n',
-            b'r' => '\r',
-            b't' => '\t',
-            b'u' => {
-                let unit = u32::from(self.four()?);
-                // Half of a character without the other half is a question mark, as Java writes it.
-                char::from_u32(unit).or_else(|| self.other_half(unit)).unwrap_or('?')
-            }
-            _ => return Err(self.wrong("an unknown escape")),
-        })
-    }
-
-    /// The character whose first half is `high`, if its second half follows.
-    fn other_half(&mut self, high: u32) -> Option<char> {
-        let start = self.at;
-        let low = self.line[start..].starts_with("\\u").then(|| {
-            self.at += 2;
-            self.four().ok().map(u32::from)
-        });
-        let low = low.flatten().filter(|low| high < 0xdc00 && (0xdc00..0xe000).contains(low));
-        if low.is_none() {
-            self.at = start;
-        }
-        char::from_u32(0x10000 + ((high - 0xd800) << 10) + (low? - 0xdc00))
-    }
-
-    fn four(&mut self) -> Result<u16, String> {
-        let digits = self.line.get(self.at..self.at + 4).filter(|digits| digits.bytes().all(|b| b.is_ascii_hexdigit()));
-        let unit = digits.and_then(|digits| u16::from_str_radix(digits, 16).ok());
-        self.at += 4;
-        unit.ok_or_else(|| self.wrong("an unknown escape"))
+    fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<String, E> {
+        // `serde_json` gives such a surrogate as three invalid bytes, the first of which is 0xED.
+        let pieces =
+            bytes.utf8_chunks().flat_map(|chunk| [chunk.valid(), if chunk.invalid() == [0xed] { "?" } else { "" }]);
+        Ok(pieces.collect())
     }
 }
 
@@ -316,6 +216,7 @@ mod tests {
             "{\"a\":\"a",
             "{\"a\":\"\t\"}",
             &deep,
+            &format!("{{\"a\":{}{}}}", "[".repeat(100), "]".repeat(100)),
         ];
         for line in wrong {
             assert!(parse(line.as_bytes()).unwrap_err().contains("at byte"), "{line:.20}");
