@@ -2,13 +2,15 @@
 //!
 //! In: bodies. Out: answers. Holds: since when the collector is away. A collector that is away is said so now and then.
 
+use std::io::Read;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use opentelemetry_http::{Bytes, HttpClient, HttpError, Request, Response};
-use ureq::Agent;
-use ureq::http::Uri;
+use reqwest::Url;
+use reqwest::blocking::{Client, ClientBuilder};
+use skein_node::env::system::http_client;
 
 /// One try of a call takes no longer; two fit into what a call has.
 const TRY_DEADLINE: Duration = Duration::from_secs(4);
@@ -20,7 +22,7 @@ const SAY_EVERY: Duration = Duration::from_secs(60);
 /// A collector.
 #[derive(Debug)]
 pub(super) struct Collector {
-    agent: Agent,
+    client: Client,
     /// Host and port: the log's name for it. What else is in the address may be secret.
     name: String,
     standing: Mutex<Standing>,
@@ -33,25 +35,20 @@ struct Standing {
 }
 
 impl Collector {
-    pub(super) fn new(url: &Uri) -> Self {
-        let config = Agent::config_builder()
-            .max_redirects(0)
-            .max_redirects_will_error(false)
-            .http_status_as_error(false)
-            .proxy(None)
-            .timeout_global(Some(TRY_DEADLINE))
-            .user_agent(concat!("skein/", env!("CARGO_PKG_VERSION")))
-            .build();
-        let name = url.authority().map(ToString::to_string).unwrap_or_default();
-        Self { agent: config.into(), name, standing: Mutex::default() }
+    pub(super) fn new(url: &Url) -> reqwest::Result<Self> {
+        let client = ClientBuilder::from(http_client()).timeout(TRY_DEADLINE).build()?;
+        Ok(Self { client, name: url.authority().to_owned(), standing: Mutex::default() })
     }
 
     fn post(&self, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
-        let (parts, body) = request.into_parts();
-        let answer = self.agent.run(Request::from_parts(parts, body.as_ref()))?;
-        let (parts, mut body) = answer.into_parts();
-        let body = body.with_config().limit(ANSWER_BYTES).read_to_vec()?;
-        Ok(Response::from_parts(parts, Bytes::from(body)))
+        let sent = request.try_into().and_then(|request| self.client.execute(request));
+        let mut answer = sent.map_err(|error| format!("{:#}", anyhow::Error::new(error.without_url())))?;
+        let mut body = Vec::new();
+        answer.by_ref().take(ANSWER_BYTES).read_to_end(&mut body)?;
+        let mut response = Response::new(Bytes::from(body));
+        *response.status_mut() = answer.status();
+        *response.headers_mut() = answer.headers().clone();
+        Ok(response)
     }
 
     fn note(&self, trouble: Option<String>) {

@@ -17,13 +17,13 @@ use opentelemetry::KeyValue;
 use opentelemetry_otlp::{Protocol, SpanExporter, WithExportConfig, WithHttpConfig};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::{BatchConfigBuilder, BatchSpanProcessor, SpanData, SpanProcessor};
+use reqwest::Url;
 use skein_protocol::outgoing::{Unfit, destination};
 use tracing::level_filters::LevelFilter;
 use tracing::{Metadata, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::registry::LookupSpan;
-use ureq::http::Uri;
 
 use client::Collector;
 use layer::Spans;
@@ -56,7 +56,7 @@ impl Traces {
         let url = address(url)?;
         let exporter = SpanExporter::builder()
             .with_http()
-            .with_http_client(Collector::new(&url))
+            .with_http_client(Collector::new(&url).context("--otlp")?)
             .with_protocol(Protocol::HttpBinary)
             .with_endpoint(url.to_string())
             .with_timeout(CALL_DEADLINE)
@@ -111,7 +111,7 @@ fn resource(node: Option<&str>) -> Resource {
 }
 
 /// The collector's address with a path.
-fn address(url: &str) -> Result<Uri> {
+fn address(url: &str) -> Result<Url> {
     match destination(url, &["http", "https"]) {
         Ok(_) => {}
         Err(Unfit::User) => {
@@ -119,11 +119,9 @@ fn address(url: &str) -> Result<Uri> {
         }
         Err(unfit) => bail!("--otlp: {unfit}: write http://HOST:PORT{PATH}, or https"),
     }
-    let uri: Uri = url.parse().context("--otlp")?;
-    if matches!(uri.path(), "" | "/") && uri.query().is_none() {
-        let mut parts = uri.into_parts();
-        parts.path_and_query = Some(PATH.parse().context("--otlp")?);
-        return Uri::from_parts(parts).context("--otlp");
+    let mut url: Url = url.parse().context("--otlp")?;
+    if url.path() == "/" && url.query().is_none() {
+        url.set_path(PATH);
     }
-    Ok(uri)
+    Ok(url)
 }

@@ -27,6 +27,7 @@ use crate::host::{
     Blocking, ByteStream, Clock, Entropy, FileMode, LedgerDisk, Network, NoLog, NodeFiles, StreamListener, Work,
 };
 use outbound::SystemOutbound;
+pub use outbound::http_client;
 
 mod outbound;
 
@@ -126,7 +127,7 @@ impl SystemEnv {
             files: self.folder.clone(),
             network: Arc::new(SystemNetwork),
             fabrics: Arc::new(self.fabrics()),
-            outbound: Arc::new(SystemOutbound::new()),
+            outbound: Arc::new(SystemOutbound),
             // Who owns the process has its log.
             log: Arc::new(NoLog),
             data_plane,

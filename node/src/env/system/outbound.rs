@@ -1,80 +1,70 @@
-//! Calls to the outside over the machine's sockets, in the blocking pool: they are few and wait for others.
+//! Calls to the outside over the machine's sockets.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 
+use anyhow::{Context, Result, ensure};
 use async_trait::async_trait;
+use reqwest::redirect::Policy;
+use reqwest::{Client, ClientBuilder, Url};
+use rustls::{ClientConfig, RootCertStore};
 use skein_protocol::outgoing::is_meant;
-use ureq::Agent;
-use ureq::config::Config;
-use ureq::http::Uri;
-use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
-use ureq::unversioned::transport::{DefaultConnector, NextTimeout};
 
-use super::SystemBlocking;
-use crate::host::{Blocking, MAX_OUTBOUND_ANSWER_BYTES, Outbound, OutboundAnswer, OutboundCall, OutboundError};
+use crate::host::{MAX_OUTBOUND_ANSWER_BYTES, Outbound, OutboundAnswer, OutboundCall, OutboundError};
 
-/// Names lead only to addresses that a service may have, and without encryption to this machine alone.
-#[derive(Debug, Default)]
-struct MeantAddresses(DefaultResolver);
-
-impl Resolver for MeantAddresses {
-    fn resolve(&self, uri: &Uri, config: &Config, timeout: NextTimeout) -> Result<ResolvedSocketAddrs, ureq::Error> {
-        let found = self.0.resolve(uri, config, timeout)?;
-        let mut meant = self.empty();
-        for address in found.iter().filter(|address| may_call(uri, address.ip())) {
-            meant.push(*address);
-        }
-        if meant.is_empty() { Err(ureq::Error::HostNotFound) } else { Ok(meant) }
-    }
+/// An HTTP client with the certificates that browsers trust. No redirects, no proxy, no cookies.
+pub fn http_client() -> ClientBuilder {
+    let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .expect("ring supports the default versions")
+        .with_root_certificates(RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() })
+        .with_no_client_auth();
+    Client::builder()
+        .use_preconfigured_tls(tls)
+        .redirect(Policy::none())
+        .no_proxy()
+        .user_agent(concat!("skein/", env!("CARGO_PKG_VERSION")))
 }
 
-fn may_call(uri: &Uri, address: IpAddr) -> bool {
-    is_meant(address) && (uri.scheme_str() == Some("https") || address.to_canonical().is_loopback())
-}
-
-/// Calls over HTTP and HTTPS, with the certificates that browsers trust. No redirects, no proxy, no cookies.
+/// Calls over HTTP and HTTPS. Calls are rare, so each has a connection of its own.
 #[derive(Debug)]
-pub(super) struct SystemOutbound {
-    agent: Agent,
-}
-
-impl SystemOutbound {
-    pub(super) fn new() -> Self {
-        let config = Agent::config_builder()
-            .max_redirects(0)
-            .max_redirects_will_error(false)
-            .http_status_as_error(false)
-            .proxy(None)
-            // An idle connection to somebody who is called once a day is of no use.
-            .max_idle_connections(0)
-            .user_agent(concat!("skein/", env!("CARGO_PKG_VERSION")))
-            .build();
-        Self { agent: Agent::with_parts(config, DefaultConnector::default(), MeantAddresses::default()) }
-    }
-}
+pub(super) struct SystemOutbound;
 
 #[async_trait]
 impl Outbound for SystemOutbound {
     async fn post(&self, call: OutboundCall) -> Result<OutboundAnswer, OutboundError> {
-        let agent = self.agent.clone();
-        let blocking: &dyn Blocking = &SystemBlocking;
-        match blocking.call(move || post(&agent, &call)).await {
-            Ok(answer) => answer,
-            Err(error) => Err(OutboundError(error.to_string())),
-        }
+        let answer = tokio::time::timeout(call.timeout, post(call)).await.context("no answer in time");
+        answer.flatten().map_err(|error| OutboundError(format!("{error:#}")))
     }
 }
 
-fn post(agent: &Agent, call: &OutboundCall) -> Result<OutboundAnswer, OutboundError> {
-    let mut request = agent.post(&call.url).config().timeout_global(Some(call.timeout)).build();
+async fn post(call: OutboundCall) -> Result<OutboundAnswer> {
+    let url = Url::parse(&call.url)?;
+    let (host, port) = url.host_str().zip(url.port_or_known_default()).context("the address has no host")?;
+    let found = tokio::net::lookup_host(format!("{host}:{port}")).await?;
+    let allowed: Vec<SocketAddr> = found.filter(|address| may_call(&url, address.ip())).collect();
+    ensure!(!allowed.is_empty(), "{host} resolves to no address that this node may call");
+    let mut request = http_client().resolve_to_addrs(host, &allowed).build()?.post(url);
     for (name, value) in &call.headers {
         request = request.header(name, value);
     }
-    let mut answer = request.send(call.body.as_slice()).map_err(|error| OutboundError(error.to_string()))?;
-    let status = answer.status().as_u16();
-    // What it says is of interest only when it complains, and then its beginning is enough.
-    let body = answer.body_mut().with_config().limit(MAX_OUTBOUND_ANSWER_BYTES).read_to_vec().unwrap_or_default();
-    Ok(OutboundAnswer { status, body })
+    // The path of a webhook may be a secret.
+    let mut answer = request.body(call.body).send().await.map_err(reqwest::Error::without_url)?;
+    // The status decides. The body only explains a refusal, and its beginning is enough for that.
+    let (mut body, limit) = (Vec::new(), usize::try_from(MAX_OUTBOUND_ANSWER_BYTES)?);
+    while !answer.status().is_success()
+        && body.len() < limit
+        && let Ok(Some(chunk)) = answer.chunk().await
+    {
+        body.extend(chunk);
+    }
+    body.truncate(limit);
+    Ok(OutboundAnswer { status: answer.status().as_u16(), body })
+}
+
+/// Names lead only to addresses that a service may have, and without encryption to this machine alone.
+fn may_call(url: &Url, address: IpAddr) -> bool {
+    is_meant(address) && (url.scheme() == "https" || address.to_canonical().is_loopback())
 }
 
 #[cfg(test)]
@@ -83,7 +73,7 @@ mod tests {
 
     #[test]
     fn a_name_that_leads_elsewhere_than_it_says_is_not_called() {
-        let may = |uri: &'static str, address: &str| may_call(&Uri::from_static(uri), address.parse().unwrap());
+        let may = |uri: &'static str, address: &str| may_call(&uri.parse().unwrap(), address.parse().unwrap());
         assert!(may("https://hooks.example.com", "203.0.113.7") && may("https://hooks.example.com", "10.0.0.7"));
         assert!(may("http://localhost:1", "127.0.0.1") && may("http://localhost:1", "::1"));
         assert!(!may("https://hooks.example.com", "169.254.169.254") && !may("https://hooks.example.com", "0.0.0.0"));
