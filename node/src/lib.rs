@@ -4,12 +4,6 @@
 //! Holds: nothing process-wide; several nodes run in one process. Not here: decisions (`skein-protocol`), moving
 //! bytes (`skein-engine`), the process (`skein-node`).
 
-#[cfg(not(tokio_unstable))]
-compile_error!(
-    "build with `--cfg tokio_unstable`: .cargo/config.toml sets it, and a RUSTFLAGS variable in the environment \
-     replaces that; without it one seed does not give one schedule"
-);
-
 mod actors;
 pub mod alert;
 pub mod api;
