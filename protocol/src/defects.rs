@@ -118,6 +118,8 @@ catalogue! {
         "Log entries are acknowledged before they are synced.", seen by "an acknowledged submit survives";
     VoteOnlyInMemory "vote-only-in-memory"
         "A vote is not written down before it is given.", seen by "replicas agree";
+    VoterChangeLeftOpen "voter-change-left-open"
+        "A change of voters that stopped between its two entries is never completed.", seen by "everything ends";
     TruncateOnlyInMemory "truncate-only-in-memory"
         "Conflicting log entries are removed from memory, and come back with the next start.", seen by "replicas agree";
     ProposalAppliedTwice "proposal-applied-twice"

@@ -12,11 +12,12 @@ const LEAST: &str = "200";
 const TWICE: &str = "30";
 
 /// Seeds that failed once, and what was wrong.
-const ONCE_FAILED: [(&str, &str); 4] = [
+const ONCE_FAILED: [(&str, &str); 5] = [
     ("3385", "a leader took its own vote away and was restarted, and nobody could be elected"),
     ("1362", "a device that failed for a moment cost a node its ledger, and the fleet its majority"),
     ("4871", "the same, while the fleet came together"),
     ("900815", "the same, after a pause"),
+    ("3000852", "a change of voters stopped half-way, so the fleet still needed its founder"),
 ];
 
 fn simulate(arguments: &[&str]) -> Output {

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use skein_protocol::defects::{self, Defect};
 use skein_protocol::fleet::expiry::{self, MassDeath, SessionView};
 use skein_protocol::fleet::voters::{self, Candidate, Change, Rules};
 use skein_protocol::ids::NodeId;
@@ -121,7 +122,9 @@ async fn keep_voters(
     if core.fleet.peers.fabric().is_none() {
         return Ok(());
     }
-    if let Some(voters) = voters::completing(&raft.voter_sets, core.node) {
+    if let Some(voters) = voters::completing(&raft.voter_sets, core.node)
+        && !defects::is(Defect::VoterChangeLeftOpen)
+    {
         tracing::debug!(?voters, "completing an interrupted change of voters");
         return core.ledger.change_voters(voters).await;
     }
