@@ -7,7 +7,7 @@ use crate::args::{Arguments, Command, Format};
 use crate::client::Client;
 use crate::commands::migrations::{act, approvals, decide, list, logs, quarantine, show, view, wait};
 use crate::commands::{
-    audit, bundle, connections, events, explain, fleet, node, plan, policy, report, reports, schema, status, token,
+    audit, bundle, connections, events, fleet, manual, node, plan, policy, report, reports, status, token,
 };
 use crate::exit::Exit;
 use crate::{demo, output, watch};
@@ -53,7 +53,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
             approvals::difference(&client()?, &migration, &from, format)
         }
         Command::Approvals(wanted) => approvals::run(&client()?, &wanted, format),
-        Command::Explain { code } => explain(&code),
+        Command::Explain { code } => manual::explain(&code),
         Command::Show { migration, plan, script, diff: None } => {
             show::run(&client()?, &migration, plan, script, format)
         }
@@ -76,13 +76,10 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
         Command::Token(command) => token::run(&client()?, &command, format),
         Command::Audit(command) => audit::run(connection, arguments.names_nodes, &command, format),
         Command::Whoami => token::who_am_i(&client()?, format),
-        Command::Schema => schema(format),
+        Command::Schema => manual::schema(format),
         Command::Demo(demo) => demo::run(&demo),
-        Command::Completions { shell } => {
-            let mut script = Vec::new();
-            clap_complete::generate(shell, &mut Arguments::command(), "skein", &mut script);
-            output::print(&String::from_utf8(script).context("the completions are no text")?)?;
-            Ok(Exit::Success)
-        }
+        Command::Completions { shell } => manual::completions(shell),
+        Command::Docs { topic } => manual::docs(topic.as_deref()),
+        Command::ManPages { dir } => manual::man_pages(&dir),
     }
 }

@@ -5,7 +5,7 @@
 pub mod batch;
 mod blocking;
 pub mod checksum;
-mod encode;
+pub mod encode;
 pub mod engine;
 mod expression;
 pub mod failure;

@@ -263,6 +263,17 @@ pub(crate) enum Command {
     /// Show the whole thing on this machine: a sample warehouse, a fleet of three nodes, a policy, the plan, the migration,
     /// the report.
     Demo(DemoArgs),
+    /// Print a page of the manual, or list its topics. Needs no node.
+    Docs {
+        /// The topic, such as `policy` or `configuration`.
+        topic: Option<String>,
+    },
+    /// Write the man pages, for packages.
+    #[command(hide = true)]
+    ManPages {
+        /// An existing folder.
+        dir: PathBuf,
+    },
     /// Print shell completions.
     Completions {
         /// The shell.

@@ -41,7 +41,7 @@ impl std::fmt::Display for Refused {
         if !next.is_empty() {
             write!(f, "\nnext: {next}")?;
         }
-        Ok(())
+        write!(f, "\nmore: skein explain {code}")
     }
 }
 

@@ -5,6 +5,7 @@ pub(crate) mod bundle;
 pub(crate) mod connections;
 pub(crate) mod events;
 pub(crate) mod fleet;
+pub(crate) mod manual;
 pub(crate) mod migrations;
 pub(crate) mod node;
 pub(crate) mod plan;
@@ -32,21 +33,6 @@ pub(crate) use report::render as render_report;
 
 /// A longer file is not read: the longest policy has a sixteenth of it.
 const MAX_DOCUMENT_BYTES: u64 = 4 << 20;
-
-pub(crate) fn explain(name: &str) -> Result<Exit> {
-    let code = Code::ALL.iter().find(|code| code.as_str().eq_ignore_ascii_case(name));
-    let code = code.with_context(|| format!("{name:?} is no code; errors name theirs in capital letters"))?;
-    output::print(code.page())?;
-    Ok(Exit::Success)
-}
-
-pub(crate) fn schema(format: Format) -> Result<Exit> {
-    let schema = skein_protocol::policy::json_schema();
-    // A schema is a document for programs in any case.
-    let format = if format == Format::Table { Format::Json } else { format };
-    output::document(format, &schema)?;
-    Ok(Exit::Success)
-}
 
 /// Reads a document from a file or, for `-`, from standard input.
 pub(crate) fn read_document(file: &Path) -> Result<String> {

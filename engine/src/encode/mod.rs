@@ -22,6 +22,9 @@ mod page;
 mod tests;
 mod values;
 
+use arrow::array::RecordBatch;
+use arrow::datatypes::SchemaRef;
+
 pub(crate) use codec::Codec;
 pub(crate) use file::{FileEncoder, FileFormat};
 #[cfg(test)]
@@ -38,3 +41,17 @@ const PAGE_VALUES: usize = 128 * 1024;
 /// Bytes of distinct values at which a dictionary is given up: more would not stay in a processor's cache, neither here
 /// nor in readers.
 const DICTIONARY_BYTES: usize = 1024 * 1024;
+
+/// One Parquet file of `batches` in memory, for measuring the encoder by itself.
+///
+/// # Errors
+/// A type has no form in Parquet, or zstd has no such level.
+pub fn encode_file(schema: &SchemaRef, batches: &[RecordBatch], zstd_level: u8) -> parquet::errors::Result<Vec<u8>> {
+    let mut codec = Codec::new(zstd_level)?;
+    let mut format = FileFormat::new(schema, &codec, batches.iter().map(|batch| batch.num_rows() as u64).sum())?;
+    let mut encoder = FileEncoder::new(Vec::new(), &format)?;
+    for batch in batches {
+        encoder.write(batch, &mut format, &mut codec)?;
+    }
+    encoder.finish(&mut format, &mut codec)
+}

@@ -82,7 +82,7 @@ fn configuration(arguments: &InitArguments, data: &Path) -> Result<String> {
     let data = data.to_str().with_context(|| format!("{} is no text", data.display()))?;
     // A JSON text is a YAML text too.
     let mut text = format!(
-        "# The first node of a fleet; docs/configuration.md has every key.
+        "# The first node of a fleet; `skein docs configuration` has every key.
 node:
   listen: {listen}
   dataDir: {}

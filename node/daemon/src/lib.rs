@@ -16,7 +16,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, CommandFactory, Parser, Subcommand};
 use skein_node::config::Config;
 use skein_protocol::data_plane::DataPlane;
 
@@ -81,6 +81,12 @@ enum Command {
         #[arg(long, default_value_t = 20_000)]
         rows: u32,
     },
+    /// Write the man pages, for packages.
+    #[command(hide = true)]
+    ManPages {
+        /// An existing folder.
+        dir: PathBuf,
+    },
     /// Decode files for the node that started this process.
     #[command(name = worker::COMMAND, hide = true)]
     Worker {
@@ -106,6 +112,7 @@ pub fn main_with(plane: &MakePlane) -> ExitCode {
         Some(Command::CheckConfig { config }) => configuration::check(&config),
         Some(Command::Init(arguments)) => init::init(&arguments),
         Some(Command::Sample { dir, datasets, rows }) => sample::write(&dir, datasets, rows),
+        Some(Command::ManPages { dir }) => clap_mangen::generate_to(Arguments::command(), dir).map_err(Into::into),
         None => run::run(&arguments.run, plane),
     };
     match outcome {

@@ -27,7 +27,9 @@ fn rights(token: &TokenSection, at: &str, errors: &mut Vec<ConfigError>) -> Righ
     for role in &token.roles {
         match role.parse::<Role>() {
             Ok(role) => drop(roles.insert(role)),
-            Err(not) => errors.push(ConfigError::new(format!("{at}.roles"), not.to_string(), "see docs/access.md")),
+            Err(not) => {
+                errors.push(ConfigError::new(format!("{at}.roles"), not.to_string(), "see `skein docs access`"))
+            }
         }
     }
     if token.roles.is_empty() {

@@ -1,7 +1,7 @@
 //! What must be true, whatever happens: one function for each sentence.
 //!
 //! In: plain views, before and after an entry, or of everything. Out: [`Violation`]s. Holds: the list ([`ALL`]) that
-//! `docs/invariants.md` shows. Written from the specification: nothing in here asks `apply`, the scheduler or the machine
+//! `docs/internals/invariants.md` shows. Written from the specification: nothing in here asks `apply`, the scheduler or the machine
 //! what they would do. Not here: whoever calls it (a node, the simulation), what is done about a violation.
 
 pub mod end;

@@ -1,4 +1,4 @@
-//! Which types migrate in which formats and into which catalogs: tried, and held against `docs/compatibility.md`.
+//! Which types migrate in which formats and into which catalogs: tried, and held against `docs/sources/compatibility.md`.
 //!
 //! `SKEIN_WRITE_DOCS=1` writes the page anew from what was seen.
 
@@ -102,12 +102,12 @@ fn the_page_on_compatibility_says_what_was_seen() {
         }
     }
     let page = page(&written, &seen);
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/compatibility.md");
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/sources/compatibility.md");
     if std::env::var_os("SKEIN_WRITE_DOCS").is_some() {
         std::fs::write(&file, &page).expect("it can be written");
     }
     let kept = std::fs::read_to_string(&file).unwrap_or_default();
-    assert!(kept == page, "docs/compatibility.md shall be this (SKEIN_WRITE_DOCS=1 writes it):\n{page}");
+    assert!(kept == page, "docs/sources/compatibility.md shall be this (SKEIN_WRITE_DOCS=1 writes it):\n{page}");
 }
 
 fn table(format: usize, kind: usize) -> String {
@@ -148,7 +148,7 @@ fn page(written: &BTreeMap<(usize, usize), bool>, seen: &Seen) -> String {
     let mut page = String::from(
         "# What migrates\n\nThis page is made by a test (`tests/suite/metastore/compatibility.rs`), from what it saw: Spark writes a table of each type in \
          each format into a\nreal Hive Metastore, and a node migrates all of them into each catalog, into the first with Spark as the witness. A code is why a table is refused by name; its page is in \
-         [errors](errors/README.md).\n\nCatalogs: ",
+         [errors](../errors/README.md).\n\nCatalogs: ",
     );
     let names: Vec<&str> = CATALOGS.iter().map(|(_, name)| *name).collect();
     writeln!(page, "{}. A cell without a catalog's name holds for all of them.\n", names.join("; "))

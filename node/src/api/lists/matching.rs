@@ -250,7 +250,7 @@ fn known<T: Copy>(what: &str, given: Vec<String>, all: &[T], name: fn(T) -> &'st
         found.ok_or_else(|| {
             let next = match all.len() {
                 0..20 => format!("write one of {}", all.iter().map(|one| name(*one)).collect::<Vec<_>>().join(", ")),
-                _ => "docs/errors/README.md lists them".to_owned(),
+                _ => "`skein docs errors` lists them".to_owned(),
             };
             paging::wrong(what, format!("{text:?} is no {what}"), &next)
         })

@@ -128,7 +128,7 @@ fn every_name_is_there_once_and_every_sentence_ends() {
 
 #[test]
 fn the_documentation_lists_every_invariant_with_where_it_is_checked() {
-    let page = include_str!("../../../../docs/invariants.md");
+    let page = include_str!("../../../../docs/internals/invariants.md");
     let listed: Vec<&str> = page.lines().filter(|line| line.starts_with("| `")).collect();
     let wanted: Vec<String> = ALL
         .iter()
@@ -137,5 +137,5 @@ fn the_documentation_lists_every_invariant_with_where_it_is_checked() {
             format!("| `{}` | {} | {} | {node} |", invariant.name, invariant.sentence, level.as_str())
         })
         .collect();
-    assert_eq!(listed, wanted, "docs/invariants.md shall have these lines:\n{}", wanted.join("\n"));
+    assert_eq!(listed, wanted, "docs/internals/invariants.md shall have these lines:\n{}", wanted.join("\n"));
 }

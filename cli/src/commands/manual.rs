@@ -1,0 +1,113 @@
+//! `docs`, `explain`, `schema`, `completions`, `man-pages`: what the program says about itself, without a node.
+
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use clap::CommandFactory;
+use clap_complete::Shell;
+use skein_protocol::problem::Code;
+
+use crate::args::{Arguments, Format};
+use crate::exit::Exit;
+use crate::output::{self, Table};
+
+/// The manual's pages by topic. They are in the program because an installed one has no checkout beside it.
+const PAGES: &[(&str, &str)] = &[
+    ("access", include_str!("../../../docs/access.md")),
+    ("audit", include_str!("../../../docs/audit.md")),
+    ("catalogs", include_str!("../../../docs/catalogs.md")),
+    ("checksum", include_str!("../../../docs/checksum.md")),
+    ("compatibility", include_str!("../../../docs/sources/compatibility.md")),
+    ("configuration", include_str!("../../../docs/configuration.md")),
+    ("console", include_str!("../../../docs/console.md")),
+    ("errors", include_str!("../../../docs/errors/README.md")),
+    ("events", include_str!("../../../docs/events.md")),
+    ("fleet", include_str!("../../../docs/fleet.md")),
+    ("invariants", include_str!("../../../docs/internals/invariants.md")),
+    ("lists", include_str!("../../../docs/lists.md")),
+    ("metastore", include_str!("../../../docs/sources/metastore.md")),
+    ("policy", include_str!("../../../docs/policy.md")),
+    ("reports", include_str!("../../../docs/reports.md")),
+    ("simulation", include_str!("../../../docs/internals/simulation.md")),
+    ("table-description", include_str!("../../../docs/sources/table-description.md")),
+    ("text-tables", include_str!("../../../docs/sources/text-tables.md")),
+    ("upgrading", include_str!("../../../docs/upgrading.md")),
+    ("witness", include_str!("../../../docs/witness.md")),
+];
+
+/// Prints the page of `topic`, or lists the topics.
+pub(crate) fn docs(topic: Option<&str>) -> Result<Exit> {
+    match topic {
+        Some(topic) => output::print(page(topic)?)?,
+        None => {
+            let mut table = Table::new(&["TOPIC", "TITLE"]);
+            for (topic, page) in PAGES {
+                let title = page.lines().next().unwrap_or_default().trim_start_matches("# ");
+                table.row(vec![(*topic).into(), title.into()]);
+            }
+            output::print(&table.render())?;
+        }
+    }
+    Ok(Exit::Success)
+}
+
+/// The page of a topic, or the page that a link in another page names.
+fn page(topic: &str) -> Result<&'static str> {
+    let name = Path::new(topic).file_stem().unwrap_or_default();
+    let codes = Code::ALL.iter().map(|code| (code.as_str(), code.page()));
+    let found = PAGES.iter().copied().chain(codes).find(|(known, _)| name.eq_ignore_ascii_case(known));
+    found
+        .map(|(_, page)| page)
+        .with_context(|| format!("{topic:?} is not a topic\nnext: `skein docs` lists the topics"))
+}
+
+pub(crate) fn explain(name: &str) -> Result<Exit> {
+    let code = Code::ALL.iter().find(|code| code.as_str().eq_ignore_ascii_case(name));
+    let code = code.with_context(|| format!("{name:?} is no code; errors name theirs in capital letters"))?;
+    output::print(code.page())?;
+    Ok(Exit::Success)
+}
+
+pub(crate) fn schema(format: Format) -> Result<Exit> {
+    let schema = skein_protocol::policy::json_schema();
+    // A schema is a document for programs in any case.
+    let format = if format == Format::Table { Format::Json } else { format };
+    output::document(format, &schema)?;
+    Ok(Exit::Success)
+}
+
+pub(crate) fn completions(shell: Shell) -> Result<Exit> {
+    let mut script = Vec::new();
+    clap_complete::generate(shell, &mut Arguments::command(), "skein", &mut script);
+    output::print(&String::from_utf8(script).context("the completions are not UTF-8")?)?;
+    Ok(Exit::Success)
+}
+
+pub(crate) fn man_pages(folder: &Path) -> Result<Exit> {
+    clap_mangen::generate_to(Arguments::command(), folder)
+        .with_context(|| format!("cannot write into {}", folder.display()))?;
+    Ok(Exit::Success)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_page_of_the_manual_is_found_by_its_path() {
+        for folder in ["", "sources", "internals"] {
+            let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(folder);
+            for path in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
+                if path.extension().is_some_and(|ending| ending == "md") {
+                    assert_eq!(page(path.to_str().unwrap()).unwrap(), std::fs::read_to_string(&path).unwrap());
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn the_type_of_a_problem_document_leads_to_its_page_and_an_unknown_topic_is_refused() {
+        assert_eq!(page("docs/errors/IO.md").unwrap(), Code::Io.page());
+        assert!(page("nothing").unwrap_err().to_string().contains("skein docs"));
+    }
+}
