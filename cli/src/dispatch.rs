@@ -1,7 +1,6 @@
 //! Calls the command that the arguments name.
 
-use anyhow::{Context, Result, bail};
-use clap::CommandFactory;
+use anyhow::{Result, bail};
 
 use crate::args::{Arguments, Command, Format};
 use crate::client::Client;
@@ -10,7 +9,7 @@ use crate::commands::{
     audit, bundle, connections, events, fleet, manual, node, plan, policy, report, reports, status, token,
 };
 use crate::exit::Exit;
-use crate::{demo, output, watch};
+use crate::{demo, watch};
 
 /// Carries out what the arguments say.
 pub(crate) fn run(arguments: Arguments) -> Result<Exit> {

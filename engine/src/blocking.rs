@@ -27,7 +27,7 @@ pub(crate) async fn blocking<T: Send + 'static>(
                 Code::Interrupted,
                 format!("{what} was stopped"),
                 error.to_string(),
-                "It is tried again after a restart",
+                "It is retried after a restart",
             );
             Err(Failure::transient(problem))
         }

@@ -22,9 +22,9 @@ pub fn of_io(doing: &str, place: &str, error: &io::Error) -> Failure {
     }
     let code = io_code(error);
     let next = match code {
-        Code::DiskFull => "Free space where the target's warehouse lies; the work is tried again by itself",
+        Code::DiskFull => "Free space in the target's warehouse; Skein retries automatically",
         Code::MemoryExceeded => "Lower the number of parallel batches or give the node more memory",
-        _ => "Check that the place can be reached and that Skein may use it; the work is tried again by itself",
+        _ => "Check that the location is reachable and that Skein may use it; Skein retries automatically",
     };
     Failure::transient(Problem::new(code, format!("{doing} failed"), format!("{place}: {error}"), next))
 }
@@ -38,7 +38,7 @@ pub fn of_error(doing: &str, place: &str, error: &(dyn Error + 'static), otherwi
             otherwise,
             format!("{doing} failed"),
             format!("{place}: {}", sentence(error)),
-            "Look at the place that is named; if it is as it should be, this is a defect of Skein",
+            "Check the named location; if it is intact, report a bug in Skein",
         )),
     }
 }
@@ -50,7 +50,7 @@ pub fn internal(doing: &str, why: impl Into<String>) -> Failure {
         Code::Internal,
         format!("{doing} failed"),
         why,
-        "This is a defect of Skein: please report it with this message",
+        "This is a bug in Skein: please report it with this message",
     ))
 }
 

@@ -30,10 +30,10 @@ pub enum Unfit {
     #[error("it has more than {MAX_BYTES} bytes")]
     Long,
     /// It has not the form of one.
-    #[error("it is no address of the form SCHEME://HOST:PORT/PATH")]
+    #[error("it is not an address of the form SCHEME://HOST:PORT/PATH")]
     Form,
     /// Another scheme.
-    #[error("its scheme is none of those that are spoken here")]
+    #[error("its scheme is not supported")]
     Scheme,
     /// A user, perhaps with a password.
     #[error("it has a user name in it")]
@@ -42,10 +42,10 @@ pub enum Unfit {
     #[error("its host is neither a plain name nor a plain IP address")]
     Host,
     /// Nobody listens there.
-    #[error("its port is not one from 1 to 65535")]
+    #[error("its port is not between 1 and 65535")]
     Port,
     /// An address that leads to no service of anybody's: see [`is_meant`].
-    #[error("its host is an address that no service has (link-local, unspecified or for groups)")]
+    #[error("its host is a link-local, unspecified or multicast address")]
     Address,
 }
 

@@ -53,7 +53,7 @@ impl fmt::Display for Transform {
 
 /// A text that is no transform.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is no transform: identity, year, month, day, hour, bucket[N] or truncate[W]")]
+#[error("{0:?} is not a transform: identity, year, month, day, hour, bucket[N] or truncate[W]")]
 pub struct NotATransform(String);
 
 impl FromStr for Transform {

@@ -244,7 +244,7 @@ impl Parser<'_> {
         self.expect(')')?;
         let digits = u32::from(MAX_DECIMAL_PRECISION);
         if precision == 0 || precision > digits || scale > precision {
-            return Err(format!("decimals have 1 to {digits} digits, and no more behind the point"));
+            return Err(format!("decimals have 1 to {digits} digits, and no more after the decimal point"));
         }
         let small = |n: u32| u8::try_from(n).map_err(|_| "number too large".to_owned());
         Ok(DataType::Decimal { precision: small(precision)?, scale: small(scale)? })

@@ -22,7 +22,7 @@ pub(crate) enum AuditCommand {
     List {
         #[command(flatten)]
         filter: AuditFilterArgs,
-        /// Records at most.
+        /// Maximum number of records.
         #[arg(long, default_value_t = 50)]
         limit: u32,
     },
@@ -31,7 +31,7 @@ pub(crate) enum AuditCommand {
         #[command(flatten)]
         filter: AuditFilterArgs,
     },
-    /// Make sure that no record was altered or left out: compute all hashes again, and compare what nodes say is the newest.
+    /// Verify that no record was altered or removed: recompute all hashes, and compare the newest hash between nodes.
     Verify {
         /// Verify records that were exported, `-` for standard input. Nodes are compared if --server names them.
         #[arg(long)]
@@ -51,13 +51,13 @@ pub(crate) struct AuditFilterArgs {
     /// What was done, comma-separated: policy_applied,plans_approved,rolled_back, …
     #[arg(long)]
     pub(crate) action: Option<String>,
-    /// A part of the subject or of the reason.
+    /// Text that the subject or the reason contains.
     #[arg(long)]
     pub(crate) text: Option<String>,
-    /// Not earlier: 2026-03-01 or 2026-03-01T14:30:00Z.
+    /// Start of the period: 2026-03-01 or 2026-03-01T14:30:00Z.
     #[arg(long, value_name = "TIME")]
     pub(crate) since: Option<String>,
-    /// Earlier than this moment, or not later than this day.
+    /// End of the period: a day (included) or a moment (excluded).
     #[arg(long, value_name = "TIME")]
     pub(crate) until: Option<String>,
 }

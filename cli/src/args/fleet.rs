@@ -30,12 +30,12 @@ Nobody wants them:
 /// What to do with the fleet.
 #[derive(Debug, Subcommand)]
 pub(crate) enum FleetCommand {
-    /// Found a fleet: its certificate authority, the first node's certificate and configuration, the first join token.
+    /// Create a fleet: its certificate authority, the first node's certificate and configuration, the first join token.
     ///
     /// This needs no running node. Afterwards start the first node with the configuration that was written, and each
     /// further one with `skein-node --join HOST:PORT --token TOKEN --config FILE`; `skein fleet token` makes more tokens.
     Init(FleetInit),
-    /// Make a token with which one node may join, once.
+    /// Create a single-use token with which a node joins.
     ///
     /// The token holds a secret and the hash of the authority's certificate: the new node knows whom it joins. It is shown
     /// once; the fleet keeps its hash.
@@ -43,22 +43,22 @@ pub(crate) enum FleetCommand {
         /// How long it is valid: 90s, 15m, 1h, 2d; a week at most.
         #[arg(long, default_value = "1h", value_parser = super::duration)]
         valid: u64,
-        /// Why; goes into the audit log.
+        /// The reason, for the audit log.
         #[arg(long, default_value = "")]
         reason: String,
     },
     /// List the join tokens that the fleet knows, by the hashes of their secrets.
     Tokens,
-    /// Make a join token worthless, for one that went astray.
+    /// Revoke a join token.
     Revoke {
         /// The token, or the SHA-256 of its secret as the fleet knows it.
         #[arg(value_name = "TOKEN")]
         join_token: String,
-        /// Why; goes into the audit log.
+        /// The reason, for the audit log.
         #[arg(long, default_value = "")]
         reason: String,
     },
-    /// The fleet as the asked node sees it: leader, voters, every node with its slots and its work.
+    /// Show the fleet as the answering node sees it: leader, voters, every node with its slots and its work.
     Show,
 }
 
@@ -99,14 +99,14 @@ pub(crate) enum NodeCommand {
         /// Its id, or one of its addresses.
         node: String,
     },
-    /// Let a node hand its work over and take no more; it goes on answering. Wanted before it is stopped for long.
+    /// Move a node's work to other nodes and give it no more; it still answers requests. Do this before a long shutdown.
     Drain {
         /// Its id, or one of its addresses.
         node: String,
         /// End the draining: the node takes work again.
         #[arg(long)]
         cancel: bool,
-        /// Why.
+        /// The reason, for the audit log.
         #[arg(long, default_value = "")]
         reason: String,
     },
@@ -114,10 +114,10 @@ pub(crate) enum NodeCommand {
     Remove {
         /// Its id, or one of its addresses.
         node: String,
-        /// Why.
+        /// The reason, for the audit log.
         #[arg(long, default_value = "")]
         reason: String,
-        /// Do not ask.
+        /// Do not ask for confirmation.
         #[arg(short, long)]
         yes: bool,
     },
@@ -126,46 +126,46 @@ pub(crate) enum NodeCommand {
 /// What to do with the quarantine.
 #[derive(Debug, Subcommand)]
 pub(crate) enum QuarantineCommand {
-    /// List what failed for good, and why.
+    /// List quarantined migrations with their problems.
     List {
         #[command(flatten)]
         filter: QuarantineFilterArgs,
-        /// Items at most.
+        /// Maximum number of items.
         #[arg(long, default_value_t = 100)]
         limit: u32,
     },
-    /// List what they failed of: alike problems together, the most frequent first.
+    /// Group quarantined migrations by cause, the most frequent first.
     Causes {
         #[command(flatten)]
         filter: QuarantineFilterArgs,
     },
-    /// Show everything about one: problem, failed batches, evidence, history.
+    /// Show one quarantined migration: problem, failed batches, evidence, history.
     Show {
         /// Its id, or `database.table` if only one migration has that source or target.
         migration: String,
     },
-    /// Try again: the next run of each begins at its start. What is chosen is shown first.
+    /// Restart quarantined migrations from the beginning. Lists them first.
     Replay(QuarantineAction),
-    /// Give up: they end as cancelled and stay in the history. What is chosen is shown first.
+    /// Cancel quarantined migrations; they stay in the history. Lists them first.
     Discard(QuarantineAction),
 }
 
 /// Which quarantined migrations.
 #[derive(Debug, Clone, Default, Args)]
 pub(crate) struct QuarantineFilterArgs {
-    /// Of this policy.
+    /// Only this policy.
     #[arg(long)]
     pub(crate) policy: Option<String>,
     /// With these problems, comma-separated: POISON,FILE_DAMAGED.
     #[arg(long)]
     pub(crate) code: Option<String>,
-    /// Of this cause, as `skein quarantine causes` names it.
+    /// Only this cause, as `skein quarantine causes` names it.
     #[arg(long)]
     pub(crate) cause: Option<String>,
-    /// Whose policy has these labels: key=value, comma-separated.
+    /// Only policies with these labels: key=value, comma-separated.
     #[arg(long)]
     pub(crate) label: Option<String>,
-    /// Whose dataset, target or policy has this in its name.
+    /// Text that the name of the dataset, target or policy contains.
     #[arg(long)]
     pub(crate) text: Option<String>,
 }
@@ -181,10 +181,10 @@ pub(crate) struct QuarantineAction {
     /// Everything that is in quarantine.
     #[arg(long, conflicts_with_all = ["migrations", "policy", "code", "cause", "label", "text"])]
     pub(crate) all: bool,
-    /// Why; goes into the histories.
+    /// The reason, for the migrations' histories.
     #[arg(long, default_value = "")]
     pub(crate) reason: String,
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(short, long)]
     pub(crate) yes: bool,
 }

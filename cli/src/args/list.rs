@@ -32,14 +32,14 @@ pub(crate) struct FilterArgs {
     /// The nodes that hold them, by their ids.
     #[arg(long)]
     pub(crate) owner: Option<String>,
-    /// Words, each of which is in the names of dataset, target, policy or team, in a label, or in the problem.
+    /// Search words; each must occur in the dataset, target, policy, team, a label or the problem.
     #[arg(long)]
     pub(crate) text: Option<String>,
     /// Also those that a newer generation of their policy superseded.
     #[arg(long)]
     pub(crate) superseded: bool,
-    /// Sort by dataset, target, policy, team, phase, code, strategy, progress, rows, size, owner or changed; with - before
-    /// it the greatest comes first.
+    /// Sort by dataset, target, policy, team, phase, code, strategy, progress, rows, size, owner or changed; a leading -
+    /// sorts in descending order.
     #[arg(long, allow_hyphen_values = true)]
     pub(crate) sort: Option<String>,
 }
@@ -47,9 +47,9 @@ pub(crate) struct FilterArgs {
 /// Saved views: names for filters with their order, as the console has them beside its list.
 #[derive(Debug, Subcommand)]
 pub(crate) enum ViewCommand {
-    /// List your own and those that are shared with you.
+    /// List your own views and those shared with you.
     List,
-    /// Save one for yourself; the same name again changes it. `skein list --view NAME` shows it.
+    /// Save a view, or replace yours of the same name. `skein list --view NAME` shows it.
     Save {
         /// Its name.
         name: String,
@@ -62,7 +62,7 @@ pub(crate) enum ViewCommand {
         #[arg(long)]
         everybody: bool,
     },
-    /// Delete one, by its number.
+    /// Delete a view by its number.
     Delete {
         /// Its number.
         id: u64,

@@ -35,7 +35,7 @@ pub(crate) struct Arguments {
     /// Somebody named the nodes: they are not the default.
     #[arg(skip)]
     pub(crate) names_nodes: bool,
-    /// Form of the output.
+    /// Output format.
     #[arg(short, long, global = true, value_enum, default_value_t = Format::Table)]
     pub(crate) output: Format,
     #[command(subcommand)]
@@ -74,7 +74,7 @@ pub(crate) struct Connection {
     /// file is found by itself.
     #[arg(long, global = true, env = "SKEIN_CA_FILE", value_name = "FILE")]
     pub(crate) ca_file: Option<PathBuf>,
-    /// The token itself; better not on a command line that others can see.
+    /// The token itself. Prefer --token-file: other users can see command lines.
     #[arg(long, global = true, env = "SKEIN_TOKEN", hide_env_values = true)]
     pub(crate) token: Option<String>,
 }
@@ -82,13 +82,13 @@ pub(crate) struct Connection {
 /// Forms of output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Format {
-    /// For people.
+    /// Aligned text.
     Table,
-    /// For programs.
+    /// JSON.
     Json,
-    /// For both.
+    /// YAML.
     Yaml,
-    /// For spreadsheets: `skein report` alone has it.
+    /// CSV; only for `skein report`.
     Csv,
 }
 
@@ -108,42 +108,42 @@ pub(crate) enum Command {
         #[arg(long, value_name = "DATABASE.TABLE")]
         dataset: Option<String>,
     },
-    /// Hand a policy to the node.
+    /// Submit a policy: create a migration for each dataset that it selects.
     Apply {
         /// The document; `-` for standard input.
         file: PathBuf,
-        /// Wait until everything has come to rest.
+        /// Wait until every migration has ended or needs a person.
         #[arg(long)]
         wait: bool,
-        /// A key of your own: the same request with the same key is carried out once.
+        /// A key of your choice: a repeated request with the same key takes effect once.
         #[arg(long)]
         idempotency_key: Option<String>,
-        /// Why; goes into the audit log.
+        /// The reason, for the audit log.
         #[arg(long, default_value = "")]
         reason: String,
     },
-    /// Approve plans that wait for it.
+    /// Approve waiting plans.
     Approve {
         #[command(flatten)]
         choice: Choice,
         /// Approve this plan and no other (for one migration).
         #[arg(long, value_name = "HASH")]
         plan: Option<String>,
-        /// Why; goes into the history.
+        /// The reason, for the migration's history.
         #[arg(long, default_value = "")]
         reason: String,
-        /// Do not ask.
+        /// Do not ask for confirmation.
         #[arg(short, long)]
         yes: bool,
     },
-    /// Reject plans that wait for an approval: their migrations end.
+    /// Reject waiting plans, which cancels their migrations.
     Reject {
         #[command(flatten)]
         choice: Choice,
-        /// Why; goes into the history.
+        /// The reason, for the migration's history.
         #[arg(long, default_value = "")]
         reason: String,
-        /// Do not ask.
+        /// Do not ask for confirmation.
         #[arg(short, long)]
         yes: bool,
     },
@@ -152,7 +152,7 @@ pub(crate) enum Command {
         /// Only this policy.
         #[arg(long)]
         policy: Option<String>,
-        /// Go on showing it until interrupted: nodes, policies and problems, live. With `-o json` one document a line.
+        /// Show nodes, policies and problems live until interrupted. With `-o json`, one document per line.
         #[arg(short, long)]
         watch: bool,
     },
@@ -160,13 +160,13 @@ pub(crate) enum Command {
     Connections {
         /// The connection whose tables are listed.
         connection: Option<String>,
-        /// A part of the tables' names.
+        /// Text that the table's name contains.
         #[arg(long, requires = "connection")]
         text: Option<String>,
         /// Only tables that no policy migrates.
         #[arg(long, requires = "connection")]
         free: bool,
-        /// Tables at most.
+        /// Maximum number of tables.
         #[arg(long, default_value_t = 1000)]
         limit: u32,
     },
@@ -179,10 +179,10 @@ pub(crate) enum Command {
         /// A saved view, by its name; further filters are added to it.
         #[arg(long, value_name = "NAME")]
         view: Option<String>,
-        /// Show how many there are of each kind instead.
+        /// Show counts by phase, team, policy and so on instead of the list.
         #[arg(long)]
         facets: bool,
-        /// Items on a page; the next page is asked for by itself up to this many.
+        /// Maximum number of migrations.
         #[arg(long, default_value_t = 100)]
         limit: u32,
     },
@@ -205,53 +205,53 @@ pub(crate) enum Command {
     },
     /// List the plans that wait for your approval.
     Approvals(ApprovalArgs),
-    /// Stop handing out work for migrations; what is done stays done.
+    /// Pause migrations; finished batches are kept.
     Pause(ActionArgs),
-    /// Let paused migrations go on.
+    /// Resume paused migrations.
     Resume(ActionArgs),
-    /// End migrations; a target that is being published is taken back first.
+    /// Cancel migrations; a table that is being published is rolled back first.
     Cancel(ActionArgs),
-    /// Open the next run of migrations that are quarantined, paused, cancelled or rolled back.
+    /// Restart migrations that are quarantined, paused, cancelled or rolled back.
     Retry(ActionArgs),
-    /// Take published targets back, if they are still what was published. The source was never touched.
+    /// Remove published tables from the catalog, unless they have changed since. The source is not affected.
     Rollback(ActionArgs),
-    /// Show a migration's report with its evidence, or what became of many in a period.
+    /// Show a migration's report with its evidence, or a summary of a period.
     #[command(after_help = report::REPORT_EXAMPLES)]
     Report(ReportArgs),
-    /// Get everything that proves a migration, or all of a policy, in one archive that outsiders can check.
+    /// Download the evidence of a migration or policy as an archive that can be verified without Skein.
     #[command(after_help = report::BUNDLE_EXAMPLES)]
     Bundle(BundleArgs),
-    /// Wait until the migrations of a policy have come to rest.
+    /// Wait until every migration of a policy has ended or needs a person.
     Wait {
         /// The policy.
         policy: String,
     },
-    /// What happened, and with --follow what happens, as one line each. With `-o json` one document a line.
+    /// List or follow events, one per line.
     Events(EventsArgs),
-    /// What all nodes wrote into their logs about one migration.
+    /// Show the log lines of one migration from all nodes.
     Logs {
         /// Its id, or `database.table`.
         migration: String,
-        /// Lines at most, the newest.
+        /// Maximum number of lines; the newest are shown.
         #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u32).range(1..=2000))]
         limit: u32,
     },
-    /// The fleet: found one, let nodes join, look at it.
+    /// Create a fleet, manage its join tokens, show its state.
     #[command(subcommand, after_help = fleet::FLEET_EXAMPLES)]
     Fleet(FleetCommand),
-    /// Its nodes: list, drain, remove.
+    /// List, drain or remove nodes.
     #[command(subcommand, after_help = fleet::NODE_EXAMPLES)]
     Node(NodeCommand),
-    /// Migrations that failed for good: look at them, replay or discard them.
+    /// List, replay or discard migrations that failed permanently.
     #[command(subcommand, after_help = fleet::QUARANTINE_EXAMPLES)]
     Quarantine(QuarantineCommand),
-    /// Access tokens: make them for people and programs, see them, take them back.
+    /// Create, list or revoke access tokens.
     #[command(subcommand, after_help = token::TOKEN_EXAMPLES)]
     Token(TokenCommand),
-    /// Who changed what, when and why; and whether anything of that was altered or left out.
+    /// List, export or verify the audit log.
     #[command(subcommand, after_help = audit::AUDIT_EXAMPLES)]
     Audit(AuditCommand),
-    /// Who you are for the node, and what your token allows.
+    /// Show the name, roles and teams of your token.
     Whoami,
     /// Explain an error's code: what it means, why it happens, what to do. Needs no node.
     Explain {
@@ -260,7 +260,7 @@ pub(crate) enum Command {
     },
     /// Print the JSON Schema of policy documents, for editors.
     Schema,
-    /// Show the whole thing on this machine: a sample warehouse, a fleet of three nodes, a policy, the plan, the migration,
+    /// Run a demo on this machine: a sample warehouse, a fleet of three nodes, a policy, the plan, the migration,
     /// the report.
     Demo(DemoArgs),
     /// Print a page of the manual, or list its topics. Needs no node.
@@ -287,10 +287,10 @@ pub(crate) struct ApprovalArgs {
     /// Also those that wait for others.
     #[arg(long)]
     pub(crate) all: bool,
-    /// Of this policy.
+    /// Only this policy.
     #[arg(long)]
     pub(crate) policy: Option<String>,
-    /// Items at most.
+    /// Maximum number of items.
     #[arg(long, default_value_t = 100)]
     pub(crate) limit: u32,
 }
@@ -301,13 +301,13 @@ pub(crate) struct Choice {
     /// Ids, or `database.table`.
     #[arg(required_unless_present_any = ["policy", "team", "code", "text", "label"])]
     pub(crate) migrations: Vec<String>,
-    /// All of this policy that are in a phase that allows it.
+    /// All migrations of this policy whose phase allows the action.
     #[arg(long)]
     pub(crate) policy: Option<String>,
-    /// All of these teams, comma-separated.
+    /// All migrations of these teams, comma-separated.
     #[arg(long)]
     pub(crate) team: Option<String>,
-    /// All that stand still with these codes, comma-separated.
+    /// All migrations that stopped with these error codes, comma-separated.
     #[arg(long)]
     pub(crate) code: Option<String>,
     /// All whose policy has these labels: key=value, comma-separated.
@@ -337,10 +337,10 @@ pub(crate) struct ActionArgs {
     /// Only those in these phases, comma-separated.
     #[arg(long)]
     pub(crate) phase: Option<String>,
-    /// Why; goes into the history.
+    /// The reason, for the migration's history.
     #[arg(long, default_value = "")]
     pub(crate) reason: String,
-    /// Do not ask, however many it concerns.
+    /// Do not ask for confirmation.
     #[arg(short, long)]
     pub(crate) yes: bool,
 }
@@ -348,7 +348,7 @@ pub(crate) struct ActionArgs {
 /// How large the demonstration is.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct DemoArgs {
-    /// Where everything goes: warehouse, node, tables. Made if it does not exist.
+    /// Folder for the warehouse, the nodes and the new tables. Created if it does not exist.
     #[arg(long, default_value = "skein-demo")]
     pub(crate) dir: PathBuf,
     /// Datasets in the sample warehouse.
@@ -357,7 +357,7 @@ pub(crate) struct DemoArgs {
     /// Rows in each dataset.
     #[arg(long, default_value_t = 20_000, value_parser = clap::value_parser!(u32).range(1..=100_000_000))]
     pub(crate) rows: u32,
-    /// Node processes.
+    /// Number of node processes.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=9))]
     pub(crate) nodes: u32,
     /// Kill one of the nodes while the migrations run, and show how the others take over.
@@ -370,7 +370,7 @@ pub(crate) struct DemoArgs {
 
 /// Seconds out of a text like 90s, 15m, 1h or 2d.
 fn duration(text: &str) -> Result<u64, String> {
-    let wrong = || format!("{text:?} is no time: write 90s, 15m, 1h or 2d");
+    let wrong = || format!("{text:?} is not a duration: write 90s, 15m, 1h or 2d");
     let (digits, unit) = text.split_at_checked(text.len().saturating_sub(1)).ok_or_else(wrong)?;
     let seconds = match unit {
         "s" => 1,

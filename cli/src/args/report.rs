@@ -20,25 +20,25 @@ README.md in the archive says what it proves, and how somebody without Skein che
 /// One migration, or many.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ReportArgs {
-    /// One migration with its evidence: its id, or `database.table`. Without it: what became of all.
+    /// One migration with its evidence: its id, or `database.table`. Without it: a summary of all.
     #[arg(conflicts_with_all = ["policy", "team", "from", "to", "details"])]
     pub(crate) migration: Option<String>,
     /// Also every batch of the migration.
     #[arg(long, requires = "migration")]
     pub(crate) batches: bool,
-    /// What became of this policy's migrations.
+    /// Summarize this policy's migrations.
     #[arg(long)]
     pub(crate) policy: Option<String>,
-    /// What became of this team's migrations.
+    /// Summarize this team's migrations.
     #[arg(long)]
     pub(crate) team: Option<String>,
     /// The first day (2026-01-31) or moment (2026-01-31T08:00:00Z), UTC.
     #[arg(long)]
     pub(crate) from: Option<String>,
-    /// The last day, which counts as a whole, or the moment at which the period ends.
+    /// End of the period: a day (included) or a moment (excluded).
     #[arg(long)]
     pub(crate) to: Option<String>,
-    /// Rules and checks one by one, from the documents of however many tables; by default only if they are few.
+    /// List each rule and check, even for many tables; by default only for few.
     #[arg(long)]
     pub(crate) details: bool,
 }
@@ -52,7 +52,7 @@ pub(crate) struct BundleArgs {
     /// All migrations of this policy.
     #[arg(long)]
     pub(crate) policy: Option<String>,
-    /// Where the archive goes; `-` for standard output. By default a file here that is called after what it is about.
+    /// Output file; `-` for standard output. Default: a file in this folder, named after the migration or policy.
     #[arg(short, long)]
     pub(crate) file: Option<PathBuf>,
 }
@@ -65,7 +65,7 @@ pub(crate) struct PoliciesArgs {
     pub(crate) command: Option<PoliciesCommand>,
     #[command(flatten)]
     pub(crate) filter: PolicyFilterArgs,
-    /// Items at most.
+    /// Maximum number of items.
     #[arg(long, default_value_t = 1000)]
     pub(crate) limit: u32,
 }
@@ -73,7 +73,7 @@ pub(crate) struct PoliciesArgs {
 /// What to do with one policy.
 #[derive(Debug, Clone, Subcommand)]
 pub(crate) enum PoliciesCommand {
-    /// Show one: how far it is, who applied which generation, its document.
+    /// Show one policy: its progress, its generations, its document.
     Show {
         /// Its name.
         policy: String,

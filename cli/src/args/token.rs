@@ -15,7 +15,7 @@ admin does everything, fleet and tokens too. Teams are what policies name as met
 /// What to do with access tokens.
 #[derive(Debug, Subcommand)]
 pub(crate) enum TokenCommand {
-    /// Make a token for a person or a program. Its text is printed once, on standard output, and kept nowhere.
+    /// Create a token for a person or a program. It is printed once, on standard output, and not stored.
     Create(TokenCreate),
     /// List tokens: whom they are for, what they allow, when they were used last.
     List {
@@ -23,12 +23,12 @@ pub(crate) enum TokenCommand {
         #[arg(long)]
         all: bool,
     },
-    /// Take a token back: every node refuses it from now on.
+    /// Revoke a token: every node refuses it from now on.
     Revoke {
-        /// Whom it was for, or the SHA-256 of its text.
+        /// The token's name, or the SHA-256 of its text.
         #[arg(value_name = "NAME")]
         named: String,
-        /// Why; stays in the list.
+        /// The reason, shown in the list of tokens.
         #[arg(long, default_value = "")]
         reason: String,
     },
@@ -37,18 +37,18 @@ pub(crate) enum TokenCommand {
 /// The token that is made.
 #[derive(Debug, Clone, Args)]
 pub(crate) struct TokenCreate {
-    /// The person or program that it is for; stands in histories. A name is given once.
+    /// The person or program that uses it, as histories will show it. Names cannot be reused.
     pub(crate) name: String,
     /// What it allows; may be given several times.
     #[arg(long = "role", value_enum, required = true)]
     pub(crate) roles: Vec<RoleArg>,
-    /// The team whose policies and migrations it holds for; may be given several times. Without it, it holds for all.
+    /// Limit the token to this team's policies and migrations; may be repeated. Default: all teams.
     #[arg(long = "team", value_name = "TEAM")]
     pub(crate) teams: Vec<String>,
     /// How long it is valid: 15m, 8h, 365d. Without it, until it is revoked.
     #[arg(long, value_parser = super::duration)]
     pub(crate) valid: Option<u64>,
-    /// Why; goes into the audit log.
+    /// The reason, for the audit log.
     #[arg(long, default_value = "")]
     pub(crate) reason: String,
 }
@@ -56,11 +56,11 @@ pub(crate) struct TokenCreate {
 /// Roles.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum RoleArg {
-    /// Sees.
+    /// Reads.
     Viewer,
-    /// Sees; applies policies and acts on migrations.
+    /// Reads, applies policies and acts on migrations.
     Operator,
-    /// Sees; approves and rejects plans.
+    /// Reads, approves and rejects plans.
     Approver,
     /// Everything.
     Admin,

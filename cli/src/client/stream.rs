@@ -54,7 +54,7 @@ impl Client {
                 Err(error) if !heard || is_final(&error) => return Err(error),
                 Err(error) => {
                     if !std::mem::replace(&mut waits, true) {
-                        eprintln!("{error:#}\nit goes on as soon as one answers");
+                        eprintln!("{error:#}\nthe stream resumes as soon as a node answers");
                     }
                     std::thread::sleep(PATIENCE);
                 }

@@ -63,9 +63,7 @@ fn show_gap(gap: Gap, format: Format) -> Result<()> {
     let Gap { from, to } = gap;
     match format {
         Format::Table | Format::Csv => {
-            eprintln!(
-                "the node does not know any more what happened from {from} to {to}; `skein list` shows what came of it"
-            );
+            eprintln!("the node no longer has the events from {from} to {to}; `skein list` shows the current state");
             Ok(())
         }
         _ => output::line(&json!({ GAP_EVENT: gap })),

@@ -94,7 +94,7 @@ pub(crate) fn init_node(binary: &Path, init: &FleetInit) -> Result<Founded> {
         bail!("the fleet was not founded ({})", output.status);
     }
     serde_json::from_slice(&output.stdout)
-        .with_context(|| format!("{} init said what is not understood", binary.display()))
+        .with_context(|| format!("the output of {} init cannot be parsed", binary.display()))
 }
 
 fn token(client: &Client, valid: u64, reason: &str, format: Format) -> Result<Exit> {
@@ -138,7 +138,7 @@ fn revoke(client: &Client, token: &str, reason: &str, format: Format) -> Result<
     let query = [("reason", reason.to_owned())];
     let revoked: RevokedToken = client.delete(&format!("/v1/fleet/tokens/{hash}"), &query)?;
     if !output::document(format, &revoked)? {
-        eprintln!("the token is worthless now");
+        eprintln!("the token is revoked");
     }
     Ok(Exit::Success)
 }

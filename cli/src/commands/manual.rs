@@ -40,7 +40,7 @@ pub(crate) fn docs(topic: Option<&str>) -> Result<Exit> {
     match topic {
         Some(topic) => output::print(page(topic)?)?,
         None => {
-            let mut table = Table::new(&["TOPIC", "TITLE"]);
+            let mut table = Table::new(&["topic", "title"]);
             for (topic, page) in PAGES {
                 let title = page.lines().next().unwrap_or_default().trim_start_matches("# ");
                 table.row(vec![(*topic).into(), title.into()]);
@@ -63,7 +63,7 @@ fn page(topic: &str) -> Result<&'static str> {
 
 pub(crate) fn explain(name: &str) -> Result<Exit> {
     let code = Code::ALL.iter().find(|code| code.as_str().eq_ignore_ascii_case(name));
-    let code = code.with_context(|| format!("{name:?} is no code; errors name theirs in capital letters"))?;
+    let code = code.with_context(|| format!("{name:?} is not an error code; `skein docs errors` lists them"))?;
     output::print(code.page())?;
     Ok(Exit::Success)
 }

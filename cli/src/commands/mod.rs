@@ -20,12 +20,8 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail};
 use skein_protocol::policy::MAX_DOCUMENT_BYTES as MAX_POLICY_BYTES;
-use skein_protocol::problem::Code;
 use skein_protocol::text;
 
-use crate::args::Format;
-use crate::exit::Exit;
-use crate::output;
 pub(crate) use migrations::decide::send as send_decisions;
 pub(crate) use migrations::list::{all, pages};
 pub(crate) use plan::{planned as plan_table, summary as plan_summary, table as plan_lines, whole as plan_whole};
@@ -67,7 +63,7 @@ pub(crate) fn confirm(question: &str, yes: bool) -> Result<bool> {
         return Ok(true);
     }
     if !std::io::stdin().is_terminal() {
-        bail!("{question} Nobody can be asked here: say it beforehand with --yes");
+        bail!("{question} Cannot ask for confirmation: standard input is not a terminal. Pass --yes to confirm");
     }
     eprint!("{question} [y/N] ");
     std::io::stderr().flush()?;

@@ -25,7 +25,7 @@ pub(crate) fn lint(file: &Path, format: Format) -> Result<Exit> {
     if !output::document(format, &answer)? {
         let name = file.display();
         match &answer.policy {
-            Some(policy) => output::print(&format!("{name}: policy {policy} is in order\n"))?,
+            Some(policy) => output::print(&format!("{name}: policy {policy} is valid\n"))?,
             None => {
                 for error in &answer.errors {
                     output::print(&format!("{name}:{error}\n"))?;

@@ -75,7 +75,7 @@ fn text(status: &Status) -> String {
         output::bytes(status.bytes_out),
     ));
     if let Some(seconds) = status.ends_in_seconds {
-        text.push_str(&format!("left     about {}, if it goes on like this\n", output::seconds(seconds)));
+        text.push_str(&format!("left     about {} at the current rate\n", output::seconds(seconds)));
     }
     text
 }

@@ -85,7 +85,7 @@ fn list(client: &Client, all: bool, format: Format) -> Result<Exit> {
 fn revoke(client: &Client, named: &str, reason: &str, format: Format) -> Result<Exit> {
     let row: AccessTokenRow = client.delete(&format!("/v1/tokens/{named}"), &[("reason", reason.to_owned())])?;
     if !output::document(format, &row)? {
-        eprintln!("the token of {} is worthless now", row.name);
+        eprintln!("the token of {} is revoked", row.name);
     }
     Ok(Exit::Success)
 }

@@ -179,7 +179,7 @@ fn go_on(fleet: &Fleet, layout: &Layout, arguments: &DemoArgs) {
     let servers: Vec<&str> = fleet.nodes.iter().map(|node| node.client.server()).collect();
     let pids: Vec<String> = fleet.nodes.iter().map(|node| node.pid.to_string()).collect();
     let nodes = std::fs::read_dir(layout.root().join("nodes")).map_or(fleet.nodes.len(), Iterator::count);
-    eprintln!("\n{}", output::bold("== How to go on"));
+    eprintln!("\n{}", output::bold("== Next steps"));
     for node in &fleet.nodes {
         let log = shell(&layout.log(node.number));
         eprintln!(

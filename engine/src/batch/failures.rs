@@ -32,7 +32,8 @@ pub(crate) fn refused(work: &Work<'_>, error: ChecksumError) -> Failure {
 
 /// A staged file is not what was written. Another attempt writes new files.
 pub(crate) fn changed(plan: &Plan, place: &str, why: &str) -> Failure {
-    let next = "The batch is tried again with new files; if it goes on, check the disk below the target's warehouse";
+    let next =
+        "Skein retries the batch with new files; if it keeps failing, check the storage of the target's warehouse";
     Failure::transient(
         Problem::new(Code::StagedFileChanged, format!("{place} cannot be read back"), why, next)
             .of(&plan.source.dataset),

@@ -25,7 +25,7 @@ pub(super) fn result(call: &Call<'_>, operation: &Operation) -> Result<Column, W
     let Column::Nested(array) = &value.column else { return Err("the value has no parts".to_owned()) };
     let place = |row: usize| if value.once { 0 } else { row };
     if let Operation::Field(index) = operation {
-        let parts = array.as_struct_opt().ok_or("the value is no struct")?;
+        let parts = array.as_struct_opt().ok_or("the value is not a struct")?;
         let field = parts.columns().get(*index).ok_or("a field is missing")?;
         let nulls = NullBuffer::union(parts.nulls(), field.logical_nulls().as_ref());
         let data = field.to_data().into_builder().nulls(nulls).build().map_err(|error| error.to_string())?;
@@ -39,8 +39,8 @@ pub(super) fn result(call: &Call<'_>, operation: &Operation) -> Result<Column, W
             Ok(Some(if array.is_null(row) { -1 } else { i64::try_from(length).unwrap_or(i64::MAX) }))
         }),
         Operation::Has => {
-            let list = array.as_list_opt::<i32>().ok_or("the value is no list")?;
-            let DataType::Array(element) = call.from[0] else { return Err("the value is no list".to_owned()) };
+            let list = array.as_list_opt::<i32>().ok_or("the value is not a list")?;
+            let DataType::Array(element) = call.from[0] else { return Err("the value is not a list".to_owned()) };
             let entries = Value { column: Column::of(list.values())?, once: false };
             let (wanted, types) = (call.at(1)?, (&**element, call.from[1]));
             truths(call.rows, |row| {
@@ -50,8 +50,8 @@ pub(super) fn result(call: &Call<'_>, operation: &Operation) -> Result<Column, W
             })
         }
         _ => {
-            let map = array.as_map_opt().ok_or("the value is no map")?;
-            let DataType::Map(key, _) = call.from[0] else { return Err("the value is no map".to_owned()) };
+            let map = array.as_map_opt().ok_or("the value is not a map")?;
+            let DataType::Map(key, _) = call.from[0] else { return Err("the value is not a map".to_owned()) };
             let keys = Value { column: Column::of(map.keys())?, once: false };
             let (wanted, types) = (call.at(1)?, (&**key, call.from[1]));
             let found: Vec<Option<u32>> = (0..call.rows)

@@ -62,7 +62,7 @@ pub(super) fn result(call: &Call<'_>, operation: &Operation) -> Result<Column, W
             Ok(Some(call.patterns.get(pattern)?.count(text)))
         }),
         Operation::ReplaceMatches => replace_matches(call),
-        other => Err(format!("{other:?} is no function of texts")),
+        other => Err(format!("{other:?} is not a function of texts")),
     }
 }
 

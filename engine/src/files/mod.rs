@@ -334,7 +334,7 @@ impl Files {
         if found == bytes {
             return self.sync(&file);
         }
-        let message = format!("another file stands at {}", path.display());
+        let message = format!("another file already exists at {}", path.display());
         Err(io::Error::new(io::ErrorKind::AlreadyExists, message))
     }
 }
@@ -363,5 +363,5 @@ fn folder_of(path: &Path) -> io::Result<&Path> {
 }
 
 fn no_folder(path: &Path) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidInput, format!("{} is no file in a folder", path.display()))
+    io::Error::new(io::ErrorKind::InvalidInput, format!("{} is not a file in a folder", path.display()))
 }

@@ -179,7 +179,7 @@ impl ObjectStores {
                 if self.head(object)?.size == bytes.len() as u64 && self.read(object)? == bytes {
                     return Ok(());
                 }
-                let message = format!("another object stands at {}", object.location);
+                let message = format!("another object already exists at {}", object.location);
                 Err(io::Error::new(io::ErrorKind::AlreadyExists, message))
             }
             other => other,
@@ -269,7 +269,7 @@ pub(super) fn client(
         }
         ObjectStoreScheme::GoogleCloudStorage => build!(GoogleCloudStorageBuilder::new()),
         ObjectStoreScheme::MicrosoftAzure => build!(MicrosoftAzureBuilder::new()),
-        _ => return Err(object_store::Error::NotSupported { source: format!("{root} is no known store").into() }),
+        _ => return Err(object_store::Error::NotSupported { source: format!("{root} is not a known store").into() }),
     })
 }
 

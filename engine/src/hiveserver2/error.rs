@@ -6,7 +6,7 @@ use skein_protocol::data_plane::Failure;
 use skein_protocol::problem::{Code, Problem};
 
 /// What to do in either case.
-const OTHERWISE: &str = "then resume the migration, of which only the validation is repeated; or let such tables be published unwitnessed (ifUnavailable: publish)";
+const OTHERWISE: &str = "then resume the migration, which repeats only the validation; or allow publishing without a witness (ifUnavailable: publish)";
 
 /// An error of a session.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -51,15 +51,15 @@ impl ServerError {
         };
         match self {
             Self::Silent { .. } => Failure::transient(problem(
-                "The legacy engine that must compute the same cannot be asked",
+                "The witness (the legacy engine) cannot be reached",
                 "Check that HiveServer2 listens there, and the connection's transport, authentication and tls",
             )),
             Self::Refused { .. } => Failure::permanent(problem(
-                "The legacy engine refuses to compute the same",
-                "Look at its reason: may the connection's user read the table, and does the engine read it at all",
+                "The witness (the legacy engine) refused the query",
+                "Check that the connection's user may read the table, and that the engine can read it",
             )),
             Self::Late { .. } => Failure::transient(problem(
-                "The legacy engine takes too long to compute the same",
+                "The witness (the legacy engine) timed out",
                 "Give it more time (timeLimit), or less to do (partitionsAtATime, sample)",
             )),
             Self::Stopped => Failure::transient(Problem::new(

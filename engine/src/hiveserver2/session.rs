@@ -134,7 +134,7 @@ impl Session {
         let cells: Option<Vec<_>> = columns.iter().map(first_text).collect();
         match cells {
             Some(cells) if !cells.is_empty() => Ok(cells),
-            _ => Err(self.malformed("FetchResults", "it has not one row of texts")),
+            _ => Err(self.malformed("FetchResults", "expected exactly one row of strings")),
         }
     }
 
@@ -177,7 +177,7 @@ impl Session {
     }
 
     fn malformed(&self, name: &str, why: &str) -> ServerError {
-        self.refused(name, &format!("its answer is none of HiveServer2's: {why}"))
+        self.refused(name, &format!("the answer is not a HiveServer2 message: {why}"))
     }
 
     fn late(&self, patience: QueryDeadline<'_>) -> ServerError {

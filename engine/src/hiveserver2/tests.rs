@@ -187,7 +187,7 @@ fn an_engine_that_nobody_reaches_is_given_up_in_time() {
     let nobody = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let failure = ask(config(nobody, true), 1).unwrap_err();
     assert_eq!(failure.code(), Code::CatalogUnavailable);
-    assert!(failure.problem.why.contains("cannot be asked"), "{}", failure.problem.why);
+    assert!(failure.problem.why.contains("cannot be reached"), "{}", failure.problem.why);
 }
 
 #[test]

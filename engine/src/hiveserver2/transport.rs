@@ -235,7 +235,7 @@ fn negotiate(stream: &mut Stream, user: &str, password: &str) -> io::Result<()> 
         let [status, length @ ..] = head;
         let length = u32::from_be_bytes(length) as usize;
         if length > MAX_SASL_BYTES {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "its answer is none of SASL's"));
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "the answer is not a SASL message"));
         }
         let mut payload = vec![0; length];
         stream.read_exact(&mut payload)?;

@@ -271,8 +271,8 @@ fn partition_spec(target: &PlanTarget, schema: &SchemaRef) -> Result<PartitionSp
     let mut builder = PartitionSpec::builder(schema.clone()).with_spec_id(SPEC_ID);
     for (position, field) in target.partitioning.iter().enumerate() {
         let column = target.columns.iter().position(|column| column.name == field.column);
-        let column =
-            column.ok_or_else(|| format!("it is to be partitioned by {:?}, which is no column of it", field.column))?;
+        let column = column
+            .ok_or_else(|| format!("it is to be partitioned by {:?}, which is not a column of it", field.column))?;
         let offset = i32::try_from(position).map_err(|error| error.to_string())?;
         let field = UnboundPartitionField {
             source_id: top_level_id(column),

@@ -17,7 +17,7 @@ use arrow::error::ArrowError;
 use skein_protocol::partitioning::Transform;
 use skein_protocol::time::civil::date_parts;
 
-use super::calendar::{self, MICROS_PER_DAY, MICROS_PER_HOUR};
+use super::calendar::{MICROS_PER_DAY, MICROS_PER_HOUR};
 use super::value::shortest_big_endian;
 
 /// Year and month that Iceberg counts from.

@@ -19,7 +19,7 @@ use super::calendar;
 
 /// A value that does not fit its type.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{value} is no {kind}")]
+#[error("{value} is not a valid {kind}")]
 pub struct NotAValue {
     /// The value as it was found.
     pub value: String,

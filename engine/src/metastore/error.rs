@@ -55,7 +55,7 @@ pub(crate) enum MetastoreError {
         why: String,
     },
     /// The metastore answered with the exception that the call declares: there is no such object, or one already.
-    #[error("there is no such object, or one already")]
+    #[error("the object does not exist, or already exists")]
     Declared,
 }
 
@@ -68,13 +68,13 @@ impl MetastoreError {
             Self::Unreachable { .. } | Self::Broken { .. } => Failure::transient(problem(
                 Code::CatalogUnavailable,
                 "The metastore cannot be asked",
-                "Check that it runs at one of the connection's uris and wants neither Kerberos nor TLS; it is tried again by itself",
+                "Check that it runs at one of the connection's uris and wants neither Kerberos nor TLS; Skein retries automatically",
             )),
             // Mostly its database is away for a while.
             Self::Told { .. } => Failure::transient(problem(
                 Code::CatalogUnavailable,
                 "The metastore refuses to answer",
-                "Look at the metastore's log; it is tried again by itself",
+                "Look at the metastore's log; Skein retries automatically",
             )),
             Self::Malformed { .. } => Failure::permanent(problem(
                 Code::FrameInvalid,
@@ -83,7 +83,7 @@ impl MetastoreError {
             )),
             Self::UnknownCall { .. } | Self::Declared => Failure::permanent(problem(
                 Code::SourceUnreadable,
-                "The metastore cannot tell of the table",
+                "The metastore cannot describe the table",
                 "Check the metastore's version",
             )),
         }

@@ -90,8 +90,9 @@ struct Columns {
 
 impl Default for Columns {
     fn default() -> Self {
-        let rating =
-            Decimal128Builder::new().with_precision_and_scale(4, 2).expect("4 digits, 2 of them behind the point");
+        let rating = Decimal128Builder::new()
+            .with_precision_and_scale(4, 2)
+            .expect("4 digits, 2 of them after the decimal point");
         Self {
             playlist_id: Int64Builder::new(),
             name: StringBuilder::new(),

@@ -254,7 +254,12 @@ impl HiveSource {
         }
         let Origin::Files { config, .. } = &self.origin else {
             let next = "Set the table's location in the metastore";
-            return Err(Problem::new(Code::SourceUnreadable, "The table lies nowhere", "it has no location", next));
+            return Err(Problem::new(
+                Code::SourceUnreadable,
+                "The table cannot be located",
+                "it has no location",
+                next,
+            ));
         };
         let warehouse = Path::new(&config.warehouse);
         match tables::folder_of(&self.places, warehouse, dataset).map_err(|error| unreadable(warehouse, &error))? {
@@ -295,7 +300,7 @@ fn description_file(
         return Ok(Some(Arc::clone(description)));
     }
     if identity.bytes > description::MAX_DESCRIPTION_BYTES {
-        let why = format!("it has {} bytes, {} are allowed", identity.bytes, description::MAX_DESCRIPTION_BYTES);
+        let why = format!("it has {} bytes; the limit is {}", identity.bytes, description::MAX_DESCRIPTION_BYTES);
         return Err(Failure::permanent(description::invalid("The table description", &why)));
     }
     let bytes = places.read(path).map_err(|error| failed(&error))?;

@@ -81,7 +81,7 @@ impl TransformError {
                 "Correct the expression, or exclude such rows in it; then plan again",
             ),
             Self::Plan { .. } => {
-                (Code::Internal, "Preparing a batch", "This is a defect of Skein: please report it with this message")
+                (Code::Internal, "Preparing a batch", "This is a bug in Skein: please report it with this message")
             }
         };
         let why = match place {

@@ -57,14 +57,14 @@ impl Death {
     }
 
     fn meaning(&self) -> (Code, bool, String, &'static str) {
-        let again = "The work is tried again; if the machine was out of memory, lower node.slots or node.batchMemory";
+        let again = "The work is retried; if the machine was out of memory, lower node.slots or node.batchMemory";
         let restore = "Check the file: restore it from its origin, or move it out of the table's folder; then retry";
         if let Some(wrong) = &self.wrong {
             return (Code::WorkerDied, false, format!("it was ended: {wrong}"), again);
         }
         let Some(signal) = self.status.and_then(|status| status.signal()) else {
             let code = self.status.and_then(|status| status.code());
-            let how = code.map_or("for no reason that is known".to_owned(), |code| format!("with exit code {code}"));
+            let how = code.map_or("for an unknown reason".to_owned(), |code| format!("with exit code {code}"));
             return (Code::WorkerDied, false, self.told(format!("it ended {how}")), again);
         };
         let own_fault = OWN_FAULT.iter().find(|(own, _)| own.as_raw() == signal);
@@ -78,7 +78,7 @@ impl Death {
                 self.limit_bytes,
                 last.unwrap_or_default()
             );
-            let next = "Check the file, which may claim sizes that it does not have; else give node.batchMemory more; then retry";
+            let next = "Check whether the file is damaged; if it is not, raise node.batchMemory; then retry";
             return (Code::MemoryExceeded, true, why, next);
         }
         (Code::WorkerDied, true, self.told(format!("decoding ended it with {name}")), restore)

@@ -28,8 +28,8 @@ pub(crate) fn check(file: &Path) -> Result<()> {
         eprintln!("warning: {warning}");
     }
     let standing = match missing.len() {
-        0 => "is in order".to_owned(),
-        count => format!("is well written, but {count} of its places are not there"),
+        0 => "is valid".to_owned(),
+        count => format!("is well-formed, but {count} of its paths cannot be found"),
     };
     println!("{} {standing}: {} slots, {} connections", file.display(), config.slots, config.connections.len());
     Ok(())
@@ -54,7 +54,7 @@ fn missing(config: &Config) -> Vec<String> {
             let needed = if made { path.parent().unwrap_or(path) } else { path };
             if path.is_absolute() && !needed.exists() {
                 missing.push(format!(
-                    "connections.{name}: {} is not there; make it, or correct the path",
+                    "connections.{name}: {} does not exist; create it, or correct the path",
                     needed.display()
                 ));
             }
@@ -71,7 +71,7 @@ fn cores() -> usize {
 fn lookup(reference: &Reference) -> Result<String, String> {
     match reference {
         Reference::Env(name) => {
-            std::env::var(name).map_err(|_| format!("the variable {name} is not set, or is no text"))
+            std::env::var(name).map_err(|_| format!("the variable {name} is not set, or is not a text"))
         }
         Reference::File(path) => match std::fs::read_to_string(path) {
             Ok(text) => Ok(text.trim_end_matches(['\r', '\n']).to_owned()),

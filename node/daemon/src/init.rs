@@ -39,7 +39,7 @@ pub(crate) struct InitArguments {
     /// Where other nodes reach it, if that is another address: needed with 0.0.0.0.
     #[arg(long)]
     advertise: Option<SocketAddr>,
-    /// What the node shares with those that fail together with it: a rack, a room.
+    /// The node's failure zone, such as a rack or a room.
     #[arg(long, default_value = "")]
     zone: String,
     /// How long the first join token is valid, seconds.
@@ -79,7 +79,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<()> {
 /// The first node's configuration, checked as the node will check it.
 fn configuration(arguments: &InitArguments, data: &Path) -> Result<String> {
     let InitArguments { listen, fleet_listen, advertise, zone, .. } = arguments;
-    let data = data.to_str().with_context(|| format!("{} is no text", data.display()))?;
+    let data = data.to_str().with_context(|| format!("{} is not a text", data.display()))?;
     // A JSON text is a YAML text too.
     let mut text = format!(
         "# The first node of a fleet; `skein docs configuration` has every key.

@@ -60,7 +60,7 @@ struct RunArguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Read the configuration and say everything that is wrong with it; starts nothing.
+    /// Check the configuration and list all its errors; starts nothing.
     CheckConfig {
         /// The configuration, YAML.
         #[arg(long, env = "SKEIN_CONFIG", value_name = "FILE", default_value = "skein-node.yaml")]

@@ -66,7 +66,9 @@ pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
 }
 
 pub(crate) fn start_log(filter: &str, traces: Option<&Traces>, kept: Option<&Lines>) -> Result<()> {
-    let targets: Targets = filter.parse().with_context(|| format!("{filter:?} says not what to log"))?;
+    let targets: Targets = filter.parse().with_context(|| {
+        format!("{filter:?} is not a log filter; expected a level such as info, or warn,skein_engine=debug")
+    })?;
     let terminal = std::io::IsTerminal::is_terminal(&std::io::stderr());
     let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(terminal);
     // The filter is the log's own: what is traced does not depend on what is logged.

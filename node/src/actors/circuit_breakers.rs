@@ -70,7 +70,7 @@ impl CircuitBreakers {
                     let before = breaker.is_open();
                     breaker.ended(false, now);
                     if breaker.is_open() && !before {
-                        tracing::warn!(%connection, "the connection fails again and again: it is left alone for a while");
+                        tracing::warn!(%connection, "the connection keeps failing: its work is suspended for a while");
                     }
                 }
                 _ => {}

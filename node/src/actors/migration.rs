@@ -245,5 +245,5 @@ impl MigrationState {
 /// The end of a job whose entry was refused although its migration is where it was.
 fn superseded(job: Job) -> End {
     let why = "the ledger refused its entry, and the migration is where it was";
-    End::Later(Problem::new(Code::Stale, format!("{job:?}"), why, "nothing: it is tried again"))
+    End::Later(Problem::new(Code::Stale, format!("{job:?}"), why, "nothing: it is retried"))
 }

@@ -127,7 +127,9 @@ pub(super) fn explain(response: Response) -> Response {
     let next = "GET /v1/openapi.json lists what there is";
     let error = match status {
         StatusCode::NOT_FOUND => ApiError::not_found("this path", next),
-        StatusCode::METHOD_NOT_ALLOWED => ApiError::invalid("this method", "the path does not take it", next),
+        StatusCode::METHOD_NOT_ALLOWED => {
+            ApiError::invalid("this method", "this path does not support the method", next)
+        }
         _ => ApiError::invalid("the request", format!("it was refused with status {status}"), next),
     };
     error.with_status(status).into_response()

@@ -171,7 +171,7 @@ fn of_migrations() -> Vec<Route> {
             .query(of::<Filter>),
         Route::get(
             "/v1/migrations/facets",
-            "How many migrations there are of each kind, with a filter",
+            "Count the migrations that match a filter, by facet",
             json::<Facets>(),
             get(migrations::facets),
         )
@@ -264,13 +264,13 @@ fn of_reports() -> Vec<Route> {
         .query(of::<ReportQuery>),
         Route::get(
             "/v1/migrations/{id}/bundle",
-            "Everything that proves a migration, packed for outsiders",
+            "Download the evidence bundle of a migration",
             Media::File(bundle::ARCHIVE),
             get(bundle::of_migration),
         ),
         Route::get(
             "/v1/policies/{name}/bundle",
-            "Everything that proves the migrations of a policy, packed for outsiders",
+            "Download the evidence bundle of a policy",
             Media::File(bundle::ARCHIVE),
             get(bundle::of_policy),
         ),
@@ -301,21 +301,21 @@ fn of_quarantine() -> Vec<Route> {
     vec![
         Route::get(
             "/v1/quarantine",
-            "Migrations that failed for good, with everything about them",
+            "List quarantined migrations with their problems",
             json::<Page<QuarantineRow>>(),
             get(quarantine::list),
         )
         .query(of::<QuarantineFilter>),
         Route::get(
             "/v1/quarantine/causes",
-            "What they failed of: alike problems together, the most frequent first",
+            "Group quarantined migrations by cause, the most frequent first",
             json::<Vec<CauseRow>>(),
             get(quarantine::causes),
         )
         .query(of::<QuarantineFilter>),
         Route::get(
             "/v1/quarantine/{id}",
-            "One of them, by id, dataset or target",
+            "One quarantined migration, by id, dataset or target",
             json::<QuarantineRow>(),
             get(quarantine::show),
         ),
@@ -358,7 +358,7 @@ fn of_access() -> Vec<Route> {
         .needs(Permission::Administer),
         Route::delete(
             "/v1/tokens/{token}",
-            "Take an access token back, by its name or the SHA-256 of its text",
+            "Revoke an access token, by its name or the SHA-256 of its text",
             json::<AccessTokenRow>(),
             delete(tokens::revoke),
         )
@@ -377,7 +377,7 @@ fn of_audit() -> Vec<Route> {
         .query(of::<AuditFilter>),
         Route::get(
             "/v1/audit/export",
-            "The same as lines, all of them, the oldest first",
+            "Export the audit log as JSON lines, the oldest record first",
             Media::Lines(of::<Record>),
             get(audit::export),
         )
@@ -418,7 +418,7 @@ fn of_fleet() -> Vec<Route> {
         .needs(Permission::Administer),
         Route::delete(
             "/v1/fleet/tokens/{hash}",
-            "Make a join token worthless, by the SHA-256 of its secret",
+            "Revoke a join token, by the SHA-256 of its secret",
             json::<RevokedToken>(),
             delete(fleet::revoke_token),
         )

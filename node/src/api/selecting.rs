@@ -98,6 +98,6 @@ pub(super) fn applied(
     datasets: Vec<(TableName, TableName)>,
 ) -> Result<AppliedPolicy, Problem> {
     AppliedPolicy::of(policy, core.config.batch_memory_bytes, datasets).map_err(|error| {
-        Problem::new(Code::Internal, "the policy", error.to_string(), "report this defect with the policy")
+        Problem::new(Code::Internal, "the policy", error.to_string(), "report this bug with the policy")
     })
 }

@@ -95,7 +95,8 @@ pub(super) fn is_wanted(headers: &HeaderMap) -> bool {
 pub(super) fn last_event(headers: &HeaderMap) -> Result<Option<u64>, ApiError> {
     let Some(given) = headers.get(LAST_EVENT_ID) else { return Ok(None) };
     let read = given.to_str().ok().and_then(|text| text.trim().parse().ok());
-    let wrong = || ApiError::invalid("Last-Event-ID", "it is none of ours", "send the id of an event, or none");
+    let wrong =
+        || ApiError::invalid("Last-Event-ID", "it is not the id of an event", "send the id of an event, or none");
     read.ok_or_else(wrong).map(Some)
 }
 

@@ -119,8 +119,8 @@ mod tests {
             ("http://hooks.example.com/path-hidden", "hooks.example.com", "not encrypted"),
             ("https://user:path-hidden@hooks.example.com/", "hooks.example.com", "user name"),
             ("ftp://hooks.example.com/path-hidden", "hooks.example.com", "scheme"),
-            ("/path-hidden", "hooks.example.com", "no address"),
-            ("https://169.254.169.254/path-hidden", "169.254.169.254", "no service"),
+            ("/path-hidden", "hooks.example.com", "not an address"),
+            ("https://169.254.169.254/path-hidden", "169.254.169.254", "link-local"),
             ("https://2130706433/path-hidden", "2130706433", "plain IP address"),
         ] {
             let errors = read(&format!("{{url: '{url}', secret: {hidden}, allowHosts: ['{allowed}']}}")).unwrap_err();

@@ -149,7 +149,7 @@ impl Sections {
                 Some("checks") => sections.checks = Some(value),
                 Some("engine") => sections.engine = Some(value),
                 _ => {
-                    let key = key.as_str().unwrap_or("a key that is no text");
+                    let key = key.as_str().unwrap_or("a key that is not a text");
                     errors.push(ConfigError::new(
                         key,
                         "there is no such section",
@@ -175,7 +175,7 @@ pub(super) fn section<T: DeserializeOwned>(value: Option<Value>, at: &str, error
     match serde_yaml_ng::from_value(value) {
         Ok(section) => Some(section),
         Err(error) => {
-            errors.push(ConfigError::new(at, error.to_string(), "correct it as docs/configuration.md says"));
+            errors.push(ConfigError::new(at, error.to_string(), "`skein docs configuration` describes every key"));
             None
         }
     }
@@ -235,7 +235,7 @@ fn checks(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Checks {
     let ChecksSection { invariants } = section(value, "checks", errors).unwrap_or_default();
     let Some(named) = invariants else { return Checks::default() };
     Checks::named(&named).unwrap_or_else(|| {
-        let why = format!("{named:?} is none of the levels");
+        let why = format!("{named:?} is not a level");
         errors.push(ConfigError::new("checks.invariants", why, "write off, entries or full"));
         Checks::default()
     })
@@ -296,11 +296,11 @@ pub(super) fn check_absolute(at: &str, path: &str, errors: &mut Vec<ConfigError>
     let place = of_data && is_object(path);
     if of_data && !place && path.contains("://") {
         let next = "write /…, s3://BUCKET/…, gs://BUCKET/… or abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/…";
-        errors.push(ConfigError::new(at, format!("{path:?} is no kind of location that Skein knows"), next));
+        errors.push(ConfigError::new(at, format!("{path:?} is not a supported kind of location"), next));
     } else if !path.starts_with('/') && !place {
-        errors.push(ConfigError::new(at, format!("{path:?} is no absolute path"), "write it from the root: /…"));
+        errors.push(ConfigError::new(at, format!("{path:?} is not an absolute path"), "write it from the root: /…"));
     } else if path.split('/').any(|part| part == "..") {
-        errors.push(ConfigError::new(at, format!("{path:?} goes up with `..`"), "write where it leads"));
+        errors.push(ConfigError::new(at, format!("{path:?} goes up with `..`"), "write the path without `..`"));
     }
 }
 
@@ -379,7 +379,9 @@ fn is_below(path: &str, folder: &str) -> bool {
 pub(super) fn plain_name(name: &str) -> Result<(), String> {
     let plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '_';
     if name.is_empty() || name.len() > MAX_NAME_CHARS || !name.chars().all(plain) {
-        return Err(format!("{name:?} is no name: lower-case letters, digits, `-` and `_`, at most {MAX_NAME_CHARS}"));
+        return Err(format!(
+            "{name:?} is not a name: lower-case letters, digits, `-` and `_`, at most {MAX_NAME_CHARS}"
+        ));
     }
     Ok(())
 }
@@ -387,7 +389,7 @@ pub(super) fn plain_name(name: &str) -> Result<(), String> {
 fn listen(text: Option<&str>, errors: &mut Vec<ConfigError>) -> SocketAddr {
     let text = text.unwrap_or(DEFAULT_LISTEN);
     text.parse().unwrap_or_else(|_| {
-        let why = format!("{text:?} is no address with a port");
+        let why = format!("{text:?} is not an address with a port");
         errors.push(ConfigError::new("node.listen", why, format!("write an IP address and a port: {DEFAULT_LISTEN}")));
         SocketAddr::from(([127, 0, 0, 1], 0))
     })
@@ -428,7 +430,7 @@ fn batch_memory(given: Option<&Bytes>, errors: &mut Vec<ConfigError>) -> u64 {
     match bytes {
         Some(bytes) if bytes >= MIN_BATCH_MEMORY_BYTES => bytes,
         found => {
-            let why = found.map_or("it is no size".to_owned(), |bytes| format!("{bytes} bytes are too few"));
+            let why = found.map_or("it is not a size".to_owned(), |bytes| format!("{bytes} bytes are too few"));
             let next = format!("write a size of at least {}MiB, for example 256MiB", MIN_BATCH_MEMORY_BYTES >> 20);
             errors.push(ConfigError::new("node.batchMemory", why, next));
             DEFAULT_BATCH_MEMORY_BYTES

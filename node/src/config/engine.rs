@@ -39,7 +39,7 @@ pub(super) fn engine(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Eng
         Some(other) => {
             errors.push(ConfigError::new(
                 "engine.isolation",
-                format!("{other:?} is no way to decode files"),
+                format!("{other:?} is not an isolation mode"),
                 "write process or none",
             ));
             Isolation::Process

@@ -78,14 +78,14 @@ pub(super) fn fleet(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Opti
     let FleetSection { listen, advertise, zone, voters, session_seconds, stable_seconds } = given?;
     let voters = voters.unwrap_or(DEFAULT_VOTERS);
     if ![1, 3, 5].contains(&voters) {
-        let next = "write 1, 3 or 5: an even number survives no more deaths than the odd one below it";
+        let next = "write 1, 3 or 5: an even number tolerates no more failures than the odd number below it";
         errors.push(ConfigError::new("fleet.voters", format!("{voters} voters are not possible"), next));
     }
     let zone = zone.unwrap_or_default();
     if zone.chars().count() > MAX_ZONE_CHARS || zone.chars().any(char::is_control) {
         errors.push(ConfigError::new(
             "fleet.zone",
-            "it is no name",
+            "it is not a name",
             format!("write at most {MAX_ZONE_CHARS} characters"),
         ));
     }
@@ -97,7 +97,7 @@ pub(super) fn fleet(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Opti
     let listen = address("fleet.listen", listen.as_deref().unwrap_or(DEFAULT_FLEET_LISTEN), errors);
     if listen.ip().is_unspecified() && advertise.is_none() {
         let next = "write fleet.advertise: the address and port that other nodes reach";
-        errors.push(ConfigError::new("fleet.listen", format!("{listen} says not where others reach this node"), next));
+        errors.push(ConfigError::new("fleet.listen", format!("other nodes cannot reach this node at {listen}"), next));
     }
     Some(FleetConfig {
         listen,
@@ -116,7 +116,7 @@ pub(super) fn fleet(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Opti
 fn address(at: &str, text: &str, errors: &mut Vec<ConfigError>) -> SocketAddr {
     text.parse().unwrap_or_else(|_| {
         let next = format!("write an IP address and a port: {DEFAULT_FLEET_LISTEN}");
-        errors.push(ConfigError::new(at, format!("{text:?} is no address with a port"), next));
+        errors.push(ConfigError::new(at, format!("{text:?} is not an address with a port"), next));
         SocketAddr::from(([127, 0, 0, 1], 0))
     })
 }

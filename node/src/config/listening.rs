@@ -78,7 +78,7 @@ pub(super) fn listening(given: Given, listen: SocketAddr, errors: &mut Vec<Confi
     }
     let is_off = tls.as_ref().is_some_and(|tls| tls.as_str() == Some(OFF));
     if is_off && !listen.ip().is_loopback() && proxies.is_empty() {
-        let why = format!("{listen} is reached from elsewhere, and tokens would cross the network for all to read");
+        let why = format!("{listen} is reachable from other machines, so tokens would cross the network unencrypted");
         let next = "leave node.tls out; or, if a proxy in front speaks TLS, name its address in node.proxies";
         errors.push(ConfigError::new("node.tls", why, next));
     }
@@ -91,7 +91,7 @@ fn encryption(value: Option<Value>, errors: &mut Vec<ConfigError>) -> TlsConfig 
         ConfigError::new("node.tls", why, next)
     };
     if value.as_ref().is_some_and(|value| !value.is_mapping() && !value.is_null()) {
-        errors.push(wrong("it is none of the ways to encrypt"));
+        errors.push(wrong("it is not a TLS setting"));
         return TlsConfig::default();
     }
     let Some(TlsSection { certificate, key, hsts }) = section(value, "node.tls", errors) else {

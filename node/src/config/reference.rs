@@ -51,7 +51,7 @@ fn replaced(text: &str, lookup: &dyn Fn(&Reference) -> Result<String, String>) -
         let reference = match inner.split_once(':') {
             Some(("env", name)) if !name.is_empty() => Reference::Env(name.to_owned()),
             Some(("file", path)) if path.starts_with('/') => Reference::File(path.to_owned()),
-            _ => return Err(format!("${{{inner}}} is no reference")),
+            _ => return Err(format!("${{{inner}}} is not a reference")),
         };
         done.push_str(before);
         done.push_str(&lookup(&reference)?);

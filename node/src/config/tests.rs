@@ -144,7 +144,7 @@ connections:
 fn a_reference_that_leads_nowhere_is_named_and_its_place_too() {
     let errors = errors("node: { dataDir: \"${env:NOWHERE}\" }\ntokens: [{ name: a, sha256: \"${vault:x}\" }]");
     assert!(errors[0].starts_with("node.dataDir: it is not there"), "{errors:?}");
-    assert!(errors[1].starts_with("tokens[0].sha256: ${vault:x} is no reference"), "{errors:?}");
+    assert!(errors[1].starts_with("tokens[0].sha256: ${vault:x} is not a reference"), "{errors:?}");
 }
 
 #[test]

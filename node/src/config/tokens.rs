@@ -33,7 +33,7 @@ fn rights(token: &TokenSection, at: &str, errors: &mut Vec<ConfigError>) -> Righ
         }
     }
     if token.roles.is_empty() {
-        let next = "write roles: [viewer], operator, approver or admin; until now a token had all of them";
+        let next = "write roles: [viewer], operator, approver or admin";
         errors.push(ConfigError::new(format!("{at}.roles"), "it has no role", next));
     }
     if token.teams.as_ref().is_some_and(BTreeSet::is_empty) {
@@ -70,7 +70,7 @@ pub(super) fn tokens(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Vec
             // The text may be a token that was put here by mistake: it is not shown.
             Err(_) => errors.push(ConfigError::new(
                 format!("{at}.sha256"),
-                "it is no SHA-256 in 64 hexadecimal digits",
+                "it is not a SHA-256 in 64 hexadecimal digits",
                 "make one with `printf %s TOKEN | sha256sum`; the token itself must not be here",
             )),
         }

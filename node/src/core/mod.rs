@@ -257,7 +257,7 @@ impl Core {
                 Code::Internal,
                 "the data plane",
                 format!("it panicked: {}", panic_text(panic.as_ref())),
-                "report this defect with the node's log",
+                "report this bug with the node's log",
             ))),
         }
     }
@@ -349,7 +349,7 @@ fn bad(what: &str, why: &dyn std::fmt::Display) -> DocumentError {
         Code::Internal,
         what,
         why.to_string(),
-        "look after the node's storage, then retry the migration; report this if the storage is sound",
+        "check the node's storage, then retry the migration; report a bug if the storage is healthy",
     ))
 }
 

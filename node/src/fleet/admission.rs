@@ -91,7 +91,7 @@ pub(super) async fn join(core: &Core, frame: &[u8]) -> Result<Vec<u8>, Problem> 
     let invalid = |why: String| Problem::new(Code::RequestInvalid, "the request to join", why, "correct it");
     request.check().map_err(|error| invalid(error.to_string()))?;
     if request.address.parse::<std::net::SocketAddr>().is_err() {
-        return Err(invalid(format!("{:?} is no address with a port", request.address)));
+        return Err(invalid(format!("{:?} is not an address with a port", request.address)));
     }
     let (node, token) = (request.node, request.secret.hash());
     let entry = Entry::MemberAdmitted { node, token, address: request.address.clone() };

@@ -82,7 +82,7 @@ impl Answering for FrameRouter {
             Kind::LogLines => log::answer(&core, &frame),
             Kind::SignApi => admission::sign_api_of(&core, node, &frame).await,
             _ => {
-                Err(Problem::new(Code::FrameInvalid, "the call", format!("{kind:?} is no call"), "report this defect"))
+                Err(Problem::new(Code::FrameInvalid, "the call", format!("{kind:?} is not a call"), "report this bug"))
             }
         }
     }

@@ -125,7 +125,7 @@ async fn converse(core: &Core, handle: &ChitchatHandle) {
             .gossip
             .set_live(heard.into_iter().filter(|(node, _)| members == 0 || is_member(core, *node)).collect());
         if identities > MAX_IDENTITIES {
-            tracing::error!(identities, most = MAX_IDENTITIES, "too many identities in gossip: it is begun anew");
+            tracing::error!(identities, most = MAX_IDENTITIES, "too many identities in gossip: it is begun again");
             return;
         }
         sleep(INTERVAL).await;

@@ -88,7 +88,7 @@ pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<
     let call: BatchCall = wire::decode(Kind::RunBatch, frame).map_err(|error| malformed(&error))?;
     if from.node != Some(call.owner) {
         let why = "another node asks for it than its owner";
-        return Err(Problem::new(Code::RequestInvalid, format!("batch {}", call.batch), why, "report this defect"));
+        return Err(Problem::new(Code::RequestInvalid, format!("batch {}", call.batch), why, "report this bug"));
     }
     if !core.may_act() || core.fleet.is_draining(core) {
         return Err(Problem::new(Code::NoSession, "this node", "it has no session, or is drained", "ask another node"));
@@ -123,7 +123,7 @@ pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<
 
 fn json<T: Serialize>(document: &T) -> Result<Vec<u8>, Problem> {
     serde_json::to_vec(document)
-        .map_err(|error| Problem::new(Code::Internal, "the result of a batch", error.to_string(), "report this defect"))
+        .map_err(|error| Problem::new(Code::Internal, "the result of a batch", error.to_string(), "report this bug"))
 }
 
 async fn run(core: &Core, call: BatchCall) -> Result<BatchResult, Failure> {

@@ -148,7 +148,7 @@ async fn keep_voters(
         None => Ok(()),
         Some(Change::AddLearner(node)) => {
             let address = members.iter().find(|member| member.node == node).map(|member| member.seat.address.clone());
-            tracing::info!(%node, "the node learns the ledger");
+            tracing::info!(%node, "adding the node as a learner");
             core.ledger.add_learner(node, &address.unwrap_or_default()).await
         }
         Some(Change::Voters(voters)) => change_voters(core, leadership, raft, voters, now).await,
@@ -172,7 +172,7 @@ async fn change_voters(
     if now < leadership.leads_until {
         return Ok(());
     }
-    tracing::info!("another node is to lead");
+    tracing::info!("handing over leadership");
     leadership.leads_until = now + HAND_OVER_PAUSE;
     core.ledger.hand_over().await
 }

@@ -80,7 +80,7 @@ pub(crate) async fn say_goodbye(core: &Core) {
     let entry = skein_protocol::ledger::Entry::SessionClosed { node: core.node, session };
     match tokio::time::timeout(GOODBYE, core.record(entry)).await {
         Ok(Ok(_)) => {}
-        Ok(Err(error)) => tracing::warn!(%error, "no goodbye: the others find out"),
-        Err(_) => tracing::warn!("no goodbye in time: the others find out"),
+        Ok(Err(error)) => tracing::warn!(%error, "the session was not closed; it will expire"),
+        Err(_) => tracing::warn!("the session was not closed in time; it will expire"),
     }
 }

@@ -18,7 +18,7 @@ pub enum LedgerError {
         why: String,
     },
     /// What is stored does not read as what it should be.
-    #[error("the ledger's {what} does not read: {source}")]
+    #[error("the ledger's {what} cannot be decoded: {source}")]
     Damaged {
         /// Which part.
         what: String,
@@ -107,7 +107,7 @@ impl LedgerError {
             }
             Self::Identity { .. } => "restore the file that is missing or from elsewhere; do not delete the other",
             Self::NodeFile { .. } | Self::Storage { .. } => {
-                "look after the disk (space, permissions, health), then start the node again"
+                "check the disk (space, permissions, health), then restart the node"
             }
             Self::NotStorable { source: WireError::NotInFormat { .. } } => {
                 "upgrade or remove the nodes of earlier versions, which `skein fleet show` names, then try again"

@@ -86,7 +86,7 @@ pub fn render(scrape: &Scrape) -> String {
         ("sessions_expired_total", "Sessions of silent nodes that this node ended.", node.sessions_expired),
         ("voter_changes_total", "Changes of the voters that this node made.", node.voter_changes),
         ("steals_asked_total", "Times that this node asked for work.", node.steals_asked),
-        ("steals_won_total", "Times that it got some.", node.steals_won),
+        ("steals_won_total", "Requests for work that got some.", node.steals_won),
         ("migrations_stolen_total", "Migrations that it got.", node.migrations_stolen),
         ("migrations_given_total", "Migrations that it gave away.", node.migrations_given),
         ("batches_lent_total", "Batches that other nodes ran for it.", node.batches_lent),

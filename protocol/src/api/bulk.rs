@@ -134,7 +134,7 @@ impl Seen {
     pub fn check(&self, migration: &Migration) -> Result<(), Problem> {
         let refused = |code, why: String| {
             let what = format!("migration {}", migration.id);
-            Err(Problem::new(code, what, why, "look at it again and decide anew").of(&migration.dataset))
+            Err(Problem::new(code, what, why, "review it and decide again").of(&migration.dataset))
         };
         if (migration.run, migration.phase) != (self.run, self.phase) {
             let run = if migration.run == self.run { String::new() } else { format!(" of run {}", migration.run) };

@@ -276,7 +276,7 @@ impl fmt::Display for Sort {
 
 /// A text that names no order.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is no order")]
+#[error("{0:?} is not an order")]
 pub struct NotASort(pub String);
 
 impl FromStr for Sort {

@@ -50,9 +50,7 @@ impl fmt::Display for HiveVersion {
 
 /// A text that is no version of Hive whose reading is known.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "{0:?} is no version of Hive whose rules are known: write the nearest of \"2.3\", \"3.1\" and \"4.0\", or leave it out"
-)]
+#[error("{0:?} is not a supported Hive version: write the nearest of \"2.3\", \"3.1\" and \"4.0\", or leave it out")]
 pub struct NotAHiveVersion(String);
 
 impl FromStr for HiveVersion {

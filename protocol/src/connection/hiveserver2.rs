@@ -138,7 +138,7 @@ impl HiveServer2 {
                 );
             }
             ServerAuthentication::Plain if self.user.is_none() || self.password.is_none() => {
-                wrong("authentication", "plain wants a user and a password", "write both: password: ${env:NAME}");
+                wrong("authentication", "plain requires a user and a password", "write both: password: ${env:NAME}");
             }
             ServerAuthentication::None | ServerAuthentication::NoSasl if self.password.is_some() => {
                 wrong(

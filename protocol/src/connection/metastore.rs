@@ -131,7 +131,7 @@ impl fmt::Display for MetastoreAddress {
 
 /// A text that is no metastore's address.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is no address of the form thrift://host:port")]
+#[error("{0:?} is not an address of the form thrift://host:port")]
 pub struct NotAnAddress(String);
 
 impl FromStr for MetastoreAddress {

@@ -31,7 +31,7 @@ impl Shape {
     /// In words.
     pub(super) fn noun(self) -> &'static str {
         match self {
-            Self::Boolean => "a truth value",
+            Self::Boolean => "a boolean",
             Self::Number => "a number",
             Self::Text => "a text",
             Self::Time => "a date or timestamp",

@@ -137,10 +137,10 @@ fn what_is_not_allowed_is_refused_at_its_place() {
         (
             "1 and 'x' or a + 1",
             row,
-            &[(1, 1, "AND takes a truth value"), (1, 7, "AND takes a truth value"), (1, 14, "OR takes a truth value")],
+            &[(1, 1, "AND takes a boolean"), (1, 7, "AND takes a boolean"), (1, 14, "OR takes a boolean")],
         ),
-        ("not 1", row, &[(1, 5, "NOT takes a truth value")]),
-        ("case when 1 then 2 end = 2", row, &[(1, 11, "WHEN takes a truth value")]),
+        ("not 1", row, &[(1, 5, "NOT takes a boolean")]),
+        ("case when 1 then 2 end = 2", row, &[(1, 11, "WHEN takes a boolean")]),
         ("date_trunc('fortnight', a) = b", row, &[(1, 12, "a unit of time")]),
         ("date_trunc(b, a) = b", row, &[(1, 12, "a unit of time")]),
         ("position('a' in b) = 1", row, &[(1, 1, "`position`")]),
@@ -153,7 +153,7 @@ fn what_is_not_allowed_is_refused_at_its_place() {
         ("sum(a) > b", Kind::Aggregate, &[(1, 10, "column `b` stands outside")]),
         ("sum(count(a)) > 0", Kind::Aggregate, &[(1, 5, "within an aggregate")]),
         ("sum(*) > 0", Kind::Aggregate, &[(1, 1, "takes one argument")]),
-        ("count_if(1) = 0", Kind::Aggregate, &[(1, 10, "takes a truth value")]),
+        ("count_if(1) = 0", Kind::Aggregate, &[(1, 10, "takes a boolean")]),
         ("sum(distinct a) > 0", Kind::Aggregate, &[(1, 1, "DISTINCT is for count")]),
         ("count(*) filter (where a) > 0", Kind::Aggregate, &[(1, 1, "FILTER")]),
     ];

@@ -26,8 +26,8 @@ pub(crate) fn difference(plan: &Plan, evidence: &TableEvidence) -> Option<Differ
     let named = others.iter().take(MAX_NAMED).copied().collect::<Vec<_>>().join(", ");
     let more = match others.len() {
         0 => String::new(),
-        all if all > MAX_NAMED => format!("; so it is with {named} and {} more", all - MAX_NAMED),
-        _ => format!("; so it is with {named}"),
+        all if all > MAX_NAMED => format!("; the same is true of {named} and {} more", all - MAX_NAMED),
+        _ => format!("; the same is true of {named}"),
     };
     Some(Difference {
         batch: None,

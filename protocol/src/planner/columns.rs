@@ -211,7 +211,7 @@ impl Columns {
             self.problems.push(Problem::new(
                 Code::RuleInapplicable,
                 format!("partition field {}", field.name),
-                format!("it is over {}, which is no column but a part of one", field.column),
+                format!("it is over {}, which is not a column but a part of one", field.column),
                 "say by what the target is partitioned, or partitioning: none",
             ));
             return;

@@ -60,7 +60,7 @@ pub fn target_name(policy: &Policy, dataset: &TableName) -> Result<TableName, Pr
             return Err(Problem::new(
                 Code::TargetNameInvalid,
                 format!("target {name}"),
-                format!("{part:?} is no name: letters, digits, `_` and `-`, at most {MOST_NAME_BYTES} bytes"),
+                format!("{part:?} is not a name: letters, digits, `_` and `-`, at most {MOST_NAME_BYTES} bytes"),
                 "change the naming template in the policy",
             )
             .of(dataset));
@@ -87,8 +87,8 @@ pub fn plan(
         problems.push(Problem::new(
             Code::TargetExists,
             format!("target {target}"),
-            format!("a table stands there already, with metadata {metadata}"),
-            "choose another name for the target in the policy (spec.target.name); the table that stands there stays as it is",
+            format!("a table of that name already exists, with metadata {metadata}"),
+            "choose another name for the target in the policy (spec.target.name); the existing table stays as it is",
         ));
     }
     // Without readable columns every rule would complain; the first cause is enough.
@@ -189,7 +189,7 @@ fn strategy(policy: &Policy, columns: &Columns, has_rules: bool) -> Result<Strat
         (count(|c| matches!(c, Conversion::Cast { .. } | Conversion::TrimPadding)), "changed"),
     ] {
         if number > 0 {
-            reasons.push(format!("{number} columns are {what}"));
+            reasons.push(format!("{number} {} {what}", if number == 1 { "column is" } else { "columns are" }));
         }
     }
     let renamed = columns.target.iter().any(|c| matches!(&c.origin, Origin::Source { column } if *column != c.name));

@@ -86,8 +86,8 @@ impl Decode for CleanRule {
             let at = fields.at();
             match (duplicates, keep_one) {
                 (Some(_), Some(keep_one)) => {
-                    let message = "one item holds one rule, and these are two";
-                    let hint = Some("write an item for each: they work in order".to_owned());
+                    let message = "an item holds one rule, but this one has several";
+                    let hint = Some("write one item for each rule; they are applied in order".to_owned());
                     fields.decoder().report(at, PolicyCode::PolicyContradiction, message, hint);
                     Self::KeepOne(keep_one)
                 }

@@ -41,7 +41,8 @@ impl FromStr for ColumnGlob {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let parts = text.match_indices('.').nth(1).map(|(dot, _)| (&text[..dot], &text[dot + 1..]));
         let Some((datasets, column)) = parts.filter(|(_, column)| !column.is_empty()) else {
-            let bad = BadText::new(format!("{text:?} is no column of a dataset: `database.table.column` is expected"));
+            let bad =
+                BadText::new(format!("{text:?} is not a column of a dataset: `database.table.column` is expected"));
             let column = text.rsplit('.').next().filter(|name| !name.is_empty());
             return Err(match column {
                 Some(column) => bad.hint(format!("for this column of every dataset: \"*.*.{column}\"")),

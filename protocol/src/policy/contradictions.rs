@@ -261,7 +261,7 @@ impl Finder<'_> {
                 CleanRule::DropDuplicates(kind) => {
                     if rules[..index].contains(&CleanRule::DropDuplicates(*kind)) {
                         let path = list.item(index).key("dropDuplicates");
-                        self.say(path, "exact duplicates are dropped already; a second time finds none", None);
+                        self.say(path, "an earlier rule already drops exact duplicates", None);
                     }
                 }
                 CleanRule::KeepOne(keep) => self.keep_one(&list.item(index).key("keepOne"), keep, &rules[..index]),
@@ -276,7 +276,7 @@ impl Finder<'_> {
             let place = path.key("key").item(index);
             // In the same spelling it is a duplicate, which was reported with the list.
             if twice.contains(&index) && !keep.key[..index].contains(column) {
-                self.say(place, format!("column `{column}` stands in the key twice"), None);
+                self.say(place, format!("column `{column}` occurs twice in the key"), None);
             } else {
                 self.not_added(place, column);
             }
@@ -285,9 +285,9 @@ impl Finder<'_> {
         for (index, order) in keep.order_by.iter().enumerate() {
             let place = path.key("orderBy").item(index).key("column");
             if twice.contains(&index) {
-                self.say(place, format!("column `{}` stands in the order twice", order.column), None);
+                self.say(place, format!("column `{}` occurs twice in the order", order.column), None);
             } else if !order.column.is_empty() && key.contains(&lower(&order.column)) {
-                let message = format!("column `{}` is part of the key, so it puts nothing in order", order.column);
+                let message = format!("column `{}` is part of the key, so sorting by it has no effect", order.column);
                 self.say(place, message, None);
             } else {
                 self.not_added(place, &order.column);

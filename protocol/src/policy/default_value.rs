@@ -88,7 +88,7 @@ fn canonical(text: &str, meaning: Meaning, data_type: &DataType) -> Result<Strin
     if text.chars().count() > MAX_DEFAULT_CHARS {
         return Err(BadText::new(format!("a default has at most {MAX_DEFAULT_CHARS} characters")));
     }
-    let refused = |what: &str| Err(BadText::new(format!("`{text}` is no value of type {data_type}: {what}")));
+    let refused = |what: &str| Err(BadText::new(format!("`{text}` is not a value of type {data_type}: {what}")));
     match data_type {
         DataType::String if meaning == Meaning::Text => Ok(text.to_owned()),
         DataType::String => {

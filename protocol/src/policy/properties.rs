@@ -19,10 +19,10 @@ pub const MAX_PROPERTY_CHARS: usize = 256;
 const TAKEN: [(&str, &str); 24] = [
     ("write.format.default", "data files are Parquet"),
     ("write.parquet.compression-codec", "data files are compressed with zstd"),
-    ("write.parquet.compression-level", "say it as zstdLevel"),
-    ("write.target-file-size-bytes", "say it as fileSize"),
+    ("write.parquet.compression-level", "use zstdLevel instead"),
+    ("write.target-file-size-bytes", "use fileSize instead"),
     // Iceberg's reserved names.
-    ("format-version", "say it as formatVersion"),
+    ("format-version", "use formatVersion instead"),
     ("uuid", ICEBERGS),
     ("snapshot-count", ICEBERGS),
     ("current-snapshot-id", ICEBERGS),
@@ -44,8 +44,8 @@ const TAKEN: [(&str, &str); 24] = [
     ("numrows", METASTORES),
     ("totalsize", METASTORES),
 ];
-const ICEBERGS: &str = "Iceberg gives it its value";
-const METASTORES: &str = "a Hive Metastore gives it its value";
+const ICEBERGS: &str = "Iceberg sets this property";
+const METASTORES: &str = "the Hive Metastore sets this property";
 /// What begins so is Skein's.
 const OWN: &str = "skein.";
 
@@ -73,7 +73,7 @@ fn name(text: &str) -> Result<(), BadText> {
     let formed = text.chars().all(|c| c.is_ascii_alphanumeric() || "-_./:".contains(c));
     if text.is_empty() || !formed || text.len() > MAX_PROPERTY_CHARS {
         return Err(BadText::new(format!(
-            "{text:?} is no property: 1 to {MAX_PROPERTY_CHARS} letters, digits and -_./:"
+            "{text:?} is not a property: 1 to {MAX_PROPERTY_CHARS} letters, digits and -_./:"
         )));
     }
     // A metastore's database may compare without regard to case.

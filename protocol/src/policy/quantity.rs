@@ -74,7 +74,7 @@ macro_rules! size {
                     }
                     None => {
                         let what = $what;
-                        let bad = BadText::new(format!("`{text}` is no {what}: a whole number with KiB, MiB or GiB"));
+                        let bad = BadText::new(format!("`{text}` is not a valid {what}: a whole number with KiB, MiB or GiB"));
                         Err(bad.hint(concat!("for example ", $example)))
                     }
                 }
@@ -159,10 +159,8 @@ impl FromStr for TimeLimit {
         match read() {
             Some(seconds) if (1..=MAX_WAIT_SECONDS).contains(&seconds) => Ok(Self { seconds }),
             Some(_) => Err(BadText::new(format!("`{text}` is out of range: 1s to {}h", MAX_WAIT_SECONDS / 3_600))),
-            None => {
-                Err(BadText::new(format!("`{text}` is no time: a whole number with s, min or h"))
-                    .hint("for example 30min"))
-            }
+            None => Err(BadText::new(format!("`{text}` is not a duration: a whole number with s, min or h"))
+                .hint("for example 30min")),
         }
     }
 }
@@ -240,7 +238,7 @@ impl TryFrom<f64> for Percent {
         let millionths = (percent * MILLIONTHS).round();
         if (millionths / MILLIONTHS - percent).abs() > 1e-9 {
             return Err(BadText::new(format!(
-                "{percent} is too precise: percentages have at most four digits behind the point"
+                "{percent} is too precise: percentages have at most four digits after the decimal point"
             )));
         }
         // Between 0 and 1,000,000 by the check above.
@@ -267,7 +265,7 @@ impl JsonSchema for Percent {
             "minimum": 0,
             "maximum": 100,
             "multipleOf": 0.0001,
-            "description": "A share in percent, with at most four digits behind the point."
+            "description": "A share in percent, with at most four digits after the decimal point."
         })
     }
 }

@@ -346,7 +346,7 @@ impl Decode for CastColumn {
             let castable = |node: &Node, decoder: &mut Decoder<'_>| {
                 let data_type = target_type(node, decoder);
                 if !data_type.is_primitive() {
-                    let bad = BadText::new("a column can be cast to types without parts only");
+                    let bad = BadText::new("a column cannot be cast to an array, map or struct");
                     decoder.report(node.at, PolicyCode::PolicyBadType, bad.message, None);
                 }
                 data_type

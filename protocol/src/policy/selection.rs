@@ -110,12 +110,12 @@ impl FromStr for Glob {
             return Err(BadText::new(format!("a pattern has at most {MAX_GLOB_CHARS} characters")));
         }
         if let Some(c) = text.chars().find(|c| c.is_whitespace() || c.is_control() || "[]{}!\\,\"'/".contains(*c)) {
-            let bad = BadText::new(format!("{c:?} is not allowed in a pattern; `*` and `?` are all there is"));
+            let bad = BadText::new(format!("{c:?} is not allowed in a pattern; the only wildcards are `*` and `?`"));
             return Err(if c == '{' || c == ',' { bad.hint("write an item of the list for each") } else { bad });
         }
         let parts: Vec<&str> = text.split('.').collect();
         let [database, table] = parts.as_slice() else {
-            let bad = BadText::new(format!("{text:?} is no pattern over `database.table`: one dot is expected"));
+            let bad = BadText::new(format!("{text:?} is not a pattern over `database.table`: one dot is expected"));
             return Err(match parts.as_slice() {
                 ["*" | "**"] => bad.hint("for everything: \"*.*\""),
                 [name] if !name.is_empty() => {

@@ -84,7 +84,7 @@ pub enum Classes {
 
 /// A text that names no time zone.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is no time zone: write a name like Europe/Rome, or an offset like +02:00")]
+#[error("{0:?} is not a time zone: write a name like Europe/Rome, or an offset like +02:00")]
 pub struct NotAZone(String);
 
 impl Zone {

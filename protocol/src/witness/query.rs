@@ -199,7 +199,7 @@ impl Query {
         let mut next = |what: &str| texts.next().ok_or_else(|| format!("the answer ends before {what}"));
         let count = |text: &Option<String>, what: &str| {
             let text = text.as_deref().unwrap_or("0");
-            text.parse::<u64>().map_err(|_| format!("{text:?} is no number of {what}"))
+            text.parse::<u64>().map_err(|_| format!("{text:?} is not a number of {what}"))
         };
         let rows = count(next("the number of rows")?, "rows")?;
         let mut columns: Vec<ColumnFacts> =
@@ -212,7 +212,7 @@ impl Query {
                 let text = next(name)?;
                 cell.read(engine, kind, text.as_deref(), rows, facts).ok_or_else(|| {
                     let shown = text.as_deref().unwrap_or("null");
-                    format!("{shown:?} is no {} of column {name} {kind}", cell.name())
+                    format!("{shown:?} is not a valid {} of column {name} {kind}", cell.name())
                 })?;
             }
         }

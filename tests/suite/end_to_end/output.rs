@@ -117,10 +117,10 @@ fn a_configuration_whose_folders_are_not_there_is_told_so() {
     };
     let good = configuration(world.root(), "127.0.0.1:0", &Options::default());
     let told = check(&good);
-    assert!(told.stdout.contains("is in order") && !told.stderr.contains("is not there"), "{told:?}");
+    assert!(told.stdout.contains("is valid") && !told.stderr.contains("does not exist"), "{told:?}");
     let warehouse = world.warehouse().display().to_string();
     let told = check(&good.replace(&warehouse, "/no/such/warehouse"));
-    assert!(told.stderr.contains("/no/such/warehouse is not there"), "{told:?}");
+    assert!(told.stderr.contains("/no/such/warehouse does not exist"), "{told:?}");
 }
 
 #[test]

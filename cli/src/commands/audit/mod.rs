@@ -72,7 +72,7 @@ fn list(client: &Client, filter: &AuditFilterArgs, limit: u32, format: Format) -
     }
     output::print(&table.render())?;
     if gathered.next.is_some() {
-        eprintln!("there are earlier ones; more with --limit");
+        eprintln!("older records exist; raise --limit to see them");
     }
     Ok(Exit::Success)
 }
@@ -148,8 +148,10 @@ impl Witnesses {
         for (node, newest) in self.nodes.iter().filter(|(_, newest)| newest.sequence > head.sequence) {
             if !exported {
                 let (server, last) = (node.server(), newest.sequence);
-                let why =
-                    format!("the records end with {}, and {server} has {last}: the last are left out", head.sequence);
+                let why = format!(
+                    "the records end at {}, but {server} has {last}: the newest records are missing",
+                    head.sequence
+                );
                 return Ok(Some(why));
             }
             let then: Head = node.get("/v1/audit/head", &[("at", head.sequence.to_string())])?;
@@ -158,7 +160,7 @@ impl Witnesses {
             }
         }
         let lost = self.kept.first();
-        Ok(lost.map(|lost| format!("no record has the hash {lost}: what was there then was altered or left out")))
+        Ok(lost.map(|lost| format!("no record has the hash {lost}: records were altered or removed")))
     }
 }
 
@@ -216,7 +218,8 @@ fn read_file(file: &Path, each: &mut impl FnMut(Result<Record, String>) -> bool)
     };
     for (number, line) in lines.lines().enumerate() {
         let line = line.with_context(broken)?;
-        let record = serde_json::from_str(&line).map_err(|error| format!("line {} is no record: {error}", number + 1));
+        let record =
+            serde_json::from_str(&line).map_err(|error| format!("line {} is not a record: {error}", number + 1));
         if !each(record) {
             break;
         }
@@ -230,8 +233,7 @@ fn read_node(client: &Client, each: &mut impl FnMut(Result<Record, String>) -> b
     let rights = Rights { roles, teams };
     if !rights.has_for_all(Permission::Administer) {
         bail!(
-            "{name} ({rights}) does not see all records, and what is not seen cannot be verified\n\
-             next: use an administrator's token without teams, or a file that was exported with one (--file)"
+            "{name} ({rights}) cannot read all records, so it cannot verify them\nnext: use an administrator's token without teams, or a file that was exported with one (--file)"
         );
     }
     let mut fits = true;
@@ -262,7 +264,9 @@ fn tell(verdict: &Verdict, format: Format) -> Result<Exit> {
         head.hash
     ))?;
     let with = if compared.is_empty() { "no node".to_owned() } else { compared.join(", ") };
-    eprintln!("compared with {with}; keep the hash: `skein audit verify --head HASH` then finds out if it is missing");
+    eprintln!(
+        "compared with {with}; keep the hash: `skein audit verify --head HASH` later checks that its record still exists"
+    );
     Ok(exit)
 }
 

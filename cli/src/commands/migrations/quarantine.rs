@@ -85,7 +85,7 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction, format: Format) -
             eprintln!("… and {} more", total - PREVIEW as u64);
         }
     }
-    let what = if verb == "discard" { "They end as cancelled." } else { "Their next runs begin at the start." };
+    let what = if verb == "discard" { "They end as cancelled." } else { "Each restarts from the beginning." };
     if !confirm(&format!("{verb} {total} migrations? {what}"), action.yes)? {
         bail!("nothing was done");
     }

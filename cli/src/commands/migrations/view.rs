@@ -37,7 +37,7 @@ pub(crate) fn find(client: &Client, name: &str) -> Result<ViewRow> {
     named.sort_by(|one, other| one.audience.cmp(&other.audience));
     match named.into_iter().next() {
         Some(view) => Ok(view),
-        None => bail!("there is no view {name:?}; `skein view list` shows those that there are"),
+        None => bail!("there is no view {name:?}; `skein view list` shows the saved views"),
     }
 }
 

@@ -110,7 +110,7 @@ fn fits(work: &Work<'_>, duplicates: usize) -> Result<(), Failure> {
         return Ok(());
     }
     let why = format!(
-        "more than {duplicates} rows of one batch lose, which take more than the {} bytes that are allowed",
+        "one batch has more than {duplicates} duplicate rows, which exceed the memory limit of {} bytes",
         work.memory()
     );
     let next =

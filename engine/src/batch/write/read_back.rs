@@ -95,7 +95,7 @@ pub(crate) fn count<'a>(work: &Work<'a>, files: &[StagedFile], expected: &Expect
     for file in files {
         let rows = Reading::of(work, file)?.footer_rows;
         sum.rows += u64::try_from(rows)
-            .map_err(|_| changed(work.plan(), &file.location, "its footer counts less than no rows"))?;
+            .map_err(|_| changed(work.plan(), &file.location, "its footer has a negative row count"))?;
     }
     // Nothing else was asked for, so nothing else is looked at.
     Ok(Found {

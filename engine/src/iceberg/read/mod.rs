@@ -119,7 +119,7 @@ impl ReadManifest {
         for entry in manifest.entries().iter().filter(|entry| entry.is_alive()) {
             let file = entry.data_file();
             if file.content_type() != DataContentType::Data {
-                return Err(damaged(&location, &format!("{} is no data file", file.file_path())));
+                return Err(damaged(&location, &format!("{} is not a data file", file.file_path())));
             }
             let partition = file
                 .partition()
@@ -291,7 +291,7 @@ fn read_file(files: &Files, location: &str) -> Result<Vec<u8>, Failure> {
 
 fn damaged(location: &str, why: &str) -> Failure {
     let next =
-        "Find out what changed files below the target's warehouse; then retry the migration, which writes them anew";
+        "Find out what changed files below the target's warehouse; then retry the migration, which writes them again";
     Failure::permanent(Problem::new(
         Code::StagedFileChanged,
         "a table's metadata cannot be read back",

@@ -177,7 +177,7 @@ fn arrange(
 /// The Arrow type of a table's column, as [`types::arrow_type`] gives it to columns of plans.
 fn arrow_type(kind: &Type) -> Result<ArrowType, Failure> {
     let known = plan_type(kind)
-        .ok_or_else(|| failure::internal("reading a table", format!("{kind} is no type that Skein writes")))?;
+        .ok_or_else(|| failure::internal("reading a table", format!("{kind} is not a type that Skein writes")))?;
     Ok(types::arrow_type(&known))
 }
 

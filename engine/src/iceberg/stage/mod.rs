@@ -196,7 +196,7 @@ pub(super) fn partition_of(
 
 fn changed(file: &StagedFile, why: &str) -> Failure {
     let next =
-        "Find out what changed files below the target's warehouse; then retry the migration, which writes them anew";
+        "Find out what changed files below the target's warehouse; then retry the migration, which writes them again";
     Failure::permanent(Problem::new(
         Code::StagedFileChanged,
         "a staged file is not as it was recorded",

@@ -163,7 +163,7 @@ pub(super) fn invalid(what: &str, why: &str) -> Problem {
         Code::DescriptionInvalid,
         format!("{what} is not usable"),
         why,
-        "Correct the file; docs/table-description.md shows its form",
+        "Correct the file; `skein docs table-description` shows its format",
     )
 }
 
@@ -194,7 +194,7 @@ fn buckets(value: &Value) -> Result<u64, String> {
             .trim()
             .parse::<i64>()
             .map(|n| u64::try_from(n).unwrap_or(0))
-            .map_err(|_| format!("buckets {text:?} is no number")),
+            .map_err(|_| format!("buckets {text:?} is not a number")),
         _ => Err("buckets is neither a number nor a text".to_owned()),
     }
 }
@@ -202,7 +202,7 @@ fn buckets(value: &Value) -> Result<u64, String> {
 fn columns(value: &Value) -> Result<DescribedColumns, String> {
     let text = |value: Option<&Value>, what: &str| match value {
         Some(Value::String(text)) => Ok(text.clone()),
-        _ => Err(format!("{what} is missing or no text")),
+        _ => Err(format!("{what} is missing or not a string")),
     };
     match value {
         Value::Null => Ok(DescribedColumns { columns: Vec::new(), ordered: true }),

@@ -32,11 +32,11 @@ pub(crate) fn refuse(dataset: &TableName, view: &TableDescription, findings: &mu
     }
     let read = view.view_text.as_deref().and_then(|query| tables(dataset, view, query)).unwrap_or_default();
     let mut why = "it has no files of its own".to_owned();
-    let mut next = "Migrate the tables that it reads, and create it anew over their targets".to_owned();
+    let mut next = "Migrate the tables that it reads, and create it again over their targets".to_owned();
     if !read.is_empty() {
         let names = read.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         why.push_str(&format!("; it reads {names}"));
-        next = format!("Migrate {names} first, then create the view anew over the targets, with the query above");
+        next = format!("Migrate {names} first, then create the view again over the targets, with the query above");
     }
     if let Some(query) = &view.view_text {
         why.push_str(&format!("; its query is: {query}"));

@@ -97,7 +97,7 @@ fn missing_in(
                 Code::SchemaConflict,
                 format!("The columns of {:?}, and of files like it, do not fit the table's schema", found.relative),
                 failure.to_string(),
-                "Let the engine write the table's files anew (rewrite_data_files)",
+                "Let the engine write the table's files again (rewrite_data_files)",
             );
             None
         }
@@ -136,7 +136,7 @@ fn lacks(
                         Code::TypeUnsupported,
                         format!("{:?} lacks column {name:?}, and its partition's value cannot be used", found.relative),
                         format!("{why}, as {}", column.data_type),
-                        "Let the engine write the table's files anew (rewrite_data_files)",
+                        "Let the engine write the table's files again (rewrite_data_files)",
                     );
                 }
             }
@@ -146,15 +146,15 @@ fn lacks(
                 Code::LayoutUnsupported,
                 format!("{:?} lacks field {name:?}, by which it is partitioned", found.relative),
                 "partitions' values are put into columns only, not into parts of them",
-                "Let the engine write the table's files anew (rewrite_data_files)",
+                "Let the engine write the table's files again (rewrite_data_files)",
             );
         }
         (None, _) if table.unusable_defaults.contains(&id) => {
             return findings.problem(
                 Code::TypeUnsupported,
                 format!("{:?} lacks column {name:?}, and the column's default cannot be used", found.relative),
-                "defaults of booleans, integers, decimals, strings, dates and times are",
-                "Let the engine write the table's files anew (rewrite_data_files)",
+                "only defaults of booleans, integers, decimals, strings, dates and times are supported",
+                "Let the engine write the table's files again (rewrite_data_files)",
             );
         }
         (None, Some(position)) if table.fields[position].initial_default.is_some() => "has the column's default",
@@ -163,7 +163,7 @@ fn lacks(
                 Code::SchemaConflict,
                 format!("{:?} lacks {name:?}, which must not be null", found.relative),
                 "the table's schema has no default for it",
-                "Let the engine write the table's files anew (rewrite_data_files)",
+                "Let the engine write the table's files again (rewrite_data_files)",
             );
         }
         (None, _) => "is null",

@@ -214,8 +214,8 @@ fn refused(file: &DataFile) -> Option<Problem> {
         Problem::new(
             Code::FormatUnsupported,
             format!("{location} is a file of {}", file.file_format()),
-            "data files of Iceberg tables are read if they are Parquet",
-            "Let the engine write the table's files anew as Parquet (rewrite_data_files)",
+            "only Parquet data files of Iceberg tables are supported",
+            "Let the engine write the table's files again as Parquet (rewrite_data_files)",
         )
     })
 }

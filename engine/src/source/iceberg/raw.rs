@@ -26,7 +26,7 @@ pub(super) fn check(metadata: &Value, findings: &mut Findings) -> BTreeMap<i64, 
         findings.problem(
             Code::FormatUnsupported,
             "The version of the table's format is not known",
-            format!("it is {version}; 1, 2 and 3 are read"),
+            format!("it is {version}; supported versions are 1, 2 and 3"),
             "Leave the table out",
         );
         return BTreeMap::new();
@@ -36,7 +36,7 @@ pub(super) fn check(metadata: &Value, findings: &mut Findings) -> BTreeMap<i64, 
         findings.problem(
             Code::LayoutUnsupported,
             "The table is encrypted",
-            "its metadata names encryption keys, which Skein has not",
+            "its metadata names encryption keys, which Skein does not have",
             "Copy it to a table without encryption in its engine first",
         );
     }

@@ -67,7 +67,7 @@ pub(super) fn read_file(roots: &Roots, location: &str) -> Result<Vec<u8>, Proble
     let failed = |error: io::Error| unreadable(&place, &error);
     let bytes = places.identity(&place).map_err(failed)?.bytes;
     if bytes > MAX_METADATA_BYTES {
-        return Err(damaged(location, &format!("it has {bytes} bytes, {MAX_METADATA_BYTES} are read")));
+        return Err(damaged(location, &format!("it has {bytes} bytes; the limit is {MAX_METADATA_BYTES}")));
     }
     places.read(&place).map_err(failed)
 }
@@ -204,13 +204,13 @@ impl Table {
             Some(names.collect::<Vec<_>>().join(", ")).filter(|names| !names.is_empty())
         };
         if let Some(names) = named(|field| field.required) {
-            findings.note(format!("Columns that must not be null may be in the target: {names}."));
+            findings.note(format!("Required columns become optional in the target: {names}."));
         }
         if let Some(names) = named(|field| has_fixed(&field.field_type)) {
             findings.note(format!("Binary values of a fixed length become binary ones: {names}."));
         }
         if !self.metadata.default_sort_order().fields.is_empty() {
-            findings.note("The table's sort order is not kept; a policy says one as sortBy.");
+            findings.note("The table's sort order is not kept; set sortBy in the policy to sort the target.");
         }
     }
 }

@@ -39,12 +39,12 @@ pub(crate) fn schema_text(table: &TableDescription, roots: &Roots, folder: &Path
         let failed = |error: std::io::Error| unreadable(&path, &error);
         let bytes = roots.places().identity(&path).map_err(failed)?.bytes;
         if bytes > MAX_SCHEMA_BYTES {
-            let why = format!("it has {bytes} bytes, {MAX_SCHEMA_BYTES} are allowed");
+            let why = format!("it has {bytes} bytes; the limit is {MAX_SCHEMA_BYTES}");
             return Err(Problem::new(Code::DescriptionInvalid, "It is too long", why, "Correct avro.schema.url"));
         }
         let text = String::from_utf8(roots.places().read(&path).map_err(failed)?);
         text.map_err(|error| {
-            Problem::new(Code::DescriptionInvalid, "It is no text", error.to_string(), "Correct avro.schema.url")
+            Problem::new(Code::DescriptionInvalid, "It is not a text", error.to_string(), "Correct avro.schema.url")
         })
     };
     read().map(Some).map_err(|problem| {

@@ -315,7 +315,7 @@ impl Inspector<'_> {
             Some(Magic::SelfDescribing(format)) => format,
             Some(Magic::Other(name)) => return unsupported(name, "its files' first bytes say so", findings),
             Some(Magic::Packed(_) | Magic::Unknown) => {
-                let why = "its files are no Parquet, ORC or Avro, and text does not tell its columns";
+                let why = "its files are not Parquet, ORC or Avro, and text files do not name their columns";
                 return findings.problem(
                     Code::NoSchema,
                     "Nothing describes the table's columns",
@@ -325,7 +325,7 @@ impl Inspector<'_> {
             }
             None if findings.prevented() => return,
             None => {
-                let why = "it has no data file that could tell them";
+                let why = "it has no data file to read them from";
                 return findings.problem(
                     Code::NoSchema,
                     "Nothing describes the table's columns",

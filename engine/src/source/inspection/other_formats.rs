@@ -61,7 +61,7 @@ impl Inspector<'_> {
                     Code::SchemaConflict,
                     "Its SerDe shows the columns in other types than the table's",
                     "Hive converts them",
-                    "Write the partition anew in Hive",
+                    "Write the partition again in Hive",
                 );
             }
             findings.name_place(known, &format!("partition {partition:?}"));
@@ -109,7 +109,7 @@ impl Inspector<'_> {
                         Code::SchemaConflict,
                         "Its Avro schema has other columns than the table",
                         "Hive converts them",
-                        "Write the partition anew in Hive",
+                        "Write the partition again in Hive",
                     );
                     return None;
                 }

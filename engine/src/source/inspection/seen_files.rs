@@ -115,7 +115,7 @@ fn refused(places: &Places, format: SelfDescribing, found: &Found, failure: Deco
         ),
         (None, damaged) => findings.problem(
             Code::FileDamaged,
-            format!("{relative:?} is no whole {name} file"),
+            format!("{relative:?} is not a whole {name} file"),
             damaged.to_string(),
             "Restore it from its origin, or move it out of the table's folder",
         ),

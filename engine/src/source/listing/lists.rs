@@ -62,12 +62,12 @@ impl Walk<'_> {
 
     fn lines(&self, path: &Path, identity: &Identity) -> Result<String, Problem> {
         let invalid = |why: String| {
-            let next = "Write the lists anew (Delta Lake: GENERATE symlink_format_manifest)";
-            let what = format!("{} is no list of files, which {INPUT_FORMAT} reads", path.display());
+            let next = "Write the lists again (Delta Lake: GENERATE symlink_format_manifest)";
+            let what = format!("{} is not a list of files, which {INPUT_FORMAT} reads", path.display());
             Problem::new(Code::FormatUnsupported, what, why, next)
         };
         if identity.bytes > MAX_BYTES {
-            return Err(invalid(format!("it has {} bytes, {MAX_BYTES} are allowed", identity.bytes)));
+            return Err(invalid(format!("it has {} bytes; the limit is {MAX_BYTES}", identity.bytes)));
         }
         let bytes = self.roots.places().read(path).map_err(|error| unreadable(path, &error))?;
         String::from_utf8(bytes).map_err(|_| invalid("it is not UTF-8".to_owned()))
@@ -143,7 +143,7 @@ impl Walk<'_> {
                 Code::LayoutUnsupported,
                 format!("{relative:?} is named twice by lists of files ({INPUT_FORMAT})"),
                 format!("Hive shows its rows once for each time; {list:?} is one of the lists"),
-                "Write the lists anew",
+                "Write the lists again",
             );
         }
         self.file(path, relative, identity, values);

@@ -162,7 +162,7 @@ impl Walk<'_> {
                 self.findings.problem(
                     Code::SourceUnreadable,
                     format!("{} has a name that is not UTF-8", path.display()),
-                    "plans are text and could not name it",
+                    "a plan can only hold UTF-8 names",
                     "Rename it",
                 );
                 continue;
@@ -217,8 +217,10 @@ impl Walk<'_> {
         if let Partitions::Described { columns, .. } = self.partitions {
             let data_type = &columns[depth].1;
             if !partitions::is_valid(value.as_deref(), data_type) {
-                let why =
-                    format!("{:?} is no {data_type}, which partition column {key:?} is", value.unwrap_or_default());
+                let why = format!(
+                    "{:?} is not a valid {data_type}, which partition column {key:?} is",
+                    value.unwrap_or_default()
+                );
                 return self.layout(relative, &why);
             }
         }

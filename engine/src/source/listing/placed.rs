@@ -75,7 +75,7 @@ fn one(walk: &mut Walk<'_>, partition: &PlacedPartition, seen: &mut Seen) {
         return walk.findings.problem(
             Code::PartitionLayout,
             format!("Partition {:?} does not fit the table's partition columns", name()),
-            "its values are none of the columns' types",
+            "its values do not fit the columns' types",
             "Correct the partition in the metastore",
         );
     }
@@ -131,7 +131,7 @@ fn walk_partition(walk: &mut Walk<'_>, partition: &PlacedPartition, located: Loc
         return walk.findings.problem(
             Code::PartitionLayout,
             format!("Partition {:?} lies at {}", name(), located.path.display()),
-            "that is no folder with a name in UTF-8",
+            "that is not a folder with a name in UTF-8",
             "Correct the partition's location in the metastore",
         );
     };

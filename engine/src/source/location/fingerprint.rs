@@ -53,7 +53,7 @@ impl Identity {
         } else if self.modified_nanos != file.modified_nanos {
             "it was modified".to_owned()
         } else {
-            "another file of the same length and time stands in its place".to_owned()
+            "it was replaced by another file of the same size and modification time".to_owned()
         }
     }
 }

@@ -117,7 +117,7 @@ fn is_scheme(text: &str) -> bool {
 pub(super) fn unreadable(path: &Path, error: &io::Error) -> Problem {
     use io::ErrorKind::{InvalidInput, NotFound, PermissionDenied};
     if places::object(path).is_some() && !matches!(error.kind(), InvalidInput | NotFound | PermissionDenied) {
-        let next = "Check that the store can be reached; it is tried again by itself";
+        let next = "Check that the store can be reached; Skein retries automatically";
         return Problem::new(Code::Io, format!("{} cannot be read", path.display()), error.to_string(), next);
     }
     Problem::new(

@@ -149,7 +149,7 @@ impl Places {
 /// A location in a store, spelt in one way.
 pub(crate) fn plain(location: &str) -> io::Result<PathBuf> {
     let invalid = |why: &str| io::Error::new(io::ErrorKind::InvalidInput, format!("{location}: {why}"));
-    let (root, key) = in_store(location).ok_or_else(|| invalid("it is no location in a store"))?;
+    let (root, key) = in_store(location).ok_or_else(|| invalid("it is not a location in a store"))?;
     let goes_up = Path::new(key).components().any(|part| !matches!(part, Component::Normal(_)));
     if goes_up || key.split('/').any(|part| part == ".") {
         return Err(invalid("it has parts such as `..`"));

@@ -69,7 +69,7 @@ pub(crate) fn io_failure(path: &Path, error: &io::Error, dataset: &TableName) ->
             Problem::new(Code::SourceUnreadable, what, error.to_string(), "Let the node's user read it").of(dataset),
         ),
         _ => Failure::transient(
-            Problem::new(Code::Io, what, error.to_string(), "Check the disk; the batch is tried again").of(dataset),
+            Problem::new(Code::Io, what, error.to_string(), "Check the disk; the batch is retried").of(dataset),
         ),
     }
 }
@@ -143,7 +143,7 @@ pub(crate) fn bad_partition(
     file: &SourceFile,
     dataset: &TableName,
 ) -> Failure {
-    let why = format!("{:?} is no {}", value.unwrap_or_default(), column.data_type);
+    let why = format!("{:?} is not a valid {}", value.unwrap_or_default(), column.data_type);
     Failure::permanent(
         Problem::new(
             Code::PartitionLayout,

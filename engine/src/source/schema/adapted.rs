@@ -88,7 +88,7 @@ impl Adapted {
         for (made, column) in self.columns.iter_mut().zip(columns).filter(|(made, _)| made.found.is_none()) {
             let Some(text) = defaults.get(&column.name) else { continue };
             let value = constant(Some(text), &column.data_type, 1).ok_or_else(|| {
-                let why = format!("column {:?}: its default {text:?} is no {}", column.name, column.data_type);
+                let why = format!("column {:?}: its default {text:?} is not a valid {}", column.name, column.data_type);
                 DecodeFailure::Conflict(why)
             })?;
             made.absent = Some(value);

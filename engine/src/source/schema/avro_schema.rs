@@ -93,7 +93,7 @@ impl Type {
         let parsed = Names::default().read(&schema, "", 0)?;
         match parsed.kind {
             Kind::Record(_) => Ok(parsed),
-            _ => Err(SchemaError::Unsupported("it is no record".to_owned())),
+            _ => Err(SchemaError::Unsupported("it is not a record".to_owned())),
         }
     }
 
@@ -169,7 +169,7 @@ impl Names {
                 Arc::new(Type::plain(Kind::Union(branches.collect::<Result<_, _>>()?)))
             }
             Value::Object(members) => self.object(members, space, depth)?,
-            other => return Err(damaged(format!("{other} is no type"))),
+            other => return Err(damaged(format!("{other} is not a type"))),
         };
         if read.size > MAX_TYPES {
             return Err(SchemaError::Unsupported("its types hold each other too many times".to_owned()));
@@ -212,7 +212,7 @@ impl Names {
         let kind = match kind {
             "fixed" => {
                 let bytes = members.get("size").and_then(Value::as_u64).and_then(|size| usize::try_from(size).ok());
-                Kind::Fixed { bytes: bytes.ok_or_else(|| damaged("a size is no number"))? }
+                Kind::Fixed { bytes: bytes.ok_or_else(|| damaged("a size is not a number"))? }
             }
             "enum" => {
                 let symbols = list("symbols").ok_or_else(|| damaged("enum without symbols"))?;
@@ -276,7 +276,7 @@ impl Names {
 }
 
 fn holds_itself(name: &str) -> SchemaError {
-    SchemaError::Unsupported(format!("its type {name:?} holds itself"))
+    SchemaError::Unsupported(format!("its type {name:?} is recursive"))
 }
 
 /// A name in full. One with a dot is that already, whatever space it stands in.

@@ -35,7 +35,7 @@ pub(crate) fn guarded<T, E: Into<DecodeFailure>>(decode: impl FnOnce() -> Result
         Err(panic) => {
             let text =
                 panic.downcast_ref::<String>().map(String::as_str).or_else(|| panic.downcast_ref::<&str>().copied());
-            Err(DecodeFailure::Damaged(format!("the decoder gave up: {}", text.unwrap_or("for no reason it tells"))))
+            Err(DecodeFailure::Damaged(format!("the decoder gave up: {}", text.unwrap_or("no reason given"))))
         }
     }
 }

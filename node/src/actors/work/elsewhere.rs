@@ -49,7 +49,7 @@ impl Worker {
                 Code::Interrupted,
                 format!("batch {batch} on node {runner}"),
                 why,
-                "nothing: it is tried again; look at that node if it goes on",
+                "nothing: it is retried; look at that node if it persists",
             )))),
         }
     }
@@ -57,5 +57,5 @@ impl Worker {
 
 fn read<T: DeserializeOwned>(json: &[u8]) -> Result<T, DocumentError> {
     serde_json::from_slice(json)
-        .map_err(|error| DocumentError::Bad(defect(&format!("a node's answer does not read: {error}"))))
+        .map_err(|error| DocumentError::Bad(defect(&format!("a node's answer cannot be decoded: {error}"))))
 }

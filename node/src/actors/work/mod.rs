@@ -151,8 +151,8 @@ impl Worker {
             Failure::transient(Problem::new(
                 Code::CatalogUnavailable,
                 format!("target {}", self.context.target),
-                format!("what stands under the name changed {LOOKS} times while it was looked at"),
-                "find out who else writes under this name; it is tried again",
+                format!("the catalog entry changed {LOOKS} times while it was being checked"),
+                "find out who else writes under this name; it is retried",
             ))
         })
     }
@@ -171,5 +171,5 @@ impl Worker {
 
 /// Something that the ledger's rules exclude.
 fn defect(why: &str) -> Problem {
-    Problem::new(Code::Internal, "the migration", why, "report this defect with the migration's history")
+    Problem::new(Code::Internal, "the migration", why, "report this bug with the migration's history")
 }

@@ -40,7 +40,7 @@ impl Worker {
             Code::CatalogUnavailable,
             format!("target {}", self.context.target),
             format!("the catalog did not take the tombstone {location} away, although nobody has changed the name"),
-            "nothing: it is tried again; look at the catalog if it goes on",
+            "nothing: it is retried; look at the catalog if it persists",
         )
     }
 

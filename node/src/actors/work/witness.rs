@@ -41,7 +41,7 @@ impl Worker {
                 Code::NodeBusy,
                 format!("the witness {}", planned.connection),
                 format!("{MAX_WAITING} migrations of this node wait for legacy engines already"),
-                "nothing: it is tried again",
+                "nothing: it is retried",
             )));
         };
         let request = WitnessRequest {

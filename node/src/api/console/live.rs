@@ -56,7 +56,7 @@ pub(super) fn live(visitor: &Visitor, about: About<'_>, content: Markup) -> Mark
     let given = [("policy", policy), ("migration", migration), ("kind", kind)].into_iter();
     let about: String = given.filter_map(|(name, value)| Some(format!("&{name}={}", encoded(&value?)))).collect();
     html! {
-        p.connection role="status" data-connection="open" data-lost="Connection lost: this page may be out of date. It is being tried again."
+        p.connection role="status" data-connection="open" data-lost="Connection lost: this page may be out of date. Reconnecting."
             data-back="Connected again." {}
         div #stream hidden hx-swap="none" "hx-sse:connect"={ "/console/events?after=" (visitor.seen) (about) } {}
         div #live hx-get="" hx-trigger="changed from:#stream" hx-select="#live" hx-swap="outerMorph" "hx-status:4xx"="swap:none"

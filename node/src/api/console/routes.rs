@@ -50,7 +50,7 @@ fn open(method: Method, path: &'static str, what: &'static str, handler: Handler
 async fn nowhere(Extension(visitor): Extension<Visitor>, uri: Uri) -> ErrorPage {
     ErrorPage::new(
         &visitor,
-        ApiError::not_found(format!("the page {}", uri.path()), "go on from one of the places above"),
+        ApiError::not_found(format!("the page {}", uri.path()), "choose a page from the navigation"),
     )
 }
 
@@ -106,6 +106,6 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         page("/console/reports.json", "the reports", get(reports::json)),
         page("/console/audit", "the audit log", get(audit::list)),
         page("/console/audit/export", "the audit log", get(audit::export)),
-        page("/console/{*rest}", "a page that there is not", get(nowhere)),
+        page("/console/{*rest}", "a page that does not exist", get(nowhere)),
     ]
 }

@@ -107,7 +107,7 @@ fn action(text: &str) -> Result<Action, ApiError> {
     Action::ALL.iter().copied().find(|action| action.as_str() == text).ok_or_else(|| {
         let known: Vec<&str> = Action::ALL.iter().map(|action| action.as_str()).collect();
         let next = format!("write one of {}", known.join(", "));
-        paging::wrong("action", format!("{text:?} is no action"), &next)
+        paging::wrong("action", format!("{text:?} is not an action"), &next)
     })
 }
 

@@ -105,7 +105,7 @@ pub(crate) async fn issue_token(
     let request: TokenRequest = json(body).await?;
     let seconds = request.valid_seconds.unwrap_or(DEFAULT_TOKEN_SECONDS);
     if seconds == 0 || seconds > MAX_TOKEN_SECONDS {
-        let why = format!("{seconds} seconds are not from 1 to {MAX_TOKEN_SECONDS}");
+        let why = format!("the validity is {seconds} seconds; expected 1 to {MAX_TOKEN_SECONDS}");
         return Err(ApiError::invalid("a join token", why, "ask for one when the node is about to start"));
     }
     let reason = reason(&request.reason)?;

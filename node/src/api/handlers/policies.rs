@@ -158,7 +158,7 @@ pub(crate) fn detail(core: &Core, rights: &Rights, name: &PolicyName) -> Result<
     let none = || ApiError::not_found(format!("policy {name}"), "list the policies");
     let (row, generations, document) = found.ok_or_else(none)?;
     let document = serde_json::from_str(&document).map_err(|error| {
-        Problem::new(Code::Internal, format!("policy {name}"), error.to_string(), "report this defect")
+        Problem::new(Code::Internal, format!("policy {name}"), error.to_string(), "report this bug")
     })?;
     Ok(PolicyDetail { row, generations, document })
 }

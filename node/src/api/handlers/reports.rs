@@ -151,7 +151,7 @@ const COLUMNS: [&str; 23] = [
 
 /// One line for each dataset (RFC 4180).
 pub(crate) fn csv(lines: &[DatasetLine]) -> Result<String, ApiError> {
-    let failed = |why: String| ApiError::from(Problem::new(Code::Internal, "the table", why, "report this defect"));
+    let failed = |why: String| ApiError::from(Problem::new(Code::Internal, "the table", why, "report this bug"));
     let mut writer = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::new());
     writer.write_record(COLUMNS).map_err(|error| failed(error.to_string()))?;
     for line in lines {

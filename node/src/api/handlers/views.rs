@@ -55,13 +55,13 @@ pub(crate) async fn save_as(api: &Api, caller: &Caller, request: ViewRequest) ->
     let ViewRequest { name, query, audience } = request;
     let name = name.trim().to_owned();
     if name.is_empty() || name.chars().count() > MAX_VIEW_NAME_CHARS || name.chars().any(char::is_control) {
-        let why = format!("its name has to have 1 to {MAX_VIEW_NAME_CHARS} characters, in one line");
+        let why = format!("its name must be one line of 1 to {MAX_VIEW_NAME_CHARS} characters");
         return Err(ApiError::invalid("the view", why, "choose another name"));
     }
     audience.check(&caller.rights)?;
     let (_, query) = understood(caller, &query)?;
     if query.len() > MAX_VIEW_QUERY_CHARS {
-        let why = format!("its query has {} characters, and {MAX_VIEW_QUERY_CHARS} are kept", query.len());
+        let why = format!("its query has {} characters; the limit is {MAX_VIEW_QUERY_CHARS}", query.len());
         return Err(ApiError::invalid("the view", why, "ask for fewer things at once"));
     }
     let entry = Entry::ViewSaved { name: name.clone(), query, audience: audience.clone() };
@@ -74,7 +74,7 @@ pub(crate) async fn save_as(api: &Api, caller: &Caller, request: ViewRequest) ->
 /// What the query of a list means, without its page; and the query that says no more than that.
 pub(crate) fn understood(caller: &Caller, query: &str) -> Result<(Filter, String), ApiError> {
     let invalid = |why| ApiError::invalid("the list's query", why, "take it from the address of a list");
-    let address = format!("/?{query}").parse().map_err(|_| invalid("it is no query".to_owned()))?;
+    let address = format!("/?{query}").parse().map_err(|_| invalid("it is not a query".to_owned()))?;
     let Query(filter) = Query::<Filter>::try_from_uri(&address).map_err(|error| invalid(error.body_text()))?;
     let filter = Filter { cursor: None, limit: None, ..filter };
     Wanted::new(filter.clone(), &caller.rights)?;
@@ -88,7 +88,7 @@ pub(crate) async fn delete(
     Path(id): Path<String>,
 ) -> Result<Json<ViewRow>, ApiError> {
     let number =
-        id.parse().map_err(|_| ApiError::invalid(format!("view {id}"), "it is no number", "list the views"))?;
+        id.parse().map_err(|_| ApiError::invalid(format!("view {id}"), "it is not a number", "list the views"))?;
     delete_one(&api, &caller, number).await.map(Json)
 }
 

@@ -105,7 +105,7 @@ fn names(migration: &Migration, word: &str) -> bool {
 
 fn code(text: &str) -> Result<Code, ApiError> {
     let known = Code::ALL.iter().copied().find(|code| code.as_str().eq_ignore_ascii_case(text));
-    known.ok_or_else(|| paging::wrong("code", format!("{text:?} is no code"), "docs/errors/README.md lists the codes"))
+    known.ok_or_else(|| paging::wrong("code", format!("{text:?} is not a code"), "`skein docs errors` lists the codes"))
 }
 
 fn cursor(migration: &Migration) -> String {

@@ -53,8 +53,8 @@ impl Wanted {
             let known = SortKey::ALL.map(SortKey::as_str).join(", ");
             paging::wrong(
                 "sort",
-                "it is no order".to_owned(),
-                &format!("write one of {known}, with - for the greatest first"),
+                "it is not a sort order".to_owned(),
+                &format!("write one of {known}; a leading - sorts in descending order"),
             )
         };
         let sort = filter.sort.as_deref().filter(|sort| !sort.is_empty());

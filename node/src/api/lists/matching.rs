@@ -252,7 +252,7 @@ fn known<T: Copy>(what: &str, given: Vec<String>, all: &[T], name: fn(T) -> &'st
                 0..20 => format!("write one of {}", all.iter().map(|one| name(*one)).collect::<Vec<_>>().join(", ")),
                 _ => "`skein docs errors` lists them".to_owned(),
             };
-            paging::wrong(what, format!("{text:?} is no {what}"), &next)
+            paging::wrong(what, format!("{text:?} is not a valid {what}"), &next)
         })
     };
     given.iter().map(find).collect()
@@ -260,5 +260,5 @@ fn known<T: Copy>(what: &str, given: Vec<String>, all: &[T], name: fn(T) -> &'st
 
 fn owner(text: &str) -> Result<NodeId, ApiError> {
     let number = text.parse().map(NodeId);
-    number.map_err(|_| paging::wrong("owner", format!("{text:?} is no node's number"), "see `skein node list`"))
+    number.map_err(|_| paging::wrong("owner", format!("{text:?} is not a node's number"), "see `skein node list`"))
 }

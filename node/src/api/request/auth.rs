@@ -120,7 +120,7 @@ fn bearer(headers: &HeaderMap) -> Result<&str, ApiError> {
     let given = given.to_str().ok().and_then(|text| text.split_once(' '));
     let token = match given {
         Some((scheme, token)) if scheme.eq_ignore_ascii_case("bearer") => token.trim(),
-        _ => return Err(refused("its authorization is no bearer token")),
+        _ => return Err(refused("its authorization is not a bearer token")),
     };
     Ok(token)
 }

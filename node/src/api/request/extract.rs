@@ -61,7 +61,7 @@ async fn bytes(body: Body, most: usize) -> Result<Vec<u8>, ApiError> {
         }
         Ok(Err(error)) => Err(ApiError::invalid("the body", error.to_string(), "send it again")),
         Err(_) => {
-            let why = format!("it did not come within {} s", BODY_TIMEOUT.as_secs());
+            let why = format!("it did not arrive within {} s", BODY_TIMEOUT.as_secs());
             Err(ApiError::invalid("the body", why, "send it again").with_status(StatusCode::REQUEST_TIMEOUT))
         }
     }
@@ -73,7 +73,7 @@ pub(crate) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Api
     match key.to_str() {
         Ok(key) if !key.is_empty() && key.len() <= MAX_KEY_CHARS => Ok(Some(key.to_owned())),
         _ => {
-            let why = format!("it has 1 to {MAX_KEY_CHARS} printable characters");
+            let why = format!("expected 1 to {MAX_KEY_CHARS} printable characters");
             Err(ApiError::invalid("Idempotency-Key", why, "send a UUID"))
         }
     }

@@ -111,7 +111,7 @@ fn take_current(uri: &Uri) -> Result<(Uri, bool), ApiError> {
     }
     let query = if kept.is_empty() { String::new() } else { format!("?{}", kept.join("&")) };
     let uri = format!("{}{query}", uri.path()).parse();
-    let uri = uri.map_err(|_| ApiError::invalid("the query", "it is no query", "see /v1/openapi.json"))?;
+    let uri = uri.map_err(|_| ApiError::invalid("the query", "it is not a query", "see /v1/openapi.json"))?;
     Ok((uri, current))
 }
 
@@ -132,7 +132,7 @@ pub(crate) async fn handle(State(api): State<Arc<Api>>, request: Request, next: 
         Ok(response) => explain(response),
         Err(_) => {
             let why = format!("it was not answered within {} s", HANDLER_TIMEOUT.as_secs());
-            let next = "look at the state: it may have been done; then ask again";
+            let next = "the request may have taken effect; check, then retry";
             ApiError::from(Problem::new(Code::LedgerUnavailable, format!("{method} {path}"), why, next)).into_response()
         }
     };

@@ -15,7 +15,11 @@ pub(crate) fn wrong(what: &str, why: String, next: &str) -> ApiError {
 pub(crate) fn limit(given: Option<u32>) -> Result<usize, ApiError> {
     let limit = given.unwrap_or(DEFAULT_PAGE);
     if limit == 0 || limit > MAX_PAGE {
-        return Err(wrong("limit", format!("{limit} is not from 1 to {MAX_PAGE}"), "ask for smaller pages"));
+        return Err(wrong(
+            "limit",
+            format!("{limit} is out of range; expected 1 to {MAX_PAGE}"),
+            "ask for smaller pages",
+        ));
     }
     Ok(limit as usize)
 }
@@ -25,7 +29,7 @@ pub(crate) fn labels(given: Option<&str>) -> Result<Vec<(String, String)>, ApiEr
     let pair = |label: &String| {
         let pair = label.split_once('=').filter(|(key, _)| !key.trim().is_empty());
         let (key, value) = pair.ok_or_else(|| {
-            wrong("label", format!("{label:?} is no key=value"), "write label=wave=3, several with commas")
+            wrong("label", format!("{label:?} is not a key=value"), "write label=wave=3, several with commas")
         })?;
         Ok((key.trim().to_owned(), value.trim().to_owned()))
     };
@@ -51,7 +55,7 @@ pub(crate) fn place<T>(cursor: Option<&str>, read: impl FnOnce(&str) -> Option<T
 
 /// A cursor that no page of this list gave.
 pub(crate) fn foreign() -> ApiError {
-    wrong("cursor", "it is none of this list".to_owned(), "take `next` of the last page")
+    wrong("cursor", "it does not belong to this list".to_owned(), "take `next` of the last page")
 }
 
 fn plain(cursor: &str) -> Option<String> {

@@ -174,7 +174,7 @@ async fn keep_given(core: Arc<Core>, files: (String, String), first: Read, prese
         if now + WARN_BEFORE_MILLIS > present.not_after_millis && now >= warned + WARN_EVERY_MILLIS {
             warned = now;
             let until = skein_protocol::shown::time(present.not_after_millis);
-            tracing::warn!(file = %files.0, %until, "the API's certificate ends soon, or has ended: replace the file");
+            tracing::warn!(file = %files.0, %until, "the API's certificate has expired or expires soon: replace the file");
         }
         sleep(LOOK_AT_GIVEN).await;
         match read_given(&core, files.clone()).await {

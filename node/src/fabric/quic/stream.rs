@@ -28,7 +28,7 @@ pub(super) struct Read {
 #[derive(Debug, thiserror::Error)]
 pub(super) enum NotRead {
     /// It says a length that no frame has.
-    #[error("a frame of {0} bytes is longer than any")]
+    #[error("a frame of {0} bytes exceeds the limit")]
     TooLong(usize),
     /// It is no frame.
     #[error("{0}")]

@@ -185,6 +185,6 @@ fn the_page_has_tabs_counts_removable_filters_and_sorted_columns() {
             assert!(page.contains(part), "{part}: {page}");
         }
         let empty = browser.page("/console/migrations?team=nobody").await;
-        assert!(empty.contains("Nothing is like that") && empty.contains("Remove filter "), "{empty}");
+        assert!(empty.contains("No migrations match") && empty.contains("Remove filter "), "{empty}");
     });
 }

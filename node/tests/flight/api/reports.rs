@@ -192,6 +192,6 @@ fn the_page_of_reports_shows_the_period_and_leads_to_the_same_as_files() {
         assert_eq!(file.text.lines().count(), 3);
         let file = browser.get("/console/reports.json?policy=p").await;
         assert_eq!(serde_json::from_str::<Value>(&file.text).unwrap()["totals"]["phases"]["committed"], 2);
-        assert!(browser.page("/console/reports?to=2025-01-01").await.contains("No migration came to its end"));
+        assert!(browser.page("/console/reports?to=2025-01-01").await.contains("No migration ended or ran"));
     });
 }

@@ -19,7 +19,7 @@ fn the_first_page_says_what_needs_a_person_and_when_the_rest_is_through() {
         site.until("both wait", |state| state.count(Phase::Approval) == 2).await;
         let page = browser.page("/console").await;
         assert!(page.contains("2 plans wait for an approval") && !page.contains("Nothing needs a person"), "{page}");
-        assert!(page.contains("nothing that goes on by itself"), "{page}");
+        assert!(page.contains("nothing is running"), "{page}");
         assert_eq!(site.get("/v1/status").await["endsInSeconds"], json!(null));
     });
 }

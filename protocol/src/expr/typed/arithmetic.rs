@@ -45,7 +45,7 @@ pub(super) fn number(value: Term) -> Typed {
             let next = "compare it with a date or timestamp, or take year(x), month(x), unix_timestamp(x), …";
             Err(Objection::new(format!("nothing is added to or taken from {}", value.data_type), next))
         }
-        _ => Err(Objection::new(format!("{} is no number", value.data_type), "cast it to one")),
+        _ => Err(Objection::new(format!("{} is not a number", value.data_type), "cast it to one")),
     }
 }
 

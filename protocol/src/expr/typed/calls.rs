@@ -194,7 +194,7 @@ fn unit(name: &str, unit: &Term, value: Term) -> Typed {
         other => {
             return Err(wrong(
                 name,
-                format!("no time begins with a {other}"),
+                format!("a time cannot be truncated to {other}"),
                 "use year, quarter, month, week, day, hour, minute, second",
             ));
         }
@@ -215,7 +215,7 @@ fn time(name: &str, value: Term, pattern: Option<Term>) -> Typed {
         };
     };
     let Some(text) = pattern.as_constant_text() else {
-        return Err(wrong(name, "the pattern is no text in quotes", "write the pattern itself"));
+        return Err(wrong(name, "the pattern is not a string literal", "write the pattern itself"));
     };
     let pieces = times::pattern(text).map_err(|part| {
         wrong(name, format!("`{part}` in the pattern {text:?} is not known"), "use yyyy, MM, dd, HH, mm, ss, SSS")
@@ -232,7 +232,7 @@ fn as_time_or_date(value: Term, to: &DataType) -> Typed {
 /// `array_contains`.
 fn has(list: Term, value: Term) -> Typed {
     let DataType::Array(element) = &list.data_type else {
-        return Err(wrong("array_contains", format!("{} is no list", list.data_type), "use it with an array"));
+        return Err(wrong("array_contains", format!("{} is not a list", list.data_type), "use it with an array"));
     };
     let element = Term { data_type: (**element).clone(), form: Form::Column(usize::MAX) };
     let (element, value) = comparable(element, value)?;
@@ -291,11 +291,7 @@ fn numeric(name: &str, value: Term, digits: Option<Term>) -> Typed {
         "sign" => return Ok(Term::call(DataType::Double, Operation::Sign, vec![cast(value, DataType::Double)])),
         "isnan" => return Ok(Term::truth(Operation::IsNan, vec![cast(value, DataType::Double)])),
         other => {
-            return Err(wrong(
-                other,
-                "it is on the list of functions, but nothing is known of it",
-                "report this defect",
-            ));
+            return Err(wrong(other, "it is on the list of functions, but nothing is known of it", "report this bug"));
         }
     };
     let mut arguments = vec![value];
@@ -311,7 +307,7 @@ fn begin(unit: &str, value: Term) -> Typed {
         "YEAR" | "YYYY" | "YY" => TimePart::Year,
         "Q" | "QUARTER" => TimePart::Quarter,
         "MONTH" | "MON" | "MM" => TimePart::Month,
-        _ => return Err(wrong("trunc", format!("{unit:?} is no unit of dates"), "use YEAR, QUARTER or MONTH")),
+        _ => return Err(wrong("trunc", format!("{unit:?} is not a unit of dates"), "use YEAR, QUARTER or MONTH")),
     };
     Ok(cast(Term::call(DataType::Timestamp, Operation::Begin(part), vec![as_time(value)?]), DataType::Date))
 }

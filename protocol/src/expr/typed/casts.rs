@@ -41,7 +41,10 @@ pub(super) fn folded(value: Term, to: &DataType) -> Typed {
         Ok(None) => {
             let noun = if matches!(to, DataType::Float | DataType::Double) { "number" } else { "date or timestamp" };
             let next = "write the value as the column's type has it, or cast the column to string";
-            Err(Objection::new(format!("{text:?} is no {noun}, and is compared with one or used as one"), next))
+            Err(Objection::new(
+                format!("{text:?} is not a valid {noun}, and is compared with one or used as one"),
+                next,
+            ))
         }
         Err(doubt) => Err(Objection::new(doubt.to_string(), "write a full date or timestamp: 2024-02-29 12:30:00")),
     }
@@ -57,7 +60,7 @@ pub(super) fn as_text(value: Term) -> Typed {
         Family::Whole | Family::Real | Family::Date | Family::Time => Ok(cast(value, DataType::String)),
         Family::Decimal => decimal_text(value),
         Family::Truth => Err(Objection::new(
-            "a truth value is used as a text: some versions of Hive write TRUE, others and Spark true",
+            "a boolean is used as a text: some versions of Hive write TRUE, others and Spark true",
             "write: case when x then 'true' when not x then 'false' end",
         )),
         Family::Binary | Family::Nested => {
@@ -100,7 +103,7 @@ pub(super) fn as_time(value: Term) -> Typed {
         Family::Time => Ok(value),
         Family::Date => Ok(cast(value, DataType::Timestamp)),
         Family::Text => folded(value, &DataType::Timestamp),
-        _ => Err(Objection::new(format!("{} is no date or timestamp", value.data_type), "use to_timestamp(x)")),
+        _ => Err(Objection::new(format!("{} is not a date or timestamp", value.data_type), "use to_timestamp(x)")),
     }
 }
 
@@ -120,7 +123,7 @@ pub(super) fn explicit(value: Term, to: &DataType, lenient: bool) -> Typed {
                 "use to_timestamp_seconds(x) or to_timestamp_millis(x)",
             );
         }
-        (Family::Truth, Family::Date | Family::Time) => return refused("it is no time", "use a column with a time"),
+        (Family::Truth, Family::Date | Family::Time) => return refused("it is not a time", "use a column with a time"),
         (Family::Date, Family::Whole | Family::Real | Family::Decimal | Family::Truth) => {
             return refused("it is null in Hive", "use unix_timestamp(x), year(x), …");
         }

@@ -67,7 +67,7 @@ pub(super) fn comparable(left: Term, right: Term) -> Result<(Term, Term), Object
         (one, other) if one == other => (left, right),
         (Family::Truth, Family::Text) | (Family::Text, Family::Truth) => {
             return Err(Objection::new(
-                "a truth value is compared with a text, which Hive takes for null",
+                "a boolean is compared with a text, which Hive takes for null",
                 "write: x is true, x is false",
             ));
         }
@@ -204,7 +204,7 @@ fn common(values: &[&Term]) -> Result<DataType, Objection> {
             (Family::Date, Family::Time) | (Family::Time, Family::Date | Family::Time) => DataType::Timestamp,
             (Family::Nested | Family::Truth | Family::Binary, _)
             | (_, Family::Nested | Family::Truth | Family::Binary) => {
-                let why = format!("{to} and {next} stand for each other");
+                let why = format!("{to} and {next} have no common type");
                 return Err(Objection::new(why, "cast one of them to the type of the other"));
             }
             // Of anything else and a text, Hive makes texts.

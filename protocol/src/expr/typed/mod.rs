@@ -212,9 +212,10 @@ impl Typing<'_> {
             }
             Node::Cast { value, to, lenient } => casts::explicit(self.term(value)?, to, *lenient),
             Node::Call(function, arguments) => calls::call(function.name, self.terms(arguments)?),
-            Node::Aggregate { .. } => {
-                Err(Objection::new("an aggregate stands where each row has a value", "write it in a check"))
-            }
+            Node::Aggregate { .. } => Err(Objection::new(
+                "an aggregate is not allowed in an expression over single rows",
+                "write it in a check",
+            )),
         }
     }
 

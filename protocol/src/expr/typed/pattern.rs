@@ -230,7 +230,7 @@ impl Reader<'_> {
             let name = self.rest[..end].to_owned();
             if !name.starts_with(|c: char| c.is_ascii_alphabetic()) || !name.chars().all(|c| c.is_ascii_alphanumeric())
             {
-                return Err(format!("`{name}` is no name of a group"));
+                return Err(format!("`{name}` is not a name of a group"));
             }
             self.rest = &self.rest[end + 1..];
             self.groups.push(Some(name));
@@ -290,7 +290,7 @@ impl Reader<'_> {
                 let valid = |part: &str| !part.is_empty() && part.bytes().all(|c| c.is_ascii_digit());
                 let (least, most) = counts[1..end].split_once(',').unwrap_or((&counts[1..end], "0"));
                 if !valid(least) || !(most.is_empty() || valid(most)) {
-                    return Err(format!("`{counts}` is no repetition"));
+                    return Err(format!("`{counts}` is not a repetition"));
                 }
                 self.rest = &self.rest[end + 1..];
                 counts.to_owned()
@@ -549,7 +549,7 @@ mod tests {
             ("a)", "a `)` without its `(`"),
             ("*a", "`*` repeats nothing"),
             ("a**", "`*` repeats nothing"),
-            ("a{x}", "`{x}` is no repetition"),
+            ("a{x}", "`{x}` is not a repetition"),
             (r"\p{InGreek}", r"`\p{InGreek}` is not supported"),
             ("[a", "a `[` without its `]`"),
         ] {

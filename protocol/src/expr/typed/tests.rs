@@ -33,8 +33,8 @@ fn what_versions_of_hive_and_spark_read_in_different_ways_is_refused_by_name() {
         (r"s rlike '^\d+$'", r"Hive reads `\d` in a text as `d`"),
         (r"replace(s, '\', '/') = 'x'", "does not end the text"),
         ("s in (1, 2)", "a text is looked for among other values"),
-        ("concat(s, flag) = 'x'", "a truth value is used as a text"),
-        ("flag = 'true'", "a truth value is compared with a text"),
+        ("concat(s, flag) = 'x'", "a boolean is used as a text"),
+        ("flag = 'true'", "a boolean is compared with a text"),
         ("cast(m as string) = '1.50'", "Hive up to 3 writes 1.5"),
         ("cast(i as timestamp) > ts", "Hive takes a number for milliseconds"),
         ("i = 'a'", r#""a" is no number"#),
@@ -50,7 +50,7 @@ fn what_versions_of_hive_and_spark_read_in_different_ways_is_refused_by_name() {
         ("to_date(s, 'dd MMM yyyy') = day", "`MMM` in the pattern"),
         ("address.street = 'x'", "there is no field street"),
         ("i and flag", "int stands where a condition is expected"),
-        ("coalesce(flag, i) = 1", "stand for each other"),
+        ("coalesce(flag, i) = 1", "have no common type"),
         ("i", "its value is int, neither true nor false"),
     ] {
         match planned(source, Kind::Row) {

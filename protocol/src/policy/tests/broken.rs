@@ -49,7 +49,7 @@ fn whole_documents_that_cannot_be_read() {
         ("a:\n\t- b", "2:2 tabs disallowed within this context (block indentation)"),
         ("a: 1\n---\nb: 2", "2:1 a second document begins"),
         ("a: *x", "1:4 while parsing node, found unknown anchor"),
-        ("a: &x [*x]", "1:8 the alias stands within what it stands for"),
+        ("a: &x [*x]", "1:8 the alias refers to a value that contains it"),
         ("a: !secret x", "1:12 the tag `!secret` is not allowed"),
         ("[a]: b", "1:1 a key must be a text"),
         ("a: \u{0}b", "1:4 the character U+0000 is not allowed"),
@@ -205,7 +205,7 @@ fn settings_of_targets() {
     }
     let taken = minimal("")
         .replace("connection: lake", "connection: lake, tableProperties: { write.target-file-size-bytes: x }");
-    assert_eq!(said(&taken)[0].hint.as_deref(), Some("say it as fileSize"));
+    assert_eq!(said(&taken)[0].hint.as_deref(), Some("use fileSize instead"));
 }
 
 #[test]

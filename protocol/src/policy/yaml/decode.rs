@@ -209,7 +209,7 @@ pub(crate) fn distinct<T: Decode + PartialEq>(node: &Node, decoder: &mut Decoder
             let item = T::decode(node, decoder);
             let good = decoder.errors.len() == before;
             if good && items.iter().any(|(earlier, good)| *good && *earlier == item) {
-                decoder.report(node.at, PolicyCode::PolicyDuplicate, "this stands in the list already", None);
+                decoder.report(node.at, PolicyCode::PolicyDuplicate, "this is already in the list", None);
             }
             items.push((item, good));
         });

@@ -25,7 +25,7 @@ pub(crate) fn dns_label(text: &str) -> Result<String, BadText> {
         return Ok(text.to_owned());
     }
     let bad = BadText::new(format!(
-        "{text:?} is no name: 1 to {MAX_NAME_CHARS} lower-case letters, digits and inner hyphens"
+        "{text:?} is not a name: 1 to {MAX_NAME_CHARS} lower-case letters, digits and inner hyphens"
     ));
     let fixed: String = text.to_ascii_lowercase().chars().map(|c| if inner(c) { c } else { '-' }).collect();
     let fixed = fixed.trim_matches('-');
@@ -48,7 +48,7 @@ pub(crate) fn owner(text: &str) -> Result<String, BadText> {
         return Ok(text.to_owned());
     }
     Err(BadText::new(format!(
-        "{text:?} is no owner: 1 to {MAX_OWNER_CHARS} letters, digits and -_.:/@+, beginning with a letter or digit"
+        "{text:?} is not an owner: 1 to {MAX_OWNER_CHARS} letters, digits and -_.:/@+, beginning with a letter or digit"
     )))
 }
 
@@ -58,7 +58,7 @@ pub(crate) fn column(text: &str) -> Result<String, BadText> {
         return Err(BadText::new("a column's name is empty"));
     }
     if text.trim() != text || text.chars().any(char::is_control) {
-        return Err(BadText::new(format!("{text:?} is no column: no control characters, no spaces at its ends")));
+        return Err(BadText::new(format!("{text:?} is not a column: no control characters, no spaces at its ends")));
     }
     if text.chars().count() > MAX_COLUMN_CHARS {
         return Err(BadText::new(format!("a column's name has at most {MAX_COLUMN_CHARS} characters")));
@@ -74,7 +74,7 @@ pub(crate) fn label_key(text: &str) -> Result<(), BadText> {
         return Ok(());
     }
     Err(BadText::new(format!(
-        "{text:?} is no label: 1 to {MAX_LABEL_CHARS} letters, digits and -_./, beginning and ending with a letter or digit"
+        "{text:?} is not a label: 1 to {MAX_LABEL_CHARS} letters, digits and -_./, beginning and ending with a letter or digit"
     )))
 }
 

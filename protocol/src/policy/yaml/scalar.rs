@@ -43,7 +43,7 @@ impl Meaning {
     pub(crate) fn noun(self) -> &'static str {
         match self {
             Self::Null => "nothing",
-            Self::Boolean(_) => "a truth value",
+            Self::Boolean(_) => "a boolean",
             Self::Integer(_) | Self::Fraction => "a number",
             Self::Text => "a text",
         }

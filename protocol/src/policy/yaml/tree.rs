@@ -222,7 +222,7 @@ impl Builder<'_> {
                     return Err(fault(
                         PolicyCode::PolicySyntax,
                         at,
-                        "the alias stands within what it stands for",
+                        "the alias refers to a value that contains it",
                         None,
                     ));
                 };
@@ -265,10 +265,8 @@ impl Builder<'_> {
                 },
                 Some((key, key_at)) => match entries.iter().find(|entry| entry.key == key) {
                     Some(first) => {
-                        let message = format!(
-                            "the key `{key}` stands here again; it stands in line {} already",
-                            first.key_at.line
-                        );
+                        let message =
+                            format!("the key `{key}` is repeated; it first appears in line {}", first.key_at.line);
                         let mut error = fault(PolicyCode::PolicyDuplicate, key_at, message, None);
                         error.path = path_of(&self.open, &key);
                         self.errors.push(error);

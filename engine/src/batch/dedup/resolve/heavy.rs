@@ -110,6 +110,6 @@ fn too_many(range: &Range<'_>, keys: usize) -> Failure {
         super::MOST_PARTS
     );
     let next = "Give batches more memory in the policy's limits; then plan again";
-    let problem = Problem::new(Code::MemoryExceeded, "Finding rows that lose", why, next);
+    let problem = Problem::new(Code::MemoryExceeded, "Finding duplicate rows", why, next);
     Failure::permanent(problem.of(&range.work.plan().source.dataset))
 }

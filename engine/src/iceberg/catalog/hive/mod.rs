@@ -225,7 +225,7 @@ fn looked(error: MetastoreError) -> Failure {
 /// The failure of a change: one that was sent and not answered may have been done.
 fn changing(error: MetastoreError) -> Failure {
     let why = error.to_string();
-    let next = "Check that the metastore runs, and its log; the work is tried again by itself";
+    let next = "Check that the metastore runs, and its log; Skein retries automatically";
     let problem = Problem::new(Code::CatalogUnavailable, "using the catalog failed", why, next);
     match error {
         MetastoreError::Broken { .. } | MetastoreError::Malformed { .. } => Failure::unknown(problem),

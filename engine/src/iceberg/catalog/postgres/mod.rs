@@ -111,7 +111,7 @@ impl PostgresCatalog {
 
     /// The connection's URL has a password in it, so neither it nor a part of it is shown.
     fn problem(&self, why: &str) -> Problem {
-        let next = "Check that the database runs and what the connection's url says; the work is tried again by itself";
+        let next = "Check that the database runs and what the connection's url says; Skein retries automatically";
         let why = format!("catalog {} on PostgreSQL: {why}", self.name);
         Problem::new(Code::CatalogUnavailable, "using the catalog failed", why, next)
     }

@@ -112,7 +112,7 @@ impl Catalog for RestCatalog {
                 head::load(&self.files, loaded.metadata_location.unwrap_or_default()).map(Some)
             }
             Answer::NotFound(_) => Ok(None),
-            Answer::Conflict => Err(self.client.refused("it answered a look at a table with a conflict")),
+            Answer::Conflict => Err(self.client.refused("it answered a request to load a table with a conflict")),
         }
     }
 

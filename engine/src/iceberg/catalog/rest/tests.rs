@@ -223,7 +223,7 @@ fn a_list_is_followed_page_by_page_and_only_over_namespaces_of_one_level() {
 fn a_list_that_never_ends_and_one_that_is_not_given_are_failures() {
     let page = r#"{"namespaces": [["db"]], "next-page-token": "again"}"#;
     let (catalog, _asked) = stand_in(vec![CONFIG, Reply::Answer(200, page), Reply::Answer(200, page)]);
-    assert!(catalog.tables().unwrap_err().to_string().contains("begins anew"));
+    assert!(catalog.tables().unwrap_err().to_string().contains("repeats a page"));
     let (catalog, _asked) = stand_in(vec![CONFIG, Reply::Answer(503, "{}")]);
     assert_eq!(catalog.tables().unwrap_err().class, Class::Transient);
 }

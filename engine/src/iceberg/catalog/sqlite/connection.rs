@@ -115,12 +115,9 @@ pub(super) fn is_busy(error: &rusqlite::Error) -> bool {
 fn problem(path: &Path, error: &rusqlite::Error) -> Problem {
     let (code, next) = match error.sqlite_error_code() {
         Some(ErrorCode::DiskFull) => {
-            (Code::DiskFull, "Free space where the catalog's file lies; the work is tried again by itself")
+            (Code::DiskFull, "Free space where the catalog's file lies; Skein retries automatically")
         }
-        _ => (
-            Code::CatalogUnavailable,
-            "Check the catalog's file and what else uses it; the work is tried again by itself",
-        ),
+        _ => (Code::CatalogUnavailable, "Check the catalog's file and what else uses it; Skein retries automatically"),
     };
     Problem::new(code, "using the catalog failed", format!("{}: {error}", place_of(path)), next)
 }

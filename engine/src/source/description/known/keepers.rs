@@ -159,7 +159,7 @@ impl ManagedFormat {
         if let Self::Other(name) = self {
             return unsupported(name, told, findings);
         }
-        let transactions = "which of its files count, only Hive's transactions know";
+        let transactions = "only Hive's transaction log says which of its files are current";
         let insert =
             "In Hive, INSERT its rows INTO a table with TBLPROPERTIES ('transactional'='false'), and migrate that one";
         let (code, what, why, next) = match self {
@@ -172,7 +172,7 @@ impl ManagedFormat {
             kept => (
                 Code::FormatUnsupported,
                 format!("The table's format is {}", kept.name()),
-                "the format itself knows which files count; the others hold rows that were deleted or changed since",
+                "only that format's own log says which files are current; the others hold deleted or outdated rows",
                 kept.instead(),
             ),
         };

@@ -314,7 +314,7 @@ pub(crate) fn report(placed: &[PlacedPartition], findings: &mut Findings) {
                 Code::SchemaConflict,
                 format!("Partition {:?} is not like its table", partition.name()),
                 format!("the metastore says that {why}"),
-                "Write the partition anew in Hive, or alter it to what the table is (ALTER TABLE … CASCADE)",
+                "Write the partition again in Hive, or alter it to what the table is (ALTER TABLE … CASCADE)",
             ),
         }
     }

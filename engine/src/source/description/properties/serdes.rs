@@ -189,7 +189,7 @@ fn skip_footer_lines(properties: &Properties) -> Result<u32, String> {
 /// A number of lines; as in Hive, a negative one is none.
 fn lines(properties: &Properties, name: &str) -> Result<u32, String> {
     let text = properties.get(name).map_or("0", |text| text.trim());
-    let lines: i32 = text.parse().map_err(|_| format!("{name}={text:?} is no number"))?;
+    let lines: i32 = text.parse().map_err(|_| format!("{name}={text:?} is not a number"))?;
     Ok(u32::try_from(lines).unwrap_or(0))
 }
 

@@ -35,7 +35,7 @@ pub(super) fn rows(watched: &Watched, header: &Header) -> Result<u64, DecodeFail
         let (rows, bytes) = counts(&mut stream)?;
         let end = at.saturating_add(stream.position()).saturating_add(bytes);
         if watched.length().saturating_sub(end) < SYNC_BYTES as u64 {
-            return Err(damaged("its last block is cut off"));
+            return Err(damaged("its last block is truncated"));
         }
         if watched.bytes(end, SYNC_BYTES as u64)?.as_ref() != header.sync.as_slice() {
             return Err(damaged("a block does not end with the file's mark"));
@@ -76,7 +76,7 @@ impl Blocks {
         }
         let (rows, bytes) = counts(&mut self.stream)?;
         if bytes > self.end - at {
-            return Err(damaged("a block is cut off"));
+            return Err(damaged("a block is truncated"));
         }
         let mut packed = vec![0; usize::try_from(bytes).expect("bounded above")];
         self.stream.fill(&mut packed)?;

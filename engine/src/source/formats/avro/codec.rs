@@ -30,7 +30,7 @@ impl Codec {
             b"bzip2" => Self::Bzip2,
             other => {
                 let name = String::from_utf8_lossy(other);
-                return Err(DecodeFailure::Unsupported(format!("it is packed with {name:?}")));
+                return Err(DecodeFailure::Unsupported(format!("it is compressed with {name:?}")));
             }
         })
     }
@@ -46,7 +46,7 @@ impl Codec {
             Self::Zstandard => zstd::Decoder::new(block).and_then(|d| d.take(one_more).read_to_end(plain)),
             Self::Snappy => return snappy(block, most, plain),
         };
-        read.map_err(|error| format!("a block cannot be unpacked: {error}"))?;
+        read.map_err(|error| format!("a block cannot be decompressed: {error}"))?;
         if plain.len() - before > most {
             return Err(format!("a block has more than {most} bytes"));
         }

@@ -15,7 +15,7 @@ pub(super) fn constant(default: &Value, of: &Type) -> Result<Constant, String> {
     if write(default, of, &mut bytes) {
         Ok(Constant { bytes, step: same(of) })
     } else {
-        Err(format!("{default} is no {}", of.shown()))
+        Err(format!("{default} is not a valid {}", of.shown()))
     }
 }
 

@@ -103,7 +103,7 @@ impl<R: Read> Counted<R> {
     /// Fills `buffer`.
     pub(super) fn fill(&mut self, buffer: &mut [u8]) -> Result<(), DecodeFailure> {
         self.stream.read_exact(buffer).map_err(|error| match error.kind() {
-            io::ErrorKind::UnexpectedEof => damaged("it is cut off"),
+            io::ErrorKind::UnexpectedEof => damaged("it is truncated"),
             _ => DecodeFailure::Io(error),
         })?;
         self.read += buffer.len() as u64;
@@ -121,7 +121,7 @@ impl<R: Read> Counted<R> {
                 return Ok((value >> 1).cast_signed() ^ -((value & 1).cast_signed()));
             }
         }
-        Err(damaged("a number has no end"))
+        Err(damaged("a number is truncated"))
     }
 
     fn bytes(&mut self) -> Result<Vec<u8>, DecodeFailure> {
@@ -130,6 +130,6 @@ impl<R: Read> Counted<R> {
         let mut bytes = Vec::new();
         self.stream.by_ref().take(length).read_to_end(&mut bytes)?;
         self.read += bytes.len() as u64;
-        if (bytes.len() as u64) < length { Err(damaged("it is cut off")) } else { Ok(bytes) }
+        if (bytes.len() as u64) < length { Err(damaged("it is truncated")) } else { Ok(bytes) }
     }
 }

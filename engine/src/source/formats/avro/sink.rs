@@ -159,7 +159,7 @@ impl Sink {
             (Self::Timestamp(values), Raw::Time(value, unit)) => values.append_value(micros(value, unit)?),
             (Self::Text(values), Raw::Bytes(bytes)) => {
                 let text = std::str::from_utf8(bytes);
-                values.append_value(text.map_err(|error| DecodeFailure::Value(format!("text is no UTF-8: {error}")))?);
+                values.append_value(text.map_err(|error| DecodeFailure::Value(format!("text is not UTF-8: {error}")))?);
             }
             (Self::Binary(values), Raw::Bytes(bytes)) => values.append_value(bytes),
             (Self::Decimal { values, precision, scale, lost }, Raw::Decimal(bytes, from)) => {

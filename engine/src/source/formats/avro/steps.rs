@@ -88,7 +88,7 @@ impl<'a> Rest<'a> {
                 return Ok((value >> 1).cast_signed() ^ -((value & 1).cast_signed()));
             }
         }
-        Err(DecodeFailure::Damaged("a number has no end".to_owned()))
+        Err(DecodeFailure::Damaged("a number is truncated".to_owned()))
     }
 
     /// A number that is none if it is negative.

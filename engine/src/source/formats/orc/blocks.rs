@@ -27,10 +27,12 @@ impl Codec {
             0 => Self::None,
             1 => Self::Zlib,
             2 => Self::Snappy,
-            3 => return Err(DecodeFailure::Unsupported("it is packed with LZO".to_owned())),
+            3 => return Err(DecodeFailure::Unsupported("it is compressed with LZO".to_owned())),
             4 => Self::Lz4,
             5 => Self::Zstd,
-            other => return Err(DecodeFailure::Unsupported(format!("it is packed with a codec of number {other}"))),
+            other => {
+                return Err(DecodeFailure::Unsupported(format!("it is compressed with a codec of number {other}")));
+            }
         })
     }
 }
@@ -46,18 +48,18 @@ pub(super) fn packed_plainly(plain: &[u8], codec: Codec) -> Vec<u8> {
 
 /// The plain bytes of `packed`; an error if they are more than `most`.
 pub(super) fn unpacked(packed: &[u8], codec: Codec, most: usize) -> Result<Vec<u8>, DecodeFailure> {
-    let damaged = |why: &str| DecodeFailure::Damaged(format!("its footer cannot be unpacked: {why}"));
+    let damaged = |why: &str| DecodeFailure::Damaged(format!("its footer cannot be decompressed: {why}"));
     if codec == Codec::None {
         return if packed.len() <= most { Ok(packed.to_vec()) } else { Err(damaged("it is too large")) };
     }
     let (mut plain, mut rest) = (Vec::new(), packed);
     while !rest.is_empty() {
         let Some((header, behind)) = rest.split_first_chunk::<HEADER_BYTES>() else {
-            return Err(damaged("a block's length is cut off"));
+            return Err(damaged("a block's length is truncated"));
         };
         let header = u32::from_le_bytes([header[0], header[1], header[2], 0]);
         let Some((block, behind)) = behind.split_at_checked((header >> 1) as usize) else {
-            return Err(damaged("a block is cut off"));
+            return Err(damaged("a block is truncated"));
         };
         rest = behind;
         let room = most - plain.len();

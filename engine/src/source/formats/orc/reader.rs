@@ -124,7 +124,7 @@ impl OrcReader {
 }
 
 fn offset(stripe: &StripeRows) -> Result<usize, DecodeFailure> {
-    usize::try_from(stripe.offset).map_err(|_| DecodeFailure::Damaged("a stripe lies beyond all memory".to_owned()))
+    usize::try_from(stripe.offset).map_err(|_| DecodeFailure::Damaged("a stripe's offset is out of range".to_owned()))
 }
 
 fn selected(all: &[StripeRows], stripes: Option<(u32, u32)>) -> Result<&[StripeRows], DecodeFailure> {

@@ -127,7 +127,7 @@ fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
         return Err(damaged("it is too short for an ORC file"));
     }
     let script_length = u64::from(watched.bytes(length - 1, 1)?[0]);
-    let script_start = (length - 1).checked_sub(script_length).ok_or_else(|| damaged("its postscript is cut off"))?;
+    let script_start = (length - 1).checked_sub(script_length).ok_or_else(|| damaged("its postscript is truncated"))?;
     let script = watched.bytes(script_start, script_length)?;
     if !script.ends_with(MAGIC) {
         return Err(damaged("it does not end as an ORC file"));
@@ -141,7 +141,7 @@ fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
             _ => {}
         }
     }
-    let footer_start = script_start.checked_sub(footer_length).ok_or_else(|| damaged("its footer is cut off"))?;
+    let footer_start = script_start.checked_sub(footer_length).ok_or_else(|| damaged("its footer is truncated"))?;
     let footer = unpacked(&watched.bytes(footer_start, footer_length)?, codec, MAX_FOOTER_BYTES)?;
     let (mut types, mut stripes, mut writer, mut calendar) = (Vec::new(), Vec::new(), JAVA, 0);
     let mut times = HashSet::new();

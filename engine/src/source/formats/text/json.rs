@@ -277,7 +277,7 @@ fn nested<'a, 'b, T>(
 }
 
 fn misfit(value: &Json<'_>, data_type: &DataType) -> Misfit {
-    format!("{} is no {data_type}", shown(value))
+    format!("{} is not a valid {data_type}", shown(value))
 }
 
 fn not_utf8(_: NotUtf8) -> Misfit {

@@ -133,7 +133,7 @@ impl Parsed {
     fn near(&self) -> Option<i128> {
         match self {
             Self::Integer(value) => Some(*value),
-            #[expect(clippy::cast_possible_truncation, reason = "the fraction is cut off")]
+            #[expect(clippy::cast_possible_truncation, reason = "the fraction is truncated")]
             Self::Fraction(value) if value.is_finite() => {
                 // The first number beyond 64 bits is taken for the last within them.
                 let beyond = *value == 2_f64.powi(63);

@@ -79,7 +79,7 @@ pub(crate) fn report_ambiguous(columns: &[SourceColumn], findings: &mut Findings
             findings.problem(
                 Code::ColumnAmbiguous,
                 format!("The table has columns {first:?} and {:?}", column.name),
-                "case does not count, so they cannot be told apart",
+                "Hive ignores case, so the names are ambiguous",
                 "Rename one of them",
             );
         }
@@ -141,7 +141,7 @@ pub(crate) fn check(
                 _ => findings.problem(
                     Code::ColumnAmbiguous,
                     format!("{first:?} has several columns called {name:?}"),
-                    "they differ by case only, and case does not count in Hive",
+                    "they differ only in case, which Hive ignores",
                     "Rewrite the file with one of them renamed",
                 ),
             }
@@ -219,7 +219,7 @@ pub(crate) fn from_tails(
                 findings.problem(
                     Code::ColumnAmbiguous,
                     format!("{first:?} has several columns called {:?}", field.name()),
-                    "they differ by case only, and case does not count in Hive",
+                    "they differ only in case, which Hive ignores",
                     "Rewrite the file with one of them renamed",
                 );
                 continue;
@@ -260,7 +260,7 @@ fn join<'a>(
         Some((_, known, other)) => findings.problem(
             Code::SchemaConflict,
             format!("Column {name:?} is {known} in {other:?} and {data_type} in {file:?}"),
-            "nothing describes the table, so neither counts more",
+            "the table has no description that says which type is right",
             "Describe the table with the type that holds both, or rewrite the files",
         ),
     }

@@ -66,7 +66,7 @@ fn one(report: &Report) -> Markup {
             ("Run", html! { (row.run) }),
             ("Approved", html! { @match &detail.approved {
                 Some((plan, by, at)) => { "plan " code { (plan) } " by " (by) ", " (time(*at)) }
-                None => { "the policy wants no approval, or nobody gave it yet" }
+                None => { "the policy requires no approval, or none was given yet" }
             } }),
             ("Published as", html! { @match &detail.metadata_location { Some(location) => code { (location) } None => { "–" } } }),
             ("Strategy", html! { (report.strategy) }),

@@ -38,8 +38,8 @@ impl Asked {
         fields.only(&["csrf", "verb", "reason", "back", "chosen", CONFIRMED])?;
         let chosen = |value: &str| {
             let (id, plan) = value.split_once(':').map_or((value, None), |(id, plan)| (id, Some(plan)));
-            let id = id.parse().map_err(|_| invalid(format!("{id:?} is no migration")))?;
-            let plan = plan.map(str::parse).transpose().map_err(|_| invalid(format!("{plan:?} is no plan")))?;
+            let id = id.parse().map_err(|_| invalid(format!("{id:?} is not a migration")))?;
+            let plan = plan.map(str::parse).transpose().map_err(|_| invalid(format!("{plan:?} is not a plan")))?;
             Ok((id, plan))
         };
         let text = |name| fields.one(name).to_owned();
@@ -75,7 +75,7 @@ pub(crate) async fn act(State(api): State<Arc<Api>>, Extension(visitor): Extensi
     // What is in quarantine is replayed from its own page.
     let verbs = BulkAction::ALL.into_iter().filter(|action| *action != BulkAction::Replay);
     let verb = verbs.into_iter().find(|action| action.as_str() == asked.verb).ok_or_else(|| {
-        oops(ApiError::invalid("the form", format!("{:?} is nothing that can be done", asked.verb), "press a button"))
+        oops(ApiError::invalid("the form", format!("{:?} is not a known action", asked.verb), "press a button"))
     })?;
     let Words { button, does, ends } = words(verb);
     check(&visitor, verb.permission(), button)?;

@@ -116,7 +116,7 @@ fn lines(filter: &EventFilter, page: &EventPage) -> Markup {
     let full = filter.limit.is_some_and(|limit| page.events.len() >= limit as usize);
     let older = page.events.first().filter(|_| full).map(|oldest| oldest.index);
     html! {
-        @if page.events.is_empty() { p.empty { "Nothing of this kind happened." } }
+        @if page.events.is_empty() { p.empty { "No matching events." } }
         ol.events reversed { @for event in page.events.iter().rev() { (line(event)) } }
         @if let (Some(gap), false) = (page.gap, full) {
             p.hint { "What happened before entry " (gap.to + 1) " is not known to this node any more; each migration's page has its history." }

@@ -158,7 +158,7 @@ fn proof(filter: &AuditFilter, head: Head) -> Markup {
             p { "Each record has the hash of the one before, so the newest one vouches for all. Now it is record "
                 (shown::number(head.sequence)) " with the hash" }
             p { code { (head.hash) } }
-            p { "Keep it. Whoever has it finds out later whether anything was altered or left out: "
+            p { "Keep this hash to check later that no record was altered or removed: "
                 code { "skein audit verify --head " (head.hash) } }
         }
     }

@@ -51,19 +51,21 @@ pub(crate) fn words(action: BulkAction) -> Words {
             "Each plan runs as it is now, and its table is published when all checks hold. Another plan would need another approval.",
             false,
         ),
-        BulkAction::Reject => ("Reject", "Each migration ends. Nothing was written that anybody sees.", true),
-        BulkAction::Pause => ("Pause", "No further work is handed out; what is done stays done.", false),
+        BulkAction::Reject => ("Reject", "Each migration is cancelled. Nothing was published.", true),
+        BulkAction::Pause => ("Pause", "No new batches start; finished batches are kept.", false),
         BulkAction::Resume => {
-            ("Resume", "Each goes on where it stopped, and its table is published when all checks hold.", false)
+            ("Resume", "Each continues where it stopped, and its table is published when all checks pass.", false)
         }
         BulkAction::Retry => {
-            ("Retry", "Each begins anew with its next run, and its table is published when all checks hold.", false)
+            ("Retry", "Each restarts from the beginning, and its table is published when all checks pass.", false)
         }
-        BulkAction::Replay => ("Replay", "What is in quarantine begins anew with its next run.", false),
-        BulkAction::Cancel => ("Cancel", "Each ends; a target that is being published is taken back first.", true),
+        BulkAction::Replay => ("Replay", "Each quarantined migration restarts from the beginning.", false),
+        BulkAction::Cancel => {
+            ("Cancel", "Each is cancelled; a table that is being published is rolled back first.", true)
+        }
         BulkAction::Rollback => (
             "Roll back",
-            "Published targets are taken back, if they are still what was published; for some minutes readers may find empty tables in \
+            "Published targets are rolled back, if they are still what was published; for some minutes readers may find empty tables in \
              their place. The sources were never touched.",
             true,
         ),
@@ -94,7 +96,7 @@ pub(crate) fn bar(visitor: &Visitor, total: u64) -> Markup {
 fn action(fields: &Fields) -> Result<BulkAction, ApiError> {
     let name = fields.one("action");
     let found = BulkAction::ALL.into_iter().find(|action| action.as_str() == name);
-    found.ok_or_else(|| invalid(format!("{name:?} is nothing that can be done")))
+    found.ok_or_else(|| invalid(format!("{name:?} is not a known action")))
 }
 
 /// The page that says what would be done.
@@ -108,7 +110,7 @@ pub(crate) async fn preview(State(api): State<Arc<Api>>, Extension(visitor): Ext
     let request = match fields.one("which") {
         "all" => PreviewRequest { action, migrations: Vec::new(), filter: Some(filter) },
         _ => {
-            let id = |text: &str| text.parse().map_err(|_| invalid(format!("{text:?} is no migration")));
+            let id = |text: &str| text.parse().map_err(|_| invalid(format!("{text:?} is not a migration")));
             let migrations = fields.all("chosen").map(id).collect::<Result<Vec<_>, _>>().map_err(oops)?;
             if migrations.is_empty() {
                 let next = "go back and tick some, or choose all that match";

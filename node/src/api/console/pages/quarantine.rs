@@ -66,10 +66,10 @@ pub(crate) async fn list(
     let content = html! {
         (search(&filter))
         p role="status" {
-            (shown::number(count)) @if count == 1 { " migration" } @else { " migrations" } " failed for good, of "
+            (shown::number(count)) @if count == 1 { " migration" } @else { " migrations" } " failed permanently, of "
             (causes) @if causes == 1 { " cause" } @else { " causes" } "."
         }
-        @if count == 0 { div.card.empty { p { "Nothing is in quarantine. What fails again and again comes here, with everything that is known about it." } } }
+        @if count == 0 { div.card.empty { p { "Nothing is in quarantine. What keeps failing comes here, with everything that is known about it." } } }
         @for (cause, page) in &with_rows {
             details.card.cause open[alone || causes == 1] {
                 summary { (headline(cause)) }
@@ -169,7 +169,7 @@ fn line(row: &QuarantineRow, may: bool) -> Markup {
 fn buttons(cause: &CauseRow) -> Markup {
     let (field, all) = (format!("reason-{}", cause.key), shown::number(u64::from(cause.count)));
     html! {
-        p.hint { "A replay plans anew and begins with the first batch. What is discarded ends as cancelled and can be retried later." }
+        p.hint { "A replay plans again and begins with the first batch. What is discarded ends as cancelled and can be retried later." }
         div.row.decide {
             div.grows { label for=(field) { "Reason, for the history" } input id=(field) name="reason" maxlength="1000"; }
             button.primary type="submit" name="verb" value="replay" { "Replay chosen" }
@@ -210,7 +210,7 @@ pub(crate) async fn act(State(api): State<Arc<Api>>, Extension(visitor): Extensi
         "discard" => (Request::Cancel, "Discarded", false),
         "replay-all" => (Request::Retry, "Replayed", true),
         "discard-all" => (Request::Cancel, "Discarded", true),
-        other => return Err(oops(invalid(format!("{other:?} is nothing that can be done")))),
+        other => return Err(oops(invalid(format!("{other:?} is not a known action")))),
     };
     check(&visitor, Permission::Operate, "work on the quarantine")?;
     let asked = asked(&fields, all).map_err(oops)?;
@@ -246,7 +246,7 @@ fn still(api: &Api, visitor: &Visitor, filter: &QuarantineFilter, seen: &str) ->
     if seen.parse() == Ok(present) {
         return Ok(());
     }
-    let why = format!("{present} migrations are of this cause by now, and the page showed {seen:?}");
+    let why = format!("this cause now has {present} migrations, but the page showed {seen:?}");
     Err(ApiError::invalid("the discard", why, "look at them again"))
 }
 
@@ -267,7 +267,7 @@ fn asked(fields: &Fields, all: bool) -> Result<QuarantineRequest, ApiError> {
         };
         return Ok(QuarantineRequest { filter: Some(filter), reason, ..QuarantineRequest::default() });
     }
-    let id = |text: &str| text.parse().map_err(|_| invalid(format!("{text:?} is no migration")));
+    let id = |text: &str| text.parse().map_err(|_| invalid(format!("{text:?} is not a migration")));
     let migrations = fields.all("chosen").map(id).collect::<Result<Vec<MigrationId>, ApiError>>()?;
     if migrations.is_empty() {
         return Err(ApiError::invalid("the request", "no migration is chosen", "go back and choose some"));

@@ -123,7 +123,7 @@ pub(crate) fn whole(summary: &Summary, query: Option<&ReportQuery>) -> Markup {
     html! {
         p.about { (about(summary)) }
         @if totals.phases.is_empty() {
-            p.card.empty { "No migration came to its end in this period, and none was under way." }
+            p.card.empty { "No migration ended or ran in this period." }
         } @else {
             p.verdict { (verdict(totals)) }
             (tiles(totals))

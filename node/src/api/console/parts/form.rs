@@ -15,7 +15,7 @@ impl Fields {
         let pairs = text.split('&').filter(|pair| !pair.is_empty());
         let pair = |pair: &str| {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-            let read = |text| decoded(text).ok_or_else(|| invalid(format!("{name} is no text")));
+            let read = |text| decoded(text).ok_or_else(|| invalid(format!("{name} is not a text")));
             Ok((read(name)?, read(value)?))
         };
         pairs.map(pair).collect::<Result<_, _>>().map(Self)

@@ -122,7 +122,7 @@ impl Rules {
             None => {
                 let rule = record.approval().map_err(|error| {
                     let what = format!("the document of policy {}", migration.policy);
-                    Problem::new(Code::Internal, what, error.to_string(), "report this defect")
+                    Problem::new(Code::Internal, what, error.to_string(), "report this bug")
                 })?;
                 self.0.insert(migration.policy.clone(), rule);
                 rule

@@ -45,7 +45,7 @@ pub(crate) struct Waiting<'a> {
 pub(crate) fn rule(record: &PolicyRecord) -> Result<Approval, Problem> {
     record.approval().map_err(|error| {
         let what = format!("the document of policy {}", record.policy.name);
-        Problem::new(Code::Internal, what, error.to_string(), "report this defect")
+        Problem::new(Code::Internal, what, error.to_string(), "report this bug")
     })
 }
 

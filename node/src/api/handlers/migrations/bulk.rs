@@ -47,7 +47,11 @@ pub(crate) fn preview_of(api: &Api, caller: &Caller, request: PreviewRequest) ->
         None if !migrations.is_empty() => migrations,
         _ => {
             let next = "name migrations, or give a filter ({} for all)";
-            return Err(ApiError::invalid("the request", "it has both or neither of migrations and a filter", next));
+            return Err(ApiError::invalid(
+                "the request",
+                "expected either migrations or a filter, but found both or neither",
+                next,
+            ));
         }
     };
     Ok(api.core.ledger.read(|state| Examination { state, caller, action, rules: Rules::default() }.of(&ids)))
@@ -77,7 +81,7 @@ impl Examination<'_> {
             let found = self.state.migration(*id).and_then(|found| Some((found, policies.get(&found.policy)?)));
             let Some((migration, record)) = found.filter(|(_, record)| sees_policy(&self.caller.rights, record)) else {
                 let problem =
-                    Problem::new(Code::NotFound, "a migration", "there is none of this id", "list the migrations");
+                    Problem::new(Code::NotFound, "a migration", "no migration has this id", "list the migrations");
                 refuse(&mut preview.refused, problem, None);
                 continue;
             };

@@ -22,7 +22,11 @@ pub(crate) async fn show(
 ) -> Result<Json<MigrationLog>, ApiError> {
     let most = query.limit.unwrap_or(DEFAULT_LOG_LINES);
     if most == 0 || most > MAX_LOG_LINES {
-        return Err(paging::wrong("limit", format!("{most} is not from 1 to {MAX_LOG_LINES}"), "ask for fewer lines"));
+        return Err(paging::wrong(
+            "limit",
+            format!("{most} is out of range; expected 1 to {MAX_LOG_LINES}"),
+            "ask for fewer lines",
+        ));
     }
     let id = api.core.ledger.read(|state| migrations::find(state, &caller.rights, &name))?;
     Ok(Json(fleet::log_of(&api.core, id, most).await))

@@ -172,7 +172,7 @@ fn elsewhere(migration: &Migration) -> Problem {
 /// Why a migration is in quarantine.
 fn problem(migration: &Migration) -> Problem {
     migration.problem.as_deref().cloned().unwrap_or_else(|| {
-        let why = "the ledger has no problem of it";
+        let why = "the ledger records no problem for it";
         Problem::new(Code::Internal, format!("migration {}", migration.id), why, "look at its history")
     })
 }

@@ -150,7 +150,7 @@ impl Client {
                 return Ok(true);
             }
             if next == token {
-                return Err(self.refused("its list begins anew after a page"));
+                return Err(self.refused("its paged list repeats a page"));
             }
             token = next;
         }
@@ -313,9 +313,8 @@ impl Client {
         if lacking.is_empty() {
             return Ok(());
         }
-        let why =
-            format!("{purpose} needs {}, which is not among the endpoints that it says it has", lacking.join(", "));
-        let next = "Use a catalog that has it; docs/catalogs.md lists what Skein asks of one";
+        let why = format!("{purpose} needs {}, which is not among the catalog's endpoints", lacking.join(", "));
+        let next = "Use a catalog that has this endpoint; `skein docs catalogs` lists the endpoints that Skein needs";
         Err(Failure::permanent(self.problem(&why, next)))
     }
 
@@ -335,7 +334,7 @@ impl Client {
             Answer::Ok(body) => self.parsed(&body)?,
             Answer::NotFound(why) => return Err(self.refused(&why)),
             Answer::Conflict => {
-                return Err(self.refused("it answered the question for its configuration with a conflict"));
+                return Err(self.refused("it answered the configuration request with a conflict"));
             }
         };
         let told = |name: &str| config.overrides.get(name).or_else(|| config.defaults.get(name));
@@ -364,9 +363,9 @@ impl Client {
 
     /// `…/v1` of a catalog's uri.
     fn base(&self, uri: &str) -> Result<Url, Failure> {
-        let mut url: Url = uri.parse().map_err(|error| self.refused(&format!("{uri:?} is no URL: {error}")))?;
+        let mut url: Url = uri.parse().map_err(|error| self.refused(&format!("{uri:?} is not a URL: {error}")))?;
         if !matches!(url.scheme(), "http" | "https") || url.cannot_be_a_base() {
-            return Err(self.refused(&format!("{uri:?} is no http or https URL")));
+            return Err(self.refused(&format!("{uri:?} is not an http or https URL")));
         }
         extend(&mut url, &["v1"]);
         Ok(url)
@@ -377,10 +376,7 @@ impl Client {
     }
 
     fn unavailable(&self, why: &str) -> Problem {
-        self.problem(
-            why,
-            "Check that the catalog runs and that the node can reach it; the work is tried again by itself",
-        )
+        self.problem(why, "Check that the catalog runs and that the node can reach it; Skein retries automatically")
     }
 
     fn problem(&self, why: &str, next: &str) -> Problem {

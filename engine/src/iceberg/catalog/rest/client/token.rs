@@ -39,7 +39,7 @@ impl Client {
             return Ok(Some(token.text.clone()));
         }
         let url = match &self.config.oauth2_uri {
-            Some(uri) => uri.parse().map_err(|error| self.refused(&format!("{uri:?} is no URL: {error}")))?,
+            Some(uri) => uri.parse().map_err(|error| self.refused(&format!("{uri:?} is not a URL: {error}")))?,
             None => {
                 let mut url = self.base(&self.config.uri)?;
                 extend(&mut url, &["oauth", "tokens"]);

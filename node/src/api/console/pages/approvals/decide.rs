@@ -49,13 +49,15 @@ impl Decision {
             "reject" => (false, false),
             "approve-all" => (true, true),
             "reject-all" => (false, true),
-            other => return Err(invalid(format!("{other:?} is no decision"))),
+            other => return Err(invalid(format!("{other:?} is not a decision"))),
         };
-        let seen = || fields.one("seen").parse().map_err(|_| invalid("it does not say what was seen".to_owned()));
+        let seen = || {
+            fields.one("seen").parse().map_err(|_| invalid("it does not name the plans that were reviewed".to_owned()))
+        };
         let chosen = |value: &str| {
             let (id, plan) = value.split_once(':').unwrap_or((value, ""));
             let read = || Some(PlanDecision { migration: id.parse().ok()?, plan: plan.parse().ok()? });
-            read().ok_or_else(|| invalid(format!("{value:?} is no plan")))
+            read().ok_or_else(|| invalid(format!("{value:?} is not a plan")))
         };
         Ok(Self {
             approve,
@@ -82,7 +84,7 @@ impl Decision {
         if hash_of(&present) == seen {
             return Ok(present);
         }
-        let why = "other plans wait by now than those that the page showed";
+        let why = "the waiting plans have changed since the page was loaded";
         let problem =
             Problem::new(Code::PlanChanged, format!("the plans of policy {}", self.policy), why, "look at them again");
         Err(problem.into())

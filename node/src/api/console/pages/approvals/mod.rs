@@ -126,7 +126,7 @@ fn wants(rule: Approval) -> String {
     } else {
         "one approval for each plan".to_owned()
     };
-    if rule.not_by_submitter { format!("{people}, none by who applied the policy") } else { people }
+    if rule.not_by_submitter { format!("{people}, not counting the person who applied the policy") } else { people }
 }
 
 fn card(visitor: &Visitor, group: &Group, mine: bool) -> Markup {

@@ -50,7 +50,7 @@ fn attention(view: &FleetView, status: &Status) -> Markup {
     let waiting = [
         (Phase::Approval, "plan waits for an approval", "plans wait for an approval"),
         (Phase::Paused, "migration is paused", "migrations are paused"),
-        (Phase::Quarantined, "migration failed for good", "migrations failed for good"),
+        (Phase::Quarantined, "migration failed permanently", "migrations failed permanently"),
     ];
     let waiting: Vec<_> = waiting.into_iter().filter(|(phase, ..)| count(*phase) > 0).collect();
     let silent: Vec<&NodeRow> = view.nodes.iter().filter(|row| row.is_silent()).collect();
@@ -77,7 +77,7 @@ fn attention(view: &FleetView, status: &Status) -> Markup {
                     } }
                     @for row in silent { li {
                         span.badge.bad { span aria-hidden="true" { "✕ " } "silent" } " "
-                        a href={ "/console/nodes/" (row.node) } { "Node " (row.node) } " does not answer. " @if view.quorum { "Others have its work; start it again, or remove it." } @else { "Start it again." }
+                        a href={ "/console/nodes/" (row.node) } { "Node " (row.node) } " does not answer. " @if view.quorum { "Other nodes have taken over its work; restart it, or remove it." } @else { "Start it again." }
                     } }
                 }
             }
@@ -100,8 +100,8 @@ fn tiles(view: &FleetView, status: &Status, now: u64) -> Markup {
         dl.tiles {
             div { dt { "Committed" } dd { (number(committed)) small { "of " (number(all)) " migrations" } } }
             div { dt { "Left" } dd { @match status.ends_in_seconds {
-                Some(seconds) => { "about " (shown::seconds(seconds)) small { "until " (clock(now + seconds * 1000, now)) ", if it goes on like this" } }
-                None => { "–" small { "nothing that goes on by itself" } }
+                Some(seconds) => { "about " (shown::seconds(seconds)) small { "until " (clock(now + seconds * 1000, now)) " at the current rate" } }
+                None => { "–" small { "nothing is running" } }
             } } }
             div { dt { "Rows read" } dd { (shown::number(status.rows_in)) small { "of " (shown::number(status.rows_planned)) " by the footers" } } }
             div { dt { "Written" } dd { (shown::bytes(status.bytes_out)) small { (shown::number(status.rows_removed)) " rows removed by rules" } } }
@@ -140,7 +140,7 @@ fn usage(past: &FleetHistory, now: u64) -> Markup {
         ul.chips aria-label="How far back" { @for span in HistorySpan::ALL { li {
             a href={ "/console?span=" (span.as_str()) } aria-current=[(span == past.span).then_some("true")] { (words(span)) }
         } } }
-        @if past.at.len() < 2 { p.empty { "This node has not listened for long enough yet." } } @else {
+        @if past.at.len() < 2 { p.empty { "This node has not collected enough data yet." } } @else {
             (chart::lines(
                 &format!("Slots in use over the {}: {}", words(past.span), said(&past.fleet)),
                 &Axes { most: slots, top: format!("{slots:.0}"), ends: [past.at.first(), past.at.last()].map(|at| at.map_or_else(String::new, |at| clock(*at, now))) },
@@ -149,7 +149,7 @@ fn usage(past: &FleetHistory, now: u64) -> Markup {
                     Line { name: "all".to_owned(), kind: "waits", values: past.fleet.slots.clone(), filled: false },
                 ],
             ))
-            p.hint { "The line that is filled: slots in use. Dashed: all slots. " (said(&past.fleet)) "." }
+            p.hint { "Filled area: slots in use. Dashed line: all slots. " (said(&past.fleet)) "." }
         }
     }
 }

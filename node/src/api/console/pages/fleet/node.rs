@@ -61,7 +61,7 @@ pub(crate) async fn show(
         (summary(row))
         @if visitor.caller.rights.has_for_all(Permission::Administer) { (change(&visitor, row)) }
         h2 { "What it owns" }
-        @if phases.is_empty() { p { "No migration that goes on." } } @else {
+        @if phases.is_empty() { p { "No active migrations." } } @else {
             (chart::stacked("Its migrations by phase", &chart::of_phases(phases)))
             ul.chips.below { @for (phase, count) in phases { li {
                 a href={ "/console/migrations?owner=" (row.node) "&phase=" (phase.as_str()) } { (badge(*phase)) " " (shown::number(u64::from(*count))) }
@@ -109,7 +109,7 @@ fn change(visitor: &Visitor, row: &NodeRow) -> Markup {
                 (return_key_sends_nothing())
                 input type="hidden" name="csrf" value=(visitor.csrf);
                 fieldset.actions {
-                    legend { "Before it is stopped for long" }
+                    legend { "Before a long shutdown" }
                     div { label for="reason" { "Reason" } input #reason name="reason" maxlength="1000"; }
                     @if row.draining {
                         button type="submit" name="cancel" value="true" { "Take work again" }
@@ -161,7 +161,7 @@ pub(crate) async fn drain(
             at: "/console",
             address: &format!("{back}/drain"),
             title: format!("Drain node {}?", row.node),
-            does: "It hands over all its work to the other nodes, and takes none until somebody lets it.",
+            does: "It hands over all its work to the other nodes, and takes no new work until draining is cancelled.",
             button: "Drain",
             ends: true,
             back: &back,

@@ -36,14 +36,14 @@ fn standing(detail: &MigrationDetail) -> Markup {
         @match (&detail.waits_for, row.phase) {
             (Some(what), _) => { "Waits for " (what) "." }
             (None, Phase::Committed) => { "Published as " (row.target) "." }
-            (None, Phase::RolledBack) => { "Taken back: the rows of " (row.target) " are gone, the source was never touched." }
+            (None, Phase::RolledBack) => { "Rolled back: the rows of " (row.target) " are gone, the source was never touched." }
             (None, Phase::Cancelled) => { "Ended: no row is visible, the source was never touched." }
             (None, Phase::Preparation) => { "The source is inspected and a plan is made." }
             (None, Phase::Execution) => { "Rows are copied; nothing is visible yet." }
             (None, Phase::Validation) => { "All batches are done; the whole table is checked before anybody sees it." }
             (None, Phase::Commit) => { "Checked without a difference; " (row.target) " is being published." }
-            (None, Phase::RollingBack) => { (row.target) " is being taken back." }
-            (None, _) => { "Goes on by itself." }
+            (None, Phase::RollingBack) => { (row.target) " is being rolled back." }
+            (None, _) => { "Continues automatically." }
         }
         @if let Some(until) = detail.empty_until { " " (shown::empty_until(until)) }
         @if let Some(from) = row.from { " It was in phase " (from.as_str().replace('_', " ")) "." }
@@ -55,7 +55,7 @@ fn standing(detail: &MigrationDetail) -> Markup {
 fn pace(detail: &MigrationDetail) -> Markup {
     html! { @if let Some(pace) = &detail.pace {
         ", " (shown::number(pace.rows_per_second)) " rows a second. About " (shown::seconds(pace.remaining_seconds))
-        " left, if the rest goes like what is done."
+        " left at the current rate."
     } }
 }
 

@@ -24,7 +24,7 @@ pub(crate) async fn log(
     let log = fleet::log_of(&api.core, id, DEFAULT_LOG_LINES).await;
     let content = html! {
         @for silent in &log.silent { p.notice { "Node " (silent.node) " did not answer, so its lines are missing: " (silent.why) } }
-        @if log.lines.is_empty() { p.empty { "No node has written anything about it lately. Logs are kept in memory, and end with their node." } } @else {
+        @if log.lines.is_empty() { p.empty { "No node has logged anything about it recently. Logs are kept in memory and are lost when a node stops." } } @else {
             p.hint { "The newest " (shown::number(log.lines.len() as u64)) " lines, newest first. " code { "skein logs " (id) } " gives the same." }
             div.scrolls tabindex="0" role="region" aria-label="Log lines" { table {
                 thead { tr { th scope="col" { "Time" } th scope="col" { "Node" } th scope="col" { "Level" } th scope="col" { "Line" } } }

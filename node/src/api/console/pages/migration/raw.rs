@@ -41,7 +41,7 @@ pub(crate) async fn json(
         }
         p.hint { "The same as " code { "GET /v1/migrations/" (row.id) } " of the API, or " code { "skein show " (row.id) " -o json" } "." }
         pre.script tabindex="0" { code { (highlight::json(shown)) } }
-        @if shown.len() < text.len() { p { "The rest is behind the first link." } }
+        @if shown.len() < text.len() { p { "The first link has the whole document." } }
     };
     Ok(subject.page(&visitor, "/json", content))
 }
@@ -74,5 +74,5 @@ pub(crate) async fn blob(
 
 fn pretty(document: &impl Serialize) -> Result<String, ApiError> {
     serde_json::to_string_pretty(document)
-        .map_err(|error| Problem::new(Code::Internal, "the document", error.to_string(), "report this defect").into())
+        .map_err(|error| Problem::new(Code::Internal, "the document", error.to_string(), "report this bug").into())
 }

@@ -26,7 +26,7 @@ pub(super) fn timeline(detail: &MigrationDetail, now: u64) -> Markup {
     }
     html! {
         h2 { "Timeline" }
-        p.hint { "The room of a phase grows with the square root of its time, so that short ones can be seen. Dots are what people did." }
+        p.hint { "The width of a phase grows with the square root of its duration, so that short phases stay visible. Dots mark actions by people." }
         @for (number, (run, spans)) in runs.iter().rev().enumerate() {
             @if number == 0 { (one_run(*run, spans, &detail.history, now)) } @else {
                 details { summary { "Run " (run) ", " (ending(spans)) } (one_run(*run, spans, &detail.history, now)) }

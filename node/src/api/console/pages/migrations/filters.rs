@@ -231,7 +231,7 @@ pub(crate) async fn save(
         "all" => Audience::All,
         other => match other.strip_prefix("team:") {
             Some(team) => Audience::Team(team.to_owned()),
-            None => return Err(oops(invalid(format!("{other:?} is nobody to share with")))),
+            None => return Err(oops(invalid(format!("a view cannot be shared with {other:?}")))),
         },
     };
     let (name, query) = (fields.one("name").to_owned(), fields.one("query").to_owned());

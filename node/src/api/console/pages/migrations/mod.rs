@@ -108,7 +108,7 @@ fn table(visitor: &Visitor, filter: &Filter, rows: &Rows<Line>) -> Markup {
     let head = |name, key, most_first| column(filter, sort, name, key, most_first);
     html! {
         p role="status" { (shown::number(rows.total)) @if rows.total == 1 { " migration" } @else { " migrations" } }
-        @if rows.items.is_empty() { p.empty { "Nothing is like that. " a href="/console/migrations" { "Show all migrations" } } } @else {
+        @if rows.items.is_empty() { p.empty { "No migrations match. " a href="/console/migrations" { "Show all migrations" } } } @else {
             form #chosen method="post" action="/console/bulk" {
                 (return_key_sends_nothing())
                 input type="hidden" name="csrf" value=(visitor.csrf);

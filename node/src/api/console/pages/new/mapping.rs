@@ -127,7 +127,7 @@ impl Form {
         let columns = subject.inspection.columns.iter().zip(subject.wishes()).enumerate();
         let wish = |(index, (column, now)): (usize, (&skein_protocol::inspection::SourceColumn, ColumnWish))| {
             if said("column", index) != column.name {
-                return Err(invalid("the table has other columns by now".to_owned()));
+                return Err(invalid("the table's columns have changed".to_owned()));
             }
             let documented = subject.inspection.documentation.columns.get(&column.name).map_or("", String::as_str);
             let doc = said("doc", index);
@@ -205,7 +205,7 @@ pub(crate) async fn change(
     };
     let content = html! {
         (outcome)
-        @if !seen { p.notice role="status" { "The policy was changed by somebody meanwhile. This is what your changes make of it now." } }
+        @if !seen { p.notice role="status" { "Somebody changed the policy in the meantime. This is the result of your changes on top of theirs." } }
         (consequences(&subject, &sheet, &others))
         (plan)
     };
@@ -288,8 +288,8 @@ fn others(api: &Api, migration: &Migration, planning: &Planning) -> Markup {
     });
     html! {
         @if anew.is_empty() { p { "The policy's other tables stay as they are." } } @else {
-            p { (shown::number(anew.len() as u64)) " other tables of the policy are planned anew as well, and want their approvals again"
-                @if works > 0 { "; " (shown::number(works as u64)) " of them are being moved and begin anew" } "." }
+            p { (shown::number(anew.len() as u64)) " other tables of the policy are also planned again, and need new approvals"
+                @if works > 0 { "; " (shown::number(works as u64)) " of them are running and will restart" } "." }
         }
     }
 }

@@ -128,7 +128,7 @@ fn document(api: &Api, visitor: &Visitor, name: &PolicyName) -> Result<String, A
     let text = found.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))?;
     let policy = skein_protocol::policy::parse(&text).map_err(ApiError::policy)?;
     let draft = Draft::of(&policy).map_err(|error| {
-        Problem::new(Code::Internal, format!("policy {name}"), error.to_string(), "report this defect")
+        Problem::new(Code::Internal, format!("policy {name}"), error.to_string(), "report this bug")
     })?;
     Ok(draft.write())
 }
@@ -233,7 +233,7 @@ impl Turn<'_> {
         };
         let content = html! {
             @if held_up { div.problem role="alert" {
-                p { strong { "The document has errors." } " They stand below the lines that they are about; correct them, then go on." }
+                p { strong { "The document has errors." } " Each is shown below its line; correct them, then continue." }
             } }
             @if let Some(problem) = problem { (explained(problem)) }
             (content)

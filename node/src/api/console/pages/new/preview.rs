@@ -219,7 +219,7 @@ pub(super) fn step(found: &Found, slots: u32, plan: Markup) -> Markup {
             }
         }
         section.card {
-            h2 { "Plans to look into" }
+            h2 { "Plans to review" }
             div.scrolls tabindex="0" role="region" aria-label="Plans" { table {
                 thead { tr { th scope="col" { "Table" } th scope="col" { "Plan" } th scope="col" { "Becomes" } th.number scope="col" { "Rows" } th.number scope="col" { "Size" } } }
                 tbody { @for line in &found.lines { tr {

@@ -153,9 +153,9 @@ pub(super) fn example(sheet: &Sheet, sample: Option<&TableName>) -> Markup {
 fn columns(sheet: &Sheet, known: &Known) -> Markup {
     let lists = [
         ("spec.schema.add", "New columns"),
-        ("spec.schema.rename", "Columns with another name"),
-        ("spec.schema.cast", "Columns of another type"),
-        ("spec.schema.drop", "Columns that stay behind"),
+        ("spec.schema.rename", "Renamed columns"),
+        ("spec.schema.cast", "Columns with a new type"),
+        ("spec.schema.drop", "Dropped columns"),
     ];
     let content = html! {
         @if let Some(sample) = known.sample.as_ref().filter(|_| !known.columns.is_empty()) {
@@ -177,7 +177,7 @@ fn rows(sheet: &Sheet) -> Markup {
     let content = html! {
         (text(sheet, "spec.filter", "Keep only rows for which this holds", Look { hint: "An SQL expression over the columns of the source.", example: "country is not null and plays >= 0", lines: Some(2), list: None }))
         fieldset { legend { "Duplicates" }
-            p.hint { "Rules work one after the other." }
+            p.hint { "Rules are applied in order." }
             div #rows-spec-clean { @for index in 0..=sheet.len(list) { (row(sheet, list, index)) } }
         }
     };
@@ -187,15 +187,15 @@ fn rows(sheet: &Sheet) -> Markup {
 fn checks(sheet: &Sheet) -> Markup {
     let list = "spec.validate.checks";
     let content = html! {
-        p.hint { "Counts and checksums are compared in any case. Here is what must hold beyond that before a table is published." }
+        p.hint { "Counts and checksums are always compared. Add further checks that must pass before a table is published." }
         div #rows-spec-validate-checks { @for index in 0..=sheet.len(list) { (row(sheet, list, index)) } }
         div.columns {
-            (text(sheet, "spec.validate.tolerances.removedRowsPercent", "Most duplicates, % of the rows", hint("More than that stops the migration.")))
-            (text(sheet, "spec.validate.tolerances.filteredRowsPercent", "Most rows left out by the filter, %", hint("More than that stops the migration.")))
-            (text(sheet, "spec.validate.tolerances.onlyNulls", "Columns that may become empty", Look { hint: "Where no value fits the column's type, Hive shows nulls. One on each line.", example: "music.plays.rating", lines: Some(2), list: None }))
+            (text(sheet, "spec.validate.tolerances.removedRowsPercent", "Maximum duplicates, % of the rows", hint("More than that stops the migration.")))
+            (text(sheet, "spec.validate.tolerances.filteredRowsPercent", "Maximum rows removed by the filter, %", hint("More than that stops the migration.")))
+            (text(sheet, "spec.validate.tolerances.onlyNulls", "Columns that may become empty", Look { hint: "Where no value fits the column's type, Hive shows nulls. One per line.", example: "music.plays.rating", lines: Some(2), list: None }))
         }
     };
-    folded("Checks", "what must hold of the new tables", sheet.says(&[list, "spec.validate.tolerances"]), content)
+    folded("Checks", "what the new tables must satisfy", sheet.says(&[list, "spec.validate.tolerances"]), content)
 }
 
 fn approval(sheet: &Sheet) -> Markup {
@@ -206,18 +206,18 @@ fn approval(sheet: &Sheet) -> Markup {
             (select(sheet, "spec.approval.by", "Who", &who))
             (text(sheet, "spec.approval.count", "How many people", Look::default()))
         }
-        (tick(sheet, "spec.approval.notBySubmitter", "Not whoever submits it", ("true", "false")))
+        (tick(sheet, "spec.approval.notBySubmitter", "The submitter may not approve", ("true", "false")))
     };
-    folded("Approval", "who agrees to the plans", sheet.says(&["spec.approval"]), content)
+    folded("Approval", "who approves the plans", sheet.says(&["spec.approval"]), content)
 }
 
 fn order(sheet: &Sheet) -> Markup {
     let content = html! {
         div.columns {
-            (text(sheet, "spec.run.priority", "Priority", hint("0 to 100; more goes first.")))
-            (text(sheet, "metadata.labels", "Labels", Look { hint: "One on each line.", example: "wave=3", lines: Some(2), list: None }))
-            (text(sheet, "spec.run.after", "After these migrations", Look { hint: "Names, one on each line: nothing is moved before they are done.", lines: Some(2), ..Look::default() }))
-            (text(sheet, "spec.run.maxParallel", "Most batches at once", hint("Empty: as many as there is room for.")))
+            (text(sheet, "spec.run.priority", "Priority", hint("0 to 100; higher runs first.")))
+            (text(sheet, "metadata.labels", "Labels", Look { hint: "One per line.", example: "wave=3", lines: Some(2), list: None }))
+            (text(sheet, "spec.run.after", "After these migrations", Look { hint: "Names, one per line: nothing is moved before they are done.", lines: Some(2), ..Look::default() }))
+            (text(sheet, "spec.run.maxParallel", "Maximum parallel batches", hint("Empty: no limit.")))
             (text(sheet, "spec.run.attempts", "Attempts at a batch", Look::default()))
             (text(sheet, "spec.run.memory", "Memory of a batch", Look { example: "512MiB", ..Look::default() }))
         }
@@ -234,8 +234,8 @@ fn order(sheet: &Sheet) -> Markup {
 pub(super) fn row(sheet: &Sheet, list: &str, index: usize) -> Markup {
     let at = |key: &str| format!("{list}[{index}].{key}");
     let field = |key: &str, label: &str, look: Look<'_>| text(sheet, &at(key), label, look);
-    let missing = || select(sheet, &at("ifMissing"), "Where there is none", &MISSING);
-    let exists = || select(sheet, &at("ifExists"), "Where there is one already", &MISSING);
+    let missing = || select(sheet, &at("ifMissing"), "If the column is missing", &MISSING);
+    let exists = || select(sheet, &at("ifExists"), "If the column already exists", &MISSING);
     let fields = match list {
         "spec.target.partitioning" => html! {
             (field("column", "Column of the new table", listed("columns")))
@@ -273,7 +273,7 @@ fn duplicates(sheet: &Sheet, list: &str, index: usize) -> Markup {
             (tick(sheet, &at("dropDuplicates"), "Of rows that are equal in every column, keep one", ("exact", "")))
         }
         @if key || is_new {
-            (text(sheet, &at("keepOne.key"), if is_new { "Or keep one row of each" } else { "Keep one row of each" }, lines("Columns, one on each line.", "playlist_id")))
+            (text(sheet, &at("keepOne.key"), if is_new { "Or keep one row of each" } else { "Keep one row of each" }, lines("Columns, one per line.", "playlist_id")))
             (text(sheet, &at("keepOne.orderBy"), "The first in this order", lines("One column on each line. Empty: any, but the same each time.", "updated_at desc")))
             (select(sheet, &at("keepOne.ifMissing"), "Where a column is missing", &MISSING))
         }

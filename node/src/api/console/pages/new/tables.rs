@@ -233,8 +233,8 @@ fn patterns(sheet: &Sheet, counts: Option<(usize, usize)>) -> Markup {
         h3 { "What that means as patterns" }
         @if let Some((chosen, all)) = counts { p #selected role="status" { (count(chosen, all)) } }
         div.columns {
-            (text(sheet, "spec.source.include", "Included", look("One on each line. * stands for any characters: music.* is the whole database, also with tables that come later.", "music.*")))
-            (text(sheet, "spec.source.exclude", "Left out all the same", look("One on each line.", "*.tmp_*")))
+            (text(sheet, "spec.source.include", "Included", look("One per line. * stands for any characters: music.* is the whole database, also with tables that come later.", "music.*")))
+            (text(sheet, "spec.source.exclude", "Exclude", look("One per line.", "*.tmp_*")))
         }
     }
 }
