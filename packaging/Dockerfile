@@ -1,18 +1,21 @@
 # skein and skein-node in one image. Build it in the root of the repository:
 #   docker build -f packaging/Dockerfile -t skein .
 FROM rust:1.95-bookworm AS build
+RUN apt-get update && apt-get install -y --no-install-recommends python3
 WORKDIR /src
 COPY . .
-# The cache holds compiled dependencies over builds; binaries are copied out of it.
+# The caches hold compiled dependencies over builds.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
-    cargo build --release --locked -p skein-cli -p skein-noded \
-    && install -D -t /out target/release/skein target/release/skein-node
+    packaging/build --out /dist tar \
+    && mkdir /out && tar -xf /dist/*.tar.gz -C /out --strip-components=1
 
 FROM debian:bookworm-slim
+# Object stores and catalogs are verified with the system's certificates.
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
 # Files of a node are its user's alone; give mounted folders to this user.
 RUN useradd --system --uid 7400 --create-home --home-dir /var/lib/skein skein
-COPY --from=build /out/ /usr/local/bin/
+COPY --from=build /out/ /usr/local/
 USER skein
 VOLUME /var/lib/skein
 # The API, and other nodes (UDP).

@@ -12,7 +12,7 @@ mod run;
 mod sample;
 mod worker;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
@@ -112,13 +112,23 @@ pub fn main_with(plane: &MakePlane) -> ExitCode {
         Some(Command::CheckConfig { config }) => configuration::check(&config),
         Some(Command::Init(arguments)) => init::init(&arguments),
         Some(Command::Sample { dir, datasets, rows }) => sample::write(&dir, datasets, rows),
-        Some(Command::ManPages { dir }) => clap_mangen::generate_to(Arguments::command(), dir).map_err(Into::into),
+        Some(Command::ManPages { dir }) => man_pages(&dir),
         None => run::run(&arguments.run, plane),
     };
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => failed(error),
     }
+}
+
+/// Writes a page for the program and for each of its commands, in the section of daemons.
+fn man_pages(folder: &Path) -> anyhow::Result<()> {
+    let mut program = Arguments::command().disable_help_subcommand(true);
+    program.build();
+    for command in program.get_subcommands().filter(|command| !command.is_hide_set()).chain([&program]) {
+        clap_mangen::Man::new(command.clone()).section("8").generate_to(folder)?;
+    }
+    Ok(())
 }
 
 fn failed(error: anyhow::Error) -> ExitCode {
