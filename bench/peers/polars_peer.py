@@ -7,7 +7,6 @@ memory than one `unique` over everything; a small one goes in one piece.
 from __future__ import annotations
 
 import polars as pl
-
 from work import ADDED_COLUMN, PARTITION_COLUMN, ZSTD_LEVEL, Work, run
 
 # A table of up to so many files is written in one piece.

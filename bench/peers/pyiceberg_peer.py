@@ -10,7 +10,6 @@ from __future__ import annotations
 import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.parquet as pq
-
 from work import ADDED_COLUMN, PARTITION_COLUMN, Work, run
 
 # A table of up to so many files is appended in one piece.

@@ -1,6 +1,6 @@
 //! Switches on one known-bad variant for this process.
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 
 /// Chooses the defect of this process.
 ///
@@ -18,5 +18,5 @@ pub fn choose(name: &str) -> Result<()> {
 /// Always: this program carries none.
 #[cfg(not(feature = "defects"))]
 pub fn choose(name: &str) -> Result<()> {
-    bail!("this program has no defect {name}: build it with `--features defects`")
+    anyhow::bail!("this program has no defect {name}: build it with `--features defects`")
 }

@@ -6,7 +6,7 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use serde_json::Value as Json;
 
-/// The process; `python/write_files.py` says what it is asked.
+/// The process; `python/writers/write_files.py` says what it is asked.
 pub(crate) struct ArrowWriter {
     process: Child,
     orders: ChildStdin,
@@ -15,7 +15,7 @@ pub(crate) struct ArrowWriter {
 
 impl ArrowWriter {
     pub(crate) fn start() -> Self {
-        let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("python/write_files.py");
+        let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("python/writers/write_files.py");
         let mut process = Command::new(skein_tests::python())
             .arg(program)
             .stdin(Stdio::piped())

@@ -25,7 +25,7 @@ from pathlib import Path
 import hive_source
 import iceberg_target
 import rowhash
-from hive_source import literal, quoted
+from hive_source import quoted
 
 
 def arguments() -> argparse.Namespace:

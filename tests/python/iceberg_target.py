@@ -18,11 +18,10 @@ import duckdb
 import duckdb_extension_avro
 import duckdb_extension_httpfs
 import duckdb_extension_iceberg
+from hive_source import literal
 from pyiceberg.catalog import Catalog, load_catalog
 from pyiceberg.catalog.sql import SqlCatalog
 from pyiceberg.table import StaticTable
-
-from hive_source import literal
 
 
 def properties(catalog: Path) -> dict[str, str] | None:

@@ -17,12 +17,11 @@ import json
 import sys
 from pathlib import Path
 
+import iceberg_target
 import pyarrow as pa
+from iceberg_target import local_path
 from pyiceberg.catalog.sql import SqlCatalog
 from pyiceberg.exceptions import NoSuchTableError
-
-import iceberg_target
-from iceberg_target import local_path
 
 
 def referred(table) -> list[str]:

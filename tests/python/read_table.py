@@ -20,11 +20,10 @@ import json
 import sys
 from pathlib import Path
 
-from pyiceberg.transforms import IdentityTransform
-
 import iceberg_target
 import rowhash
 from hive_source import NULL_PARTITION, literal, quoted
+from pyiceberg.transforms import IdentityTransform
 
 HIVE_NAMES = {"long": "bigint", "timestamptz": "timestamp with time zone", "uuid": "string"}
 # Iceberg has no smaller integers and no bounded strings.

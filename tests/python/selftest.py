@@ -17,14 +17,13 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
+import compare
+import hive_source
 import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.parquet as pq
-from pyiceberg.catalog.sql import SqlCatalog
-
-import compare
-import hive_source
 import read_table
+from pyiceberg.catalog.sql import SqlCatalog
 
 ROWS = 40
 TYPES = {

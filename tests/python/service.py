@@ -101,7 +101,7 @@ def postgres(folder: Path) -> None:
 
 
 def metastore(folder: Path) -> None:
-    from metastore import free_port, start_metastore
+    from spark.metastore import free_port, start_metastore
 
     # Java names files in the encoding of the locale.
     os.environ["LC_ALL"] = "C.UTF-8"

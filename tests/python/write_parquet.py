@@ -13,7 +13,6 @@ import sys
 from pathlib import Path
 
 import duckdb
-
 from hive_source import literal
 
 

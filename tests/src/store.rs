@@ -118,7 +118,7 @@ impl Store {
             "endpoint": self.listens(), "key": self.service.text("key"), "secret": self.secret(), "region": REGION,
             "from": from, "to": location.trim_start_matches("s3://"),
         });
-        let (code, text) = readers.run("put.py", &[], &wanted.to_string());
+        let (code, text) = readers.run("writers/put.py", &[], &wanted.to_string());
         assert_eq!(code, 0, "{text}");
     }
 }

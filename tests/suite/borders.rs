@@ -1,7 +1,7 @@
 //! The borders of the workspace: who may know whom, checked on cargo's own resolution.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::Value;
@@ -114,6 +114,35 @@ fn no_source_file_is_longer_than_a_head_can_hold() {
                 assert!(lines <= MOST_LINES, "{} has {lines} lines", path.display());
             }
         });
+    }
+}
+
+#[test]
+fn no_folder_has_more_than_fifteen_files_unless_they_are_all_of_one_kind() {
+    const MOST_FILES: usize = 15;
+    const COLLECTIONS: [&str; 5] = ["adr", "errors", "fuzz", "data", "results"];
+    let mut files: BTreeMap<PathBuf, usize> = BTreeMap::new();
+    for folder in ["protocol", "engine", "node", "cli", "bench", "simulation", "tests", "docs", "packaging"] {
+        visit(&root().join(folder), &mut |path, _| {
+            *files.entry(path.strip_prefix(root()).unwrap().parent().unwrap().to_owned()).or_default() += 1;
+        });
+    }
+    let is_collection =
+        |folder: &Path| folder.iter().nth(1).is_some_and(|name| COLLECTIONS.iter().any(|one| name == *one));
+    files.retain(|folder, count| *count > MOST_FILES && !is_collection(folder));
+    assert!(files.is_empty(), "group the files of {files:?}");
+}
+
+#[test]
+fn paths_in_the_guides_for_contributors_exist() {
+    for guide in ["ARCHITECTURE.md", "CONTRIBUTING.md"] {
+        let text = std::fs::read_to_string(root().join(guide)).unwrap();
+        let is_path = |word: &&str| {
+            !word.contains([' ', '{', '\n'])
+                && word.split_once('/').is_some_and(|(top, _)| root().join(top).join("src").is_dir())
+        };
+        let missing: Vec<&str> = text.split('`').filter(is_path).filter(|path| !root().join(path).exists()).collect();
+        assert!(missing.is_empty(), "{guide} names {missing:?}");
     }
 }
 

@@ -12,7 +12,7 @@ const OTHERWISE: &str = "then resume the migration, which repeats only the valid
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ServerError {
     /// Nobody answers, or not to the end: trying again may help.
-    #[error("{address} cannot be asked: {why}")]
+    #[error("{address} cannot be reached: {why}")]
     Silent {
         /// Whom we asked.
         address: String,

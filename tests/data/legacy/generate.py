@@ -61,7 +61,7 @@ TABLES = [
     ("CREATE TABLE silence (slot INT, jingle STRING) STORED AS PARQUET", None),
     (f"CREATE TABLE airings_orc ({ALL}) PARTITIONED BY (station STRING) STORED AS ORC",
      "INSERT OVERWRITE airings_orc PARTITION(station) SELECT * FROM rows"),
-    (f"CREATE TABLE airings_avro (slot INT, listeners BIGINT, loudness DOUBLE, fee DECIMAL(20,3), jingle STRING, first_aired DATE, aired_at TIMESTAMP, live BOOLEAN, tags ARRAY<STRING>, votes MAP<STRING,INT>, crew STRUCT<host:STRING,guests:INT>) PARTITIONED BY (station STRING) STORED AS AVRO",
+    ("CREATE TABLE airings_avro (slot INT, listeners BIGINT, loudness DOUBLE, fee DECIMAL(20,3), jingle STRING, first_aired DATE, aired_at TIMESTAMP, live BOOLEAN, tags ARRAY<STRING>, votes MAP<STRING,INT>, crew STRUCT<host:STRING,guests:INT>) PARTITIONED BY (station STRING) STORED AS AVRO",
      "INSERT OVERWRITE airings_avro PARTITION(station) SELECT slot, listeners, loudness, fee, jingle, first_aired, date_trunc('MILLISECOND', aired_at), live, tags, votes, crew, station FROM rows"),
     ("CREATE TABLE airings_opencsv (slot STRING, jingle STRING) ROW FORMAT SERDE 'org.apache.hadoop.hive.serde2.OpenCSVSerde' STORED AS TEXTFILE",
      "INSERT OVERWRITE airings_opencsv SELECT CAST(slot AS STRING), jingle FROM rows"),

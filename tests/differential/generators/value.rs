@@ -146,7 +146,7 @@ impl Value {
         }
     }
 
-    /// The form of `python/write_files.py`: what JSON has no form for is text.
+    /// The form of `python/writers/write_files.py`: what JSON has no form for is text.
     pub(crate) fn json(&self) -> Json {
         match self {
             Self::Null => Json::Null,

@@ -14,7 +14,7 @@ use crate::place::Place;
 
 static SESSION: LazyLock<Mutex<Session>> = LazyLock::new(|| Mutex::new(Session::start()));
 
-/// `tests/python/iceberg_spark.py`, which ends when its standard input does: when this process ends.
+/// `tests/python/spark/iceberg_spark.py`, which ends when its standard input does: when this process ends.
 struct Session {
     /// Held so that it is not forgotten who asked for it.
     _process: Child,
@@ -24,7 +24,7 @@ struct Session {
 
 impl Session {
     fn start() -> Self {
-        let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("python/iceberg_spark.py");
+        let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("python/spark/iceberg_spark.py");
         let mut process = Command::new(spark())
             .arg(program)
             .stdin(Stdio::piped())

@@ -1,6 +1,6 @@
 //! A real metastore with tables that Spark wrote, shared by all tests of the suite, and nodes whose source it is.
 //!
-//! In: nothing. Out: a node of one test's own world. Holds: [`Metastore`]. `tests/python/metastore.py` starts and ends it.
+//! In: nothing. Out: a node of one test's own world. Holds: [`Metastore`]. `tests/python/spark/metastore.py` starts and ends it.
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
@@ -44,7 +44,7 @@ impl Metastore {
     }
 
     fn start() -> Self {
-        let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("python/metastore.py");
+        let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("python/spark/metastore.py");
         let mut process = Command::new(spark())
             .arg(program)
             .stdin(Stdio::piped())

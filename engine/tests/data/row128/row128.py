@@ -4,7 +4,13 @@ usage: python row128.py FILE.parquet [COLUMN ...]   rows and sum of a file, over
        python row128.py --golden                    writes golden.json, which the engine's tests compare with
 (needs pyarrow and xxhash)
 """
-import datetime, decimal, json, os, struct, sys
+import datetime
+import decimal
+import json
+import os
+import struct
+import sys
+
 import pyarrow as pa
 import pyarrow.parquet as pq
 import xxhash
@@ -63,26 +69,34 @@ def table_sum(table, names):
     return {"rows": len(hashes), "sum": f"{sum(hashes) % 2**128:032x}"}
 
 
-I, L, D, S, B, T = pa.int32(), pa.int64(), pa.float64(), pa.string(), pa.binary(), pa.timestamp("us")
-MAP, PAIR = pa.map_(S, I), pa.struct([("k", S), ("v", I)])
-LI, LLI, ONE = pa.list_(I), pa.list_(pa.list_(I)), pa.struct([("a", I)])
-dec = lambda precision, scale, text: (pa.decimal128(precision, scale), decimal.Decimal(text))
-micros = lambda n: EPOCH + datetime.timedelta(microseconds=n)
+INT, L, D, S, B, T = pa.int32(), pa.int64(), pa.float64(), pa.string(), pa.binary(), pa.timestamp("us")
+MAP, PAIR = pa.map_(S, INT), pa.struct([("k", S), ("v", INT)])
+LI, LLI, ONE = pa.list_(INT), pa.list_(pa.list_(INT)), pa.struct([("a", INT)])
+
+
+def dec(precision, scale, text):
+    return (pa.decimal128(precision, scale), decimal.Decimal(text))
+
+
+def micros(n):
+    return EPOCH + datetime.timedelta(microseconds=n)
+
+
 GOLDEN = {
     "no columns": [],
-    "null": [(I, None)], "two nulls": [(I, None), (S, None)],
+    "null": [(INT, None)], "two nulls": [(INT, None), (S, None)],
     "empty text": [(S, "")], "text null": [(S, "null")], "text NULL": [(S, "NULL")], "empty binary": [(B, b"")],
     "texts ab, c": [(S, "ab"), (S, "c")], "texts a, bc": [(S, "a"), (S, "bc")], "text abc": [(S, "abc")],
     "texts empty, abc": [(S, ""), (S, "abc")], "texts abc, empty": [(S, "abc"), (S, "")], "binary abc": [(B, b"abc")],
     "text with é": [(S, "é")], "text with e and accent": [(S, "e\u0301")], "text with a zero byte": [(S, "\0")], "text of a space": [(S, " ")],
-    "int 1": [(I, 1)], "text 1": [(S, "1")], "true": [(pa.bool_(), True)], "double 1": [(D, 1.0)],
+    "int 1": [(INT, 1)], "text 1": [(S, "1")], "true": [(pa.bool_(), True)], "double 1": [(D, 1.0)],
     "decimal 1": [dec(10, 0, "1")], "decimal 1.0": [dec(10, 1, "1.0")], "decimal 1.00": [dec(10, 2, "1.00")], "decimal 10": [dec(10, 0, "10")],
     "decimal -1": [dec(10, 0, "-1")], "decimal of 38 nines": [dec(38, 0, "9" * 38)], "decimal of 38 nines, negative": [dec(38, 10, "-" + "9" * 28 + "." + "9" * 10)],
-    "int 0": [(I, 0)], "double 0": [(D, 0.0)], "double -0": [(D, -0.0)], "double nan": [(D, float("nan"))], "double inf": [(D, float("inf"))],
+    "int 0": [(INT, 0)], "double 0": [(D, 0.0)], "double -0": [(D, -0.0)], "double nan": [(D, float("nan"))], "double inf": [(D, float("inf"))],
     "false": [(pa.bool_(), False)], "date 0": [(pa.date32(), datetime.date(1970, 1, 1))], "timestamp 0": [(T, micros(0))],
     "decimal 0": [dec(10, 0, "0")], "date -1": [(pa.date32(), datetime.date(1969, 12, 31))], "timestamp -1": [(T, micros(-1))],
     "date of 1500": [(pa.date32(), datetime.date(1500, 3, 1))], "timestamp of 1500": [(T, datetime.datetime(1500, 3, 1, 1, 2, 3, 4))],
-    "int -1": [(I, -1)], "int 255": [(I, 255)], "bigint max": [(L, 2**63 - 1)], "bigint min": [(L, -2**63)],
+    "int -1": [(INT, -1)], "int 255": [(INT, 255)], "bigint max": [(L, 2**63 - 1)], "bigint min": [(L, -2**63)],
     "empty list": [(LI, [])], "list of null": [(LI, [None])], "list of empty text": [(pa.list_(S), [""])], "list of two nulls": [(LI, [None, None])],
     "[[1],[2]]": [(LLI, [[1], [2]])], "[[1,2]]": [(LLI, [[1, 2]])], "[[1,2],[]]": [(LLI, [[1, 2], []])], "[[1,2],null]": [(LLI, [[1, 2], None])],
     "[1,2]": [(LI, [1, 2])], "[2,1]": [(LI, [2, 1])], "[1]": [(LI, [1])],
@@ -91,7 +105,7 @@ GOLDEN = {
     "{aa:1,b:2}": [(MAP, [("aa", 1), ("b", 2)])], "{b:2} thrice as long": [(MAP, [("b" * 200, 2), ("a" * 129, 1)])],
     "struct(null)": [(ONE, {"a": None})], "struct(1)": [(ONE, {"a": 1})], "struct(null, null)": [(PAIR, {"k": None, "v": None})],
     "struct(struct(null))": [(pa.struct([("s", ONE)]), {"s": {"a": None}})],
-    "ints 1, 2": [(I, 1), (I, 2)], "ints 2, 1": [(I, 2), (I, 1)], "null, 1": [(I, None), (I, 1)], "1, null": [(I, 1), (I, None)], "ints 1, 1": [(I, 1), (I, 1)],
+    "ints 1, 2": [(INT, 1), (INT, 2)], "ints 2, 1": [(INT, 2), (INT, 1)], "null, 1": [(INT, None), (INT, 1)], "1, null": [(INT, 1), (INT, None)], "ints 1, 1": [(INT, 1), (INT, 1)],
     "text of 127": [(S, "x" * 127)], "text of 128": [(S, "x" * 128)], "text of 16384": [(S, "x" * 16384)], "binary of 300": [(B, b"x" * 300)],
 }
 

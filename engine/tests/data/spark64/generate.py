@@ -7,7 +7,13 @@ expected.parquet  for each row of it: Spark's xxhash64 of each single column, an
 sums.json         rows and sums as `query.sql` prints them, for all columns and for each column alone
 query.sql         read, not written: the text that the engine renders for an outsider. Spark runs it here.
 """
-import glob, json, os, shutil, sys, tempfile
+import glob
+import json
+import os
+import shutil
+import sys
+import tempfile
+
 from pyspark.sql import SparkSession
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -97,7 +103,11 @@ singles = ", ".join(f"xxhash64({hashable(name)}) AS {quoted(name)}" for name in 
 everything = ", ".join(hashable(name) for name in ["rid"] + names)
 single_file(spark.sql(f"SELECT rid, {singles}, xxhash64({everything}) AS `all columns` FROM music.every_type ORDER BY rid"), "expected.parquet")
 
-total = lambda text: dict(zip(("rows", "sum"), map(str, spark.sql(text).first())))
+
+def total(text):
+    return dict(zip(("rows", "sum"), map(str, spark.sql(text).first())))
+
+
 sums = {"columns": {name: total(f"SELECT count(*), sum(cast(xxhash64({hashable(name)}) AS decimal(38,0))) FROM music.every_type") for name in names},
         "all": total(f"SELECT count(*), sum(cast(xxhash64({everything}) AS decimal(38,0))) FROM music.every_type")}
 if os.path.exists(HERE + "/query.sql"):

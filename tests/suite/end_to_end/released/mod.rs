@@ -160,7 +160,7 @@ fn programs_find_all_that_a_release_offered_them() {
     assert!(lost.is_empty(), "policies:\n{}", lost.join("\n"));
 
     let program = Program::CommandLine.path();
-    let (code, printed) = world.readers.run("cli_tree.py", &[program.to_str().expect("it is a text")], "");
+    let (code, printed) = world.readers.run("checks/cli_tree.py", &[program.to_str().expect("it is a text")], "");
     assert_eq!(code, 0, "{printed}");
     let today: BTreeSet<&str> = printed.lines().collect();
     let released = text(&file("cli.txt"));

@@ -385,7 +385,7 @@ def main() -> None:
                     answer = [[value for value in row] for row in spark.sql(line[1:].strip()).collect()]
                 else:
                     spark.sql(line.strip())
-            except Exception as failed:  # noqa: BLE001: whatever it is, the test wants to see it.
+            except Exception as failed:  # Whatever it is, the test wants to see it.
                 answer = str(failed)
             print(json.dumps(answer), file=answers, flush=True)
     finally:

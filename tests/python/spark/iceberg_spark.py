@@ -55,7 +55,7 @@ def main() -> None:
                     for name, value in asked.items():
                         spark.conf.set(name, value)
                 answer: object = [list(row) for row in spark.sql(asked).collect()] if isinstance(asked, str) else []
-            except Exception as failed:  # noqa: BLE001: whatever it is, the test wants to see it.
+            except Exception as failed:  # Whatever it is, the test wants to see it.
                 answer = str(failed)[:MAX_ERROR]
             print(json.dumps(answer, default=str), file=answers, flush=True)
     finally:

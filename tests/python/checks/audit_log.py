@@ -13,7 +13,7 @@ import sys
 import unittest
 from pathlib import Path
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[3]
 PROGRAM = re.search(r"```python\n(.*?)```", (ROOT / "docs/audit.md").read_text(encoding="utf-8"), re.S).group(1)
 VECTORS = (ROOT / "protocol/src/audit/vectors.jsonl").read_text(encoding="utf-8").rstrip("\n").split("\n")
 
