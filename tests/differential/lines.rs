@@ -67,8 +67,23 @@ pub(crate) fn compare(findings: &mut Findings, site: &mut Site, text: &Text) {
             }
         }
     }
+    // A query costs Hive as much as hundreds of lines, so each version is asked once about all of them.
+    let mut versions: Option<Vec<Shown>> = None;
     for line in failing.iter().take(MOST_REFUSALS) {
-        if disagreement(site, table, std::slice::from_ref(&lines[*line])).is_some() {
+        let alone = std::slice::from_ref(&lines[*line]);
+        let is_explained = match read(site, table, alone) {
+            Read::Refused(_) => true,
+            Read::Panicked => false,
+            Read::Rows { rows, .. } => {
+                let versions = versions.get_or_insert_with(|| {
+                    lay(site, lines);
+                    site.shown(table, true)
+                });
+                let mut whole = versions.iter().filter(|shown| shown.rows.len() == lines.len());
+                whole.any(|shown| shown.rows[*line].as_ref().is_ok_and(|row| rows == std::slice::from_ref(row)))
+            }
+        };
+        if !is_explained && disagreement(site, table, alone).is_some() {
             let why = general(shown.rows[*line].as_ref().expect_err("only lines that Hive fails at are left"));
             findings
                 .differs(format!("{} Hive fails: {why}", table.serde_name()), || example(site, table, &lines[*line]));

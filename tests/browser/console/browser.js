@@ -83,7 +83,7 @@ export class Person {
 
   /** The serious faults that axe finds on the page, as lines of text. */
   async barriers(rules) {
-    await this.page.evaluate(axe);
+    if (await this.page.evaluate(() => !globalThis.axe)) await this.page.evaluate(axe);
     const options = { resultTypes: ['violations'], ...(rules && { runOnly: { type: 'rule', values: rules } }) };
     const { violations } = await this.page.evaluate((options) => globalThis.axe.run(document, options), options);
     return violations

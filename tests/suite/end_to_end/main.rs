@@ -17,4 +17,5 @@ mod output;
 mod released;
 mod rules;
 mod source_changes;
+mod spreadsheets;
 mod undo;

@@ -13,6 +13,9 @@ use crate::source::location::places::Places;
 /// First bytes that are read of a file to know its format: enough to tell it from text that begins with the same letters.
 const MAGIC_BYTES: usize = 4 << 10;
 
+/// What spreadsheets save as "Unicode text".
+pub(crate) const UTF_16: &str = "UTF-16";
+
 /// What a file's first bytes say.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Magic {
@@ -101,6 +104,10 @@ fn is_text(first: &[u8]) -> bool {
 ///
 /// Hadoop goes by the names' endings. First bytes come before, because a file that was renamed is still packed.
 pub(crate) fn packing(path: &str, first: &[u8]) -> Result<Option<Packing>, &'static str> {
+    // Its lines would be cut in the middle of characters, and what is left is often valid UTF-8.
+    if matches!(first, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) && first.contains(&0) {
+        return Err(UTF_16);
+    }
     let by_name: [(&str, Packing); 3] =
         [(".snappy", Packing::Snappy), (".deflate", Packing::Deflate), (".lz4", Packing::Lz4)];
     let by_name = || by_name.iter().find(|(ending, _)| path.ends_with(ending)).map(|(_, packing)| *packing);
