@@ -149,6 +149,15 @@ impl Expression {
         self.kind
     }
 
+    /// Whether its text calls a function by this very name; other names of the same function do not count.
+    #[must_use]
+    pub fn calls(&self, name: &str) -> bool {
+        let (mut tokens, _) = text::tokens(&self.source).expect("it was parsed");
+        tokens.retain(|token| !matches!(token.token, Token::Whitespace(_)));
+        let is_name = |token: &Token| matches!(token, Token::Word(word) if word.value.eq_ignore_ascii_case(name));
+        tokens.windows(2).any(|pair| is_name(&pair[0].token) && pair[1].token == Token::LParen)
+    }
+
     /// False when the value is certainly no truth value (a number, a text, a time).
     #[must_use]
     pub fn may_be_boolean(&self) -> bool {

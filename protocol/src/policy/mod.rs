@@ -6,6 +6,7 @@
 //!
 //! The walk: `tree` (YAML with places) → `decode` (types, all errors) → `contradictions` (what cannot be meant together).
 
+mod additions;
 mod clean;
 mod column_glob;
 mod contradictions;

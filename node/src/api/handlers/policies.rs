@@ -12,10 +12,12 @@ use skein_protocol::defects::{self, Defect};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::PolicyName;
 use skein_protocol::ledger::entry::RequestKey;
+use skein_protocol::ledger::fold::Fold;
 use skein_protocol::ledger::policies::PolicyRecord;
 use skein_protocol::ledger::{Answer, Entry};
 use skein_protocol::policy::{self, MAX_DOCUMENT_BYTES, Policy};
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::wire::WireError;
 
 use crate::api::Api;
 use crate::api::error::ApiError;
@@ -26,6 +28,7 @@ use crate::api::request::visibility::sees_policy;
 use crate::api::rows::{generations, policy_row};
 use crate::api::selecting::{applied, targets};
 use crate::core::Core;
+use crate::ledger::LedgerError;
 
 pub(crate) async fn lint(body: Body) -> Result<Json<LintAnswer>, ApiError> {
     Ok(Json(match policy::parse(&text(body, MAX_DOCUMENT_BYTES).await?) {
@@ -66,6 +69,10 @@ pub(crate) async fn apply_for(
     let core = &api.core;
     let name = policy.metadata.name.clone();
     may_apply(core, caller, policy)?;
+    let format = core.ledger.read(Fold::format);
+    if let Some(what) = policy.newer_than(format) {
+        return Err(LedgerError::NotStorable { source: WireError::NotInFormat { format: format.0, what } }.into());
+    }
     let policy = applied(core, policy, targets(core, policy).await?)?;
     let entry = Entry::PolicyApplied { policy, owner: core.node, key, reason };
     if defects::is(Defect::AckBeforeLedger) {
