@@ -238,7 +238,9 @@ fn check_packing(places: &Places, found: &Found, findings: &mut Findings) {
         Err(error) => return findings.add(unreadable(&found.path, &error)),
     };
     let (why, next) = match other {
-        magic::UTF_16 => ("Hive splits lines by single bytes, so it cannot read this encoding", "Save the file as UTF-8"),
+        magic::UTF_16 => {
+            ("Hive splits lines by single bytes, so it cannot read this encoding", "Save the file as UTF-8")
+        }
         _ => (
             "the table is described as text; text may be plain or compressed with gzip, bzip2, zstd, deflate, snappy or lz4",
             "Rewrite the table in Hive without this compression, or correct its description",

@@ -139,6 +139,15 @@ pub(crate) fn is_julian_leap_day(year: i32, month: i32, day: i32) -> bool {
     (month, day) == (2, 29) && year % 100 == 0 && year % 400 != 0 && year < 1582
 }
 
+/// The day that the hybrid calendar shows `later` days after a date, as its proleptic Gregorian number.
+pub(crate) fn hybrid_days_after(year: i64, month: i64, day: i64, later: i64) -> Option<i32> {
+    let gregorian = days_of(year, month, day) + later;
+    let is_julian = year < 1582 || (year == 1582 && gregorian < REFORM_DAY.into());
+    let century = (year - i64::from(month <= 2)).div_euclid(100);
+    let more_leap_days = if is_julian { century - century.div_euclid(4) - 2 } else { 0 };
+    i32::try_from(gregorian + more_leap_days).ok().map(day_from_julian)
+}
+
 /// The proleptic Gregorian number of the day that the hybrid calendar gives the number `day`.
 pub(crate) fn day_from_julian(day: i32) -> i32 {
     if day >= REFORM_DAY {

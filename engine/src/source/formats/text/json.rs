@@ -16,8 +16,9 @@ use skein_protocol::inspection::TextFormat;
 use skein_protocol::types::DataType;
 
 use super::columns::{NotUtf8, TextColumn, Values};
-use super::json_numbers::{floating, java_text, whole};
-use super::json_tree::{Json, Members};
+use super::java_double::java_text;
+use super::json_numbers::{floating, whole};
+use super::json_tree::{Json, Members, distinct};
 use super::keys::Key;
 
 /// What is wrong with a value.
@@ -88,10 +89,15 @@ impl JsonRules {
         self.push(column, values.next(), data_type, tally)?;
         if self.version != HiveVersion::V4 {
             for earlier in values {
-                self.push(&mut TextColumn::new(data_type), Some(earlier), data_type, &mut ColumnReading::default())?;
+                self.check(earlier, data_type)?;
             }
         }
         Ok(())
+    }
+
+    /// Reads a value that a later one replaces: Hive fails at it all the same if it does not fit.
+    fn check(&self, value: &Json<'_>, data_type: &DataType) -> Result<(), Misfit> {
+        self.push(&mut TextColumn::new(data_type), Some(value), data_type, &mut ColumnReading::default())
     }
 
     /// Adds `value` to `column`, which is a `data_type`.
@@ -114,8 +120,10 @@ impl JsonRules {
             }
             (Values::Map(parts, children), DataType::Map(key_type, value_type)) => {
                 let members = nested(value, Json::members, data_type)?;
-                let entries =
-                    members.map_or_else(|| Ok(Vec::new()), |members| self.entries(&children[0], key_type, members))?;
+                let entries = members.map_or_else(
+                    || Ok(Vec::new()),
+                    |members| self.entries(&children[0], key_type, value_type, members),
+                )?;
                 for (key, value) in &entries {
                     self.scalar(&mut children[0], key, key_type, self.of_keys(), tally)?;
                     self.push(&mut children[1], Some(value), value_type, tally)?;
@@ -144,16 +152,29 @@ impl JsonRules {
         &self,
         keys: &TextColumn,
         key_type: &DataType,
+        value_type: &DataType,
         members: &'b Members<'a>,
     ) -> Result<Vec<(Json<'b>, &'b Json<'a>)>, Misfit> {
         let mut seen: HashMap<Key<'static>, usize> = HashMap::new();
         let mut entries: Vec<(Json<'b>, &Json<'a>)> = Vec::new();
-        for (key, value) in members {
-            let key = Json::Text(Cow::Borrowed(key.as_ref()));
-            let (text, _) = self.text(&key, key_type, self.of_keys())?;
+        // Hive 4 makes a tree first, in which keys of the same text are one already.
+        let members = match self.version {
+            HiveVersion::V4 => distinct(members),
+            _ => members.iter().map(|(key, value)| (key.as_ref(), value)).collect(),
+        };
+        let wants_plain_integers = matches!(self.version, HiveVersion::V2 | HiveVersion::V3)
+            && matches!(key_type, DataType::TinyInt | DataType::SmallInt | DataType::Int | DataType::BigInt);
+        for (written, value) in members {
+            let key = Json::Text(Cow::Borrowed(written));
+            let (text, kept) = self.text(&key, key_type, self.of_keys())?;
+            if wants_plain_integers && !(kept && written.parse::<i64>().is_ok()) {
+                return Err(misfit(&key, key_type));
+            }
             let known = text.and_then(|text| Some(keys.key(text.as_bytes(), &self.plain)?.into_owned()));
             match seen.entry(known.ok_or_else(|| misfit(&key, key_type))?) {
-                Entry::Occupied(place) => entries[*place.get()].1 = value,
+                Entry::Occupied(place) => {
+                    self.check(std::mem::replace(&mut entries[*place.get()].1, value), value_type)?
+                }
                 Entry::Vacant(place) => {
                     place.insert(entries.len());
                     entries.push((key, value));
@@ -232,7 +253,7 @@ impl JsonRules {
                 let (flag, kept) = boolean(value, version).ok_or_else(no)?;
                 Ok((Some(if flag { "true" } else { "false" }.into()), kept))
             }
-            (DataType::Decimal { .. }, Json::Text(text)) => whole_text(Cow::Borrowed(text.trim_matches(' '))),
+            (DataType::Decimal { .. }, Json::Text(text)) => whole_text(decimal_text(text, self.version)),
             (_, Json::Text(text)) => whole_text(Cow::Borrowed(text.as_ref())),
             (_, Json::Bool(flag)) => whole_text(if *flag { "true" } else { "false" }.into()),
             (_, Json::Number(digits)) => whole_text(if is_four { java_number(digits) } else { Cow::Borrowed(digits) }),
@@ -242,6 +263,24 @@ impl JsonRules {
             }
             (_, Json::Array(_) | Json::Object(_)) => Err(no()),
         }
+    }
+}
+
+/// A quoted decimal as the reader of decimals takes it. Hive 2 and 3 allow blanks around it here, though not in delimited text.
+fn decimal_text(text: &str, version: HiveVersion) -> Cow<'_, str> {
+    let trimmed = text.trim_matches(' ');
+    if !text.ends_with(' ') {
+        trimmed.into()
+    } else if trimmed.trim_end_matches(['+', '-']).ends_with(['e', 'E']) {
+        // A blank stands for the digits of an exponent.
+        format!("{trimmed}0").into()
+    } else if matches!(version, HiveVersion::V2 | HiveVersion::V3)
+        && trimmed.trim_start_matches(['+', '-']).starts_with('.')
+    {
+        // Nothing may follow a fraction without a whole number: this stays unreadable.
+        text.into()
+    } else {
+        trimmed.into()
     }
 }
 

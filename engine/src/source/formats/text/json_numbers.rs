@@ -111,8 +111,8 @@ impl Parsed {
     /// A number within a text, as Hive 4 looks for it.
     fn of_text(text: &str, wide: bool) -> Option<Self> {
         let text = text.trim_matches(|c| c <= ' ');
+        let digits = text.strip_prefix(['+', '-']).unwrap_or(text);
         let text = text.strip_prefix('+').unwrap_or(text);
-        let digits = text.strip_prefix('-').unwrap_or(text);
         if !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()) {
             let exact: i128 = text.parse().ok()?;
             let fits = if wide { i64::try_from(exact).is_ok() } else { i32::try_from(exact).is_ok() };
@@ -169,23 +169,6 @@ fn lowest_bits(digits: &str) -> i64 {
     if negative { value.wrapping_neg() } else { value }
 }
 
-/// A number as Java prints a `double`.
-pub(super) fn java_text(value: f64) -> String {
-    if value.is_nan() {
-        return "NaN".to_owned();
-    }
-    if value.is_infinite() {
-        return if value > 0.0 { "Infinity" } else { "-Infinity" }.to_owned();
-    }
-    if value == 0.0 || (1e-3..1e7).contains(&value.abs()) {
-        return format!("{value:?}");
-    }
-    let text = format!("{value:E}");
-    let (mantissa, exponent) = text.split_once('E').expect("it has an exponent");
-    let point = if mantissa.contains('.') { "" } else { ".0" };
-    format!("{mantissa}{point}E{exponent}")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -210,27 +193,13 @@ mod tests {
             (text(" +7 "), DataType::Int, [None, kept(7), kept(7)]),
             (text("x"), DataType::Int, [None, None, near(0)]),
             (text("2147483648"), DataType::Int, [None, None, near(0)]),
+            (text("+-2854775808"), DataType::Int, [None, None, near(i32::MIN.into())]),
             (Json::Bool(true), DataType::Int, [None, None, near(1)]),
         ];
         for (value, data_type, expected) in table {
             for (version, expected) in [V2, Any, V4].into_iter().zip(expected) {
                 assert_eq!(whole(value, data_type, version), *expected, "{value:?} {data_type} {version}");
             }
-        }
-    }
-
-    #[test]
-    fn numbers_are_printed_as_java_prints_them() {
-        let table = [
-            (100.0, "100.0"),
-            (0.0001, "1.0E-4"),
-            (12_345_678.9, "1.23456789E7"),
-            (1e21, "1.0E21"),
-            (-0.0, "-0.0"),
-            (f64::NEG_INFINITY, "-Infinity"),
-        ];
-        for (value, text) in table {
-            assert_eq!(java_text(value), text);
         }
     }
 }

@@ -62,20 +62,25 @@ impl<'a> Json<'a> {
                 format!("[{}]", items.join(","))
             }
             Self::Object(members) => {
-                // Of equal keys the last value counts, in the place of the first.
-                let (mut places, mut kept): (HashMap<&str, usize>, Vec<(&str, &Self)>) = Default::default();
-                for (key, value) in members {
-                    let place = *places.entry(key).or_insert(kept.len());
-                    match kept.get_mut(place) {
-                        Some(known) => known.1 = value,
-                        None => kept.push((key, value)),
-                    }
-                }
+                let kept = distinct(members);
                 let members = kept.iter().map(|(key, value)| format!("{}:{}", quoted(key), value.compact(number)));
                 format!("{{{}}}", members.collect::<Vec<_>>().join(","))
             }
         }
     }
+}
+
+/// Members with each key once: the last value counts, in the place of the first.
+pub(super) fn distinct<'a, 'b>(members: &'b Members<'a>) -> Vec<(&'b str, &'b Json<'a>)> {
+    let (mut places, mut kept): (HashMap<&str, usize>, Vec<(&str, &Json<'a>)>) = Default::default();
+    for (key, value) in members {
+        let place = *places.entry(key).or_insert(kept.len());
+        match kept.get_mut(place) {
+            Some(known) => known.1 = value,
+            None => kept.push((key, value)),
+        }
+    }
+    kept
 }
 
 fn quoted(text: &str) -> String {

@@ -202,7 +202,7 @@ fn strings_of_json_have_the_text_of_other_values() {
     assert!(tallies.iter().all(|tally| tally.nulled + tally.shortened == 0 && tally.fitting > 0));
     // Hive 4 prints them as it reads them, and the older ones know no lists as text.
     assert_eq!(json(line, &types, HiveVersion::V4).unwrap().0[1], ["[true, 2.5, x, null]"]);
-    assert!(json(line, &types, HiveVersion::V2).unwrap_err().contains("an array is no string"));
+    assert!(json(line, &types, HiveVersion::V2).unwrap_err().contains("an array is not a valid string"));
 }
 
 #[test]
@@ -263,4 +263,22 @@ fn packed_text_is_unpacked_by_its_first_bytes() {
         Record::Delimited(csv()),
     );
     assert_eq!(reader.next_batch(10).unwrap().unwrap().num_rows(), 2);
+}
+
+#[test]
+fn odd_keys_and_quoted_decimals_of_json_are_read_as_each_version_reads_them() {
+    for (value, data_type, in_hive_2, in_hive_4) in [
+        (r#"{"a": [1], "b": 7}"#, "map<boolean,int>", None, None),
+        (r#"{"a": 1, "b": 2, "a": 3}"#, "map<boolean,int>", Some("{false: 3}"), Some("{false: 2}")),
+        (r#"{"0.8": 1}"#, "map<int,int>", None, Some("{0: 1}")),
+        (r#"".3 ""#, "decimal(2,1)", Some("null"), Some("0.3")),
+        (r#""1e ""#, "decimal(2,1)", Some("1.0"), Some("1.0")),
+    ] {
+        for (version, expected) in [(HiveVersion::V2, in_hive_2), (HiveVersion::V4, in_hive_4)] {
+            let read = json(&format!("{{\"c0\": {value}}}"), &[data_type], version)
+                .ok()
+                .map(|(rows, _)| rows.concat().concat());
+            assert_eq!(read.as_deref(), expected, "{value} {version}");
+        }
+    }
 }

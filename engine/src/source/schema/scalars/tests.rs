@@ -242,3 +242,16 @@ fn hive_4_takes_a_blank_for_the_digits_of_an_exponent() {
     assert_eq!(read("8e "), [None, None, Some(8), Some(8)]);
     assert_eq!(read("8e"), [None; 4]);
 }
+
+#[test]
+fn hours_beyond_a_day_run_over_in_the_hybrid_calendar_of_hive_2() {
+    let read = |text: &str| timestamp(text.as_bytes(), HiveVersion::V2).unwrap().value;
+    for (text, shown) in [
+        ("1582-10-04 25:00:00", "1582-10-15 01:00:00"),
+        ("1582-10-14 25:00:00", "1582-10-15 01:00:00"),
+        ("1500-02-29 25:00:00", "1500-03-01 01:00:00"),
+        ("0001-01-01 -1:00:00", "0001-12-31 23:00:00"),
+    ] {
+        assert_eq!(read(text), read(shown), "{text}");
+    }
+}

@@ -4,15 +4,16 @@
 //! Where nobody said which version it was, a value counts if 4 shows one, or if 2 and 3 show the same.
 
 use skein_protocol::connection::HiveVersion;
-use skein_protocol::time::civil::days_of;
+use skein_protocol::time::civil::{date_parts, days_of};
 
 use super::{DAY_MICROS, Read, all_digits, trimmed};
-use crate::source::schema::calendar::{days_from_civil, is_julian_leap_day};
+use crate::source::schema::calendar::{days_from_civil, hybrid_days_after, is_julian_leap_day};
 
 /// Shorter texts are not looked at.
 const SHORTEST: usize = 8;
 /// Microseconds of a second.
 const SECOND: i64 = 1_000_000;
+const DAY_SECONDS: i64 = DAY_MICROS / SECOND;
 
 /// A date, days since 1970 in the proleptic Gregorian calendar.
 pub(crate) fn date(text: &[u8], version: HiveVersion) -> Option<Read<i32>> {
@@ -225,20 +226,24 @@ mod old {
 
     /// `2024-1-1`, without anything around it.
     pub(super) fn date(text: &[u8]) -> Option<Read<i64>> {
+        date_fields(text).map(|(year, month, day)| label(year, month, day))
+    }
+
+    fn date_fields(text: &[u8]) -> Option<(i32, i32, i32)> {
         let mut parts = text.splitn(3, |byte| *byte == b'-');
         let (year, month, day) = (parts.next()?, parts.next()?, parts.next()?);
         if year.len() != 4 || !(1..=2).contains(&month.len()) || !(1..=2).contains(&day.len()) {
             return None;
         }
         let (year, month, day) = (number(year)?, number(month)?, number(day)?);
-        ((1..=12).contains(&month) && (1..=31).contains(&day)).then(|| label(year, month, day))
+        ((1..=12).contains(&month) && (1..=31).contains(&day)).then_some((year, month, day))
     }
 
     /// `2024-1-1 1:2:3.4`; hours, minutes and seconds may be any numbers.
     pub(super) fn timestamp(text: &[u8]) -> Option<Read<i64>> {
         let text = trimmed(text);
         let space = memchr::memchr(b' ', text)?;
-        let date = date(&text[..space])?;
+        let (year, month, day) = date_fields(&text[..space])?;
         let mut parts = text[space + 1..].splitn(3, |byte| *byte == b':');
         let (hour, minute, second) = (number(parts.next()?)?, number(parts.next()?)?, parts.next()?);
         let (second, fraction) = match memchr::memchr(b'.', second) {
@@ -250,8 +255,15 @@ mod old {
         }
         let nanos = Text(fraction).nanos(1)?;
         let [hour, minute, second] = [hour, minute, number(second)?].map(i64::from);
-        let exists = is_time(hour, minute, second);
-        micros(Read { shortened: date.shortened || !exists, ..date }, (hour * 60 + minute) * 60 + second, nanos)
+        let seconds = (hour * 60 + minute) * 60 + second;
+        if is_time(hour, minute, second) {
+            return micros(label(year, month, day), seconds, nanos);
+        }
+        let days = hybrid_days_after(year.into(), month.into(), day.into(), seconds.div_euclid(DAY_SECONDS))?;
+        let (year, month, day) = date_parts(days.into());
+        // Years before the first are printed without their era.
+        let value = days_of(year.max(1 - year), month, day);
+        micros(Read { value, shortened: true }, seconds.rem_euclid(DAY_SECONDS), nanos)
     }
 
     /// As `Integer.parseInt` reads it.
