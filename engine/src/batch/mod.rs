@@ -4,9 +4,9 @@
 //! through its stage. Not here: how sources are decoded (`source`), what a row becomes (`transform`), checksums (`checksum`),
 //! tables (`iceberg`). All of it blocks; it runs on threads made for that (`Engine`).
 //!
-//! The walk of a writing batch: `write` reads through `rows` (sums of the source, filter, duplicates, transform), gives
-//! what is kept to `sink` (partitions, files), then `read_back` decodes every file again. Plans whose duplicates
-//! may lie anywhere have two stages before: `identify` and `resolve`.
+//! Read it from the top: [`run_batch`] chooses the stage. `write` takes record batches from `input`, passes them through `write::rows`
+//! (checksums, filter, duplicates, transform) into `write::sink` (partitions, files), and `write::read_back` decodes every file again.
+//! Plans whose duplicates may lie anywhere have two stages before that, in `dedup`.
 
 mod cancel;
 mod dedup;

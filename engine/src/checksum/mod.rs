@@ -2,7 +2,7 @@
 //!
 //! In: Arrow record batches. Out: a hash a row, and sums of them (`protocol::evidence`).
 //! Holds: what bytes each type contributes to each sum, and the query that repeats `spark64` in Spark.
-//! Not here: which columns are compared and what a difference means (`protocol::evidence::judge`).
+//! Not here: which columns are compared and what a difference means (`protocol::judge`).
 //!
 //! Both hash *logical* values: how Arrow holds a value (offsets, views, dictionaries, units of time) never
 //! shows, and for `row128` neither does the width of integers and floats. `docs/checksum.md` tells outsiders

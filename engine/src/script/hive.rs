@@ -115,6 +115,7 @@ fn source(location: &str, options: &Options<'_>) -> Result<PlanSource, String> {
             writer_time_zone: options.number("writer_time_zone")?,
         }),
         Some("orc") => SourceFormat::Orc(OrcFormat {
+            hive_version: options.number("hive_version")?,
             positional_levels: options.number("positional_levels")?.unwrap_or(0),
             case_sensitive: options.number("case_sensitive")?.unwrap_or(false),
             writer_time_zone: options.number("writer_time_zone")?,

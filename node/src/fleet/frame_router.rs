@@ -1,4 +1,4 @@
-//! The switchboard: takes every frame that peers send to where it is answered.
+//! Takes every frame that peers send to where it is answered.
 //!
 //! In: frames. Out: answers. Holds: nothing but the way to the node's core, once there is one; calls that come before are
 //! refused. Not here: what is answered.

@@ -1,4 +1,4 @@
-//! The keeper: a voter has every document that the state names, also those that were written before it voted or while it
+//! A voter has every document that the state names, also those that were written before it voted or while it
 //! could not be reached.
 //!
 //! In: the hashes that a state names. Out: blobs fetched from the other voters. Holds: what was seen to be here. Not here: who

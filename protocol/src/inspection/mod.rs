@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::connection::HiveVersion;
 use crate::hash::Hash256;
 use crate::ids::{ConnectionName, TableName};
 use crate::partitioning::PartitionField;
@@ -81,6 +82,9 @@ pub struct OrcFormat {
     /// The zone of the writer of files that do not name it; UTC without one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writer_time_zone: Option<Zone>,
+    /// By whose rules a column is converted whose type has changed since its file was written. Without one, values stay as stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hive_version: Option<HiveVersion>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde hands over a reference")]

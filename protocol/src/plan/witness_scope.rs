@@ -5,7 +5,7 @@
 //! What proves most is a comparison with the new table itself: rows that its staged files gave when they were read back. So the query
 //! says what the policy's rules say: the filter, and that equal rows count once. Where SQL cannot say it (one row of each key, with ties
 //! broken by a checksum), the query is over all rows, and this side's numbers are those of the rows as they were read; sums over whole
-//! rows carry them on to the new table (`evidence::judge`). A column that a rule casts is compared as it was before.
+//! rows carry them on to the new table (`judge`). A column that a rule casts is compared as it was before.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -68,6 +68,7 @@ fn source(sql: &mut String, plan: &Plan) {
         SourceFormat::Orc(format) => {
             let levels = format.positional_levels;
             options.extend((levels > 0).then(|| ("positional_levels", levels.to_string())));
+            options.extend(format.hive_version.map(|version| ("hive_version", version.to_string())));
             options.extend(format.case_sensitive.then(|| ("case_sensitive", "true".to_owned())));
             options.extend(zone(&format.writer_time_zone));
         }

@@ -259,7 +259,8 @@ impl Course {
                 Some(node) => node.read(|state| {
                     let open: Vec<String> = open(state).collect();
                     let sessions = count_active(state);
-                    format!("{} active, {} open: {}", sessions, open.len(), open.join("; "))
+                    let voters = if node.is_changing_voters() { "voters are changing, " } else { "" };
+                    format!("{voters}{} active, {} open: {}", sessions, open.len(), open.join("; "))
                 }),
             };
             parts.push(format!("machine {}: {text}", machine.number));

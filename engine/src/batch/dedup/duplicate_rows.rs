@@ -1,4 +1,4 @@
-//! Rows that an earlier stage found to lose: they are left out of the writing.
+//! Rows that an earlier stage found to be duplicates: they are left out of the writing.
 //!
 //! In: scratch files of the resolving stage. Out: for each input of a batch, its duplicate rows in order. Not here: why a row
 //! loses (`resolve`).

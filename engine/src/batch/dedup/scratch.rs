@@ -1,7 +1,7 @@
 //! Scratch files between the stages of a plan: Parquet, written once, read by any node.
 //!
 //! In: batches of one of two schemas. Out: staged files, and these batches again. Holds: both schemas. Not here: what the
-//! columns mean (`identity`, `duplicates`).
+//! columns mean (`identity`, `duplicate_rows`).
 
 use std::sync::Arc;
 

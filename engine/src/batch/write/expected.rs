@@ -61,7 +61,7 @@ impl Expecting {
         }
         let before = expected.lossless.sum.0;
         if self.all_source_is_lossless {
-            // The passage has hashed these rows already, over the same columns.
+            // The pass has hashed these rows already, over the same columns.
             add(&mut expected.lossless, kept.hashes, rows);
         } else {
             self.lossless.add(kept.source, &mut expected.lossless).map_err(|error| refused(work, error))?;

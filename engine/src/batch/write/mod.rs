@@ -1,7 +1,7 @@
 //! The writing stage: every kept row into data files, every file read back.
 //!
-//! In: source files, and rows that lose from a stage before. Out: staged data files and the batch's evidence. Holds: which
-//! sums are computed once because they are the same. Not here: the passage (`rows`), files (`sink`), reading (`read_back`).
+//! In: source files, and duplicate rows from a stage before. Out: staged data files and the batch's evidence. Holds: which
+//! sums are computed once because they are the same. Not here: the pass (`rows`), files (`sink`), reading (`read_back`).
 
 mod expected;
 mod extremes;

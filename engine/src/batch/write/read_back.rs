@@ -1,7 +1,7 @@
 //! Reads staged data files back: what readers will find, decoded by code that has not written it.
 //!
 //! In: staged files. Out: sums, nulls and extremes as found; where they differ from what must be, the first column that
-//! does. Not here: reading through a table's metadata (`iceberg::read`), the judgement (`protocol::evidence::judge`).
+//! does. Not here: reading through a table's metadata (`iceberg::read`), the judgement (`protocol::judge`).
 
 use arrow::array::RecordBatch;
 use parquet::arrow::arrow_reader::{ArrowReaderOptions, ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder};
@@ -118,7 +118,7 @@ pub(crate) fn first_difference(
     let mut hasher = RowHasher::new(&schema, &layout.target).map_err(|error| refused(work, error))?;
     let mut expected = vec![RowSum::default(); layout.target.len()];
     let mut found = expected.clone();
-    // The same passage again: it keeps the same rows.
+    // The same pass again: it keeps the same rows.
     RowPass::new(work, false)?
         .run(|kept| hasher.add_each(kept.target, &mut expected).map_err(|error| refused(work, error)))?;
     for file in files {

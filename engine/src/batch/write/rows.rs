@@ -1,9 +1,9 @@
-//! One passage of a batch's rows: read, summed, filtered, freed of duplicates, transformed.
+//! One pass of a batch's rows: read, summed, filtered, freed of duplicates, transformed.
 //!
 //! In: the batch's inputs. Out: the kept rows, before and after the transform, batch after batch; the sums over the source's
 //! columns. Holds: which rows are kept. Not here: what becomes of them (`write`), other columns' sums.
 //!
-//! A passage can be made twice (a difference is looked up in a second one) and keeps the same rows each time.
+//! A pass can be made twice (a difference is looked up in a second one) and keeps the same rows each time.
 
 use arrow::array::{BooleanArray, RecordBatch};
 use arrow::buffer::BooleanBuffer;
@@ -27,7 +27,7 @@ use crate::transform::Transform;
 pub(crate) struct Kept<'a> {
     /// The source's columns.
     pub(crate) source: &'a RecordBatch,
-    /// `row128` of each, if the passage sums.
+    /// `row128` of each, if the pass sums.
     pub(crate) hashes: &'a [u128],
     /// The target's columns.
     pub(crate) target: &'a RecordBatch,
@@ -40,7 +40,7 @@ enum Removal {
     Before(DuplicateRows),
 }
 
-/// The passage, and what it has seen.
+/// The pass, and what it has seen.
 pub(crate) struct RowPass<'a> {
     work: &'a Work<'a>,
     transform: Transform,
@@ -58,7 +58,7 @@ pub(crate) struct RowPass<'a> {
     hashes: Vec<u128>,
 }
 
-/// What a passage has seen, all rows gone by.
+/// What a pass has seen, all rows gone by.
 pub(crate) struct RowPassTotals<'a> {
     pub(crate) footer_rows: Option<u64>,
     pub(crate) source: RowSum,
@@ -77,7 +77,7 @@ struct FilterCheck {
 }
 
 impl<'a> RowPass<'a> {
-    /// A passage that computes sums, or counts only.
+    /// A pass that computes sums, or counts only.
     pub(crate) fn new(work: &'a Work<'a>, summed: bool) -> Result<Self, Failure> {
         let plan = work.plan();
         let transform = Transform::new(plan).map_err(|error| error.into_failure(plan, None))?;
@@ -208,7 +208,7 @@ impl<'a> RowPass<'a> {
         Ok(Some(keep))
     }
 
-    /// Takes rows that repeat others, or were found to lose, out of `keep`.
+    /// Takes rows that repeat others, or were found to be duplicates, out of `keep`.
     fn remove(&mut self, place: Place, rows: usize, keep: &mut Option<BooleanBuffer>) -> Result<(), Failure> {
         let stays = |keep: &Option<BooleanBuffer>, row: usize| keep.as_ref().is_none_or(|keep| keep.value(row));
         let mut gone = Vec::new();

@@ -1,6 +1,6 @@
 //! How a described table's files are read, by its properties: how columns are found, and in which zone their writer was.
 //!
-//! In: a description, the connection's zone. Out: formats for the plan. Not here: Avro's schemas (`inspect_avro`), text (`properties`).
+//! In: a description, the connection's zone. Out: formats for the plan. Not here: Avro's schemas (`avro_table`), text (`properties`).
 
 use skein_protocol::connection::HiveVersion;
 use skein_protocol::inspection::{AvroFormat, OrcFormat, ParquetFormat};
@@ -27,7 +27,7 @@ pub(crate) fn orders_orc(properties: &Properties, version: HiveVersion) -> bool 
 }
 
 /// The ORC files of a table; `ordered` if their columns are found by their order, whatever its properties say.
-pub(crate) fn of_orc(table: &TableDescription, ordered: bool, zone: Option<Zone>) -> OrcFormat {
+pub(crate) fn of_orc(table: &TableDescription, version: HiveVersion, ordered: bool, zone: Option<Zone>) -> OrcFormat {
     let properties = &table.properties;
     let forced = ordered || flag(properties, FORCED) == Some(true);
     let levels = properties.get("orc.force.positional.evolution.level").and_then(|level| level.trim().parse().ok());
@@ -35,6 +35,7 @@ pub(crate) fn of_orc(table: &TableDescription, ordered: bool, zone: Option<Zone>
         positional_levels: if forced { levels.unwrap_or(1) } else { 0 },
         case_sensitive: flag(properties, "orc.schema.evolution.case.sensitive").unwrap_or(!is_sparks(properties)),
         writer_time_zone: zone,
+        hive_version: Some(version),
     }
 }
 

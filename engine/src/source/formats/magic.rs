@@ -1,7 +1,5 @@
-//! Which format a table's files have: by its description, else by the files' first bytes. Names' endings
-//! count for text that is packed with a codec without first bytes of its own, and nowhere else.
-//!
-//! In: SerDe and input format classes, first bytes. Out: [`Format`] or the name of what is not supported.
+//! Which format or compression a file has, by its first bytes. Names' endings count for text that is compressed with a codec without
+//! first bytes of its own, and nowhere else.
 
 use std::io::{self, Read};
 use std::path::Path;

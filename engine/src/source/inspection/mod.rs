@@ -1,7 +1,7 @@
 //! Looks at one table: location, format, columns, files.
 //!
 //! In: a connection, a table's name. Out: [`Seen`], and everything that matters as problems and notes.
-//! Not here: each of these steps (`location`, `format`, `columns`, `inspect_text`, `listing`, `seen_files`).
+//! Not here: each of these steps (`location`, `format`, `columns`, `text_table`, `listing`, `seen_files`).
 
 pub(crate) mod avro_table;
 mod column_order;
@@ -193,7 +193,7 @@ impl Inspector<'_> {
             && tails.known.iter().any(|tail| !tail.schema.is_nameless() && tail.schema.is_ordered_otherwise(&columns));
         let ordered = otherwise && table_reading::orders_orc(&table.properties, version);
         let planned = match format {
-            SelfDescribing::Orc => SourceFormat::Orc(table_reading::of_orc(table, ordered, zone)),
+            SelfDescribing::Orc => SourceFormat::Orc(table_reading::of_orc(table, version, ordered, zone)),
             _ => SourceFormat::Parquet(table_reading::of_parquet(table, zone)),
         };
         let reading = Reading::of(&planned);

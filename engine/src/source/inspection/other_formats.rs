@@ -1,8 +1,7 @@
 //! Partitions whose files are read otherwise than their table's: a table's SerDe or separators may be altered, and its old partitions keep
 //! theirs.
 //!
-//! In: what a metastore says of a table and of a partition. Out: [`OwnFormat`]; the look at these partitions' files. Not here: differences in
-//! columns (`metastore`).
+//! This module inspects their files. What the metastore says of them is in `description::own_format`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -2,17 +2,27 @@
 //!
 //! In: maps as decoded. Out: the same with each key once, and the value that came last, as Hive shows them.
 
+use std::cmp::Ordering;
 use std::ops::Range;
 
-use arrow::array::{Array, MapArray, StructArray, UInt32Array, make_comparator};
+use arrow::array::{Array, AsArray, MapArray, StructArray, UInt32Array, make_comparator};
 use arrow::buffer::OffsetBuffer;
 use arrow::compute::{SortOptions, take};
-use arrow::datatypes::DataType as ArrowType;
+use arrow::datatypes::{DataType as ArrowType, Float32Type, Float64Type};
 use arrow::error::ArrowError;
 
 /// `map` with each key once.
 pub(crate) fn unique(map: &MapArray) -> Result<MapArray, ArrowError> {
-    let compare = make_comparator(map.keys(), map.keys(), SortOptions::default())?;
+    let by_value = make_comparator(map.keys(), map.keys(), SortOptions::default())?;
+    let (floats, doubles) =
+        (map.keys().as_primitive_opt::<Float32Type>(), map.keys().as_primitive_opt::<Float64Type>());
+    let is_nan =
+        |at| floats.is_some_and(|keys| keys.value(at).is_nan()) || doubles.is_some_and(|keys| keys.value(at).is_nan());
+    // For Hive no NaN equals another, so it shows each of them.
+    let compare = |one: usize, other: usize| match by_value(one, other) {
+        Ordering::Equal if is_nan(one) => one.cmp(&other),
+        order => order,
+    };
     let mut sorted: Vec<usize> = Vec::new();
     let mut is_repeated = |entries: Range<usize>| {
         if entries.len() < 2 {
@@ -55,7 +65,7 @@ fn index(offset: i32) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use arrow::array::{AsArray, Int32Builder, MapBuilder, StringBuilder};
+    use arrow::array::{Float64Builder, Int32Builder, MapBuilder, StringBuilder};
     use arrow::datatypes::Int32Type;
 
     use super::*;
@@ -70,6 +80,15 @@ mod tests {
             builder.append(row.is_some()).unwrap();
         }
         builder.finish()
+    }
+
+    #[test]
+    fn every_key_that_is_nan_stays() {
+        let mut builder = MapBuilder::new(None, Float64Builder::new(), Int32Builder::new());
+        builder.keys().append_slice(&[f64::NAN, 1.0, f64::NAN, 1.0]);
+        builder.values().append_slice(&[1, 2, 3, 4]);
+        builder.append(true).unwrap();
+        assert_eq!(unique(&builder.finish()).unwrap().values().as_primitive::<Int32Type>().values(), &[1, 4, 3]);
     }
 
     #[test]

@@ -8,6 +8,7 @@ pub(crate) mod char_length;
 pub(crate) mod decimals;
 pub(crate) mod decoding;
 pub(crate) mod file_schema;
+pub(crate) mod java_numbers;
 mod map_keys;
 pub(crate) mod partitions;
 pub(crate) mod reading;

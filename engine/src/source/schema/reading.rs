@@ -2,6 +2,7 @@
 //!
 //! In: formats of plans. Out: [`Reading`]. Not here: what files say themselves (`calendar`), finding columns (`file_schema`).
 
+use skein_protocol::connection::HiveVersion;
 use skein_protocol::inspection::{AvroFormat, OrcFormat, ParquetFormat, SourceFormat};
 use skein_protocol::time::zone::Zone;
 
@@ -16,6 +17,8 @@ pub(crate) struct Reading<'a> {
     pub(crate) case_sensitive: bool,
     /// The zone of writers that do not name theirs.
     pub(crate) writer_zone: Option<&'a Zone>,
+    /// Whether a `float` becomes a `double` by way of its text.
+    pub(crate) floats_by_text: bool,
 }
 
 impl<'a> Reading<'a> {
@@ -32,16 +35,17 @@ impl<'a> Reading<'a> {
     /// For Parquet, which Hive reads by position at every level, or at none.
     pub(crate) fn of_parquet(format: &'a ParquetFormat) -> Self {
         let positional_levels = if format.by_position { u32::MAX } else { 0 };
-        Self { positional_levels, case_sensitive: false, writer_zone: format.writer_time_zone.as_ref() }
+        Self { positional_levels, writer_zone: format.writer_time_zone.as_ref(), ..Self::default() }
     }
 
     /// For ORC.
     pub(crate) fn of_orc(format: &'a OrcFormat) -> Self {
-        let OrcFormat { positional_levels, case_sensitive, writer_time_zone } = format;
+        let OrcFormat { positional_levels, case_sensitive, writer_time_zone, hive_version } = format;
         Self {
             positional_levels: *positional_levels,
             case_sensitive: *case_sensitive,
             writer_zone: writer_time_zone.as_ref(),
+            floats_by_text: matches!(hive_version, Some(HiveVersion::V2 | HiveVersion::V3)),
         }
     }
 

@@ -1,4 +1,4 @@
-//! The funnel: batches of proposals, of this node and of others, enter the leader's log together.
+//! Batches of proposals, of this node and of others, enter the leader's log together.
 //!
 //! In: batches. Out: their answers. One entry of the log is under way at a time; what arrives meanwhile is the next
 //! one, so that all nodes share a leader's syncs. Whoever does not lead refuses. Not here: trying again (`proposer`).

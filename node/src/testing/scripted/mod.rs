@@ -3,7 +3,7 @@
 //!
 //! In: tables of numbers, changes, faults, weather. Out: a [`DataPlane`](skein_protocol::data_plane::DataPlane). Holds:
 //! [`World`], which outlives the starts of nodes, writes down everything that happens, and sees what a node must never do
-//! ([`World::violations`]). Not here: the node's own environment (`env::memory`).
+//! ([`World::violations`]). Not here: the node's own environment (`testing::memory`).
 //!
 //! Used by tests and simulations; public for that reason, never by a node in production.
 

@@ -1,4 +1,4 @@
-//! The resolving stage: of the rows of one range of keys, finds those that lose.
+//! The resolving stage: of the rows of one range of keys, finds the duplicates.
 //!
 //! In: identities of one range, from all files. Out: one scratch file of duplicate rows, if there are any. Holds: what "the
 //! first" means. Not here: leaving rows out (`rows`).

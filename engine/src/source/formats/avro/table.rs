@@ -1,7 +1,7 @@
 //! The schema that a table's Avro files are resolved against: the table's own, else one that is made of its columns.
 //!
 //! In: a schema's text or described columns; files' schemas. Out: columns, [`Resolved`] files, what differs.
-//! Not here: where the text comes from (`inspect_avro`).
+//! Not here: where the text comes from (`avro_table`).
 
 use std::sync::Arc;
 

@@ -10,6 +10,7 @@ mod chunks;
 mod clock;
 mod fractions;
 mod message;
+mod padding;
 mod reader;
 mod stripe;
 mod tail;

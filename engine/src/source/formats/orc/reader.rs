@@ -15,6 +15,7 @@ use skein_protocol::time::zone::Zone;
 
 use super::chunks::Chunks;
 use super::clock::Clock;
+use super::padding::Padding;
 use super::tail::{StripeRows, open};
 use super::timestamps::{decoded, settled};
 use crate::files::Opened;
@@ -33,6 +34,8 @@ pub(crate) struct OrcReader {
     watched: Watched,
     /// The columns that are read, as the file has them.
     schema: SchemaRef,
+    /// For each of them.
+    paddings: Vec<Padding>,
     adapted: Adapted,
     rows: u64,
 }
@@ -65,6 +68,11 @@ impl OrcReader {
             .collect();
         let root = opened.builder.file_metadata().root_data_type();
         let indices = positions.iter().map(|position| root.children()[*position].data_type().column_index());
+        let paddings = positions.iter().map(|position| match format.hive_version {
+            Some(_) => Padding::of(root.children()[*position].data_type()),
+            None => Padding::None,
+        });
+        let paddings = paddings.collect();
         let mask = ProjectionMask::roots(root, indices);
         let batches = guarded(|| {
             let builder = opened.builder.with_projection(mask).with_schema(Arc::new(Schema::new(as_decoded)));
@@ -77,6 +85,7 @@ impl OrcReader {
             clock: Clock::default(),
             watched,
             schema: Arc::new(Schema::new(schema)),
+            paddings,
             adapted,
             rows,
         })
@@ -107,7 +116,11 @@ impl OrcReader {
             .columns()
             .iter()
             .zip(self.schema.fields())
-            .map(|(array, field)| settled(array, field.data_type(), &self.clock))
+            .zip(&self.paddings)
+            .map(|((array, field), padding)| {
+                let settled = settled(array, field.data_type(), &self.clock)?;
+                padding.trim(settled).map_err(|error| DecodeFailure::Damaged(plain(error)))
+            })
             .collect::<Result<_, _>>()?;
         let options = RecordBatchOptions::new().with_row_count(Some(batch.num_rows()));
         let batch = RecordBatch::try_new_with_options(Arc::clone(&self.schema), arrays, &options)

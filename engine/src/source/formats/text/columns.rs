@@ -314,7 +314,7 @@ fn map(
         let (text, value) = middle.map_or((entry, None), |at| (&entry[..at], Some(&entry[at + 1..])));
         // As in Hive, entries without a key do not count, and of equal keys the first does.
         let key = if text == format.null_text.as_bytes() { None } else { children[0].key(text, format) };
-        if !key.is_some_and(|key| keys.insert(key)) {
+        if !key.is_some_and(|key| keys.insert(key.without_sign_of_zero())) {
             if !entry.is_empty() {
                 tally.add_nulled(text);
             }

@@ -16,10 +16,10 @@ use skein_protocol::inspection::TextFormat;
 use skein_protocol::types::DataType;
 
 use super::columns::{NotUtf8, TextColumn, Values};
-use super::java_double::java_text;
 use super::json_numbers::{floating, whole};
 use super::json_tree::{Json, Members, distinct};
 use super::keys::Key;
+use crate::source::schema::java_numbers::java_text;
 
 /// What is wrong with a value.
 type Misfit = String;

@@ -55,7 +55,7 @@ pub(super) fn floating(value: &Json<'_>, version: HiveVersion) -> Option<Made<f6
     let newer = matches!(version, HiveVersion::V4 | HiveVersion::Any);
     let number = match value {
         Json::Number(digits) => digits.parse().ok(),
-        Json::Text(text) if newer => scalars::double(text.as_bytes()),
+        Json::Text(text) if newer => scalars::double(text.trim_matches(|c| c <= ' ').as_bytes()),
         _ => None,
     };
     match (number, value) {

@@ -16,14 +16,22 @@ use crate::source::schema::scalars;
 pub(super) enum Key<'a> {
     /// Bytes of a text without its escapes.
     Text(Cow<'a, [u8]>),
+    /// The bits of a double.
+    Floating(u64),
     /// Anything else, by its bits.
     Number(i128),
 }
 
 impl Key<'_> {
+    /// LazySimpleSerDe takes 0.0 and -0.0 for one key; JsonSerDe does not.
+    pub(super) fn without_sign_of_zero(self) -> Self {
+        if self == Self::Floating((-0.0_f64).to_bits()) { Self::Floating(0) } else { self }
+    }
+
     pub(super) fn into_owned(self) -> Key<'static> {
         match self {
             Self::Text(text) => Key::Text(Cow::Owned(text.into_owned())),
+            Self::Floating(bits) => Key::Floating(bits),
             Self::Number(number) => Key::Number(number),
         }
     }
@@ -43,9 +51,8 @@ impl TextColumn {
             Values::SmallInt(_) => whole(i16::MIN.into(), i16::MAX.into())?,
             Values::Int(_) => whole(i32::MIN.into(), i32::MAX.into())?,
             Values::BigInt(_) => whole(i64::MIN, i64::MAX)?,
-            // Zero has two forms, and a sum only one.
-            Values::Float(_) => (scalars::float(text)? + 0.0).to_bits().into(),
-            Values::Double(_) => (scalars::double(text)? + 0.0).to_bits().into(),
+            Values::Float(_) => return Some(Key::Floating(f64::from(scalars::float(text)?).to_bits())),
+            Values::Double(_) => return Some(Key::Floating(scalars::double(text)?.to_bits())),
             Values::Decimal(_, precision, scale) => scalars::decimal(text, *precision, *scale, version)?.value,
             Values::Date(_) => scalars::date(text, version)?.value.into(),
             Values::Timestamp(_) => scalars::timestamp(text, version)?.value.into(),

@@ -8,7 +8,6 @@
 
 mod columns;
 mod fields;
-mod java_double;
 mod json;
 mod json_numbers;
 mod json_tree;

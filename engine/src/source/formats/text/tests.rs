@@ -270,6 +270,8 @@ fn odd_keys_and_quoted_decimals_of_json_are_read_as_each_version_reads_them() {
     for (value, data_type, in_hive_2, in_hive_4) in [
         (r#"{"a": [1], "b": 7}"#, "map<boolean,int>", None, None),
         (r#"{"a": 1, "b": 2, "a": 3}"#, "map<boolean,int>", Some("{false: 3}"), Some("{false: 2}")),
+        (r#"{"0": 1, "-0": 2}"#, "map<double,int>", Some("{0.0: 1, -0.0: 2}"), Some("{0.0: 1, -0.0: 2}")),
+        (r#""NaN ""#, "float", None, Some("NaN")),
         (r#"{"0.8": 1}"#, "map<int,int>", None, Some("{0: 1}")),
         (r#"".3 ""#, "decimal(2,1)", Some("null"), Some("0.3")),
         (r#""1e ""#, "decimal(2,1)", Some("1.0"), Some("1.0")),

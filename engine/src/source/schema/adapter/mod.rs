@@ -12,8 +12,8 @@ use arrow::array::{
 };
 use arrow::compute::{CastOptions, cast_with_options, min};
 use arrow::datatypes::{
-    DataType as ArrowType, Fields, TimeUnit, TimestampMicrosecondType, TimestampMillisecondType,
-    TimestampNanosecondType,
+    DataType as ArrowType, Fields, Float32Type, Float64Type, TimeUnit, TimestampMicrosecondType,
+    TimestampMillisecondType, TimestampNanosecondType,
 };
 use arrow::error::ArrowError;
 use skein_protocol::evidence::ColumnReading;
@@ -23,6 +23,7 @@ use skein_protocol::types::DataType;
 use super::calendar::{REFORM_DAY, REFORM_MICROS, WriterCalendar, day_from_julian, micros_from_julian};
 use super::char_length::{limit, pad};
 use super::decimals::{Fit, fitted};
+use super::java_numbers::double_by_text;
 use super::map_keys::unique;
 use super::reading::Reading;
 use crate::types::{UTC, arrow_type};
@@ -34,6 +35,8 @@ pub(crate) enum Adapter {
     Same,
     /// Arrow's cast; values that do not fit are errors.
     Cast(ArrowType),
+    /// Floats as the doubles that their texts mean.
+    DoubleByText,
     /// More digits before the point.
     Digits(u8, i8),
     /// Another scale: values are rounded, and null where they do not fit.
@@ -90,6 +93,7 @@ impl Adapter {
             (ArrowType::Utf8 | ArrowType::Binary, DataType::Varchar { length }) => {
                 Self::Length { cast: *from != ArrowType::Utf8, length: *length, padded: false }
             }
+            (ArrowType::Float32, DataType::Double) if context.reading.floats_by_text => Self::DoubleByText,
             (ArrowType::Date32, DataType::Date) if context.calendar.julian_dates => Self::JulianDate,
             (ArrowType::Timestamp(TimeUnit::Second, _), DataType::Timestamp) => return conflict(),
             (ArrowType::Timestamp(unit, zone), DataType::Timestamp) => timestamp(*unit, zone.is_some(), context)?,
@@ -180,6 +184,7 @@ impl Adapter {
         Ok(match self {
             Self::Same => Arc::clone(array),
             Self::Cast(target) => cast_with_options(array, target, &STRICT)?,
+            Self::DoubleByText => Arc::new(array.as_primitive::<Float32Type>().unary::<_, Float64Type>(double_by_text)),
             Self::Digits(precision, scale) => {
                 let decimals: &Decimal128Array = array.as_primitive();
                 Arc::new(decimals.clone().with_precision_and_scale(*precision, *scale)?)
