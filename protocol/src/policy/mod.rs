@@ -8,7 +8,6 @@
 
 mod additions;
 mod clean;
-mod column_glob;
 mod contradictions;
 mod criteria;
 mod default_value;
@@ -27,7 +26,7 @@ mod witness;
 mod yaml;
 
 pub use clean::{CleanRule, Direction, Duplicates, KeepOne, Nulls, OrderBy};
-pub use column_glob::ColumnGlob;
+pub use criteria::ColumnGlob;
 pub use criteria::{
     Approval, Approver, BatchComparison, Check, FinalComparison, MAX_AFTER, MAX_APPROVALS, MAX_ATTEMPTS, MAX_PARALLEL,
     MAX_PRIORITY, OnDifference, Run, Tolerances, Validate,

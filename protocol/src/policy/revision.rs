@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::column_glob::ColumnGlob;
+use super::ColumnGlob;
 use super::criteria::Run;
 use super::document::{Policy, Spec};
 use super::rules::SchemaRules;

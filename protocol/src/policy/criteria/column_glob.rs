@@ -5,13 +5,13 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::error::PolicyCode;
-use super::selection::Glob;
-use super::yaml::decode::{BadText, Decode, Decoder};
-use super::yaml::names::MAX_COLUMN_CHARS;
-use super::yaml::tree::Node;
-use super::yaml::values::as_text;
 use crate::ids::TableName;
+use crate::policy::error::PolicyCode;
+use crate::policy::selection::Glob;
+use crate::policy::yaml::decode::{BadText, Decode, Decoder};
+use crate::policy::yaml::names::MAX_COLUMN_CHARS;
+use crate::policy::yaml::tree::Node;
+use crate::policy::yaml::values::as_text;
 
 /// A pattern over `database.table.column`: a pattern over datasets, and the name of a column of the source as it is. Case is
 /// ignored.

@@ -2,10 +2,11 @@
 //!
 //! Holds: [`Validate`], [`Approval`], [`Run`]. Not here: the judgement of evidence (`evidence`).
 
+mod column_glob;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::column_glob::ColumnGlob;
 use super::error::PolicyCode;
 use super::quantity::{MemorySize, Percent};
 use super::rules::IfMissing;
@@ -16,6 +17,7 @@ use super::yaml::tree::Node;
 use super::yaml::values::choice;
 use crate::expr::{Expression, Kind};
 use crate::ids::PolicyName;
+pub use column_glob::ColumnGlob;
 
 /// Highest priority.
 pub const MAX_PRIORITY: u8 = 100;
