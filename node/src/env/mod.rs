@@ -1,8 +1,7 @@
 //! Everything that reaches a node from outside, as one struct of traits.
 //!
 //! In: implementations, chosen by the caller. Out: [`Env`], which every part of the node is given.
-//! Holds: the traits; [`system`], the implementation over a real machine; [`memory`], one that
-//! lives in memory, repeats itself for a seed, and can crash. Not here: any decision, any state of a node.
+//! [`system`] implements it over a real machine, `testing::memory` in memory. The traits are in [`crate::host`].
 //!
 //! Timers are not in here: they are tokio's, on the runtime of the caller, who may pause its time.
 

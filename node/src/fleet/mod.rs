@@ -1,8 +1,7 @@
 //! The fleet as one node takes part in it: its session, what it hears of the others, what it gives and takes.
 //!
-//! In: a fabric, the ledger. Out: sessions kept and expired, voters chosen, work that moves. Holds: [`Fleet`], the parts
-//! that all of them share; nothing in here is authority, that is the ledger alone. Not here: decisions
-//! (`skein_protocol::fleet`), sockets (`fabric`).
+//! In: a fabric, the ledger. Out: sessions kept and expired, voters chosen, work that moves.
+//! Not here: the state that these tasks share (`core::membership`), decisions (`skein_protocol::fleet`), sockets (`fabric`).
 //!
 //! A node that is alone has the same parts, and nobody to talk to.
 

@@ -193,7 +193,7 @@ fn what_makes_no_token_is_refused_with_the_reason() {
             (json!({ "name": "bo", "roles": [] }), "no role"),
             (json!({ "name": "bo", "roles": ["root"] }), "root"),
             (json!({ "name": "bo", "roles": ["viewer"], "teams": [] }), "0 teams"),
-            (json!({ "name": "bo", "roles": ["viewer"], "teams": ["<b>"] }), "no owner"),
+            (json!({ "name": "bo", "roles": ["viewer"], "teams": ["<b>"] }), "not an owner"),
             (json!({ "name": "bo", "roles": ["viewer"], "validSeconds": 0 }), "seconds"),
             (json!({ "name": "ann", "roles": ["viewer"] }), "there is or was"),
             (json!({ "name": "admin", "roles": ["viewer"] }), "configuration"),

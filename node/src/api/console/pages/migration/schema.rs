@@ -69,6 +69,6 @@ fn fate(column: &TargetColumn) -> Fate<'_> {
         Conversion::TrimPadding => ("≠", "asks", "without padding"),
         Conversion::Widen => ("≈", "runs", "a wider type, the same values"),
         Conversion::Same if renamed => ("→", "runs", "renamed"),
-        Conversion::Same => ("=", "", "unchanged"),
+        Conversion::Same => ("=", "", "same"),
     }
 }
