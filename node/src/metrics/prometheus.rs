@@ -1,6 +1,8 @@
 //! The text that Prometheus reads (exposition format 0.0.4).
 //!
 //! In: the counters of node and ledger, migrations by phase. Out: text. Every series begins with `skein_`.
+//!
+//! Written here because the released series include summaries, which the crate `prometheus-client` cannot encode.
 
 use std::fmt::{Display, Write as _};
 
