@@ -14,7 +14,7 @@ use skein_protocol::api::Status;
 use skein_protocol::ids::NodeId;
 use skein_protocol::invariant::Violation;
 use skein_protocol::ledger::State;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::actors::{Tree, TreeError};
 use crate::alert::Alerts;
@@ -180,7 +180,7 @@ impl Node {
             if let Some(error) = failed {
                 drop(tasks);
                 server.stop().await;
-                tree.stop().await;
+                tree.stop(Duration::from_millis(core.fleet.config.drain_millis)).await;
                 return Err(error.into());
             }
         }
@@ -339,6 +339,12 @@ impl NodeHandle {
         self.core.ledger.raft_view().voters.into_iter().collect()
     }
 
+    /// Whether scaling may remove this node.
+    #[must_use]
+    pub fn is_pooled(&self) -> bool {
+        self.read(|state| state.member(self.id()).is_some_and(|member| member.pooled))
+    }
+
     /// Whether a change of voters has begun and not ended, as far as this node knows.
     #[must_use]
     pub fn is_changing_voters(&self) -> bool {
@@ -386,6 +392,7 @@ impl NodeHandle {
     pub async fn stop(self) -> Result<(), NodeError> {
         let Self { core, tree, server, router, tasks, alerts } = self;
         core.fleet.leave();
+        let deadline = Instant::now() + Duration::from_millis(core.fleet.config.drain_millis);
         if core.fleet.peers.fabric().is_some() && core.may_act() && fleet::has_quorum(&core) {
             match timeout(HAND_OVER, fleet::hand_over(&core)).await {
                 Ok(Ok(_)) => {}
@@ -397,8 +404,11 @@ impl NodeHandle {
         core.journal.close();
         server.stop().await;
         drop(router);
-        tree.stop().await;
+        tree.stop(deadline.saturating_duration_since(Instant::now())).await;
         if core.fleet.peers.fabric().is_some() {
+            if timeout_at(deadline, fleet::finish_borrowed(&core)).await.is_err() {
+                tracing::warn!("batches of other nodes did not end in time; their owners run them again");
+            }
             fleet::say_goodbye(&core).await;
         }
         drop(tasks);

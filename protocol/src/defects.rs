@@ -207,6 +207,16 @@ catalogue! {
     OrphansLeftOpen "orphans-left-open"
         "Hand-outs that a dead actor left open are never closed.", seen by "everything ends";
 
+    // Scaling.
+    ScalesForBlockedWork "scaling-counts-blocked-work"
+        "Work that waits for a person counts as demand.", seen by "no machines without work";
+    RemovesVoterFirst "scaling-removes-voter-first"
+        "Scaling removes voters first, while they vote.", seen by "voters never below quorum";
+    RemovesBusyNode "scaling-removes-busy-node"
+        "Scaling removes a node before its drain is complete.", seen by "no drain loses a batch";
+    ForgetsMachinesUnderWay "scaling-forgets-machines-under-way"
+        "Machines that are starting are asked for again.", seen by "never above the limit";
+
     // Approval.
     ApprovalNotBound "approval-not-bound"
         "An approval counts for whatever plan there is.", seen by "approval is bound to the plan's hash";

@@ -34,6 +34,7 @@ pub mod problem;
 pub mod random;
 pub mod report;
 pub mod rpc;
+pub mod scaling;
 pub mod schedule;
 pub mod secret;
 pub mod shown;

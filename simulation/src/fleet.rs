@@ -52,6 +52,8 @@ pub(crate) struct Fleet {
     pub(crate) machines: Vec<Machine>,
     /// Time since the beginning.
     pub(crate) now: Duration,
+    quantum: Duration,
+    voters: usize,
     net: Net,
     random: ChaCha8Rng,
     /// Whom each start of a node has heard in gossip: the listener, its start, the other, its start; whether it was
@@ -69,6 +71,8 @@ impl Fleet {
         Self {
             machines: (0..setup.machines).map(machine).collect(),
             now: Duration::ZERO,
+            quantum: QUANTUM,
+            voters: setup.voters,
             net: net.clone(),
             random: ChaCha8Rng::seed_from_u64(seed ^ 0x666c_6565),
             heard: BTreeMap::new(),
@@ -76,9 +80,22 @@ impl Fleet {
         }
     }
 
+    /// Makes time coarser, and frames as much slower.
+    pub(crate) fn set_quantum(&mut self, quantum: Duration) {
+        self.quantum = quantum;
+        self.links().set_latency(quantum, quantum + MOST_LATENCY);
+    }
+
+    /// Adds a machine on which nothing runs yet.
+    pub(crate) fn add(&mut self, seed: u64, world: &World, tape: &Tape) -> &mut Machine {
+        let number = self.machines.len();
+        self.machines.push(Machine::new(number, seed, self.voters, world.clone(), self.net.clone(), tape.clone()));
+        &mut self.machines[number]
+    }
+
     /// Lets one quantum pass. A machine whose disk has failed within it has crashed at the end of it.
     pub(crate) fn pass(&mut self) {
-        let until = self.now + QUANTUM;
+        let until = self.now + self.quantum;
         let first = self.random.next_u32() as usize;
         for turn in 0..self.machines.len() {
             let number = (first + turn) % self.machines.len();

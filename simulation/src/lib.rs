@@ -21,6 +21,7 @@ mod clock;
 pub mod command;
 pub mod crash_points;
 pub mod defect;
+mod elastic;
 mod entering;
 mod fleet;
 pub mod hunt;

@@ -13,7 +13,7 @@ use skein_node::config::{Config, FleetConfig};
 use skein_node::env::Env;
 use skein_node::fabric::Fabrics;
 use skein_node::fabric::quic::QuicFabrics;
-use skein_node::host::Network;
+use skein_node::host::{Network, Provider};
 use skein_node::ledger::{LEDGER_NAME, Notice};
 use skein_node::testing::memory::MemoryHost;
 use skein_node::testing::scripted::{ScriptedPlane, World, connections};
@@ -69,6 +69,8 @@ pub(crate) struct Machine {
     inflicted: BTreeMap<&'static str, u64>,
     /// How it comes into the fleet the first time: whom it asks, with which token.
     pub(crate) invitation: Option<(SocketAddr, String)>,
+    /// Whom its node asks for machines.
+    pub(crate) provider: Option<Arc<dyn Provider>>,
 }
 
 impl Machine {
@@ -103,6 +105,7 @@ impl Machine {
             paused: None,
             inflicted: BTreeMap::new(),
             invitation: None,
+            provider: None,
         }
     }
 
@@ -163,7 +166,7 @@ impl Machine {
             links: self.net.links().clone(),
             inner: fabrics,
         });
-        Env { clock, network, fabrics, ..inner }
+        Env { clock, network, fabrics, provider: self.provider.clone(), ..inner }
     }
 
     /// The machine loses its power now. What its disk keeps of the unsynced writes is drawn at the next start.

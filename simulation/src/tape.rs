@@ -43,6 +43,8 @@ struct Inner {
     gap: Option<usize>,
     /// The keys of requests that were applied.
     keys: BTreeSet<String>,
+    /// The indexes of the entries that removed a node.
+    removals: BTreeSet<u64>,
     /// Entries until the next look at the whole.
     until_whole: u64,
     violations: Vec<String>,
@@ -85,6 +87,9 @@ impl Tape {
             let why = format!("one-order: machines {first} and {machine} applied different entries at {index}");
             inner.contradictions.push(why);
         }
+        if let Entry::MemberRemoved { .. } = proposal.entry {
+            inner.removals.insert(index);
+        }
         match inner.follower.feed(index, proposal, &applied.answer) {
             Fed::Checked(violations) => {
                 inner.violated(violations);
@@ -124,6 +129,12 @@ impl Tape {
         }
     }
 
+    /// Whether an invariant has been broken so far.
+    pub(crate) fn is_violated(&self) -> bool {
+        let inner = self.lock();
+        !inner.violations.is_empty() || !inner.contradictions.is_empty()
+    }
+
     /// Looks at everything once more; which invariants did not hold, at any time.
     pub(crate) fn violations(&self) -> Vec<String> {
         let mut inner = self.lock();
@@ -154,6 +165,11 @@ impl Tape {
     /// How often each situation came up.
     pub(crate) fn marks(&self) -> BTreeMap<&'static str, u64> {
         self.lock().marks.clone()
+    }
+
+    /// The indexes of the entries that removed a node.
+    pub(crate) fn removals(&self) -> BTreeSet<u64> {
+        self.lock().removals.clone()
     }
 
     /// Frames and entries so far.

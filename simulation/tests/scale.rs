@@ -1,6 +1,6 @@
 //! The scale model: the reference story, and that what goes wrong in it is seen.
 
-use skein_simulation::scale::{Outcome, Setting, run, svg, table};
+use skein_simulation::scale::{Comparison, Outcome, Setting, run, svg, table};
 
 /// Histories of the reference story.
 const STORIES: u64 = 10;
@@ -84,4 +84,17 @@ fn the_table_and_the_picture_say_what_was_found() {
         assert!(picture.contains(part), "{part}");
     }
     assert!(!picture.contains("NaN") && !picture.contains("inf"));
+}
+
+#[test]
+fn a_fleet_that_scales_is_nearly_as_fast_as_a_fixed_one_and_saves_its_idle_time() {
+    for setting in Comparison::settings(1) {
+        let (both, name) = (Comparison::of(&setting).unwrap(), &setting.name);
+        assert!(both.time() <= 1.10, "{name}: {}", both.time());
+        assert!(both.scaling.most_nodes <= 50 && both.elastic.batches_lost == 0, "{name}");
+        assert!(both.shortest_turn_seconds().is_none_or(|seconds| seconds >= 300), "{name}: {:?}", both.scaling);
+        // A fixed fleet that is busy from its first second to its last leaves nothing to save.
+        let goal = if both.fixed.utilisation > 0.95 { 1.10 } else { 0.75 };
+        assert!(both.cost() <= goal, "{name}: {}", both.cost());
+    }
 }

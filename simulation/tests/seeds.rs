@@ -12,12 +12,13 @@ const LEAST: &str = "200";
 const TWICE: &str = "30";
 
 /// Seeds that failed once, and what was wrong.
-const ONCE_FAILED: [(&str, &str); 5] = [
+const ONCE_FAILED: [(&str, &str); 6] = [
     ("3385", "a leader took its own vote away and was restarted, and nobody could be elected"),
     ("1362", "a device that failed for a moment cost a node its ledger, and the fleet its majority"),
     ("4871", "the same, while the fleet came together"),
     ("900815", "the same, after a pause"),
     ("3000852", "a change of voters stopped half-way, so the fleet still needed its founder"),
+    ("1000000065", "a new session expired before its first heartbeat"),
 ];
 
 fn simulate(arguments: &[&str]) -> Output {
@@ -48,4 +49,10 @@ fn seeds_that_failed_once_hold() {
 fn disks_that_lie_about_syncs_are_caught() {
     let caught = (1..=5).filter(|seed| !simulate(&["replay", &format!("{seed}"), "--lying-disks"]).status.success());
     assert!(caught.count() > 0, "no node is safe on such disks, and the simulation saw nothing");
+}
+
+#[test]
+fn fleets_that_scale_lose_no_batch_keep_their_quorum_and_stay_within_their_limit() {
+    let output = simulate(&["run", "--from", "1000000000", "--seeds", "100", "--twice", "3", "--demand", "2"]);
+    assert!(output.status.success(), "{}", said(&output));
 }

@@ -184,7 +184,7 @@ fn visit(folder: &Path, see: &mut impl FnMut(&Path, &str)) {
     entries.sort();
     for path in entries {
         let name = path.file_name().expect("an entry has a name").to_string_lossy().into_owned();
-        if name.starts_with('.') || name == "target" || name == "node_modules" {
+        if name.starts_with('.') || ["target", "node_modules", "dist", "dist-types"].contains(&name.as_str()) {
             continue;
         }
         if path.is_dir() {

@@ -43,6 +43,12 @@ pub(crate) enum FleetCommand {
         /// How long it is valid: 90s, 15m, 1h, 2d; a week at most.
         #[arg(long, default_value = "1h", value_parser = super::duration)]
         valid: u64,
+        /// Make a token for many nodes, which scaling may remove: it admits nodes while the pool has fewer than this.
+        #[arg(long, value_name = "NODES", requires = "from")]
+        pool: Option<u32>,
+        /// With --pool: the networks from which nodes may join, such as 10.0.0.0/16.
+        #[arg(long, value_name = "NETWORK", value_delimiter = ',', requires = "pool")]
+        from: Vec<String>,
         /// The reason, for the audit log.
         #[arg(long, default_value = "")]
         reason: String,
@@ -60,6 +66,8 @@ pub(crate) enum FleetCommand {
     },
     /// Show the fleet as the answering node sees it: leader, voters, every node with its slots and its work.
     Show,
+    /// Show how many nodes the work needs and why, and how the fleet has grown and shrunk.
+    Demand,
 }
 
 /// How the first node of a fleet is set up.

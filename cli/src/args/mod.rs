@@ -352,17 +352,23 @@ pub(crate) struct DemoArgs {
     #[arg(long, default_value = "skein-demo")]
     pub(crate) dir: PathBuf,
     /// Datasets in the sample warehouse.
-    #[arg(long, default_value_t = 12, value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    #[arg(long, default_value_t = 12, default_value_if("elastic", "true", "300"), value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub(crate) datasets: u32,
     /// Rows in each dataset.
     #[arg(long, default_value_t = 20_000, value_parser = clap::value_parser!(u32).range(1..=100_000_000))]
     pub(crate) rows: u32,
     /// Number of node processes.
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=9))]
+    #[arg(long, default_value_t = 3, default_value_if("elastic", "true", "1"), value_parser = clap::value_parser!(u32).range(1..=9))]
     pub(crate) nodes: u32,
     /// Kill one of the nodes while the migrations run, and show how the others take over.
     #[arg(long)]
     pub(crate) kill_one: bool,
+    /// Begin with one node and 300 datasets, and let the fleet grow and shrink with its work.
+    #[arg(long, conflicts_with_all = ["nodes", "kill_one"])]
+    pub(crate) elastic: bool,
+    /// With --elastic: the most nodes. By default one for each core.
+    #[arg(long, requires = "elastic", value_parser = clap::value_parser!(u32).range(1..=256))]
+    pub(crate) max_nodes: Option<u32>,
     /// Stop the nodes at the end.
     #[arg(long)]
     pub(crate) exit: bool,

@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 use skein_protocol::api::{FleetView, JoinToken, RevokedToken, TokenRequest, TokenRow};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::NodeId;
+use skein_protocol::ledger::members::pool::PoolLimits;
 use skein_protocol::rpc::peer::Secret;
 
-use super::node;
+use super::{demand, node};
 use crate::args::{FleetCommand, FleetInit, Format};
 use crate::client::Client;
 use crate::exit::Exit;
@@ -42,7 +43,11 @@ pub(crate) struct Founded {
 pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &FleetCommand, format: Format) -> Result<Exit> {
     match command {
         FleetCommand::Init(init) => found(init, format),
-        FleetCommand::Token { valid, reason } => token(&client()?, *valid, reason, format),
+        FleetCommand::Token { valid, pool, from, reason } => {
+            let pool = pool.map(|nodes| PoolLimits { nodes, networks: from.clone() });
+            token(&client()?, *valid, pool, reason, format)
+        }
+        FleetCommand::Demand => demand::run(&client()?, format),
         FleetCommand::Tokens => tokens(&client()?, format),
         FleetCommand::Revoke { join_token, reason } => revoke(&client()?, join_token, reason, format),
         FleetCommand::Show => show(&client()?, format),
@@ -97,17 +102,22 @@ pub(crate) fn init_node(binary: &Path, init: &FleetInit) -> Result<Founded> {
         .with_context(|| format!("the output of {} init cannot be parsed", binary.display()))
 }
 
-fn token(client: &Client, valid: u64, reason: &str, format: Format) -> Result<Exit> {
-    let token = issue(client, valid, reason)?;
+fn token(client: &Client, valid: u64, pool: Option<PoolLimits>, reason: &str, format: Format) -> Result<Exit> {
+    let admits = pool.as_ref().map_or_else(|| "one node".to_owned(), bounds);
+    let token = issue(client, valid, pool, reason)?;
     if output::document(format, &token)? {
         return Ok(Exit::Success);
     }
-    eprintln!("valid until {}, for one node:", output::time(token.expires_at));
+    eprintln!("valid until {}, for {admits}:", output::time(token.expires_at));
     output::print(&format!("{}\n", token.token))?;
     eprintln!(
         "use: skein-node --config FILE --join HOST:PORT --token TOKEN (HOST:PORT of any node, see `skein node list`)"
     );
     Ok(Exit::Success)
+}
+
+fn bounds(pool: &PoolLimits) -> String {
+    format!("a pool of {} from {}", pool.nodes, pool.networks.join(", "))
 }
 
 fn tokens(client: &Client, format: Format) -> Result<Exit> {
@@ -120,7 +130,9 @@ fn tokens(client: &Client, format: Format) -> Result<Exit> {
         let state = match (row.used_by, row.revoked) {
             (Some(node), _) => format!("used by node {node}"),
             (None, true) => "revoked".to_owned(),
-            (None, false) => "open".to_owned(),
+            (None, false) => {
+                row.pool.as_ref().map_or_else(|| "open".to_owned(), |pool| format!("open, for {}", bounds(pool)))
+            }
         };
         table.row(vec![
             row.token.to_string().into(),
@@ -155,8 +167,8 @@ fn hash_of(token: &str) -> Result<Hash256> {
 }
 
 /// Asks for a join token.
-pub(crate) fn issue(client: &Client, valid: u64, reason: &str) -> Result<JoinToken> {
-    let request = TokenRequest { valid_seconds: Some(valid), reason: reason.to_owned() };
+pub(crate) fn issue(client: &Client, valid: u64, pool: Option<PoolLimits>, reason: &str) -> Result<JoinToken> {
+    let request = TokenRequest { valid_seconds: Some(valid), pool, reason: reason.to_owned() };
     client.post("/v1/fleet/tokens", &request)
 }
 

@@ -15,6 +15,7 @@ use crate::output::{self, Table};
 const PAGES: &[(&str, &str)] = &[
     ("access", include_str!("../../../docs/access.md")),
     ("audit", include_str!("../../../docs/audit.md")),
+    ("backstage", include_str!("../../../docs/backstage.md")),
     ("catalogs", include_str!("../../../docs/catalogs.md")),
     ("checksum", include_str!("../../../docs/checksum.md")),
     ("compatibility", include_str!("../../../docs/sources/compatibility.md")),
@@ -27,7 +28,9 @@ const PAGES: &[(&str, &str)] = &[
     ("lists", include_str!("../../../docs/lists.md")),
     ("metastore", include_str!("../../../docs/sources/metastore.md")),
     ("policy", include_str!("../../../docs/policy.md")),
+    ("providers", include_str!("../../../docs/scaling/providers.md")),
     ("reports", include_str!("../../../docs/reports.md")),
+    ("scaling", include_str!("../../../docs/scaling/README.md")),
     ("simulation", include_str!("../../../docs/internals/simulation.md")),
     ("table-description", include_str!("../../../docs/sources/table-description.md")),
     ("text-tables", include_str!("../../../docs/sources/text-tables.md")),

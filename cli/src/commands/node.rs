@@ -69,7 +69,8 @@ pub(crate) fn table(rows: &[NodeRow], addresses: bool) -> String {
         heads.push("ADDRESS");
     }
     let mut table = Table::new(&heads);
-    for row in rows {
+    // A fleet that scales has removed hundreds of these.
+    for row in rows.iter().filter(|row| row.machine.is_none() || row.standing != Standing::Removed) {
         let mut cells: Vec<Cell> = vec![
             row.node.to_string().into(),
             Cell::standing(row),

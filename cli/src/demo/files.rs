@@ -90,7 +90,14 @@ impl Layout {
     }
 
     /// Writes a node's configuration.
-    pub(super) fn write_config(&self, number: u32, listen: &str, fleet_listen: &str, slots: usize) -> Result<()> {
+    pub(super) fn write_config(
+        &self,
+        number: u32,
+        listen: &str,
+        fleet_listen: &str,
+        slots: usize,
+        scaling: &str,
+    ) -> Result<()> {
         let quoted = |path: PathBuf| serde_json::to_string(&path.display().to_string());
         let text = format!(
             "# Node {number} of the demonstration. Paths are absolute; connections are what policies name, and all nodes of a
@@ -104,7 +111,7 @@ fleet:
   listen: {fleet_listen}
   zone: zone-{number}
   stableSeconds: 1      # usual is 10: so that the nodes of a demonstration vote at once
-connections:
+{scaling}connections:
   legacy:
     kind: hive-files
     warehouse: {warehouse}

@@ -82,9 +82,11 @@ impl Fleet {
             nodes.push(begun.remove(0));
         }
         let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-        let slots = (cores / arguments.nodes as usize).max(1);
+        let slots = if arguments.elastic { 1 } else { (cores / arguments.nodes as usize).max(1) };
+        let scaling =
+            if arguments.elastic { super::elastic::section(layout.root(), arguments)? } else { String::new() };
         for number in known + 1..=arguments.nodes {
-            begun.push(begin(binary, layout, number, slots, nodes.first())?);
+            begun.push(begin(binary, layout, number, slots, &scaling, nodes.first())?);
             begun[0].wait_until_ready(layout)?;
             nodes.push(begun.remove(0));
         }
@@ -219,7 +221,14 @@ fn now() -> u64 {
 }
 
 /// Founds the fleet with its first node, or lets a further one join.
-fn begin(binary: &Path, layout: &Layout, number: u32, slots: usize, first: Option<&Node>) -> Result<Node> {
+fn begin(
+    binary: &Path,
+    layout: &Layout,
+    number: u32,
+    slots: usize,
+    scaling: &str,
+    first: Option<&Node>,
+) -> Result<Node> {
     let (listen, fleet_listen) = (node::free_address()?, node::free_address()?);
     let joining = match first {
         None => {
@@ -236,14 +245,14 @@ fn begin(binary: &Path, layout: &Layout, number: u32, slots: usize, first: Optio
             None
         }
         Some(first) => {
-            let token = fleet::issue(&first.client, TOKEN_SECONDS, "a demonstration")?.token;
+            let token = fleet::issue(&first.client, TOKEN_SECONDS, None, "a demonstration")?.token;
             let view = fleet::view(&first.client)?;
             let own =
                 view.nodes.iter().find(|row| serves(first, row)).context("the first node does not know itself")?;
             Some(Joining { member: own.address.clone(), token })
         }
     };
-    layout.write_config(number, &listen, &fleet_listen, slots)?;
+    layout.write_config(number, &listen, &fleet_listen, slots, scaling)?;
     let node = node::start(binary, layout, number, &listen, joining.as_ref())?;
     let how = if joining.is_some() { "joins with a token" } else { "is the first" };
     eprintln!("node {number} {how}: process {}, http://{listen}, other nodes reach it at {fleet_listen}", node.pid);

@@ -3,6 +3,7 @@
 //! In: a folder and a size. Out: a sample warehouse, a fleet of nodes as processes of their own, a migrated lake, a report.
 //! Running it again in the same folder goes on where it ended.
 
+mod elastic;
 mod files;
 mod fleet;
 mod node;
@@ -31,13 +32,19 @@ const COUNTED_MIGRATIONS: u32 = 200;
 
 pub(crate) fn run(arguments: &DemoArgs) -> Result<Exit> {
     let layout = Layout::prepare(&arguments.dir)?;
+    if arguments.elastic && layout.config(1).exists() && !layout.root().join("machines").exists() {
+        bail!(
+            "{} holds a demonstration with a fixed fleet\nnext: name another folder with --dir",
+            layout.root().display()
+        );
+    }
     let binary = node_program::find()?;
     step("A legacy warehouse in Hive's layout");
     node::sample(&binary, &layout, arguments)?;
     let title = if arguments.nodes == 1 { "A fleet of one node" } else { "A fleet: nodes as processes of their own" };
     step(title);
     let mut fleet = Fleet::start(&binary, &layout, arguments)?;
-    let outcome = migrate(&mut fleet, &layout, arguments.kill_one);
+    let outcome = migrate(&mut fleet, &layout, arguments);
     if arguments.exit || outcome.is_err() {
         fleet.stop()?;
     }
@@ -48,7 +55,8 @@ pub(crate) fn run(arguments: &DemoArgs) -> Result<Exit> {
     Ok(exit)
 }
 
-fn migrate(fleet: &mut Fleet, layout: &Layout, kill_one: bool) -> Result<Exit> {
+fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<Exit> {
+    let DemoArgs { kill_one, elastic, .. } = *arguments;
     let client = &fleet.client.clone();
     let policy = layout.write_policy()?;
     step("A policy: one column added, duplicates removed");
@@ -65,6 +73,9 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, kill_one: bool) -> Result<Exit> {
     step("The migration");
     let began = std::time::Instant::now();
     let killed = if kill_one { fleet.kill_one(&name)? } else { None };
+    if elastic {
+        elastic::follow(client, &name)?;
+    }
     let status = wait::until(client, &name, wait::at_rest)?;
     let took = began.elapsed();
     let committed = status.phases.get(&Phase::Committed).copied().unwrap_or(0);
@@ -89,6 +100,10 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, kill_one: bool) -> Result<Exit> {
     show_shares(client, &name)?;
     step("The report of the first dataset, with its evidence");
     show_report(client, &name)?;
+    if elastic {
+        step("The fleet shrinks again");
+        elastic::show_curve(client)?;
+    }
     if committed == all { Ok(Exit::Success) } else { trouble(client, &name) }
 }
 
@@ -211,7 +226,8 @@ To stop them: kill {pids}. To start them again: {again}",
 /// The command that starts the same demonstration again.
 fn again(program: &str, folder: &str, nodes: usize, arguments: &DemoArgs) -> String {
     let DemoArgs { datasets, rows, .. } = arguments;
-    format!("{program} demo --dir {folder} --datasets {datasets} --rows {rows} --nodes {nodes}")
+    let size = if arguments.elastic { "--elastic".to_owned() } else { format!("--nodes {nodes}") };
+    format!("{program} demo --dir {folder} --datasets {datasets} --rows {rows} {size}")
 }
 
 /// How this program can be called again.

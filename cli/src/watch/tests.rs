@@ -20,6 +20,7 @@ fn node(id: u64) -> NodeRow {
         address: format!("10.0.0.{id}:7401"),
         api: format!("10.0.0.{id}:7400"),
         zone: "rack".to_owned(),
+        machine: None,
         version: "0.1.0".to_owned(),
         format: 3,
         slots: 4,
@@ -39,6 +40,9 @@ fn node(id: u64) -> NodeRow {
 fn problem(number: u64) -> MigrationRow {
     let dataset = TableName::new("music", format!("songs_{number}"));
     MigrationRow {
+        team: "team".to_owned(),
+        source_connection: "legacy".into(),
+        target_connection: "lake".into(),
         id: MigrationId::derive(&"songs".into(), Generation(1), &dataset),
         target: dataset.clone(),
         dataset,

@@ -8,6 +8,7 @@ mod configuration;
 mod init;
 mod lines;
 mod otlp;
+mod provider;
 mod run;
 mod sample;
 mod worker;
@@ -56,6 +57,9 @@ struct RunArguments {
     /// Send traces of migrations to this OpenTelemetry collector: OTLP over HTTP. Without a path, `/v1/traces`.
     #[arg(long, env = "SKEIN_OTLP", value_name = "URL")]
     otlp: Option<String>,
+    /// Run as the machine of the provider `process` that has this folder.
+    #[arg(long, hide = true)]
+    machine_dir: Option<PathBuf>,
 }
 
 #[derive(Debug, Subcommand)]

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use skein_node::Node;
 use skein_node::config::Config;
 use skein_node::env::Env;
 use skein_node::env::system::SystemEnv;
 use skein_node::founding;
+use skein_node::host::Provider;
 use skein_node::pki::JoinToken;
+use skein_node::{Node, NodeError};
 use skein_protocol::data_plane::DataPlane;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::Layer;
@@ -21,7 +22,7 @@ use tracing_subscriber::util::SubscriberInitExt;
 
 use crate::lines::Lines;
 use crate::otlp::Traces;
-use crate::{MakePlane, RunArguments};
+use crate::{MakePlane, RunArguments, provider};
 
 /// Work that blocks may take so long to end when the process does; what is longer is done again after the next start.
 const LAST_WORK: Duration = Duration::from_secs(5);
@@ -34,7 +35,10 @@ struct Joining {
 
 /// Runs a node as the arguments say.
 pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
-    let config = super::configuration::read(&arguments.config)?;
+    let mut config = super::configuration::read(&arguments.config)?;
+    if let Some(dir) = &arguments.machine_dir {
+        provider::process::adapt(&mut config, dir);
+    }
     let joining = match (&arguments.join, &arguments.token) {
         (Some(to), Some(token)) => Some(Joining { to: to.clone(), token: token.parse().context("--token")? }),
         _ => None,
@@ -51,13 +55,13 @@ pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
     for warning in config.warnings() {
         tracing::warn!(%warning, "configuration");
     }
-    let plane = plane(&config)?;
+    let (plane, provider) = (plane(&config)?, provider::of(&config, arguments)?);
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .thread_name("skein")
         .build()
         .context("the runtime cannot be started")?;
-    let outcome = runtime.block_on(serve(config, plane, joining, (traces.as_ref(), kept)));
+    let outcome = runtime.block_on(serve(config, plane, provider, joining, (traces.as_ref(), kept)));
     runtime.shutdown_timeout(LAST_WORK);
     if let Some(traces) = traces {
         traces.stop();
@@ -80,6 +84,7 @@ pub(crate) fn start_log(filter: &str, traces: Option<&Traces>, kept: Option<&Lin
 async fn serve(
     config: Config,
     plane: Arc<dyn DataPlane>,
+    provider: Option<Arc<dyn Provider>>,
     joining: Option<Joining>,
     (traces, kept): (Option<&Traces>, Lines),
 ) -> Result<()> {
@@ -88,7 +93,7 @@ async fn serve(
     let mut interrupt = signal(SignalKind::interrupt()).context("signals cannot be received")?;
     let data = config.data_dir.clone();
     let system = SystemEnv::open(Path::new(&data))?;
-    let env = Env { log: Arc::new(kept), ..system.env(plane) };
+    let env = Env { log: Arc::new(kept), provider: provider.clone(), ..system.env(plane) };
     if let (Some(joining), Some(part)) = (joining, &config.fleet) {
         let advertise = part.advertise.unwrap_or(part.listen);
         join(&env, &joining, advertise).await?;
@@ -108,14 +113,25 @@ async fn serve(
         biased;
         _ = terminate.recv() => tracing::info!(signal = "SIGTERM", "stopping"),
         _ = interrupt.recv() => tracing::info!(signal = "SIGINT", "stopping"),
-        error = node.failed() => return Err(error.into()),
+        error = node.failed() => return match error {
+            NodeError::Removed if node.is_pooled() => Ok(()),
+            error => Err(error.into()),
+        },
     }
+    let stop = async {
+        if let Some(provider) = provider
+            && let Err(error) = provider.close().await
+        {
+            tracing::warn!(error = format!("{error:#}"), "machines of the pool may still run");
+        }
+        node.stop().await
+    };
     tokio::select! {
         biased;
         // Who asks twice does not want to wait for the work under way.
         _ = terminate.recv() => bail!("stopped at once by a second signal; what was acknowledged is durable"),
         _ = interrupt.recv() => bail!("stopped at once by a second signal; what was acknowledged is durable"),
-        stopped = node.stop() => {
+        stopped = stop => {
             stopped.context("the node did not stop cleanly; what was acknowledged is durable all the same")
         }
     }

@@ -34,8 +34,6 @@ use crate::core::Core;
 use crate::core::supervisor::{StealResponse, SupervisorHandle, SupervisorMailbox};
 use supervisor::{Supervisor, SupervisorMessage};
 
-/// Work under way may take this long to end when the node stops; what is longer is done again after the next start.
-const DRAIN: Duration = Duration::from_secs(30);
 /// The actors themselves end within this time, as they do nothing any more.
 const ENDING: Duration = Duration::from_secs(5);
 
@@ -67,10 +65,10 @@ impl Tree {
         TreeError("the supervisor ended".to_owned())
     }
 
-    /// Hands out nothing more, waits for the work under way, and ends all actors.
-    pub(crate) async fn stop(self) {
+    /// Hands out nothing more, waits up to `drain` for the work under way, and ends all actors.
+    pub(crate) async fn stop(self, drain: Duration) {
         let (idle, is_idle) = oneshot::channel();
-        if self.root.cast(SupervisorMessage::Drain(idle)).is_ok() && timeout(DRAIN, is_idle).await.is_err() {
+        if self.root.cast(SupervisorMessage::Drain(idle)).is_ok() && timeout(drain, is_idle).await.is_err() {
             tracing::warn!("work under way did not end in time; it is done again after the next start");
         }
         self.root.stop(None);

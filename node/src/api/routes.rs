@@ -9,9 +9,9 @@ use skein_protocol::access::Permission;
 use skein_protocol::api::{
     AccessTokenRequest, AccessTokenRow, ActionAnswer, ActionRequest, ApplyAnswer, ApplyQuery, ApprovalFilter,
     ApprovalRow, AuditFilter, AuditHeadQuery, AuditPage, CauseRow, ConnectionRow, DecisionRequest, DifferenceQuery,
-    Digest, DrainRequest, EventFilter, EventPage, Facets, Filter, FleetHistory, FleetView, HistoryQuery,
+    Digest, DrainRequest, EventFilter, EventPage, Facets, Filter, FleetDemand, FleetHistory, FleetView, HistoryQuery,
     IssuedAccessToken, JoinToken, LintAnswer, LogQuery, MigrationDetail, MigrationLog, MigrationRow, NodeDetail,
-    NodeRow, Page, PlanLine, PlannedDataset, PolicyDetail, PolicyFilter, PolicyRow, Preview, PreviewRequest,
+    NodeRow, Page, PlanLine, PlannedDataset, PolicyDetail, PolicyFilter, PolicyRow, PortalRow, Preview, PreviewRequest,
     QuarantineFilter, QuarantineRequest, QuarantineRow, RemoveQuery, Report, ReportQuery, RevokeQuery, RevokedToken,
     SourceTable, Status, Summary, TableFilter, TokenRequest, TokenRow, ViewRequest, ViewRow, WhoAmI,
 };
@@ -210,6 +210,12 @@ fn of_migrations() -> Vec<Route> {
         )
         .query(of::<DifferenceQuery>),
         Route::get(
+            "/v1/migrations/{id}/approval",
+            "Who must approve a migration's plan, and whether the caller may; null unless the plan waits",
+            json::<Option<ApprovalRow>>(),
+            get(approvals::show),
+        ),
+        Route::get(
             "/v1/approvals",
             "Plans that wait for an approval, and whether they wait for the caller",
             json::<Page<ApprovalRow>>(),
@@ -342,6 +348,12 @@ fn of_access() -> Vec<Route> {
             json::<WhoAmI>(),
             get(tokens::who_am_i),
         ),
+        Route::get(
+            "/v1/portals",
+            "Portals, and the roles of their groups; empty unless the caller sees all teams",
+            json::<Vec<PortalRow>>(),
+            get(tokens::portals),
+        ),
         Route::post(
             "/v1/tokens",
             "Make an access token; its text is in the answer and nowhere else",
@@ -396,6 +408,12 @@ fn of_fleet() -> Vec<Route> {
     vec![
         Route::get("/v1/fleet", "The fleet as this node sees it", json::<FleetView>(), get(fleet::show)),
         Route::get(
+            "/v1/fleet/demand",
+            "How many nodes the work needs and why; autoscalers read `machines`",
+            json::<FleetDemand>(),
+            get(fleet::demand),
+        ),
+        Route::get(
             "/v1/fleet/history",
             "How many slots were in use, as this node heard it",
             json::<FleetHistory>(),
@@ -404,7 +422,7 @@ fn of_fleet() -> Vec<Route> {
         .query(of::<HistoryQuery>),
         Route::post(
             "/v1/fleet/tokens",
-            "Make a token with which one node may join",
+            "Make a token with which one node may join, or many into the pool",
             (json::<TokenRequest>(), json::<JoinToken>()),
             post(fleet::issue_token),
         )

@@ -12,14 +12,18 @@ use skein_protocol::ledger::{Migration, Phase, State};
 /// Most batches in one migration's detail.
 const MAX_BATCHES: usize = 1000;
 
-pub(crate) fn migration_row(migration: &Migration) -> MigrationRow {
+pub(crate) fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
     let ((batches_done, batches), totals) = (migration.batch_counts(), migration.totals());
     let plan = migration.plan.as_ref();
+    let policy = state.policies().get(&migration.policy).map(|record| &record.policy);
     MigrationRow {
         id: migration.id,
         dataset: migration.dataset.clone(),
         target: migration.target.clone(),
         policy: migration.policy.clone(),
+        team: policy.map(|policy| policy.owner.clone()).unwrap_or_default(),
+        source_connection: policy.map(|policy| policy.source_connection.clone()).unwrap_or_default(),
+        target_connection: migration.target_connection.clone(),
         generation: migration.generation,
         owner: migration.owner,
         run: migration.run,
@@ -43,7 +47,7 @@ pub(crate) fn migration_detail(state: &State, migration: &Migration, now: u64) -
     let visible = migration.phase == Phase::Committed;
     let published = migration.intent.as_ref().filter(|_| visible);
     MigrationDetail {
-        row: migration_row(migration),
+        row: migration_row(state, migration),
         owner: migration.owner,
         epoch: migration.epoch,
         waits_for: course::waits_for(state, migration, now),

@@ -15,7 +15,9 @@ use super::alerts::alerts;
 use super::engine::engine;
 use super::fleet::fleet;
 use super::listening::{Given, listening};
+use super::portals::portals;
 use super::reference::{Reference, resolve};
+use super::scaling::scaling;
 use super::tokens::tokens;
 use super::{
     Config, ConfigError, DEFAULT_BATCH_MEMORY_BYTES, DEFAULT_LISTEN, MAX_SLOTS, MAX_TOMBSTONE_SECONDS,
@@ -101,7 +103,7 @@ pub fn parse(
     let engine = engine(sections.engine, &mut errors);
     let listen = listen(node.listen.as_deref(), &mut errors);
     let given = Given { tls: node.tls, names: node.names, proxies: node.proxies };
-    let config = Config {
+    let mut config = Config {
         listen,
         api: listening(given, listen, &mut errors),
         data_dir: data_dir(node.data_dir, &mut errors),
@@ -110,8 +112,10 @@ pub fn parse(
         tombstone_millis: tombstone(node.tombstone_seconds, &connections, &mut errors),
         connections,
         tokens,
+        portals: portals(sections.portals, &mut errors),
         connection_limits,
         fleet,
+        scaling: None,
         alerts,
         checks,
         engine,
@@ -119,6 +123,7 @@ pub fn parse(
         version: PROGRAM_VERSION.to_owned(),
         reads: Format::NEWEST,
     };
+    config.scaling = scaling(sections.scaling, &config, &mut errors);
     if errors.is_empty() { Ok(config) } else { Err(errors) }
 }
 
@@ -128,8 +133,10 @@ struct Sections {
     node: Option<Value>,
     connections: Option<Value>,
     tokens: Option<Value>,
+    portals: Option<Value>,
     limits: Option<Value>,
     fleet: Option<Value>,
+    scaling: Option<Value>,
     alerts: Option<Value>,
     checks: Option<Value>,
     engine: Option<Value>,
@@ -143,8 +150,10 @@ impl Sections {
                 Some("node") => sections.node = Some(value),
                 Some("connections") => sections.connections = Some(value),
                 Some("tokens") => sections.tokens = Some(value),
+                Some("portals") => sections.portals = Some(value),
                 Some("limits") => sections.limits = Some(value),
                 Some("fleet") => sections.fleet = Some(value),
+                Some("scaling") => sections.scaling = Some(value),
                 Some("alerts") => sections.alerts = Some(value),
                 Some("checks") => sections.checks = Some(value),
                 Some("engine") => sections.engine = Some(value),
@@ -153,7 +162,7 @@ impl Sections {
                     errors.push(ConfigError::new(
                         key,
                         "there is no such section",
-                        "write node, fleet, connections, limits, tokens, alerts, checks or engine",
+                        "write node, fleet, scaling, connections, limits, tokens, portals, alerts, checks or engine",
                     ));
                 }
             }

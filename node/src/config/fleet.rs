@@ -20,6 +20,11 @@ const DEFAULT_STABLE_SECONDS: u64 = 10;
 const MAX_STABLE_SECONDS: u64 = 24 * 60 * 60;
 /// Most voters, unless configured: two of five may die at once.
 const DEFAULT_VOTERS: usize = 5;
+/// How long a stopping node waits for its running work, unless configured.
+const DEFAULT_DRAIN_SECONDS: u64 = 30;
+const MAX_DRAIN_SECONDS: u64 = 3600;
+/// Room for a pod's name and its UID.
+const MAX_MACHINE_CHARS: usize = 300;
 /// Longest name of a zone.
 const MAX_ZONE_CHARS: usize = 63;
 
@@ -38,6 +43,10 @@ pub struct FleetConfig {
     pub session_millis: u64,
     /// A node must have been alive for so long before it votes, and a voter be dead for so long before it is replaced.
     pub stable_millis: u64,
+    /// A stopping node waits so long for its running work.
+    pub drain_millis: u64,
+    /// The provider's name for this machine; empty on a fixed node.
+    pub machine: String,
 }
 
 impl Default for FleetConfig {
@@ -49,6 +58,8 @@ impl Default for FleetConfig {
             voters: DEFAULT_VOTERS,
             session_millis: DEFAULT_SESSION_SECONDS * 1000,
             stable_millis: DEFAULT_STABLE_SECONDS * 1000,
+            drain_millis: DEFAULT_DRAIN_SECONDS * 1000,
+            machine: String::new(),
         }
     }
 }
@@ -68,6 +79,10 @@ struct FleetSection {
     session_seconds: Option<u64>,
     #[serde(default)]
     stable_seconds: Option<u64>,
+    #[serde(default)]
+    drain_seconds: Option<u64>,
+    #[serde(default)]
+    machine: Option<String>,
 }
 
 /// Reads the section; without one the node is alone.
@@ -75,7 +90,13 @@ pub(super) fn fleet(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Opti
     let value = value?;
     // An empty section is a fleet with what is usual.
     let given = if value.is_null() { Some(FleetSection::default()) } else { section(Some(value), "fleet", errors) };
-    let FleetSection { listen, advertise, zone, voters, session_seconds, stable_seconds } = given?;
+    let FleetSection { listen, advertise, zone, voters, session_seconds, stable_seconds, drain_seconds, machine } =
+        given?;
+    if let Some(name) = machine.as_ref().filter(|name| !is_machine_name(name)) {
+        let next =
+            format!("write 1 to {MAX_MACHINE_CHARS} letters, digits and -_.:/, beginning with a letter or digit");
+        errors.push(ConfigError::new("fleet.machine", format!("{name:?} is not a machine's name"), next));
+    }
     let voters = voters.unwrap_or(DEFAULT_VOTERS);
     if ![1, 3, 5].contains(&voters) {
         let next = "write 1, 3 or 5: an even number tolerates no more failures than the odd number below it";
@@ -110,7 +131,19 @@ pub(super) fn fleet(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Opti
         stable_millis: seconds("fleet.stableSeconds", stable_seconds, (0, MAX_STABLE_SECONDS), errors)
             .unwrap_or(DEFAULT_STABLE_SECONDS)
             * 1000,
+        drain_millis: seconds("fleet.drainSeconds", drain_seconds, (1, MAX_DRAIN_SECONDS), errors)
+            .unwrap_or(DEFAULT_DRAIN_SECONDS)
+            * 1000,
+        machine: machine.unwrap_or_default(),
     })
+}
+
+/// Whether a machine may have this name. Such a name is one word in a shell, and no option.
+#[must_use]
+pub fn is_machine_name(name: &str) -> bool {
+    name.len() <= MAX_MACHINE_CHARS
+        && name.starts_with(|c: char| c.is_ascii_alphanumeric())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:/".contains(c))
 }
 
 fn address(at: &str, text: &str, errors: &mut Vec<ConfigError>) -> SocketAddr {

@@ -9,7 +9,9 @@ mod decode;
 mod engine;
 mod fleet;
 mod listening;
+mod portals;
 mod reference;
+mod scaling;
 #[cfg(test)]
 mod tests;
 mod tokens;
@@ -29,9 +31,12 @@ use crate::ledger::LedgerConfig;
 pub use alerts::{AlertConfig, Secret};
 pub use decode::parse;
 pub use engine::{EngineConfig, Isolation};
-pub use fleet::{DEFAULT_FLEET_LISTEN, FleetConfig};
+pub use fleet::{DEFAULT_FLEET_LISTEN, FleetConfig, is_machine_name};
 pub use listening::{ApiCertificate, Listening, TlsConfig};
+pub use portals::Portal;
 pub use reference::Reference;
+pub(crate) use scaling::check_networks;
+pub use scaling::{KubernetesConfig, PRIVATE_NETWORKS, ProviderConfig, ScalingConfig};
 pub use tokens::NODE_TOKEN_NAME;
 
 /// Where the API listens, unless configured: this machine alone.
@@ -66,10 +71,14 @@ pub struct Config {
     pub connections: Connections,
     /// Who may call, besides the holder of the node's own token file.
     pub tokens: Vec<NamedToken>,
+    /// Programs that may call in people's names.
+    pub portals: Vec<Portal>,
     /// Most batches at once over the whole fleet that read from, or write to, a connection.
     pub connection_limits: BTreeMap<ConnectionName, u32>,
     /// How it takes part in a fleet; none: it is alone.
     pub fleet: Option<FleetConfig>,
+    /// How the fleet grows and shrinks; none: it keeps its size.
+    pub scaling: Option<ScalingConfig>,
     /// Whom the node tells when something needs a person.
     pub alerts: Option<AlertConfig>,
     /// Which invariants it checks.
@@ -126,8 +135,10 @@ impl Config {
             tombstone_millis: TOMBSTONE_MILLIS,
             connections: Connections::new(),
             tokens: Vec::new(),
+            portals: Vec::new(),
             connection_limits: BTreeMap::new(),
             fleet: None,
+            scaling: None,
             alerts: None,
             checks: Checks::default(),
             engine: EngineConfig::default(),

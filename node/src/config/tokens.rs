@@ -22,9 +22,14 @@ struct TokenSection {
 }
 
 /// What a token allows. One without a role would allow nothing, which nobody means.
-fn rights(token: &TokenSection, at: &str, errors: &mut Vec<ConfigError>) -> Rights {
+pub(super) fn rights(
+    named: &[String],
+    teams: Option<BTreeSet<String>>,
+    at: &str,
+    errors: &mut Vec<ConfigError>,
+) -> Rights {
     let mut roles = BTreeSet::new();
-    for role in &token.roles {
+    for role in named {
         match role.parse::<Role>() {
             Ok(role) => drop(roles.insert(role)),
             Err(not) => {
@@ -32,20 +37,20 @@ fn rights(token: &TokenSection, at: &str, errors: &mut Vec<ConfigError>) -> Righ
             }
         }
     }
-    if token.roles.is_empty() {
+    if named.is_empty() {
         let next = "write roles: [viewer], operator, approver or admin";
         errors.push(ConfigError::new(format!("{at}.roles"), "it has no role", next));
     }
-    if token.teams.as_ref().is_some_and(BTreeSet::is_empty) {
+    if teams.as_ref().is_some_and(BTreeSet::is_empty) {
         let next = "name the teams, or leave the key out for all of them";
         errors.push(ConfigError::new(format!("{at}.teams"), "it names no team", next));
     }
-    for team in token.teams.iter().flatten() {
+    for team in teams.iter().flatten() {
         if let Err(why) = policy::check_owner(team) {
             errors.push(ConfigError::new(format!("{at}.teams"), why, "teams are what policies name as metadata.owner"));
         }
     }
-    Rights { roles, teams: token.teams.clone() }
+    Rights { roles, teams }
 }
 
 pub(super) fn tokens(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Vec<NamedToken> {
@@ -64,7 +69,7 @@ pub(super) fn tokens(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Vec
                 "choose another name",
             ));
         }
-        let rights = rights(&token, &at, errors);
+        let rights = rights(&token.roles, token.teams, &at, errors);
         match token.sha256.trim().parse::<Hash256>() {
             Ok(sha256) => tokens.push(NamedToken { name: token.name, sha256, rights }),
             // The text may be a token that was put here by mistake: it is not shown.

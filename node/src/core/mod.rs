@@ -173,6 +173,8 @@ impl Core {
             zone: self.fleet.config.zone.clone(),
             version: Seat::version_of(&self.config.version, self.config.reads),
             token_sha256: self.token_sha256.get().copied().unwrap_or_default(),
+            // A founder opens its first session in the oldest format, which has no place for the name.
+            machine: if self.first_peers.is_empty() { String::new() } else { self.fleet.config.machine.clone() },
         }
     }
 

@@ -15,7 +15,7 @@ use skein_protocol::data_plane::DataPlane;
 
 use crate::fabric::Fabrics;
 use crate::fabric::quic::QuicHost;
-use crate::host::{Blocking, Clock, Entropy, LedgerDisk, LogLines, Network, NodeFiles, Outbound};
+use crate::host::{Blocking, Clock, Entropy, LedgerDisk, LogLines, Network, NodeFiles, Outbound, Provider};
 pub use no_data_plane::NoDataPlane;
 
 /// What a node has of the world. Cheap to clone; clones are the same world.
@@ -37,6 +37,8 @@ pub struct Env {
     pub fabrics: Arc<dyn Fabrics>,
     /// Calls to programs outside of the fleet.
     pub outbound: Arc<dyn Outbound>,
+    /// Starts and stops the machines of the pool.
+    pub provider: Option<Arc<dyn Provider>>,
     /// The node's own log.
     pub log: Arc<dyn LogLines>,
     /// Moves the bytes of migrations.

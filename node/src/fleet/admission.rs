@@ -4,12 +4,15 @@
 //! certificate is signed, by this node if it has the authority's key, else by one that has. Not here: how certificates are
 //! made (`pki`), the way (`fabric`).
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ipnet::IpNet;
 use serde::Serialize;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::NodeId;
+use skein_protocol::ledger::members::pool::PoolLimits;
 use skein_protocol::ledger::{Answer, Entry, Standing};
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::rpc::peer::{ApiSignRequest, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
@@ -34,10 +37,11 @@ const RENEWAL_LOOK: Duration = Duration::from_secs(60 * 60);
 /// After a renewal that failed, it is tried again.
 const RENEWAL_PAUSE: Duration = Duration::from_secs(5 * 60);
 
-/// Makes a token with which one node may join: its text, and until when it is valid, milliseconds since 1970.
+/// Makes a join token: its text, and until when it is valid, milliseconds since 1970.
 pub(crate) async fn issue_token(
     core: &Core,
     valid_millis: u64,
+    pool: Option<PoolLimits>,
     reason: String,
     actor: &str,
 ) -> Result<(String, u64), Problem> {
@@ -47,7 +51,7 @@ pub(crate) async fn issue_token(
     })?;
     let token = JoinToken::generate(core.env.entropy.as_ref(), authority);
     let expires_at = core.now().saturating_add(valid_millis);
-    let entry = Entry::JoinTokenIssued { token: token.hash(), expires_at, reason };
+    let entry = Entry::JoinTokenIssued { token: token.hash(), expires_at, reason, pool };
     issue(core, entry, actor).await?;
     Ok((token.text(), expires_at))
 }
@@ -79,14 +83,14 @@ pub(super) async fn issue_first(core: &Core) {
         return;
     }
     let reason = "the fleet was founded with it".to_owned();
-    let entry = Entry::JoinTokenIssued { token: token.hash(), expires_at, reason };
+    let entry = Entry::JoinTokenIssued { token: token.hash(), expires_at, reason, pool: None };
     if let Err(problem) = issue(core, entry, ACTOR).await {
         tracing::warn!(code = %problem.code, why = %problem.why, "the first join token is not known to the ledger");
     }
 }
 
 /// Lets a stranger in.
-pub(super) async fn join(core: &Core, frame: &[u8]) -> Result<Vec<u8>, Problem> {
+pub(super) async fn join(core: &Core, from: IpAddr, frame: &[u8]) -> Result<Vec<u8>, Problem> {
     let request: JoinRequest = wire::decode(Kind::Join, frame).map_err(|error| malformed(&error))?;
     let invalid = |why: String| Problem::new(Code::RequestInvalid, "the request to join", why, "correct it");
     request.check().map_err(|error| invalid(error.to_string()))?;
@@ -94,6 +98,7 @@ pub(super) async fn join(core: &Core, frame: &[u8]) -> Result<Vec<u8>, Problem> 
         return Err(invalid(format!("{:?} is not an address with a port", request.address)));
     }
     let (node, token) = (request.node, request.secret.hash());
+    check_network(core, token, from).await?;
     let entry = Entry::MemberAdmitted { node, token, address: request.address.clone() };
     match core.ledger.propose(entry, ACTOR).await {
         Ok((_, Answer::Refused(problem))) => {
@@ -110,6 +115,25 @@ pub(super) async fn join(core: &Core, frame: &[u8]) -> Result<Vec<u8>, Problem> 
         living.take(TOLD_MEMBERS).map(|member| (member.node, member.seat.address.clone())).collect()
     });
     encode_answer(frame, &Joined { chain, ca, members })
+}
+
+/// Refuses a token for the pool that comes from outside of its networks.
+async fn check_network(core: &Core, token: Hash256, from: IpAddr) -> Result<(), Problem> {
+    let known = || core.ledger.read(|state| state.join_tokens().get(&token).cloned());
+    if known().is_none() {
+        core.ledger.catch_up().await.map_err(|error| error.problem())?;
+    }
+    let Some(PoolLimits { networks, .. }) = known().and_then(|token| token.pool) else { return Ok(()) };
+    if networks
+        .iter()
+        .filter_map(|network| network.parse::<IpNet>().ok())
+        .any(|network| network.contains(&from.to_canonical()))
+    {
+        return Ok(());
+    }
+    tracing::warn!(%from, "a node asked to join from outside of its token's networks");
+    let why = format!("the request came from {from}; expected {}", networks.join(" or "));
+    Err(Problem::new(Code::JoinRefused, "the join token", why, "add that network to scaling.joinFrom, or to the token"))
 }
 
 /// A member asks for its next certificate, or for one under another name because its ledger is lost.
@@ -138,7 +162,11 @@ pub(super) async fn sign(core: &Core, frame: &[u8]) -> Result<Vec<u8>, Problem> 
     let request: SignRequest = wire::decode(Kind::Sign, frame).map_err(|error| malformed(&error))?;
     core.ledger.catch_up().await.map_err(|error| error.problem())?;
     let allowed = core.ledger.read(|state| match request.token {
-        Some(token) => state.join_tokens().get(&token).is_some_and(|token| token.used_by == Some(request.node)),
+        Some(token) => state.join_tokens().get(&token).is_some_and(|token| {
+            let waits =
+                || state.pool_members().any(|one| one.node == request.node && one.standing == Standing::Admitted);
+            token.used_by == Some(request.node) || token.pool.is_some() && waits()
+        }),
         None => state.member(request.node).is_some_and(|member| member.standing != Standing::Removed),
     });
     if !allowed {

@@ -9,7 +9,7 @@ use skein_protocol::ledger::{Migration, State};
 use tokio::time::sleep;
 
 use crate::core::Core;
-use crate::ledger::BlobReplicator;
+use crate::ledger::{BlobReplicator, LedgerError};
 
 /// Whether documents are missing is looked at this often.
 const LOOK: Duration = Duration::from_secs(5);
@@ -28,30 +28,30 @@ pub(super) async fn keep(core: Arc<Core>) {
         if !raft.voters.contains(&core.node) || seen == Some((index, raft.voters.clone())) {
             continue;
         }
-        let others: Vec<NodeId> = core.ledger.read(|state| {
-            let living = state.active().map(|member| member.node);
-            living.filter(|node| *node != core.node).collect()
-        });
-        loop {
-            let named = core.ledger.read(named);
-            match keeper.fetch(core.ledger.blobs(), named, &others).await {
-                Ok((fetched, all)) => {
-                    if fetched > 0 {
-                        tracing::info!(fetched, "documents of the ledger were copied to this voter");
-                        core.metrics.count(|stats| stats.documents_fetched += fetched as u64);
-                    }
-                    if all {
-                        seen = Some((index, raft.voters.clone()));
-                        break;
-                    }
-                }
-                Err(error) => {
-                    tracing::warn!(%error, "documents of the ledger cannot be copied now");
-                    break;
-                }
-            }
-            sleep(PAUSE).await;
+        match fetch_all(&core, &mut keeper).await {
+            Ok(()) => seen = Some((index, raft.voters)),
+            Err(error) => tracing::warn!(%error, "documents of the ledger cannot be copied now"),
         }
+    }
+}
+
+/// Fetches every document that the state names and this node lacks.
+pub(super) async fn fetch_all(core: &Core, keeper: &mut BlobReplicator) -> Result<(), LedgerError> {
+    let others: Vec<NodeId> = core.ledger.read(|state| {
+        let living = state.active().map(|member| member.node);
+        living.filter(|node| *node != core.node).collect()
+    });
+    loop {
+        let (fetched, all) = keeper.fetch(core.ledger.blobs(), core.ledger.read(named), &others).await?;
+        if fetched > 0 {
+            tracing::info!(fetched, "documents of the ledger were copied to this voter");
+            core.metrics.count(|stats| stats.documents_fetched += fetched as u64);
+        }
+        // Without progress, no node has the rest.
+        if all || fetched == 0 {
+            return Ok(());
+        }
+        sleep(PAUSE).await;
     }
 }
 

@@ -64,6 +64,19 @@ pub(crate) async fn hand_over(core: &Core) -> Result<usize, LedgerError> {
     Ok(given)
 }
 
+/// Waits until the owners have recorded the batches that this node runs for them. A goodbye would discard these batches.
+pub(crate) async fn finish_borrowed(core: &Core) {
+    let runs_one = |state: &State| {
+        let of_others = state.in_phase(Phase::Execution).filter(|migration| migration.owner != core.node);
+        of_others
+            .flat_map(|migration| migration.stages.iter().flatten())
+            .any(|batch| batch.running.and(batch.runner) == Some(core.node))
+    };
+    while core.may_act() && core.ledger.read(runs_one) {
+        sleep(LOOK).await;
+    }
+}
+
 fn takers(core: &Core, state: &State) -> Vec<SeatLoad> {
     let others = state
         .active()

@@ -58,7 +58,7 @@ impl Answering for FrameRouter {
         let kind = wire::kind_of(&frame).map_err(|error| malformed(&error))?;
         let Some(node) = from.node else {
             return match kind {
-                Kind::Join => admission::join(&core, &frame).await,
+                Kind::Join => admission::join(&core, from.at.ip(), &frame).await,
                 _ => Err(Problem::new(Code::Unauthorized, "the call", "the peer has no certificate", "join the fleet")),
             };
         };

@@ -11,11 +11,13 @@ use std::time::Duration;
 use skein_protocol::defects::{self, Defect};
 use skein_protocol::fleet::expiry::{self, MassDeath, SessionView};
 use skein_protocol::fleet::voters::{self, Candidate, Change, Rules};
-use skein_protocol::ids::NodeId;
+use skein_protocol::ids::{NodeId, SessionNo};
 use skein_protocol::ledger::{Entry, Member, Standing};
+use skein_protocol::scaling::{self, Voting};
 use tokio::time::sleep;
 
 use super::history;
+use crate::config::ProviderConfig;
 use crate::core::Core;
 use crate::ledger::{LedgerError, RaftView};
 
@@ -37,6 +39,8 @@ struct LeaderTerm {
     mass: MassDeath,
     /// Since when each node has been alive without a break.
     alive_since: BTreeMap<NodeId, Duration>,
+    /// The last session that was seen of each node.
+    sessions: BTreeMap<NodeId, SessionNo>,
     /// Until then it does not try again to let another node lead.
     leads_until: Duration,
 }
@@ -63,6 +67,7 @@ pub(super) async fn serve(core: Arc<Core>) {
                 since: now,
                 mass: MassDeath::default(),
                 alive_since: BTreeMap::new(),
+                sessions: BTreeMap::new(),
                 leads_until: now,
             });
         }
@@ -87,6 +92,12 @@ async fn expire(core: &Core, leadership: &mut LeaderTerm, now: Duration) -> Resu
         return Ok(());
     }
     let active: Vec<Member> = core.ledger.read(|state| state.active().cloned().collect());
+    // Opening a session is a sign of life. Its first heartbeat may come after this look.
+    for member in &active {
+        if leadership.sessions.insert(member.node, member.session) != Some(member.session) {
+            core.fleet.heard.note(member.node, now);
+        }
+    }
     let views: Vec<SessionView> = active
         .iter()
         .map(|member| SessionView {
@@ -138,12 +149,17 @@ async fn keep_voters(
         };
     }
     let live = core.fleet.gossip.live();
+    let voting = voting(core);
     let candidates: Vec<Candidate> = members
         .iter()
         .filter(|member| member.standing != Standing::Removed)
-        .map(|member| candidate(core, leadership, raft, member, live.contains_key(&member.node), now))
+        .map(|member| {
+            let candidate = candidate(core, leadership, raft, member, live.contains_key(&member.node), now);
+            // A draining node is never promoted, and gives up its vote as soon as another can take it.
+            Candidate { draining: candidate.draining || member.pooled && !voting.pool, ..candidate }
+        })
         .collect();
-    let rules = Rules { most: core.fleet.config.voters, stable_millis: core.fleet.config.stable_millis };
+    let rules = Rules { most: voting.most, stable_millis: core.fleet.config.stable_millis };
     match voters::next(&candidates, core.node, rules) {
         None => Ok(()),
         Some(Change::AddLearner(node)) => {
@@ -154,6 +170,15 @@ async fn keep_voters(
         Some(Change::Voters(voters)) => change_voters(core, leadership, raft, voters, now).await,
         Some(Change::RemoveLearner(node)) => core.ledger.remove_learners(BTreeSet::from([node])).await,
     }
+}
+
+fn voting(core: &Core) -> Voting {
+    let most = core.fleet.config.voters;
+    let Some(config) = &core.config.scaling else { return Voting { most, pool: false } };
+    // Nobody would restart processes that the leader needs for its quorum.
+    let min_nodes =
+        if matches!(config.provider, ProviderConfig::Process { .. }) { 1 } else { config.settings.min_nodes };
+    core.ledger.read(|state| scaling::voting(state, min_nodes, most))
 }
 
 /// Makes these the voters. A leader that is none of them lets another one lead first, which then takes its vote.

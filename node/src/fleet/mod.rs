@@ -15,6 +15,7 @@ pub(crate) mod history;
 mod leader;
 mod log;
 mod rejoin;
+mod scaling;
 mod sealing;
 mod session;
 mod steal;
@@ -27,7 +28,7 @@ use crate::core::Core;
 use crate::task::Task;
 pub use admission::{JOIN_TOKEN_FILE, PEERS_FILE};
 pub(crate) use admission::{issue_token, sign_api};
-pub(crate) use drain::hand_over;
+pub(crate) use drain::{finish_borrowed, hand_over};
 pub(crate) use frame_router::FrameRouter;
 pub(crate) use history::history;
 pub(crate) use log::of_migration as log_of;
@@ -50,6 +51,7 @@ pub(crate) fn start(core: &Arc<Core>) -> Vec<Task> {
         tasks.push(Task::start(admission::keep_certificate(core.clone())));
         let founder = core.clone();
         tasks.push(Task::start(async move { admission::issue_first(&founder).await }));
+        tasks.extend(core.config.scaling.clone().map(|config| Task::start(scaling::serve(core.clone(), config))));
     }
     tasks
 }

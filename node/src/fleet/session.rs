@@ -33,7 +33,7 @@ pub(super) async fn keep(core: Arc<Core>) {
     loop {
         let now = core.env.clock.monotonic();
         if core.ledger.read(|state| state.member(core.node).is_some_and(|one| one.standing == Standing::Removed)) {
-            tracing::error!(node = %core.node, "this node was removed from the fleet");
+            tracing::warn!(node = %core.node, "this node was removed from the fleet");
             session.removed(now);
         }
         session.tell(now);

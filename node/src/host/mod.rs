@@ -8,6 +8,7 @@ pub(crate) mod files;
 mod log;
 mod network;
 mod outbound;
+mod provider;
 mod wall_time;
 
 pub use blocking::{Blocking, BlockingError, Work};
@@ -18,4 +19,5 @@ pub use files::{FileMode, MAX_NODE_FILE_BYTES, NodeFiles};
 pub use log::{LogLines, NoLog};
 pub use network::{ByteStream, HttpListener, Network, StreamListener};
 pub use outbound::{MAX_OUTBOUND_ANSWER_BYTES, Outbound, OutboundAnswer, OutboundCall, OutboundError};
+pub use provider::{Invitation, Provider};
 pub(crate) use wall_time::WallTime;

@@ -6,6 +6,7 @@
 
 use std::fmt::{Display, Write as _};
 
+use skein_protocol::api::FleetDemand;
 use skein_protocol::ledger::Phase;
 
 use super::NodeStats;
@@ -42,6 +43,8 @@ pub struct Scrape {
     pub age_millis: u64,
     /// Invariants that did not hold.
     pub invariants_broken: u64,
+    /// The demand for nodes, if the fleet scales.
+    pub demand: Option<FleetDemand>,
 }
 
 /// The media type of the text.
@@ -104,6 +107,18 @@ pub fn render(scrape: &Scrape) -> String {
         ("ledger_snapshots_total", "Snapshots written.", ledger.snapshots),
     ] {
         text.one(name, "counter", help, value);
+    }
+    if let Some(demand) = &scrape.demand {
+        for (name, help, value) in [
+            ("scaling_needed_nodes", "Nodes that the work needs now.", u64::from(demand.needed_nodes)),
+            ("scaling_wanted_nodes", "Nodes that the leader decided on.", u64::from(demand.wanted_nodes)),
+            ("scaling_machines", "Replicas that an autoscaler shall run.", u64::from(demand.machines)),
+            ("scaling_runnable_seconds", "Seconds of one slot of work that could run.", demand.runnable_seconds),
+            ("scaling_blocked_seconds", "Seconds of one slot of work that must wait.", demand.blocked_seconds),
+            ("scaling_trouble", "Whether something keeps the fleet from scaling.", u64::from(demand.trouble.is_some())),
+        ] {
+            text.one(name, "gauge", help, value);
+        }
     }
     text.labelled(
         "actor_restarts_total",

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Role;
+use crate::access::groups::{Grants, GroupRule};
 use crate::hash::Hash256;
 
 /// Longest life of an access token that expires: five years.
@@ -23,6 +24,19 @@ pub struct WhoAmI {
     pub teams: Option<BTreeSet<String>>,
     /// When the token ends, milliseconds since 1970; absent: it does not.
     pub expires_at: Option<u64>,
+    /// For a person who calls through a portal: the roles that each group gives. `roles` and `teams` then say what they see.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub grants: Option<Grants>,
+}
+
+/// A portal that may call in people's names.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PortalRow {
+    /// The issuer in its assertions.
+    pub name: String,
+    /// What the members of its groups may do. The first rule that matches a group applies to it.
+    pub groups: Vec<GroupRule>,
 }
 
 /// Asks for an access token.

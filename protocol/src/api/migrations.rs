@@ -7,7 +7,7 @@ use super::Action;
 use crate::course::{Pace, Span};
 use crate::evidence::{BatchEvidence, Difference, TableEvidence};
 use crate::hash::Hash256;
-use crate::ids::{Epoch, Generation, MigrationId, NodeId, PolicyName, Run, TableName};
+use crate::ids::{ConnectionName, Epoch, Generation, MigrationId, NodeId, PolicyName, Run, TableName};
 use crate::ledger::migration::{HistoryItem, Phase};
 use crate::problem::{Code, Problem};
 
@@ -23,6 +23,15 @@ pub struct MigrationRow {
     pub target: TableName,
     /// The policy.
     pub policy: PolicyName,
+    /// The team that owns the policy.
+    #[serde(default)]
+    pub team: String,
+    /// The connection of the source table.
+    #[serde(default)]
+    pub source_connection: ConnectionName,
+    /// The connection of the target table.
+    #[serde(default)]
+    pub target_connection: ConnectionName,
     /// The policy's generation.
     pub generation: Generation,
     /// The node that holds it.

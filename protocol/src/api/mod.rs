@@ -28,8 +28,8 @@ use crate::ledger::migration::Phase;
 use crate::policy::PolicyError;
 use crate::problem::Code;
 pub use access::{
-    AccessTokenRequest, AccessTokenRow, AccessTokenState, IssuedAccessToken, MAX_ACCESS_TOKEN_SECONDS, RevokeQuery,
-    WhoAmI,
+    AccessTokenRequest, AccessTokenRow, AccessTokenState, IssuedAccessToken, MAX_ACCESS_TOKEN_SECONDS, PortalRow,
+    RevokeQuery, WhoAmI,
 };
 pub use actions::{Action, ActionAnswer, ActionRequest, DecisionRequest, PlanDecision, RefusedAction};
 pub use approvals::{ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApproval};
@@ -40,6 +40,7 @@ pub use events::{
     EVENT_STREAM, Event, EventFilter, EventKind, EventMigration, EventPage, GAP_EVENT, Gap, LAST_EVENT_ID,
     SHOWN_MIGRATIONS, Transfer, TransferCause,
 };
+pub use fleet::demand::FleetDemand;
 pub use fleet::history::{FleetHistory, HistoryQuery, HistorySpan, NodeUsage, Usage};
 pub use fleet::{
     DEFAULT_TOKEN_SECONDS, Digest, DrainRequest, FleetView, JoinToken, MAX_TOKEN_SECONDS, NodeDetail, NodeRole,

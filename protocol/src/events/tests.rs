@@ -91,7 +91,7 @@ fn a_transfer_says_from_where_to_where_and_why() {
     scenario.fact(opened(1));
     let id = scenario.policy("p", &["a"], |_| {})[0];
     let token = crate::hash::Hash256::of(b"token");
-    scenario.fact(Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new() });
+    scenario.fact(Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new(), pool: None });
     scenario.fact(Entry::MemberAdmitted { node: NodeId(8), token, address: String::new() });
     scenario.fact(opened_by(NodeId(8), 1, 1));
     let items = vec![scenario.fence(id)];

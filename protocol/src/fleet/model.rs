@@ -64,7 +64,12 @@ impl Model {
             let node = NodeId(NODE.0 + number);
             if number > 0 {
                 let token = Hash256::of(&number.to_le_bytes());
-                self.scenario.fact(Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new() });
+                self.scenario.fact(Entry::JoinTokenIssued {
+                    token,
+                    expires_at: u64::MAX,
+                    reason: String::new(),
+                    pool: None,
+                });
                 self.scenario.fact(Entry::MemberAdmitted { node, token, address: String::new() });
             }
             self.scenario.fact(opened_by(node, 1, 1));

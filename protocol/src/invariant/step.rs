@@ -132,6 +132,7 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::ViewSaved { .. }
         | Entry::ViewDeleted { .. }
         | Entry::AuditSealed { .. }
+        | Entry::Scaled(_)
         | Entry::AlertDelivered { .. } => Vec::new(),
     }
 }

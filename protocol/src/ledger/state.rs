@@ -8,6 +8,7 @@ use super::access::Access;
 use super::audit::AuditLog;
 use super::due::{Due, Queue};
 use super::entry::{Answer, RequestKey};
+use super::members::pool::{Pool, SizePoint};
 use super::members::{JoinToken, Member, Standing};
 use super::migration::{Migration, Phase, Tombstone};
 use super::migrations::Migrations;
@@ -46,6 +47,8 @@ pub struct State {
     pub(super) audit: AuditLog,
     /// The format that all members read; none: the first one.
     pub(super) raised_to: Option<Format>,
+    /// What scaling decided.
+    pub(super) pool: Pool,
     /// Running batches and what is through, policy by policy. It follows from the migrations and has no stored form.
     #[serde(skip)]
     pub(super) tally: Tally,
@@ -67,6 +70,7 @@ struct Stored {
     views: BTreeMap<ViewId, View>,
     audit: AuditLog,
     raised_to: Option<Format>,
+    pool: Pool,
 }
 
 impl From<Stored> for State {
@@ -86,6 +90,7 @@ impl From<Stored> for State {
             views: stored.views,
             audit: stored.audit,
             raised_to: stored.raised_to,
+            pool: stored.pool,
             tally,
         }
     }
@@ -163,6 +168,36 @@ impl State {
     /// The nodes that work at the moment, as far as the ledger knows, draining ones included.
     pub fn active(&self) -> impl Iterator<Item = &Member> {
         self.members.values().filter(|member| member.standing == Standing::Active)
+    }
+
+    /// What scaling decided.
+    #[must_use]
+    pub fn pool(&self) -> &Pool {
+        &self.pool
+    }
+
+    /// The members that scaling may remove, with or without a session.
+    pub fn pool_members(&self) -> impl Iterator<Item = &Member> {
+        self.members.values().filter(|member| member.pooled && member.standing != Standing::Removed)
+    }
+
+    /// How many members the pool has.
+    #[must_use]
+    pub fn pool_size(&self) -> u32 {
+        self.pool_members().map(|member| u32::from(member.replaces.is_none())).sum()
+    }
+
+    /// How many members outside of the pool have or had a session.
+    #[must_use]
+    pub fn fixed_size(&self) -> u32 {
+        self.members.values().map(|member| u32::from(!member.pooled && member.standing.reads_ledger())).sum()
+    }
+
+    /// The fleet's present size, beside its size with so many machines in the pool.
+    #[must_use]
+    pub fn size_point(&self, machines: u32, at: u64) -> SizePoint {
+        let nodes = u32::try_from(self.active().count()).unwrap_or(u32::MAX);
+        SizePoint { at, wanted: self.fixed_size().saturating_add(machines), nodes }
     }
 
     /// Join tokens by the hashes of their secrets.

@@ -16,11 +16,15 @@ use crate::hash::Hash256;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Format(pub u8);
 
-/// Format 2, as its file says it.
-static SECOND: LazyLock<Layout> = LazyLock::new(|| {
-    serde_json::from_str(include_str!("../../formats/2.json"))
-        .expect("the file is part of the program, and tests read it")
-});
+/// The formats from the oldest on, without the newest.
+static EARLIER: [LazyLock<Layout>; (Format::NEWEST.0 - Format::OLDEST.0) as usize] = [
+    LazyLock::new(|| parse(include_str!("../../formats/2.json"))),
+    LazyLock::new(|| parse(include_str!("../../formats/3.json"))),
+];
+
+fn parse(file: &str) -> Layout {
+    serde_json::from_str(file).expect("the file is part of the program, and tests read it")
+}
 
 /// What a frame's payload is: named as in the files of `formats/`.
 #[derive(Debug, Clone, Copy)]
@@ -49,7 +53,7 @@ impl Format {
     /// The oldest one that this build reads and writes.
     pub const OLDEST: Self = Self(2);
     /// The newest one: today's types as they are.
-    pub const NEWEST: Self = Self(3);
+    pub const NEWEST: Self = Self(4);
 
     /// The format of a frame, if this build knows it.
     ///
@@ -72,7 +76,7 @@ impl Format {
 
     /// How the format is laid out; None: as today's types are.
     fn layout(self) -> Option<&'static Layout> {
-        (self < Self::NEWEST).then(|| &*SECOND)
+        (self < Self::NEWEST).then(|| &*EARLIER[usize::from(self.0.saturating_sub(Self::OLDEST.0))])
     }
 
     /// Makes a frame.

@@ -13,7 +13,7 @@ use clap::Args;
 
 use super::child::Running;
 use super::{Summary, again};
-use crate::{kinds, marks};
+use crate::{elastic, kinds, marks};
 
 /// One seed in so many is run twice, unless it is said otherwise.
 const TWICE_EACH: u64 = 100;
@@ -26,7 +26,7 @@ pub struct Arguments {
     /// How many.
     #[arg(long)]
     seeds: u64,
-    /// The first of them.
+    /// The first of them. From 1000000000 on, the fleets scale.
     #[arg(long, default_value_t = 1)]
     from: u64,
     /// Processes at once; as many as there are processors, unless given.
@@ -165,8 +165,11 @@ pub(super) fn counted<'a>(
 
 /// Prints what came of it all; the exit code.
 fn told(summaries: &[&Summary], twice: usize, different: &[u64], demand: Option<u64>) -> ExitCode {
-    let faults = counted(summaries, &kinds::WANTED, |summary| &summary.inflicted);
-    let marks = counted(summaries, &marks::WANTED, |summary| &summary.marks);
+    let is_elastic = summaries.first().is_some_and(|summary| summary.seed >= elastic::FIRST_SEED);
+    let (wanted_faults, wanted_marks): (&[&str], &[&str]) =
+        if is_elastic { (&elastic::FAULTS, &elastic::SITUATIONS) } else { (&kinds::WANTED, &marks::WANTED) };
+    let faults = counted(summaries, wanted_faults, |summary| &summary.inflicted);
+    let marks = counted(summaries, wanted_marks, |summary| &summary.marks);
     println!("\n{:44} {:>9} {:>7}", "fault", "times", "seeds");
     faults.iter().for_each(|(name, (times, seeds))| println!("{name:44} {times:>9} {seeds:>7}"));
     println!("\n{:44} {:>9} {:>7}", "situation", "times", "seeds");
@@ -186,9 +189,9 @@ fn told(summaries: &[&Summary], twice: usize, different: &[u64], demand: Option<
     );
     let mut missing = Vec::new();
     if let Some(least) = demand {
-        let rare = kinds::WANTED.iter().filter(|name| faults.get(*name).is_none_or(|(times, _)| *times < least));
+        let rare = wanted_faults.iter().filter(|name| faults.get(*name).is_none_or(|(times, _)| *times < least));
         missing.extend(rare.map(|name| format!("the fault \"{name}\" took effect less than {least} times")));
-        let never = marks::WANTED.iter().filter(|name| marks.get(*name).is_none_or(|(times, _)| *times == 0));
+        let never = wanted_marks.iter().filter(|name| marks.get(*name).is_none_or(|(times, _)| *times == 0));
         missing.extend(never.map(|name| format!("\"{name}\" never came up")));
     }
     missing.iter().for_each(|line| println!("missing: {line}"));

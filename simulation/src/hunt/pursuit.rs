@@ -102,7 +102,8 @@ pub(super) fn hunt(wanted: &[Known], plan: &Plan, log: &Log) -> Result<Vec<Chase
 }
 
 fn pursue(defect: &str, start: u64, plan: &Plan, log: &Log) -> Result<Option<Catch>> {
-    let first = start * BETWEEN_STARTS + 1;
+    let base = if defect.starts_with("scaling-") { crate::elastic::FIRST_SEED } else { 0 };
+    let first = base + start * BETWEEN_STARTS + 1;
     let earlier = plan.earlier.iter().filter(|pin| pin.defect == defect).map(|pin| pin.subject.clone());
     let seeds = (first..first + plan.seeds).map(Subject::Seed);
     first_that_catches(defect, earlier.filter(|one| matches!(one, Subject::Seed(_))).chain(seeds), log)

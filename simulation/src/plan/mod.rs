@@ -92,7 +92,7 @@ impl Plan {
     pub(crate) fn of(seed: u64, without: &Without) -> Self {
         let profile = Profile::of(seed);
         // Draws of one part do not move those of another.
-        let part = |salt: u64| Draw(ChaCha8Rng::seed_from_u64(seed ^ salt));
+        let part = |salt: u64| Draw::new(seed ^ salt);
         let mut size = part(0x7369_7a65);
         let machines = match profile {
             Profile::Small | Profile::Quic => 3 + size.index(3),
@@ -154,6 +154,10 @@ fn arrivals(draw: &mut Draw, machines: usize) -> Vec<Duration> {
 pub(crate) struct Draw(ChaCha8Rng);
 
 impl Draw {
+    pub(crate) fn new(seed: u64) -> Self {
+        Self(ChaCha8Rng::seed_from_u64(seed))
+    }
+
     /// A number below `limit`.
     pub(crate) fn below(&mut self, limit: u64) -> u64 {
         self.0.next_u64() % limit

@@ -115,6 +115,10 @@ impl Course {
                 self.settle()?;
                 return self.outside.ended(now, &[page]);
             }
+            // A broken fleet often never ends, and waiting for that takes most of a failing seed's time.
+            if self.is_time_to_look() && (self.tape.is_violated() || !self.world.violations().is_empty()) {
+                return Err("the seed was stopped at its first violation".to_owned());
+            }
             if now > healed + DONE_WITHIN {
                 return Err(format!("liveness: not everything has ended: {}", self.describe()));
             }

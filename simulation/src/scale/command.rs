@@ -31,6 +31,9 @@ pub struct Arguments {
     /// Writes the numbers and a picture of each run into this folder, and `scale.md` over all runs that are there.
     #[arg(long)]
     out: Option<PathBuf>,
+    /// Compares the story on a fleet that scales with a fixed one.
+    #[arg(long, conflicts_with_all = ["which", "runs", "kill", "out"])]
+    elastic: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -72,6 +75,10 @@ impl Arguments {
 /// # Errors
 /// When a setting cannot be run or a file cannot be written.
 pub fn run(arguments: &Arguments) -> Result<ExitCode> {
+    if arguments.elastic {
+        print!("{}", super::elastic::comparison::table(arguments.seed)?);
+        return Ok(ExitCode::SUCCESS);
+    }
     let mut outcomes = Vec::new();
     for setting in arguments.settings() {
         let outcome = run_setting(&setting)?;

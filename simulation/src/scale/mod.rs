@@ -11,6 +11,7 @@
 mod agenda;
 mod bound;
 pub mod command;
+mod elastic;
 mod log;
 mod membership;
 mod model;
@@ -24,6 +25,8 @@ mod stealing;
 mod warehouse;
 mod work;
 
+pub use elastic::comparison::Comparison;
+pub use elastic::{Elastic, ScalingOutcome};
 pub use membership::Killing;
 pub use outcome::{Moment, Outcome};
 pub use output::picture::svg;

@@ -17,8 +17,10 @@ use skein_protocol::invariant::{Violation, Watch};
 use skein_protocol::ledger::fold::{Fold, Proposal};
 use skein_protocol::ledger::{Answer, Entry, Phase, Seat, State};
 use skein_protocol::plan::Plan;
+use skein_protocol::wire::Format;
 
 use super::agenda::Agenda;
+use super::elastic::Pool;
 use super::log::Log;
 use super::membership::Killing;
 use super::node::Node;
@@ -72,6 +74,12 @@ pub(super) enum Event {
     Approve,
     /// A node is killed.
     Die(usize),
+    /// A person applies a policy.
+    Submit(Box<Entry>),
+    /// The leader decides about the pool.
+    Scale,
+    /// The machine with this number has started.
+    Join(u64),
 }
 
 /// An entry on its way, and who waits for it.
@@ -128,6 +136,7 @@ pub(super) struct Model<'a> {
     /// What stands under the targets' names, shortened; 0 where nothing does.
     pub(super) catalog: Vec<u64>,
     pub(super) measured: Measured,
+    pub(super) pool: Option<Pool>,
     watch: Option<Watch>,
     entries: u64,
     waking_all: bool,
@@ -139,7 +148,8 @@ impl<'a> Model<'a> {
         if setting.nodes == 0 || setting.slots == 0 || setting.policies == 0 || setting.datasets == 0 {
             bail!("a fleet has nodes, slots, policies and datasets");
         }
-        let nodes: Vec<Node> = (0..setting.nodes as usize).map(Node::new).collect();
+        let fixed = if setting.elastic.is_some() { 1 } else { setting.nodes as usize };
+        let nodes: Vec<Node> = (0..fixed).map(Node::new).collect();
         Ok(Self {
             warehouse: Warehouse::new(setting)?,
             state: State::default(),
@@ -154,6 +164,7 @@ impl<'a> Model<'a> {
             executing: BTreeMap::new(),
             catalog: vec![0; setting.datasets as usize],
             measured: Measured::new(),
+            pool: Pool::of(setting),
             watch: (setting.nodes <= WATCHED_NODES).then(Watch::default),
             entries: 0,
             waking_all: false,
@@ -171,15 +182,14 @@ impl<'a> Model<'a> {
         self.measured.rss_before = process::resident_bytes();
         for number in 0..self.setting.policies {
             let policy = self.warehouse.applied(number)?;
-            self.send(
-                Entry::PolicyApplied { policy, owner: self.nodes[0].id, key: None, reason: String::new() },
-                Then::All,
-            );
+            let entry = Entry::PolicyApplied { policy, owner: self.nodes[0].id, key: None, reason: String::new() };
+            self.agenda.at(u64::from(number) * self.setting.wave_seconds * 1_000_000, Event::Submit(Box::new(entry)));
         }
         self.agenda.at(0, Event::Gossip);
         self.agenda.at(0, Event::Look);
+        self.agenda.at(0, Event::Scale);
         if self.setting.approval {
-            self.agenda.at(APPROVAL_MICROS, Event::Approve);
+            self.agenda.at(APPROVAL_MICROS.max(self.setting.review_seconds * 1_000_000), Event::Approve);
         }
         let deadline = expected * MOST_TIMES_THE_BOUND + 3_600_000_000;
         while !self.is_through() {
@@ -200,17 +210,18 @@ impl<'a> Model<'a> {
             let node = self.nodes[index].id;
             if index > 0 {
                 let token = Hash256::of(&node.0.to_le_bytes());
-                self.fact(Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new() });
+                self.fact(Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new(), pool: None });
                 self.fact(Entry::MemberAdmitted { node, token, address: String::new() });
             }
-            let seat = Seat { slots: self.setting.slots, ..Seat::default() };
+            let seat =
+                Seat { slots: self.setting.slots, version: Seat::version_of("", Format::NEWEST), ..Seat::default() };
             self.fact(Entry::SessionOpened { node, session: SessionNo(1), seat });
         }
     }
 
-    fn fact(&mut self, entry: Entry) {
+    pub(super) fn fact(&mut self, entry: Entry) {
         if let Answer::Refused(problem) = self.apply(entry) {
-            self.measured.fail(format!("the fleet does not form: {problem}"));
+            self.measured.fail(format!("a change of the fleet is refused: {problem}"));
         }
     }
 
@@ -247,7 +258,7 @@ impl<'a> Model<'a> {
     }
 
     fn is_through(&self) -> bool {
-        self.measured.ended >= u64::from(self.setting.datasets)
+        self.measured.ended >= u64::from(self.setting.datasets) && self.pool.as_ref().is_none_or(Pool::is_empty)
     }
 
     /// What the nodes' wall clocks say.
@@ -287,6 +298,9 @@ impl<'a> Model<'a> {
             Event::Look => self.look(),
             Event::Approve => self.approve(),
             Event::Die(node) => self.die(node),
+            Event::Submit(entry) => self.send(*entry, Then::All),
+            Event::Scale => self.scale(),
+            Event::Join(machine) => self.join(machine),
         }
     }
 

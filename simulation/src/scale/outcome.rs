@@ -5,12 +5,12 @@
 use serde::{Deserialize, Serialize};
 use skein_protocol::ledger::Phase;
 
-use super::bound;
 use super::membership::Killing;
 use super::model::Model;
 use super::process;
 use super::setting::Setting;
 use super::warehouse::Warehouse;
+use super::{ScalingOutcome, bound};
 
 /// Most failures that are told; one is enough.
 const FAILURES_TOLD: usize = 20;
@@ -122,6 +122,9 @@ pub struct Outcome {
     pub expired: u64,
     /// Who was killed when.
     pub killings: Vec<Killing>,
+    /// What scaling did, in a fleet that scales.
+    #[serde(default)]
+    pub scaling: Option<ScalingOutcome>,
     /// The fleet second by second.
     #[serde(skip)]
     pub moments: Vec<Moment>,
@@ -211,6 +214,7 @@ impl Model<'_> {
             model_bytes: measured.model_peak / u64::from(setting.datasets),
             failures: std::mem::take(&mut measured.failures),
             entries: self.entries(),
+            scaling: self.pool.take().map(|pool| pool.outcome),
             killings: std::mem::take(&mut self.killings),
             setting,
         };

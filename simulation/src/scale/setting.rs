@@ -4,6 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::Elastic;
+
 /// A fleet and its work.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Setting {
@@ -33,6 +35,15 @@ pub struct Setting {
     pub killed_percent: u32,
     /// A batch of this dataset loses a row between reading and reading back: whether that is found.
     pub torn: Option<u32>,
+    /// Nothing is approved before this time.
+    #[serde(default)]
+    pub review_seconds: u64,
+    /// Time between one policy and the next.
+    #[serde(default)]
+    pub wave_seconds: u64,
+    /// The fleet begins with one node and scales.
+    #[serde(default)]
+    pub elastic: Option<Elastic>,
 }
 
 impl Setting {
@@ -53,6 +64,9 @@ impl Setting {
             partition_mib: 160,
             killed_percent: 0,
             torn: None,
+            review_seconds: 0,
+            wave_seconds: 0,
+            elastic: None,
         }
     }
 

@@ -26,7 +26,7 @@ const GOSSIP_FANOUT: u32 = 3;
 impl Model<'_> {
     fn load(&self, index: usize) -> PeerLoad {
         let node = &self.nodes[index];
-        let load = load(&self.state, node.id, self.setting.slots, &node.running, false);
+        let load = load(&self.state, node.id, self.setting.slots, &node.running, self.is_draining(index));
         PeerLoad { free: load.free.saturating_sub(node.reserved), ..load }
     }
 

@@ -70,7 +70,7 @@ impl Model<'_> {
             return;
         }
         let slots = self.setting.slots.saturating_sub(node.reserved) as usize;
-        let limits = Limits { node: node.id, slots, ..Limits::default() };
+        let limits = Limits { node: node.id, slots, draining: self.is_draining(index), ..Limits::default() };
         let decision = decide(&self.state, &node.running, &limits, self.wall_millis(), |_| true);
         let now = self.now;
         let millis = self.wall_millis();

@@ -91,3 +91,15 @@ fn a_folder_that_was_not_made_by_a_demonstration_is_left_alone() {
     assert!(answer.stderr.contains("was not made by a demonstration"), "{}", answer.stderr);
     assert_eq!(skein_tests::contents(folder.path()).len(), 1);
 }
+
+#[test]
+fn the_elastic_demonstration_asks_for_nodes_gives_them_back_and_draws_the_curve() {
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let path = folder.path().to_str().expect("it is a text");
+    let words =
+        ["demo", "--dir", path, "--elastic", "--max-nodes", "3", "--datasets", "60", "--rows", "5000", "--exit"];
+    let said = Cli::alone().run(&words).ended_with(0).stdout;
+    for expected in ["the work needs 3 nodes", "60 of 60 datasets are committed", "   2 │"] {
+        assert!(said.contains(expected), "{said}");
+    }
+}

@@ -94,7 +94,8 @@ pub(super) fn visitor(api: &Api, headers: &HeaderMap) -> Option<Visitor> {
     let (hash, now) = (Hash256::of(secret.as_bytes()), api.core.env.clock.wall_millis());
     let (caller, waiting) = api.core.ledger.read(|state| {
         let (name, rights) = state.access().signed_in(&hash, now)?;
-        let caller = Caller { name: name.to_owned(), rights: rights.clone(), expires_at: None, token: None };
+        let caller =
+            Caller { name: name.to_owned(), rights: rights.clone(), expires_at: None, token: None, grants: None };
         let quarantined = state.in_phase(Phase::Quarantined).filter(|migration| sees(state, rights, migration));
         let quarantined = quarantined.take(MOST_COUNTED).count();
         let waiting = Waiting { approvals: approvals::count(state, &caller, MOST_COUNTED), quarantined };

@@ -22,7 +22,7 @@ use crate::api::error::ApiError;
 use crate::api::request::auth::Caller;
 use crate::api::request::extract::Params;
 use crate::api::request::paging;
-use crate::api::request::visibility::sees_policy;
+use crate::api::request::visibility::{hidden_tables, sees_policy};
 use crate::api::selecting::{SOURCE_KINDS, TARGET_KINDS, check_connection};
 use crate::config::Config;
 
@@ -52,11 +52,12 @@ pub(crate) async fn tables(
     let after = paging::place(filter.cursor.as_deref(), |place| place.parse::<TableName>().ok())?;
     let listing = listing(&api, &connection).await?;
     let migrated = api.core.ledger.read(|state| migrated(state, &caller.rights, &connection));
+    let hidden = api.core.ledger.read(|state| hidden_tables(state, &caller, &connection));
     let text = paging::text(filter.text).unwrap_or_default();
     let free = filter.free.unwrap_or(false);
     let wanted = listing.iter().filter(|name| Looked(&text).finds(name) && !(free && migrated.contains_key(name)));
     let mut page = Page { items: Vec::new(), total: 0, next: None };
-    for name in wanted {
+    for name in wanted.filter(|name| !hidden.contains(name)) {
         page.total += 1;
         if after.as_ref().is_some_and(|after| name <= after) {
             continue;

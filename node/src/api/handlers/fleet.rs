@@ -8,13 +8,14 @@ use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use skein_protocol::access::Rights;
 use skein_protocol::api::{
-    DEFAULT_TOKEN_SECONDS, Digest, DrainRequest, FleetHistory, FleetView, HistoryQuery, JoinToken, MAX_TOKEN_SECONDS,
-    NodeDetail, NodeRow, RemoveQuery, RevokeQuery, RevokedToken, TokenRequest, TokenRow,
+    DEFAULT_TOKEN_SECONDS, Digest, DrainRequest, FleetDemand, FleetHistory, FleetView, HistoryQuery, JoinToken,
+    MAX_TOKEN_SECONDS, NodeDetail, NodeRow, RemoveQuery, RevokeQuery, RevokedToken, TokenRequest, TokenRow,
 };
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::NodeId;
 use skein_protocol::ledger::members::JoinToken as LedgerToken;
 use skein_protocol::ledger::{Phase, Standing};
+use skein_protocol::scaling::MAX_NODES;
 
 use crate::api::Api;
 use crate::api::error::ApiError;
@@ -22,6 +23,7 @@ use crate::api::request::auth::Caller;
 use crate::api::request::extract::{Params, json, reason};
 use crate::api::request::visibility::sees;
 use crate::api::rows::migration_row;
+use crate::config::check_networks;
 use crate::fleet::view::source;
 
 /// Migrations under work that a node's detail shows.
@@ -33,6 +35,12 @@ pub(crate) async fn show(State(api): State<Arc<Api>>) -> Json<FleetView> {
 
 pub(crate) async fn history(State(api): State<Arc<Api>>, Params(query): Params<HistoryQuery>) -> Json<FleetHistory> {
     Json(source::history(&api.core, query.span))
+}
+
+/// An autoscaler must not act on the numbers of a node that is cut off, so this asks the leader first.
+pub(crate) async fn demand(State(api): State<Arc<Api>>) -> Result<Json<FleetDemand>, ApiError> {
+    source::read_current(&api.core).await?;
+    Ok(Json(source::demand(&api.core)))
 }
 
 pub(crate) async fn node(
@@ -57,7 +65,7 @@ pub(crate) fn detail(api: &Api, rights: &Rights, name: &str) -> Result<NodeDetai
             *phases.entry(migration.phase).or_default() += 1;
             let under_way = matches!(migration.phase, Phase::Execution | Phase::Validation | Phase::Commit);
             if under_way && running.len() < SHOWN_RUNNING && sees(state, rights, migration) {
-                running.push(migration_row(migration));
+                running.push(migration_row(state, migration));
             }
         }
         (phases, running)
@@ -109,7 +117,19 @@ pub(crate) async fn issue_token(
         return Err(ApiError::invalid("a join token", why, "ask for one when the node is about to start"));
     }
     let reason = reason(&request.reason)?;
-    let (token, expires_at) = source::issue_token(&api.core, seconds * 1000, reason, &caller.name).await?;
+    if let Some(pool) = &request.pool {
+        check_networks(&pool.networks)
+            .map_err(|why| ApiError::invalid("a join token", why, "write networks such as 10.0.0.0/16"))?;
+        if !(1..=MAX_NODES).contains(&pool.nodes) {
+            return Err(ApiError::invalid(
+                "a join token",
+                format!("it is for {} nodes", pool.nodes),
+                format!("ask for 1 to {MAX_NODES}"),
+            ));
+        }
+    }
+    let (token, expires_at) =
+        source::issue_token(&api.core, seconds * 1000, request.pool, reason, &caller.name).await?;
     Ok(Json(JoinToken { token, expires_at }))
 }
 
@@ -122,6 +142,7 @@ pub(crate) async fn tokens(State(api): State<Arc<Api>>) -> Json<Vec<TokenRow>> {
             issued_by: known.issued_by.clone(),
             used_by: known.used_by,
             revoked: known.revoked,
+            pool: known.pool.clone(),
         };
         state.join_tokens().iter().map(row).collect()
     }))

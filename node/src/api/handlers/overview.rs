@@ -68,6 +68,9 @@ pub(crate) fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Right
     let (mut outlook, mut failing) = (Outlook::at(core.now()), Failing::default());
     core.ledger.read_at(|index, state| {
         status.applied_index = index;
+        if core.config.scaling.is_some() && status.trouble.is_none() {
+            status.trouble = state.pool().target.trouble.as_ref().map(|trouble| format!("scaling: {trouble}"));
+        }
         let policies = state.policies().values().filter(|record| sees_policy(rights, record)).count();
         status.policies = u32::try_from(policies).unwrap_or(u32::MAX);
         match policy {
@@ -164,6 +167,7 @@ pub(crate) async fn metrics(State(api): State<Arc<Api>>) -> Response {
         voters: core.ledger.raft_view().voters.len() as u64,
         quorum: source::has_quorum(core),
         age_millis: source::age_millis(core),
+        demand: core.config.scaling.is_some().then(|| source::demand(core)),
         invariants_broken: core.broken.count(),
         ..Scrape::default()
     };

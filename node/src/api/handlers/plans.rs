@@ -23,11 +23,10 @@ use skein_protocol::plan::{Planned, Refusal};
 use skein_protocol::planner;
 use skein_protocol::policy::Policy;
 
-use super::policies::{document, may_apply};
+use super::policies::{document, may_apply, select};
 use crate::api::Api;
 use crate::api::error::ApiError;
 use crate::api::request::auth::Caller;
-use crate::api::selecting::{applied, targets};
 use crate::core::Core;
 
 /// Inspections at once for each slot: they mostly wait for the disk.
@@ -68,8 +67,7 @@ impl Planning {
     /// Selects the datasets of a policy that the caller may apply.
     pub(crate) async fn of(core: &Arc<Core>, caller: &Caller, policy: Policy) -> Result<Self, ApiError> {
         may_apply(core, caller, &policy)?;
-        let datasets = targets(core, &policy).await?;
-        let applied = applied(core, &policy, datasets)?;
+        let applied = select(core, caller, &policy).await?;
         let look = |state: &LedgerState| {
             let generation = state.generation_of(&applied.name, applied.hash, &applied.datasets);
             // Whoever asks about a policy as it was applied wants to see its plans.

@@ -6,12 +6,12 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::HeaderMap;
 use axum::{Extension, Json};
-use skein_protocol::access::Rights;
+use skein_protocol::access::{Permission, Rights, forbidden};
 use skein_protocol::api::{ApplyAnswer, ApplyQuery, LintAnswer, Page, PolicyDetail, PolicyFilter, PolicyRow};
 use skein_protocol::defects::{self, Defect};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::PolicyName;
-use skein_protocol::ledger::entry::RequestKey;
+use skein_protocol::ledger::entry::{AppliedPolicy, RequestKey};
 use skein_protocol::ledger::fold::Fold;
 use skein_protocol::ledger::policies::PolicyRecord;
 use skein_protocol::ledger::{Answer, Entry};
@@ -24,7 +24,7 @@ use crate::api::error::ApiError;
 use crate::api::request::auth::Caller;
 use crate::api::request::extract::{Params, idempotency_key, reason, text};
 use crate::api::request::paging;
-use crate::api::request::visibility::sees_policy;
+use crate::api::request::visibility::{hidden_tables, sees_policy};
 use crate::api::rows::{generations, policy_row};
 use crate::api::selecting::{applied, targets};
 use crate::core::Core;
@@ -73,7 +73,7 @@ pub(crate) async fn apply_for(
     if let Some(what) = policy.newer_than(format) {
         return Err(LedgerError::NotStorable { source: WireError::NotInFormat { format: format.0, what } }.into());
     }
-    let policy = applied(core, policy, targets(core, policy).await?)?;
+    let policy = select(core, caller, policy).await?;
     let entry = Entry::PolicyApplied { policy, owner: core.node, key, reason };
     if defects::is(Defect::AckBeforeLedger) {
         let (later, name_of_caller) = (api.clone(), caller.name.clone());
@@ -105,9 +105,21 @@ pub(crate) async fn apply_for(
 pub(crate) fn may_apply(core: &Core, caller: &Caller, policy: &Policy) -> Result<(), Problem> {
     let name = &policy.metadata.name;
     let what = format!("policy {name}");
-    caller.rights.check_team(&policy.metadata.owner, &what)?;
+    caller.rights_in(&policy.metadata.owner, Permission::Operate, &what)?;
     let owner = core.ledger.read(|state| state.policies().get(name).map(|record| record.policy.owner.clone()));
-    owner.map_or(Ok(()), |owner| caller.rights.check_team(&owner, &what))
+    owner.map_or(Ok(()), |owner| caller.rights_in(&owner, Permission::Operate, &what).map(drop))
+}
+
+/// A policy with the tables that it selects, if the caller sees all of them.
+pub(crate) async fn select(core: &Core, caller: &Caller, policy: &Policy) -> Result<AppliedPolicy, ApiError> {
+    let applied = applied(core, policy, targets(core, policy).await?)?;
+    let hidden = core.ledger.read(|state| hidden_tables(state, caller, &applied.source_connection));
+    if applied.datasets.iter().any(|(dataset, _)| hidden.contains(dataset)) {
+        let (why, next) =
+            ("it selects a table that another team migrates", "narrow spec.source.include to your team's tables");
+        return Err(forbidden(&format!("policy {}", applied.name), why, next).into());
+    }
+    Ok(applied)
 }
 
 pub(crate) async fn list(

@@ -7,8 +7,8 @@ use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use skein_protocol::access::{MAX_TEAMS, Rights};
 use skein_protocol::api::{
-    AccessTokenRequest, AccessTokenRow, AccessTokenState, IssuedAccessToken, MAX_ACCESS_TOKEN_SECONDS, RevokeQuery,
-    WhoAmI,
+    AccessTokenRequest, AccessTokenRow, AccessTokenState, IssuedAccessToken, MAX_ACCESS_TOKEN_SECONDS, PortalRow,
+    RevokeQuery, WhoAmI,
 };
 use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::Entry;
@@ -28,8 +28,14 @@ const MAX_NAME_CHARS: usize = 64;
 const PREFIX: &str = "skein_";
 
 pub(crate) async fn who_am_i(Extension(caller): Extension<Caller>) -> Json<WhoAmI> {
-    let Caller { name, rights, expires_at, token: _ } = caller;
-    Json(WhoAmI { name, roles: rights.roles, teams: rights.teams, expires_at })
+    let Caller { name, rights, expires_at, token: _, grants } = caller;
+    Json(WhoAmI { name, roles: rights.roles, teams: rights.teams, expires_at, grants })
+}
+
+/// The rules name all teams, so a caller who sees only some teams gets none.
+pub(crate) async fn portals(State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>) -> Json<Vec<PortalRow>> {
+    let seen = api.core.config.portals.iter().filter(|_| caller.rights.teams.is_none());
+    Json(seen.map(|portal| PortalRow { name: portal.name.clone(), groups: portal.groups.clone() }).collect())
 }
 
 pub(crate) async fn issue(

@@ -95,7 +95,7 @@ impl Rows {
             self.name(state);
             self.made_of = made_of;
         }
-        if self.nodes.len() != state.members().len() {
+        if !self.nodes.iter().eq(state.members().keys()) {
             self.nodes = state.members().keys().copied().collect();
         }
         let Self { families, nodes, strategies, rows, .. } = self;

@@ -7,13 +7,15 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use axum::http::{HeaderMap, header};
-use skein_protocol::access::Rights;
+use skein_protocol::access::groups::Grants;
+use skein_protocol::access::{Permission, Rights, forbidden};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::{Standing, State};
 use skein_protocol::problem::{Code, Problem};
 
+use super::assertion::{self, Person};
 use crate::api::error::ApiError;
-use crate::config::{NODE_TOKEN_NAME, NamedToken};
+use crate::config::{NODE_TOKEN_NAME, NamedToken, Portal};
 use crate::core::Core;
 use crate::env::Env;
 use crate::host::FileMode;
@@ -29,7 +31,7 @@ const USE_MILLIS: u64 = 60 * 60 * 1000;
 /// Tokens whose use is remembered; beyond that all are forgotten, and the ledger is asked.
 const USES_KEPT: usize = 10_000;
 
-/// A call was made by the holder of a token.
+/// Who makes a call: the holder of a token, or a person at a portal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Caller {
     /// As histories name it.
@@ -40,11 +42,47 @@ pub(crate) struct Caller {
     pub(crate) expires_at: Option<u64>,
     /// Its token, if the ledger has it.
     pub(crate) token: Option<Hash256>,
+    /// For a person at a portal, all their roles. `rights` then has only the permission that the route needs.
+    pub(crate) grants: Option<Grants>,
 }
 
 impl Caller {
     fn new(name: &str, rights: Rights) -> Self {
-        Self { name: name.to_owned(), rights, expires_at: None, token: None }
+        Self { name: name.to_owned(), rights, expires_at: None, token: None, grants: None }
+    }
+
+    /// The caller on a route that needs `permission`.
+    pub(crate) fn authorized(mut self, permission: Permission, what: &str) -> Result<Self, Problem> {
+        self.check(permission, what)?;
+        if let Some(grants) = &self.grants {
+            self.rights = grants.with(permission);
+        }
+        Ok(self)
+    }
+
+    /// Refuses a caller who has `permission` in no team.
+    pub(crate) fn check(&self, permission: Permission, what: &str) -> Result<(), Problem> {
+        match &self.grants {
+            None => self.rights.check(permission, what),
+            Some(grants) if grants.with(permission).has(permission) => Ok(()),
+            Some(_) => Err(self.lacks_group(permission, "any team", what)),
+        }
+    }
+
+    /// The rights with which the caller has `permission` in `team`.
+    pub(crate) fn rights_in(&self, team: &str, permission: Permission, what: &str) -> Result<&Rights, Problem> {
+        let Some(grants) = &self.grants else {
+            self.rights.check(permission, what)?;
+            self.rights.check_team(team, what)?;
+            return Ok(&self.rights);
+        };
+        grants.in_team(team, permission).ok_or_else(|| self.lacks_group(permission, team, what))
+    }
+
+    fn lacks_group(&self, permission: Permission, team: &str, what: &str) -> Problem {
+        let role = permission.roles().next().map_or("", |role| role.as_str());
+        let why = format!("no group of {} has the role {role} for {team}", self.name);
+        forbidden(what, why, "ask Skein's administrators which group has that role, and join it")
     }
 }
 
@@ -77,8 +115,22 @@ impl Tokens {
     }
 
     /// Who calls, at this time (milliseconds since 1970).
-    pub(crate) fn caller(&self, headers: &HeaderMap, state: &State, now: u64) -> Result<Caller, ApiError> {
-        self.holder(bearer(headers)?, state, now)
+    pub(crate) fn caller(
+        &self,
+        headers: &HeaderMap,
+        portals: &[Portal],
+        state: &State,
+        now: u64,
+    ) -> Result<Caller, ApiError> {
+        let token = bearer(headers)?;
+        // A configured token may be any text, so tokens are tried first.
+        let holder = self.holder(token, state, now);
+        if holder.is_ok() || !assertion::is_assertion(token) {
+            return holder;
+        }
+        let Person { name, grants, expires_at } = assertion::verify(token, portals, now)?;
+        let rights = grants.with(Permission::Read);
+        Ok(Caller { name, rights, expires_at: Some(expires_at), token: None, grants: Some(grants) })
     }
 
     /// Whose token this is, at this time (milliseconds since 1970).
@@ -111,7 +163,7 @@ impl Tokens {
             return Err(refused(&format!("its token ({}) has expired", known.name)));
         }
         let (name, rights, expires_at) = (known.name.clone(), known.rights.clone(), known.expires_at);
-        Ok(Caller { name, rights, expires_at, token: Some(hash) })
+        Ok(Caller { name, rights, expires_at, token: Some(hash), grants: None })
     }
 }
 

@@ -1,5 +1,6 @@
 //! What happens to every request: authentication, authorization, limits, paging.
 
+mod assertion;
 pub(crate) mod auth;
 pub(crate) mod extract;
 pub(crate) mod middleware;

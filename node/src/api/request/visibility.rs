@@ -3,12 +3,16 @@
 //! What a caller does not see is answered as if it did not exist. Documents by their hashes (`/v1/blobs`) are not asked whose
 //! they are: nobody finds a hash but in what it sees.
 
-use skein_protocol::access::Rights;
+use std::collections::BTreeSet;
+
+use skein_protocol::access::{Permission, Rights};
 use skein_protocol::api::RefusedAction;
-use skein_protocol::ids::MigrationId;
+use skein_protocol::ids::{ConnectionName, MigrationId, TableName};
 use skein_protocol::ledger::policies::PolicyRecord;
-use skein_protocol::ledger::{Migration, State};
+use skein_protocol::ledger::{Migration, Phase, State};
 use skein_protocol::problem::{Code, Problem};
+
+use super::auth::Caller;
 
 /// Whether a policy is seen.
 pub(crate) fn sees_policy(rights: &Rights, record: &PolicyRecord) -> bool {
@@ -18,6 +22,22 @@ pub(crate) fn sees_policy(rights: &Rights, record: &PolicyRecord) -> bool {
 /// Whether a migration is seen.
 pub(crate) fn sees(state: &State, rights: &Rights, migration: &Migration) -> bool {
     rights.teams.is_none() || state.policies().get(&migration.policy).is_some_and(|record| sees_policy(rights, record))
+}
+
+/// The source tables that a person at a portal does not see, because only other teams migrate them.
+///
+/// An operator's token sees all tables of a connection.
+pub(crate) fn hidden_tables(state: &State, caller: &Caller, connection: &ConnectionName) -> BTreeSet<TableName> {
+    let Some(grants) = &caller.grants else { return BTreeSet::new() };
+    let rights = grants.with(Permission::Read);
+    let tables = |seen: bool| -> BTreeSet<&TableName> {
+        let records = state.policies().values().filter(|record| record.policy.source_connection == *connection);
+        let ids = records.filter(|record| sees_policy(&rights, record) == seen).flat_map(|record| &record.migrations);
+        // A table that was selected by mistake is released by cancelling its migration.
+        let migrations = ids.filter_map(|id| state.migration(*id)).filter(|one| seen || one.phase != Phase::Cancelled);
+        migrations.map(|migration| &migration.dataset).collect()
+    };
+    tables(false).difference(&tables(true)).map(|table| (*table).clone()).collect()
 }
 
 /// Those of `items` that pass `check`, and refusals of the others. What is not seen does not exist.

@@ -127,6 +127,7 @@ impl SystemEnv {
             files: self.folder.clone(),
             network: Arc::new(SystemNetwork),
             fabrics: Arc::new(self.fabrics()),
+            provider: None,
             outbound: Arc::new(SystemOutbound),
             // Who owns the process has its log.
             log: Arc::new(NoLog),

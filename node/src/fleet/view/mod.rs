@@ -1,5 +1,6 @@
 //! The fleet as this node sees it, for people: what the ledger says of the members, and what is heard of them.
 
+mod demand;
 pub(crate) mod source;
 
 use std::collections::BTreeMap;
@@ -72,6 +73,7 @@ fn rows(core: &Core, state: &State, raft: &RaftView, live: &BTreeMap<NodeId, Pee
             address: member.seat.address.clone(),
             api: member.seat.api.clone(),
             zone: member.seat.zone.clone(),
+            machine: member.pooled.then(|| member.seat.machine.clone()),
             version: member.seat.program().to_owned(),
             format: member.seat.reads().0,
             slots: member.seat.slots,

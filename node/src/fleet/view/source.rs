@@ -7,6 +7,7 @@ use skein_protocol::ids::NodeId;
 use skein_protocol::ledger::{Answer, Entry};
 use skein_protocol::problem::Problem;
 
+pub(crate) use super::demand::demand;
 use crate::core::Core;
 pub(crate) use crate::fleet::{age_millis, has_quorum, history, issue_token, view};
 

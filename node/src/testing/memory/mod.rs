@@ -87,6 +87,7 @@ impl MemoryHost {
             files: self.storage.handle(),
             network: Arc::new(self.network.clone()),
             fabrics: Arc::new(HostFabrics::new(self.fabric.clone(), Pulse::of(self.storage.handle()))),
+            provider: None,
             outbound: Arc::new(self.outbound.clone()),
             log: Arc::new(self.log.clone()),
             data_plane,

@@ -19,13 +19,19 @@ impl Site {
     }
 
     /// Makes a call with a token.
-    async fn call_as(&self, token: &str, method: Method, path: &str, body: impl Into<Body>) -> (StatusCode, Value) {
+    pub(super) async fn call_as(
+        &self,
+        token: &str,
+        method: Method,
+        path: &str,
+        body: impl Into<Body>,
+    ) -> (StatusCode, Value) {
         let request = Request::builder().method(method).uri(path).header("authorization", format!("Bearer {token}"));
         let (status, text) = self.send(request.body(body.into()).unwrap()).await;
         (status, serde_json::from_str(&text).unwrap_or(Value::String(text)))
     }
 
-    async fn get_as(&self, token: &str, path: &str) -> (StatusCode, Value) {
+    pub(super) async fn get_as(&self, token: &str, path: &str) -> (StatusCode, Value) {
         self.call_as(token, Method::GET, path, "").await
     }
 }

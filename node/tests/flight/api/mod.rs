@@ -9,6 +9,7 @@ mod events;
 mod fleet;
 mod lists;
 mod many_at_once;
+mod portals;
 mod quarantine;
 mod reports;
 mod teams;

@@ -2,6 +2,7 @@
 //!
 //! Holds: types only. Not here: who decides any of it (`fleet`, the ledger).
 
+pub(crate) mod demand;
 pub(crate) mod history;
 
 use std::collections::BTreeMap;
@@ -12,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::MigrationRow;
 use crate::hash::Hash256;
 use crate::ids::{NodeId, SessionNo};
+use crate::ledger::members::pool::PoolLimits;
 use crate::ledger::{Phase, Standing};
 
 /// How long a join token is valid unless asked otherwise: long enough to walk to the next machine.
@@ -104,6 +106,9 @@ pub struct NodeRow {
     pub api: String,
     /// Nodes of one zone tend to fail together.
     pub zone: String,
+    /// For a node of the pool, the provider's name for its machine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub machine: Option<String>,
     /// Its version.
     pub version: String,
     /// The newest format that it reads.
@@ -219,6 +224,9 @@ pub struct RemoveQuery {
 pub struct TokenRequest {
     /// How long it is valid, seconds; an hour by default, a week at most.
     pub valid_seconds: Option<u64>,
+    /// With these bounds the token admits many nodes into the pool; without them, one fixed node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pool: Option<PoolLimits>,
     /// Why; goes into the audit log.
     pub reason: String,
 }
@@ -254,6 +262,9 @@ pub struct TokenRow {
     pub used_by: Option<NodeId>,
     /// It was made worthless.
     pub revoked: bool,
+    /// Its bounds, if it admits many nodes into the pool.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pool: Option<PoolLimits>,
 }
 
 /// A join token that is of no use any more.

@@ -22,7 +22,7 @@ fn two(tables: usize) -> (Scenario, Vec<MigrationId>) {
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let ids = scenario.policy("p", &names, |_| ());
     let token = Hash256::of(b"secret");
-    scenario.fact(Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new() });
+    scenario.fact(Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new(), pool: None });
     scenario.fact(Entry::MemberAdmitted { node: THIEF, token, address: String::new() });
     scenario.fact(opened_by(THIEF, 1, 1));
     (scenario, ids)

@@ -93,9 +93,12 @@ fn of_nodes(chance: &mut Random, state: &State) -> Entry {
             Entry::SessionsExpired { sessions: all.into_iter().map(|node| (node, session(node))).collect(), mass }
         }
         6 => Entry::DrainRequested { node, drain: chance.one_in(2), reason: "chance".to_owned() },
-        _ => {
-            Entry::JoinTokenIssued { token: Hash256::of(&[node.0 as u8]), expires_at: u64::MAX, reason: String::new() }
-        }
+        _ => Entry::JoinTokenIssued {
+            token: Hash256::of(&[node.0 as u8]),
+            expires_at: u64::MAX,
+            reason: String::new(),
+            pool: None,
+        },
     }
 }
 
@@ -229,7 +232,7 @@ pub(crate) fn founding() -> impl Iterator<Item = Entry> {
             1 => Entry::SessionOpened { node, session: SessionNo(1), seat: Seat { slots: 2, ..Seat::default() } },
             _ => Entry::MemberAdmitted { node, token, address: String::new() },
         };
-        [Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new() }, entry]
+        [Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new(), pool: None }, entry]
     })
 }
 

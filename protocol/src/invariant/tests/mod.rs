@@ -111,7 +111,7 @@ pub(super) const OTHER: NodeId = NodeId(8);
 /// Lets another node join and open its first session.
 pub(super) fn joined(scenario: &mut Scenario) {
     let token = Hash256::of(b"token");
-    scenario.fact(Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new() });
+    scenario.fact(Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new(), pool: None });
     scenario.fact(Entry::MemberAdmitted { node: OTHER, token, address: String::new() });
     scenario.fact(opened_by(OTHER, 1, 2));
 }

@@ -70,8 +70,8 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::MemberReplaced { old, new, address } => members::replaced(state, stamp, *old, *new, address),
         Entry::MemberRemoved { node, reason } => members::removed(state, stamp, *node, reason),
         Entry::DrainRequested { node, drain, reason } => members::drain(state, stamp, *node, *drain, reason),
-        Entry::JoinTokenIssued { token, expires_at, reason: _ } => {
-            members::token_issued(state, stamp, *token, *expires_at)
+        Entry::JoinTokenIssued { token, expires_at, pool, reason: _ } => {
+            members::token_issued(state, stamp, *token, *expires_at, pool.clone())
         }
         Entry::JoinTokenRevoked { token, reason: _ } => members::token_revoked(state, *token),
         Entry::AccessTokenIssued { token, name, rights, expires_at, reason: _ } => {
@@ -127,6 +127,10 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::TombstoneReleased { fence } => publish::tombstone_released(state, stamp, *fence),
         Entry::Collected { fence, files, bytes } => publish::collected(state, stamp, *fence, *files, *bytes),
         Entry::AuditSealed { last, blob } => audit::sealed(state, *last, *blob),
+        Entry::Scaled(target) => {
+            state.pool.record(target.clone(), state.size_point(target.machines, stamp.at_millis));
+            Ok(Answer::Applied)
+        }
     }
 }
 

@@ -7,6 +7,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::members::Seat;
+use super::members::pool::{PoolLimits, PoolTarget};
 use super::views::{Audience, ViewId};
 use crate::access::Rights;
 use crate::data_plane::{Class, StagedTable};
@@ -235,7 +236,7 @@ pub enum Entry {
         /// Why.
         reason: TransferReason,
     },
-    /// A token that admits one node was made.
+    /// A join token was made.
     JoinTokenIssued {
         /// SHA-256 of its secret.
         token: Hash256,
@@ -243,6 +244,8 @@ pub enum Entry {
         expires_at: u64,
         /// Why, in the person's words.
         reason: String,
+        /// Its bounds, if it admits many nodes into the pool.
+        pool: Option<PoolLimits>,
     },
     /// A join token is of no use any more.
     JoinTokenRevoked {
@@ -354,6 +357,8 @@ pub enum Entry {
         /// The blob.
         blob: Hash256,
     },
+    /// The leader decided about the pool, or the fleet's size changed.
+    Scaled(PoolTarget),
 }
 
 /// What the ledger says to an entry.

@@ -53,9 +53,10 @@ pub(crate) async fn list(
         let (number, count) = (causes.len(), causes.iter().map(|(cause, _)| u64::from(cause.count)).sum::<u64>());
         let shown = causes.into_iter().take(SHOWN_CAUSES).map(|(cause, all)| {
             let page = if alone {
-                wanted.page(state, quarantine::row)
+                wanted.page(state, |migration| quarantine::row(state, migration))
             } else {
-                let items = all.into_iter().take(SHOWN_TOGETHER).map(quarantine::row).collect();
+                let items =
+                    all.into_iter().take(SHOWN_TOGETHER).map(|migration| quarantine::row(state, migration)).collect();
                 Rows { items, total: u64::from(cause.count), next: None }
             };
             (cause, page)

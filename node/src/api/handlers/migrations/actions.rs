@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::State;
 use axum::{Extension, Json};
-use skein_protocol::access::Rights;
+use skein_protocol::access::Permission;
 use skein_protocol::api::{ActionAnswer, ActionRequest, DecisionRequest, RefusedAction, Seen};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{MigrationId, PolicyName};
@@ -70,7 +70,7 @@ pub(crate) async fn decide_on(api: &Api, caller: &Caller, request: DecisionReque
     let asked = named.chain(request.seen.into_iter().map(seen)).collect();
     let mut rules = Rules::default();
     let may = |record: &PolicyRecord, migration: &Migration| {
-        rules.check(&caller.rights, record, migration, request.approve).map(|_| ())
+        rules.check(caller, record, migration, request.approve).map(|_| ())
     };
     let (asked, refused) = choose(api, caller, asked, may).await?;
     let (items, reason) = (asked.iter().map(|(id, plan, _)| (*id, *plan)).collect(), reason(&request.reason)?);
@@ -112,7 +112,7 @@ impl Rules {
     /// Refuses a decision that the caller's rights do not allow; what the policy wants of approvals.
     pub(crate) fn check(
         &mut self,
-        rights: &Rights,
+        caller: &Caller,
         record: &PolicyRecord,
         migration: &Migration,
         approve: bool,
@@ -129,9 +129,20 @@ impl Rules {
             }
         };
         let what = if approve { "approval of a plan" } else { "rejection of a plan" };
-        let allowed = rights.check_decision(&record.policy.owner, rule.by, what);
+        let allowed = check_decision(caller, record, rule, what);
         allowed.map(|()| rule).map_err(|problem| problem.of(&migration.dataset))
     }
+}
+
+/// Refuses a caller who may not decide about a policy's plans.
+pub(crate) fn check_decision(
+    caller: &Caller,
+    record: &PolicyRecord,
+    rule: Approval,
+    what: &str,
+) -> Result<(), Problem> {
+    let team = &record.policy.owner;
+    caller.rights_in(team, Permission::Decide, what)?.check_decision(team, rule.by, what)
 }
 
 /// Records what is allowed, and tells of what was refused here or by the ledger. `entry` names the migrations of `asked`.

@@ -19,6 +19,7 @@ use skein_protocol::plan::difference::{PlanDifference, difference};
 use skein_protocol::policy::Approval;
 use skein_protocol::problem::{Code, Problem};
 
+use super::actions::check_decision;
 use crate::api::Api;
 use crate::api::error::ApiError;
 use crate::api::handlers::migrations;
@@ -100,9 +101,7 @@ fn refusal(
     migration: &Migration,
 ) -> Option<Problem> {
     let plan = migration.plan.as_ref().map(|plan| plan.hash).unwrap_or_default();
-    let rights = &caller.rights;
-    let allowed = rights.check(Permission::Decide, APPROVAL);
-    let allowed = allowed.and_then(|()| rights.check_decision(&record.policy.owner, rule.by, APPROVAL));
+    let allowed = check_decision(caller, record, rule, APPROVAL);
     let allowed = allowed.and_then(|()| state.allows_approval(migration, &plan, rule, &caller.name));
     allowed.err().map(|problem| problem.of(&migration.dataset))
 }
@@ -145,13 +144,13 @@ pub(crate) fn row(
     let hash = plan.map(|plan| plan.hash).unwrap_or_default();
     let given = state.approvals_of(migration, &hash);
     ApprovalRow {
-        row: migration_row(migration),
+        row: migration_row(state, migration),
         team: waiting.record.policy.owner.clone(),
         submitted_by: waiting.record.applied_by.clone(),
         wanted: waiting.rule.count,
         given: given.map(|one| GivenApproval { by: one.actor.clone(), at_millis: one.at_millis }).collect(),
         refused: refused.clone(),
-        may_reject: caller.rights.may_decide(&waiting.record.policy.owner, waiting.rule.by),
+        may_reject: check_decision(caller, waiting.record, waiting.rule, APPROVAL).is_ok(),
         approved_before: state.approved_before(migration),
         notes: plan.map_or(0, |plan| plan.notes),
     }
@@ -165,6 +164,14 @@ pub(crate) fn one(state: &LedgerState, caller: &Caller, id: MigrationId) -> Resu
     let waiting = Waiting { record, rule: rule(record)?, plans: Vec::new() };
     let refused = refusal(state, caller, (record, waiting.rule), migration);
     Ok(Some(row(state, caller, &waiting, &(migration, refused))))
+}
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<Option<ApprovalRow>>, ApiError> {
+    api.core.ledger.read(|state| Ok(Json(one(state, &caller, migrations::find(state, &caller.rights, &name)?)?)))
 }
 
 pub(crate) async fn compare(

@@ -41,7 +41,7 @@ pub(crate) async fn preview(
 /// What an action would do; nothing is recorded.
 pub(crate) fn preview_of(api: &Api, caller: &Caller, request: PreviewRequest) -> Result<Preview, ApiError> {
     let PreviewRequest { action, migrations, filter } = request;
-    caller.rights.check(action.permission(), action.as_str())?;
+    caller.check(action.permission(), action.as_str())?;
     let ids = match filter {
         Some(filter) if migrations.is_empty() => Wanted::new(filter, &caller.rights)?.all(api),
         None if !migrations.is_empty() => migrations,
@@ -105,7 +105,8 @@ impl Examination<'_> {
     }
 
     fn check(&mut self, record: &PolicyRecord, migration: &Migration) -> Result<(), Problem> {
-        let (state, rights) = (self.state, &self.caller.rights);
+        let (state, caller) = (self.state, self.caller);
+        caller.rights_in(&record.policy.owner, self.action.permission(), self.action.as_str())?;
         let plan = migration.plan.as_ref().map(|plan| plan.hash).unwrap_or_default();
         match (self.action, self.action.action()) {
             (BulkAction::Replay, _) if migration.phase != Phase::Quarantined => {
@@ -114,11 +115,11 @@ impl Examination<'_> {
             }
             (_, Some(action)) => state.allows(migration, Request::from(action)),
             (BulkAction::Approve, None) => {
-                let rule = self.rules.check(rights, record, migration, true)?;
+                let rule = self.rules.check(caller, record, migration, true)?;
                 state.allows_approval(migration, &plan, rule, &self.caller.name)
             }
             (_, None) => {
-                self.rules.check(rights, record, migration, false)?;
+                self.rules.check(caller, record, migration, false)?;
                 state.allows_rejection(migration, &plan)
             }
         }

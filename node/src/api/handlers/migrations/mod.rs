@@ -34,7 +34,7 @@ pub(crate) async fn list(
     Extension(caller): Extension<Caller>,
     Params(filter): Params<Filter>,
 ) -> Result<Json<Page<MigrationRow>>, ApiError> {
-    Wanted::new(filter, &caller.rights)?.page(&api, |_, migration| migration_row(migration)).map(Json)
+    Wanted::new(filter, &caller.rights)?.page(&api, migration_row).map(Json)
 }
 
 /// How many there are of each kind.

@@ -32,7 +32,7 @@ pub(crate) async fn list(
     Params(filter): Params<QuarantineFilter>,
 ) -> Result<Json<Page<QuarantineRow>>, ApiError> {
     let wanted = InPhase::quarantined(&filter, &caller.rights)?;
-    Ok(Json(api.core.ledger.read(|state| wanted.page(state, row))))
+    Ok(Json(api.core.ledger.read(|state| wanted.page(state, |migration| row(state, migration)))))
 }
 
 pub(crate) async fn causes(
@@ -84,7 +84,7 @@ pub(crate) async fn show(
         let id = find_among(state, &caller.rights, &name, state.in_phase(Phase::Quarantined))?;
         let found = state.migration(id).filter(|migration| migration.phase == Phase::Quarantined);
         let none = || ApiError::not_found(format!("{name} in quarantine"), "list them: skein quarantine list");
-        found.map(|migration| Json(row(migration))).ok_or_else(none)
+        found.map(|migration| Json(row(state, migration))).ok_or_else(none)
     })
 }
 
@@ -178,7 +178,7 @@ fn problem(migration: &Migration) -> Problem {
 }
 
 /// A quarantined migration with everything about it.
-pub(crate) fn row(migration: &Migration) -> QuarantineRow {
+pub(crate) fn row(state: &LedgerState, migration: &Migration) -> QuarantineRow {
     let failed = batches(migration).filter(|(_, batch)| batch.failures > 0 || !batch.deaths.is_empty());
     let failed = failed.map(|(id, batch)| FailedBatch {
         id: id.to_string(),
@@ -196,7 +196,7 @@ pub(crate) fn row(migration: &Migration) -> QuarantineRow {
         blobs.into_iter().filter_map(|(what, hash)| Some(EvidenceBlob { what: what.to_owned(), hash: hash? }));
     let skipped = migration.history.len().saturating_sub(SHOWN_HISTORY);
     QuarantineRow {
-        row: migration_row(migration),
+        row: migration_row(state, migration),
         problem: problem(migration),
         epoch: migration.epoch,
         attempts: migration.attempts,

@@ -98,8 +98,12 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
         Entry::Requested { migrations, request, reason } => {
             return (of_migrations(state, asked(*request), migrations.iter().copied(), answer), reason);
         }
-        Entry::JoinTokenIssued { token, expires_at, reason } => {
-            let subject = format!("join token {}, until {}", token.short(), shown::time(*expires_at));
+        Entry::JoinTokenIssued { token, expires_at, reason, pool } => {
+            let bounds = pool
+                .as_ref()
+                .map(|pool| format!(", for a pool of {} from {}", pool.nodes, pool.networks.join(" ")))
+                .unwrap_or_default();
+            let subject = format!("join token {}, until {}{bounds}", token.short(), shown::time(*expires_at));
             (Change::of(Action::JoinTokenIssued, subject), reason.as_str())
         }
         Entry::JoinTokenRevoked { token, reason } => {
@@ -141,6 +145,7 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
         | Entry::AlertDelivered { .. }
         | Entry::AccessTokensUsed(_)
         | Entry::AuditSealed { .. }
+        | Entry::Scaled(_)
         | Entry::ViewSaved { .. }
         | Entry::ViewDeleted { .. }
         | Entry::PreparationStarted(_)

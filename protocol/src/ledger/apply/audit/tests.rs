@@ -69,7 +69,7 @@ fn every_change_leaves_a_record_with_its_actor_and_its_reason() {
         (Action::TokenRevoked, Entry::AccessTokenRevoked { token: token("bo"), reason: because() }),
         (
             Action::JoinTokenIssued,
-            Entry::JoinTokenIssued { token: token("join"), expires_at: u64::MAX, reason: because() },
+            Entry::JoinTokenIssued { token: token("join"), expires_at: u64::MAX, reason: because(), pool: None },
         ),
         (
             Action::NodeAdmitted,

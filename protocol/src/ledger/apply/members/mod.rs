@@ -7,6 +7,7 @@ use crate::hash::Hash256;
 use crate::ids::{NodeId, SessionNo};
 use crate::ledger::entry::Answer;
 use crate::ledger::fold::Fold;
+use crate::ledger::members::pool::PoolLimits;
 use crate::ledger::members::{JoinToken, Member, Seat, Standing};
 use crate::ledger::state::State;
 use crate::problem::{Code, Problem};
@@ -33,6 +34,7 @@ pub(super) fn session_opened(
     if founder {
         insert(state, stamp, node, &seat.address, "it founded the fleet".to_owned());
     }
+    let abandoned = state.pool.target.abandoned.contains(&seat.machine);
     let member = known(state, node)?;
     if member.session >= session {
         return if member.session == session && member.standing == Standing::Active {
@@ -43,6 +45,7 @@ pub(super) fn session_opened(
     }
     member.session = session;
     member.seat = seat.clone();
+    member.draining |= member.pooled && abandoned;
     stand(member, stamp, Standing::Active);
     take_place(state, stamp, node);
     ownership::taken_up(state, stamp, node, session);
@@ -118,6 +121,9 @@ pub(super) fn admitted(state: &mut State, stamp: Stamp<'_>, node: NodeId, token:
     if known.expires_at <= stamp.at_millis {
         return Err(refused("it has expired"));
     }
+    if let Some(most) = known.pool.as_ref().map(|limits| limits.nodes) {
+        return admitted_to_pool(state, stamp, node, most, address);
+    }
     // Its first admission may have happened without its knowing: then it comes with another token. A member that ever had a
     // session is somebody.
     let waits = |member: &Member| member.standing == Standing::Admitted && member.replaces.is_none();
@@ -136,12 +142,30 @@ pub(super) fn admitted(state: &mut State, stamp: Stamp<'_>, node: NodeId, token:
     Ok(Answer::Applied)
 }
 
+fn admitted_to_pool(state: &mut State, stamp: Stamp<'_>, node: NodeId, most: u32, address: &str) -> Applied {
+    let refused = |why: String, next: &str| Err(Problem::new(Code::JoinRefused, "the join token", why, next));
+    match state.members.get(&node) {
+        Some(member) if member.pooled && member.standing == Standing::Admitted && member.replaces.is_none() => {
+            Ok(Answer::Unchanged)
+        }
+        Some(_) => refused(format!("node {node} is or was a member already"), "start it with an empty data folder"),
+        None if state.pool_size() >= most => {
+            refused(format!("the pool is at this token's limit of {most}"), "retry when a node has been removed")
+        }
+        None => {
+            insert(state, stamp, node, address, "started by scaling".to_owned());
+            known(state, node)?.pooled = true;
+            Ok(Answer::Applied)
+        }
+    }
+}
+
 pub(super) fn replaced(state: &mut State, stamp: Stamp<'_>, old: NodeId, new: NodeId, address: &str) -> Applied {
     if state.members.contains_key(&new) {
         // It may be removed by now: then it asks under another name.
         return known(state, new).map(|_| Answer::Unchanged);
     }
-    known(state, old)?;
+    let pooled = known(state, old)?.pooled;
     // Whoever dies between its new certificate and its first session asks once more, under a third name.
     let origin = state.members.get(&old).filter(|member| member.standing == Standing::Admitted);
     let origin = origin.and_then(|member| member.replaces).unwrap_or(old);
@@ -157,7 +181,7 @@ pub(super) fn replaced(state: &mut State, stamp: Stamp<'_>, old: NodeId, new: No
     }
     insert(state, stamp, new, address, format!("it was node {origin}, whose ledger was lost"));
     if let Some(member) = state.members.get_mut(&new) {
-        member.replaces = Some(origin);
+        (member.replaces, member.pooled) = (Some(origin), pooled);
     }
     Ok(Answer::Applied)
 }
@@ -207,7 +231,13 @@ pub(super) fn drain(state: &mut State, stamp: Stamp<'_>, node: NodeId, drain: bo
     Ok(Answer::Applied)
 }
 
-pub(super) fn token_issued(state: &mut State, stamp: Stamp<'_>, token: Hash256, expires_at: u64) -> Applied {
+pub(super) fn token_issued(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    token: Hash256,
+    expires_at: u64,
+    pool: Option<PoolLimits>,
+) -> Applied {
     if state.join_tokens.contains_key(&token) {
         return Ok(Answer::Unchanged);
     }
@@ -219,7 +249,7 @@ pub(super) fn token_issued(state: &mut State, stamp: Stamp<'_>, token: Hash256, 
         }
     }
     let issued_by = stamp.actor.to_owned();
-    state.join_tokens.insert(token, JoinToken { expires_at, issued_by, used_by: None, revoked: false });
+    state.join_tokens.insert(token, JoinToken { expires_at, issued_by, used_by: None, revoked: false, pool });
     Ok(Answer::Applied)
 }
 
@@ -251,6 +281,7 @@ fn insert(state: &mut State, stamp: Stamp<'_>, node: NodeId, address: &str, note
         changed_at: stamp.at_millis,
         note,
         replaces: None,
+        pooled: false,
     };
     state.members.insert(node, member);
 }

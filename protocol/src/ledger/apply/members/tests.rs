@@ -24,7 +24,7 @@ fn code(answer: &Answer) -> Option<Code> {
 
 fn admit(scenario: &mut Scenario, node: NodeId) {
     let token = token(&format!("token of {node}"));
-    scenario.fact(Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new() });
+    scenario.fact(Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new(), pool: None });
     scenario.fact(Entry::MemberAdmitted { node, token, address: format!("10.0.0.{node}:7401") });
 }
 
@@ -58,13 +58,13 @@ fn a_node_that_did_not_hear_of_its_admission_comes_in_with_another_token() {
     scenario.fact(opened_by(A, 1, 2));
     admit(&mut scenario, B);
     let other = token("another");
-    scenario.fact(Entry::JoinTokenIssued { token: other, expires_at: u64::MAX, reason: String::new() });
+    scenario.fact(Entry::JoinTokenIssued { token: other, expires_at: u64::MAX, reason: String::new(), pool: None });
     let again = Entry::MemberAdmitted { node: B, token: other, address: "x".to_owned() };
     scenario.fact(again.clone());
     assert_eq!((standing(&scenario, B), scenario.state.join_tokens()[&other].used_by), (Standing::Admitted, Some(B)));
     assert_eq!(scenario.apply(again), Answer::Unchanged);
     let third = token("a third");
-    scenario.fact(Entry::JoinTokenIssued { token: third, expires_at: u64::MAX, reason: String::new() });
+    scenario.fact(Entry::JoinTokenIssued { token: third, expires_at: u64::MAX, reason: String::new(), pool: None });
     scenario.fact(opened_by(B, 1, 2));
     let taken = scenario.apply(Entry::MemberAdmitted { node: B, token: third, address: "x".to_owned() });
     assert_eq!(code(&taken), Some(Code::JoinRefused), "it is somebody now");
@@ -76,13 +76,23 @@ fn a_join_token_lets_one_node_in_once_and_only_in_time() {
     scenario.fact(opened_by(A, 1, 2));
     let join = |node, text| Entry::MemberAdmitted { node, token: token(text), address: "x".to_owned() };
     assert_eq!(code(&scenario.apply(join(B, "never issued"))), Some(Code::JoinRefused));
-    scenario.fact(Entry::JoinTokenIssued { token: token("one"), expires_at: u64::MAX, reason: String::new() });
+    scenario.fact(Entry::JoinTokenIssued {
+        token: token("one"),
+        expires_at: u64::MAX,
+        reason: String::new(),
+        pool: None,
+    });
     scenario.fact(join(B, "one"));
     assert_eq!(scenario.apply(join(B, "one")), Answer::Unchanged, "an answer that was lost may be asked for again");
     assert_eq!(code(&scenario.apply(join(C, "one"))), Some(Code::JoinRefused), "it is used up");
-    scenario.fact(Entry::JoinTokenIssued { token: token("old"), expires_at: 1, reason: String::new() });
+    scenario.fact(Entry::JoinTokenIssued { token: token("old"), expires_at: 1, reason: String::new(), pool: None });
     assert_eq!(code(&scenario.apply(join(C, "old"))), Some(Code::JoinRefused), "it has expired");
-    scenario.fact(Entry::JoinTokenIssued { token: token("back"), expires_at: u64::MAX, reason: String::new() });
+    scenario.fact(Entry::JoinTokenIssued {
+        token: token("back"),
+        expires_at: u64::MAX,
+        reason: String::new(),
+        pool: None,
+    });
     scenario.fact(Entry::JoinTokenRevoked { token: token("back"), reason: String::new() });
     assert_eq!(code(&scenario.apply(join(C, "back"))), Some(Code::JoinRefused), "it was revoked");
     assert!(scenario.state.member(C).is_none());

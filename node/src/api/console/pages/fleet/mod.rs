@@ -1,5 +1,6 @@
 //! The first page: what needs a person, how far everything is, how busy the nodes are.
 
+mod demand;
 mod moves;
 pub(crate) mod node;
 
@@ -31,13 +32,15 @@ pub(crate) async fn show(
     let (view, status) = (source::view(&api.core), overview::status_of(&api.core, None, &visitor.caller.rights));
     let past = source::history(&api.core, query.span);
     let moved = moves(&api, &visitor.caller.rights).map_err(|error| ErrorPage::new(&visitor, error))?;
+    let demand = api.core.config.scaling.is_some().then(|| source::demand(&api.core));
     let content = html! {
-        (attention(&view, &status))
+        (attention(&view, &status, demand.as_ref().and_then(|demand| demand.trouble.as_deref())))
         (tiles(&view, &status, api.core.now()))
         div.columns {
             section.card aria-labelledby="progress" { h2 #progress { "Migrations" } (by_phase(&status)) }
             section.card aria-labelledby="usage" { h2 #usage { "Slots in use" } (usage(&past, api.core.now())) }
         }
+        @if let Some(demand) = &demand { (demand::card(demand, query.span, api.core.now())) }
         (moved)
         (nodes(&visitor, &view, &past))
     };
@@ -45,7 +48,7 @@ pub(crate) async fn show(
 }
 
 /// What goes on only if somebody does something.
-fn attention(view: &FleetView, status: &Status) -> Markup {
+fn attention(view: &FleetView, status: &Status, scaling_trouble: Option<&str>) -> Markup {
     let count = |phase| status.phases.get(&phase).copied().unwrap_or_default();
     let waiting = [
         (Phase::Approval, "plan waits for an approval", "plans wait for an approval"),
@@ -65,7 +68,10 @@ fn attention(view: &FleetView, status: &Status) -> Markup {
         @if let Some(upgrade) = view.upgrade() {
             div.notice { p { strong { "The fleet is being upgraded: " } (upgrade) "." } }
         }
-        @if waiting.is_empty() && silent.is_empty() && view.quorum {
+        @if let Some(trouble) = scaling_trouble {
+            div.problem role="alert" { p { strong { "Scaling: " } (trouble) "." } }
+        }
+        @if waiting.is_empty() && silent.is_empty() && view.quorum && scaling_trouble.is_none() {
             div.notice.good { p { "✓ Nothing needs a person." } }
         } @else if !(waiting.is_empty() && silent.is_empty()) {
             section.notice.needs aria-labelledby="needs" {

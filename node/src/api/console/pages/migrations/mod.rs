@@ -35,7 +35,6 @@ const PROBLEM_CHARS: usize = 110;
 /// A migration as the list shows it.
 struct Line {
     row: MigrationRow,
-    team: String,
     /// Why it stands still.
     why: Option<String>,
 }
@@ -73,9 +72,8 @@ pub(crate) async fn list(
 }
 
 fn line(state: &LedgerState, migration: &Migration) -> Line {
-    let team = state.policies().get(&migration.policy).map(|record| record.policy.owner.clone());
     let why = migration.problem.as_ref().map(|problem| shown::shortened(&problem.why, PROBLEM_CHARS));
-    Line { row: migration_row(migration), team: team.unwrap_or_default(), why }
+    Line { row: migration_row(state, migration), why }
 }
 
 /// All, and those of each state. A phase is a part of a state, so it is left behind.
@@ -149,7 +147,7 @@ fn column(filter: &Filter, sort: Sort, name: &str, key: SortKey, most_first: boo
 }
 
 fn row(line: &Line, chooses: bool) -> Markup {
-    let Line { row, team, why } = line;
+    let Line { row, why } = line;
     let (kind, _) = look(row.phase);
     html! {
         tr.(kind) id={ "m-" (row.id) } {
@@ -160,7 +158,7 @@ fn row(line: &Line, chooses: bool) -> Markup {
             td { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) }
             td.number { @match row.rows_planned { Some(rows) => { (shown::number(rows)) } None => { "–" } } }
             td.number { @if row.bytes > 0 { (shown::bytes(row.bytes)) } @else { "–" } }
-            td { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } br; small { (team) } }
+            td { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } br; small { (row.team) } }
             td { (time(row.changed_at)) }
         }
     }

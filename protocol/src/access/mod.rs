@@ -5,6 +5,8 @@
 //!
 //! A team is what a policy's `metadata.owner` names. Rights are all or nothing for what belongs to no team: the fleet, tokens.
 
+pub mod groups;
+
 use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;

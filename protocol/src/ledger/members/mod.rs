@@ -3,6 +3,8 @@
 //! A member is admitted once, by a join token or as the founder, and opens a session whenever it starts or comes back. What
 //! it offers stands in its seat. Who is alive at the moment is gossip's hint; who owns what is said here alone.
 
+pub mod pool;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -29,6 +31,8 @@ pub struct Seat {
     pub version: String,
     /// SHA-256 of its own API token: every node accepts it.
     pub token_sha256: Hash256,
+    /// The provider's name for its machine; empty for a fixed node.
+    pub machine: String,
 }
 
 impl Seat {
@@ -96,7 +100,7 @@ pub struct Member {
     pub node: NodeId,
     /// Where it stands.
     pub standing: Standing,
-    /// A person wants it to own nothing.
+    /// It shall own nothing.
     pub draining: bool,
     /// Its last session.
     pub session: SessionNo,
@@ -110,6 +114,8 @@ pub struct Member {
     pub note: String,
     /// The member that it takes the place of when it opens its first session: that one has lost its ledger.
     pub replaces: Option<NodeId>,
+    /// It joined with a token for the pool, so scaling may remove it.
+    pub pooled: bool,
 }
 
 impl Member {
@@ -120,7 +126,7 @@ impl Member {
     }
 }
 
-/// A token that admits one node.
+/// A token that admits one node, or many into the pool.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinToken {
     /// It is of no use from this time on, milliseconds since 1970.
@@ -131,4 +137,6 @@ pub struct JoinToken {
     pub used_by: Option<NodeId>,
     /// It was taken back.
     pub revoked: bool,
+    /// Its bounds, if it is for the pool.
+    pub pool: Option<pool::PoolLimits>,
 }

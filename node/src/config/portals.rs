@@ -1,0 +1,82 @@
+//! The section `portals`: programs that sign people in, and call in their names.
+
+use std::collections::BTreeSet;
+
+use serde::Deserialize;
+use serde_yaml_ng::Value;
+use skein_protocol::access::groups::{GroupRule, TEAM};
+use skein_protocol::access::{Rights, Role};
+
+use super::decode::{plain_name, section};
+use super::tokens::rights;
+use super::{ConfigError, Secret};
+
+/// RFC 7518 requires a key of at least the hash's size for HS256.
+const MIN_SECRET_BYTES: usize = 32;
+
+/// A portal that this node trusts to say who calls.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Portal {
+    /// The issuer in its assertions.
+    pub name: String,
+    /// The key with which it signs them.
+    pub signing_secret: Secret,
+    /// What the members of its groups may do.
+    pub groups: Vec<GroupRule>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct PortalSection {
+    name: String,
+    signing_secret: String,
+    groups: Vec<GroupSection>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct GroupSection {
+    group: String,
+    roles: Vec<String>,
+    teams: Option<BTreeSet<String>>,
+}
+
+pub(super) fn portals(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Vec<Portal> {
+    let items: Vec<Value> = section(value, "portals", errors).unwrap_or_default();
+    let mut portals: Vec<Portal> = Vec::new();
+    for (index, item) in items.into_iter().enumerate() {
+        let at = format!("portals[{index}]");
+        let Some(PortalSection { name, signing_secret, groups }) = section(Some(item), &at, errors) else { continue };
+        if let Err(why) = plain_name(&name) {
+            errors.push(ConfigError::new(format!("{at}.name"), why, "for example `backstage`"));
+        }
+        if portals.iter().any(|other| other.name == name) {
+            errors.push(ConfigError::new(format!("{at}.name"), format!("{name:?} is taken"), "choose another name"));
+        }
+        if signing_secret.len() < MIN_SECRET_BYTES {
+            let why = format!("it has {} bytes; expected at least {MIN_SECRET_BYTES}", signing_secret.len());
+            errors.push(ConfigError::new(format!("{at}.signingSecret"), why, "make one with `openssl rand -hex 32`"));
+        }
+        let rules =
+            groups.into_iter().enumerate().map(|(index, group)| rule(group, &format!("{at}.groups[{index}]"), errors));
+        portals.push(Portal { name, signing_secret: Secret::new(signing_secret), groups: rules.collect() });
+    }
+    portals
+}
+
+fn rule(GroupSection { group, roles, teams }: GroupSection, at: &str, errors: &mut Vec<ConfigError>) -> GroupRule {
+    let Rights { roles, teams } = rights(&roles, teams, at, errors);
+    // Otherwise a stolen signing secret could create tokens that outlive it.
+    if roles.contains(&Role::Admin) {
+        let next = "write [operator, approver]; administrators use tokens";
+        errors.push(ConfigError::new(format!("{at}.roles"), "a portal cannot give the role admin", next));
+    }
+    if group.replacen(TEAM, "", 1).contains(['{', '}', '*']) {
+        let why = format!("{group:?} is not a group's name");
+        errors.push(ConfigError::new(format!("{at}.group"), why, format!("the only placeholder is {TEAM}, once")));
+    }
+    if group.contains(TEAM) && teams.is_some() {
+        errors.push(ConfigError::new(at, format!("it has both {TEAM} and teams"), "remove one of them"));
+    }
+    GroupRule { group, roles, teams }
+}

@@ -1,0 +1,31 @@
+//! The demand for nodes, for people and autoscalers. Whatever an autoscaler acts on comes from the ledger.
+
+use skein_protocol::api::FleetDemand;
+use skein_protocol::ledger::fold::Fold;
+use skein_protocol::scaling;
+
+use crate::core::Core;
+
+pub(crate) fn demand(core: &Core) -> FleetDemand {
+    let (settings, voters, now) = (core.config.scaling_settings(), core.ledger.raft_view().voters, core.now());
+    let enabled = core.config.scaling.is_some();
+    core.ledger.read(|state| {
+        let (demand, pool) = (scaling::demand(state, &settings, now), state.pool());
+        let present = state.size_point(pool.target.machines, now);
+        let outdated = (state.format() < scaling::FORMAT)
+            .then(|| "scaling begins when all nodes are upgraded; `skein fleet show` names the others".to_owned());
+        FleetDemand {
+            enabled,
+            nodes: present.nodes,
+            needed_nodes: demand.nodes,
+            reason: demand.reason,
+            wanted_nodes: present.wanted,
+            machines: scaling::machines(state),
+            runnable_seconds: demand.runnable_seconds,
+            blocked_seconds: demand.blocked_seconds,
+            idle: scaling::idle_nodes(state, &voters),
+            trouble: outdated.or_else(|| pool.target.trouble.clone()).filter(|_| enabled),
+            curve: pool.curve.iter().copied().chain([present]).collect(),
+        }
+    })
+}
