@@ -42,11 +42,11 @@ export class Node {
     return `https://${this.listen}`;
   }
 
-  start(connections, joining) {
+  start(sections, joining) {
     const config = join(this.folder, 'node.yaml');
     const node = { listen: this.listen, dataDir: join(this.folder, 'data'), slots: SLOTS };
     // JSON is YAML. Nodes of a test vote at once.
-    writeFileSync(config, JSON.stringify({ node, fleet: { listen: this.fleetListen, stableSeconds: 1 }, connections }));
+    writeFileSync(config, JSON.stringify({ node, fleet: { listen: this.fleetListen, stableSeconds: 1 }, ...sections }));
     const log = openSync(join(this.folder, 'node.log'), 'a');
     const join_ = joining ? ['--join', joining.member] : [];
     const environment = joining ? { SKEIN_JOIN_TOKEN: joining.token } : {};
@@ -106,8 +106,8 @@ export class Node {
   }
 }
 
-/** Founds a fleet of three nodes below `folder`. */
-export async function found(folder, connections) {
+/** Founds a fleet of three nodes below `folder`, with these sections in their configurations. */
+export async function found(folder, sections) {
   const nodes = [];
   for (const name of ['a', 'b', 'c']) {
     nodes.push(new Node(join(folder, name), await freeAddress('tcp'), await freeAddress('udp')));
@@ -115,12 +115,12 @@ export async function found(folder, connections) {
   const [first, ...others] = nodes;
   const init = ['init', '--dir', first.folder, '--listen', first.listen, '--fleet-listen', first.fleetListen];
   execFileSync(PROGRAM, init, { stdio: ['ignore', 'ignore', 'inherit'] });
-  first.start(connections);
+  first.start(sections);
   await first.ready();
   for (const node of others) {
     mkdirSync(node.folder, { recursive: true });
     const { token } = await first.call('POST', '/v1/fleet/tokens', { token: first.token, body: {} });
-    node.start(connections, { member: first.fleetListen, token });
+    node.start(sections, { member: first.fleetListen, token });
     await node.ready();
   }
   await until('all three vote', async () => {
@@ -131,7 +131,7 @@ export async function found(folder, connections) {
 }
 
 /** An address of this machine whose port is free. */
-async function freeAddress(kind) {
+export async function freeAddress(kind) {
   const socket = kind === 'tcp' ? createServer() : createSocket('udp4');
   await new Promise((resolve) => (kind === 'tcp' ? socket.listen(0, '127.0.0.1', resolve) : socket.bind(0, '127.0.0.1', resolve)));
   const { port } = socket.address();

@@ -33,18 +33,20 @@ export class Site {
     return join(this.#folder, 'legacy');
   }
 
-  async open() {
+  /** `sections` are added to the configuration of each node. */
+  async open(sections = {}) {
     const folder = this.#folder;
     const tables = this.#describe();
     this.store = new Store(this.warehouse);
     await this.store.listen();
     const lake = (name) => ({ kind: 'iceberg', catalogFile: join(folder, name, 'catalog.db'), warehouse: join(folder, name, 'tables') });
-    this.nodes = await found(folder, {
+    const connections = {
       legacy: { kind: 'hive-files', warehouse: join(this.warehouse, 'warehouse'), description: join(this.warehouse, 'metastore.json') },
       cold: { kind: 'hive-files', warehouse: 's3://cold/warehouse', description: 's3://cold/cold.json', storage: this.store.options },
       lake: lake('lake'),
       vault: lake('vault'),
-    });
+    };
+    this.nodes = await found(folder, { connections, ...sections });
     for (const [name, rights] of Object.entries(PEOPLE)) {
       this.tokens[name] = (await this.call('POST', '/v1/tokens', { name, ...rights })).token;
     }

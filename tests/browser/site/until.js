@@ -6,12 +6,12 @@ const PATIENCE_MILLIS = 240_000;
 const LOOK_MILLIS = 50;
 
 /** Looks until there is something to see, and gives that. */
-export async function until(what, look) {
+export async function until(what, look, millis = LOOK_MILLIS) {
   const began = Date.now();
   for (;;) {
     const seen = await look();
     if (seen) return seen;
     if (Date.now() - began > PATIENCE_MILLIS) throw new Error(`in vain: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MILLIS));
+    await new Promise((resolve) => setTimeout(resolve, millis));
   }
 }

@@ -1,0 +1,1 @@
+export { skeinPlugin as default } from './plugin';

@@ -1,0 +1,108 @@
+// One notification for each policy and phase, with the present count. A newer one replaces it.
+import type { NotificationSendOptions, NotificationService } from '@backstage/plugin-notifications-node';
+import {
+  counted,
+  type GroupRule,
+  type MigrationRow,
+  type PolicyRow,
+  type Role,
+  withQuery,
+} from '@skein/backstage-plugin-common';
+import { changesSince } from '../skein/events';
+import type { Fleet } from '../skein/Fleet';
+import { groupsWithRole, readRules } from '../skein/groups';
+import type { Settings } from '../skein/settings';
+import type { Store } from './store';
+
+/** A policy that publishes a table every second must not notify every second. */
+const QUIET_MILLIS = 5 * 60_000;
+const EVENT_KINDS = 'planned,refused,batch_failed,work_failed,differs,committed';
+
+type Topic = { role: Role; severity: 'low' | 'normal' | 'high'; title: (count: number) => string; description: string };
+
+const TOPICS: Record<string, Topic> = {
+  approval: {
+    role: 'approver',
+    severity: 'normal',
+    title: count => `${counted(count, 'plan waits', 'plans wait')} for you`,
+    description: 'No data moves until a plan is approved.',
+  },
+  paused: {
+    role: 'operator',
+    severity: 'high',
+    title: count => `${counted(count, 'migration')} paused for a difference`,
+    description: 'Skein found a difference, and publishes nothing until you retry.',
+  },
+  quarantined: {
+    role: 'operator',
+    severity: 'high',
+    title: count => `${counted(count, 'migration')} failed`,
+    description: 'Each migration shows its cause, and what to do.',
+  },
+  committed: {
+    role: 'operator',
+    severity: 'low',
+    title: count => `${counted(count, 'table')} published`,
+    description: 'Each migration shows its evidence, and how to read the new table.',
+  },
+};
+
+export async function notify(
+  fleet: Fleet,
+  settings: Settings,
+  store: Store,
+  service: NotificationService,
+): Promise<void> {
+  const progress = await store.load();
+  const { events, next, complete } = await changesSince(fleet, progress.after, EVENT_KINDS);
+  const pending = new Set(progress.pending);
+  for (const { policy, migrations } of events) {
+    for (const { phase } of migrations) if (policy && phase in TOPICS) pending.add(`${phase}/${policy}`);
+  }
+  // Where events are missing, everything that waits for a person is told again.
+  for (const { name } of complete ? [] : await fleet.readAll<PolicyRow>('/v1/policies')) {
+    for (const phase of ['approval', 'paused', 'quarantined']) pending.add(`${phase}/${name}`);
+  }
+
+  const sentAt = Object.fromEntries(Object.entries(progress.sentAt).filter(([, at]) => Date.now() - at < QUIET_MILLIS));
+  const due = [...pending].filter(key => !(key in sentAt));
+  const failures: unknown[] = [];
+  const rules = due.length > 0 ? await readRules(fleet, settings.portal) : [];
+  for (const key of due) {
+    try {
+      const notification = await notificationOf(fleet, settings, rules, key);
+      if (notification) {
+        await service.send(notification);
+        sentAt[key] = Date.now();
+      }
+      pending.delete(key);
+    } catch (error) {
+      failures.push(error);
+    }
+  }
+  await store.save({ after: next, pending: [...pending], sentAt });
+  if (failures.length > 0) {
+    throw new Error(
+      `${counted(failures.length, 'notification')} will be retried: ${failures[0]}. If the portal has no notifications plugin, set skein.notifications to false.`,
+    );
+  }
+}
+
+async function notificationOf(
+  fleet: Fleet,
+  settings: Settings,
+  rules: GroupRule[],
+  key: string,
+): Promise<NotificationSendOptions | undefined> {
+  const [phase, policy] = key.split('/');
+  const { role, severity, title, description } = TOPICS[phase];
+  const all = await fleet.readAll<MigrationRow>('/v1/migrations', { policy, phase });
+  const rows = all.filter(({ problem }) => problem !== 'BY_REQUEST');
+  const entityRef = rows.length > 0 ? groupsWithRole(rules, rows[0].team, role) : [];
+  if (entityRef.length === 0) return undefined;
+  const link = withQuery(settings.pagePath, { policy, phase });
+  return {
+    recipients: { type: 'entity', entityRef },
+    payload: { title: `${title(rows.length)}: ${policy}`, description, severity, link, topic: phase, scope: key },
+  };
+}

@@ -1,0 +1,70 @@
+import type { HttpAuthService } from '@backstage/backend-plugin-api';
+import { InputError } from '@backstage/errors';
+import type { BasicPermission } from '@backstage/plugin-permission-common';
+import {
+  skeinApplyPermission,
+  skeinApprovePermission,
+  SkeinError,
+  skeinOperatePermission,
+  skeinReadPermission,
+} from '@skein/backstage-plugin-common';
+import express, { type NextFunction, type Request, type Response } from 'express';
+import Router from 'express-promise-router';
+import type { Caller, People } from './skein/People';
+import { applyPolicy, planPolicy } from './skein/policies';
+
+/** Room for an action on 10,000 migrations. */
+const MAX_BODY = '4mb';
+
+/** The only routes of Skein that a browser reaches. */
+const FORWARDED: { method: 'get' | 'post'; path: RegExp; permission: BasicPermission; slow?: boolean }[] = [
+  { method: 'get', path: /^\/(whoami|approvals|migrations|migrations\/facets)$/, permission: skeinReadPermission },
+  { method: 'get', path: /^\/migrations\/[\da-f-]+(\/approval|\/logs)?$/, permission: skeinReadPermission },
+  {
+    method: 'get',
+    path: /^\/migrations\/[\da-f-]+\/(plan|report|difference)$/,
+    permission: skeinReadPermission,
+    slow: true,
+  },
+  { method: 'get', path: /^\/connections(\/[\w-]+\/tables)?$/, permission: skeinApplyPermission, slow: true },
+  { method: 'post', path: /^\/actions\/preview$/, permission: skeinReadPermission },
+  { method: 'post', path: /^\/actions$/, permission: skeinOperatePermission },
+  { method: 'post', path: /^\/decisions$/, permission: skeinApprovePermission },
+];
+
+export function createRouter(people: People, httpAuth: HttpAuthService): express.Router {
+  const router = Router();
+  router.use(express.json({ limit: MAX_BODY }));
+  const caller = async (request: Request, permission: BasicPermission): Promise<Caller> =>
+    people.caller(await httpAuth.credentials(request, { allow: ['user'] }), permission);
+
+  for (const { method, path, permission, slow } of FORWARDED) {
+    router[method](path, async (request, response) => {
+      const call = await caller(request, permission);
+      const { search } = new URL(request.url, 'http://portal');
+      const body = method === 'post' ? JSON.stringify(request.body) : undefined;
+      response.set('cache-control', 'no-store').json(await call({ path: `/v1${request.path}${search}`, body, slow }));
+    });
+  }
+  router.post('/plan', async (request, response) => {
+    response.json(await planPolicy(await caller(request, skeinApplyPermission), text(request, 'policy')));
+  });
+  router.post('/policies', async (request, response) => {
+    response.json(
+      await applyPolicy(await caller(request, skeinApplyPermission), text(request, 'policy'), text(request, 'reason')),
+    );
+  });
+
+  router.use((error: Error, _request: Request, response: Response, next: NextFunction) => {
+    if (!(error instanceof SkeinError)) return next(error);
+    // A 401 of Skein means that the portal is misconfigured, and not that the person must sign in again.
+    return response.status(error.problem.status === 401 ? 502 : error.problem.status).json(error.problem);
+  });
+  return router;
+}
+
+function text(request: Request, key: string): string {
+  const value: unknown = request.body[key] ?? '';
+  if (typeof value !== 'string') throw new InputError(`${key} is of the type ${typeof value}; expected a string`);
+  return value;
+}

@@ -1,0 +1,72 @@
+import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
+import {
+  type ApplyAnswer,
+  type PlannedDataset,
+  type PlanTotals,
+  type PolicyPreview,
+  type Problem,
+  SkeinError,
+  withQuery,
+} from '@skein/backstage-plugin-common';
+import type { Caller } from './People';
+
+/** Plans, and refusals, that a preview shows. */
+const SHOWN = 100;
+
+type Line = { dataset?: PlannedDataset; failed?: Problem; end?: PlanTotals };
+type Plans = Pick<PolicyPreview, 'plans' | 'refusals' | 'totals'>;
+
+/** The name of a policy, and whether one of that name exists. An invalid document has an empty name. */
+export async function identifyPolicy(call: Caller, body: string): Promise<Pick<PolicyPreview, 'policy' | 'replaces'>> {
+  const { policy } = await call<{ policy: string | null }>({ path: '/v1/lint', body });
+  if (!policy) return { policy: '', replaces: false };
+  try {
+    await call({ path: `/v1/policies/${encodeURIComponent(policy)}?current=true` });
+    return { policy, replaces: true };
+  } catch (error) {
+    if (error instanceof SkeinError && error.problem.status === 404) return { policy, replaces: false };
+    throw error;
+  }
+}
+
+export async function planPolicy(call: Caller, body: string): Promise<PolicyPreview> {
+  return { ...(await identifyPolicy(call, body)), ...(await call({ path: '/v1/plan', body, read: readPlans })) };
+}
+
+export function applyPolicy(call: Caller, body: string, reason?: string): Promise<ApplyAnswer> {
+  return call({ path: withQuery('/v1/policies', { reason }), body });
+}
+
+async function readPlans(input: Readable): Promise<Plans> {
+  const shown: Omit<Plans, 'totals'> = { plans: [], refusals: [] };
+  for await (const text of createInterface({ input })) {
+    const { dataset, failed, end }: Line = JSON.parse(text);
+    if (end) return { ...shown, totals: end };
+    if (failed)
+      throw new SkeinError({
+        status: 502,
+        code: failed.code,
+        title: failed.what,
+        detail: failed.why,
+        next: failed.next,
+      });
+    if (!dataset) continue;
+    if ('refused' in dataset.planned) {
+      if (shown.refusals.length < SHOWN) shown.refusals.push(dataset.planned.refused);
+    } else if (shown.plans.length < SHOWN) {
+      // A whole plan names every file of its table.
+      const { source, target, strategy, rules, notes, script, undo } = dataset.planned.ready;
+      shown.plans.push({
+        source: { dataset: source.dataset, columns: source.columns },
+        target,
+        strategy,
+        rules,
+        notes,
+        script,
+        undo,
+      });
+    }
+  }
+  throw new Error('the list of plans ended early');
+}

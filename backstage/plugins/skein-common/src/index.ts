@@ -1,0 +1,5 @@
+export type * from './api';
+export * from './entities';
+export * from './permissions';
+export * from './problem';
+export * from './text';

@@ -1,0 +1,102 @@
+import { discoveryApiRef, fetchApiRef, useApi } from '@backstage/core-plugin-api';
+import { isProblemDocument, type ProblemDocument, SkeinError, UNREACHABLE } from '@skein/backstage-plugin-common';
+import { useCallback, useEffect, useState } from 'react';
+
+const POLL_MILLIS = 3000;
+/** Tells live reads that the person has just changed something. */
+const writes = new EventTarget();
+
+/** Gets a path of the backend plugin, or posts a body to it. */
+export type Call = <T>(path: string, body?: string) => Promise<T>;
+
+function useCall(): Call {
+  const discovery = useApi(discoveryApiRef);
+  const fetchApi = useApi(fetchApiRef);
+  return useCallback(
+    async (path, body) => {
+      const post = body === undefined ? {} : { method: 'POST', headers: { 'content-type': 'application/json' }, body };
+      const response = await fetchApi.fetch((await discovery.getBaseUrl('skein')) + path, post);
+      if (response.ok) return response.json();
+      const problem: unknown = await response.json().catch(() => undefined);
+      throw isProblemDocument(problem) ? new SkeinError(problem) : new Error(`status ${response.status}`);
+    },
+    [discovery, fetchApi],
+  );
+}
+
+function problemOf(error: unknown): ProblemDocument {
+  if (error instanceof SkeinError) return error.problem;
+  return {
+    status: 503,
+    code: UNREACHABLE,
+    title: "the portal's backend",
+    detail: String(error),
+    next: "check your connection, and that the portal has Skein's backend plugin",
+  };
+}
+
+export type Loaded<T> = { value?: T; problem?: ProblemDocument };
+
+type ReadOptions = {
+  /** Reads again every few seconds. */
+  live?: boolean;
+  /** Shows the last path's value until this one's has come. */
+  keep?: boolean;
+  body?: object;
+};
+
+/** Reads a path. During an outage the last value stays, beside the problem. */
+export function useRead<T>(path: string | undefined, { live, keep, body }: ReadOptions = {}): Loaded<T> {
+  const call = useCall();
+  const text = body && JSON.stringify(body);
+  const [loaded, setLoaded] = useState<Loaded<T> & { path?: string }>({});
+  useEffect(() => {
+    if (!path) return undefined;
+    let timer: number | undefined;
+    let newest = 0;
+    const read = async (): Promise<void> => {
+      const mine = ++newest;
+      window.clearTimeout(timer);
+      const result: Loaded<T> = await call<T>(path, text).then(
+        value => ({ value }),
+        error => ({ problem: problemOf(error) }),
+      );
+      if (mine !== newest) return;
+      const outage = (result.problem?.status ?? 0) >= 500;
+      setLoaded(last => ({ path, value: outage && last.path === path ? last.value : undefined, ...result }));
+      // A hidden tab gets no animation frames, so it stops asking.
+      if (live || outage)
+        timer = window.setTimeout(() => requestAnimationFrame(() => mine === newest && read()), POLL_MILLIS);
+    };
+    void read();
+    if (live) writes.addEventListener('write', read);
+    return () => {
+      newest++;
+      window.clearTimeout(timer);
+      writes.removeEventListener('write', read);
+    };
+  }, [call, path, text, live]);
+  return loaded.path === path ? loaded : { value: keep ? loaded.value : undefined };
+}
+
+export type Write<T> = Loaded<T> & { pending?: boolean; send(path: string, body: object): Promise<T | undefined> };
+
+export function useWrite<T>(): Write<T> {
+  const call = useCall();
+  const [state, setState] = useState<Omit<Write<T>, 'send'>>({});
+  return {
+    ...state,
+    async send(path, body) {
+      setState({ pending: true });
+      try {
+        const value = await call<T>(path, JSON.stringify(body));
+        setState({ value });
+        writes.dispatchEvent(new Event('write'));
+        return value;
+      } catch (error) {
+        setState({ problem: problemOf(error) });
+        return undefined;
+      }
+    },
+  };
+}

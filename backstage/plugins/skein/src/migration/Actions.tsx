@@ -1,0 +1,84 @@
+import { Alert, Button } from '@backstage/ui';
+import {
+  type Action,
+  type Approval,
+  counted,
+  type MigrationDetail,
+  type PlanDifference,
+} from '@skein/backstage-plugin-common';
+import { useState } from 'react';
+import { useRead } from '../api/hooks';
+import { useRights } from '../api/rights';
+import { ActionDialog, type ActionRequest, ACTIONS } from '../parts/ActionDialog';
+import { sentence } from '../parts/format';
+import { Rows } from '../parts/layout';
+import { Await } from '../parts/problems';
+import styles from '../parts/styles.module.css';
+
+/** Whose turn it is, and the buttons for what this person may do now. */
+export function Actions({ detail: { row, allowed } }: { detail: MigrationDetail }): JSX.Element {
+  const rights = useRights();
+  const approval = useRead<Approval | null>(row.phase === 'approval' ? `/migrations/${row.id}/approval` : undefined, {
+    live: true,
+  }).value;
+  const [request, setRequest] = useState<ActionRequest>();
+  const decisions: Action[] = [];
+  if (approval && !approval.refused) decisions.push('approve');
+  if (approval?.mayReject) decisions.push('reject');
+  const actions = [...decisions, ...allowed].filter(action => action in ACTIONS && rights.may(action, row.team));
+  return (
+    <>
+      {approval && <Turn approval={approval} mine={actions.includes('approve')} />}
+      {approval?.approvedBefore && <Changes key={row.plan} id={row.id} />}
+      {actions.length > 0 && (
+        <div className={styles.wrap}>
+          {actions.map(action => (
+            <Button
+              key={action}
+              variant={action === 'approve' ? 'primary' : 'secondary'}
+              onPress={() => setRequest({ action, scope: { migrations: [row.id] }, plan: row.plan })}
+            >
+              {ACTIONS[action].verb}
+            </Button>
+          ))}
+        </div>
+      )}
+      {request && <ActionDialog {...request} onClose={() => setRequest(undefined)} />}
+    </>
+  );
+}
+
+function Turn({
+  approval: { submittedBy, wanted, given, refused },
+  mine,
+}: {
+  approval: Approval;
+  mine: boolean;
+}): JSX.Element {
+  return (
+    <Alert
+      icon
+      status={mine ? 'warning' : 'info'}
+      title={mine ? 'This plan waits for you' : 'This plan waits for an approver'}
+      description={[
+        `${submittedBy} submitted it. It has ${given.length} of ${counted(wanted, 'approval')}.`,
+        ...given.map(({ by }) => `${by} has approved it.`),
+        refused ? `Skein would refuse yours: ${sentence(refused.why)}` : '',
+      ].join(' ')}
+    />
+  );
+}
+
+function Changes({ id }: { id: string }): JSX.Element {
+  return (
+    <Await loaded={useRead<PlanDifference>(`/migrations/${id}/difference`)}>
+      {({ changes }) => (
+        <Rows
+          title="Changes since the plan that was last approved"
+          heads={['What', 'Before', 'Now']}
+          rows={changes.map(({ part, name, before, after }) => [`${part} ${name}`, before ?? '–', after ?? '–'])}
+        />
+      )}
+    </Await>
+  );
+}

@@ -1,0 +1,67 @@
+import { Card, CardBody, Tab, TabList, TabPanel, Tabs } from '@backstage/ui';
+import type { MigrationDetail } from '@skein/backstage-plugin-common';
+import { number, time } from '../parts/format';
+import { Rows, Section, Stack } from '../parts/layout';
+import { PhaseLabel } from '../parts/phases';
+import { Actions } from './Actions';
+import { Evidence } from './Evidence';
+import { Log } from './Log';
+import { PlanTab } from './PlanTab';
+import { Status } from './Status';
+
+export function MigrationView({ detail }: { detail: MigrationDetail }): JSX.Element {
+  const { row, batches, history } = detail;
+  // A key makes a tab read its document again when that has changed.
+  const tabs = {
+    Plan: <PlanTab key={`${row.plan} ${row.problem}`} row={row} />,
+    Evidence: <Evidence key={`${row.run} ${row.phase}`} id={row.id} />,
+    Batches: (
+      <Rows
+        title={batches.length < row.batches ? `The first ${number(batches.length)} batches` : 'Batches'}
+        heads={['Batch', 'State', 'Rows read', 'Removed', 'Written', 'Last failure']}
+        rows={batches.map(one => [
+          one.id,
+          one.state,
+          ...[one.rowsIn, one.rowsRemoved, one.rowsOut].map(number),
+          one.problem && `${one.problem.code}: ${one.problem.why}`,
+        ])}
+      />
+    ),
+    History: (
+      <Rows
+        title="History"
+        heads={['When', 'Who', 'Phase', 'What']}
+        rows={history
+          .map(item => [time(item.at_millis), item.actor, <PhaseLabel phase={item.phase} />, item.what])
+          .reverse()}
+      />
+    ),
+    Log: <Log id={row.id} />,
+  };
+  return (
+    <>
+      <Section title="Status">
+        <Status detail={detail} />
+        <Actions detail={detail} />
+      </Section>
+      <Card data-skein>
+        <CardBody>
+          <Tabs defaultSelectedKey={row.phase === 'committed' ? 'Evidence' : 'Plan'}>
+            <TabList aria-label="Details">
+              {Object.keys(tabs).map(name => (
+                <Tab key={name} id={name}>
+                  {name}
+                </Tab>
+              ))}
+            </TabList>
+            {Object.entries(tabs).map(([name, content]) => (
+              <TabPanel key={name} id={name}>
+                <Stack>{content}</Stack>
+              </TabPanel>
+            ))}
+          </Tabs>
+        </CardBody>
+      </Card>
+    </>
+  );
+}

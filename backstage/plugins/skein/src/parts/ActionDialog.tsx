@@ -1,0 +1,141 @@
+import { Alert, Button, Dialog, DialogBody, DialogFooter, DialogHeader, Text, TextField } from '@backstage/ui';
+import { type Action, type ActionAnswer, type ActionPreview, counted } from '@skein/backstage-plugin-common';
+import { useState } from 'react';
+import { useRead, useWrite } from '../api/hooks';
+import { isDecision } from '../api/rights';
+import { bytes, number, sentence } from './format';
+import { Stack } from './layout';
+import { Await, ProblemAlert, RequestAlert } from './problems';
+import styles from './styles.module.css';
+
+const SHOWN = 8;
+
+export const ACTIONS: Record<Action, { verb: string; effect: string; destructive?: boolean }> = {
+  approve: { verb: 'Approve', effect: 'With all its approvals, a table is copied, checked and published.' },
+  reject: { verb: 'Reject', effect: 'A rejected migration ends, and publishes nothing.', destructive: true },
+  pause: { verb: 'Pause', effect: 'Finished batches are kept until you resume.' },
+  resume: { verb: 'Resume', effect: 'A migration goes on where it was paused.' },
+  retry: { verb: 'Retry', effect: 'The table is planned again. A changed plan needs a new approval.' },
+  cancel: {
+    verb: 'Cancel',
+    effect: 'A cancelled migration ends, and its copied files are deleted.',
+    destructive: true,
+  },
+  rollback: {
+    verb: 'Roll back',
+    effect:
+      'The published table is withdrawn. For some minutes its readers find an empty table. The source stays as it is.',
+    destructive: true,
+  },
+};
+
+export type ActionRequest = {
+  action: Action;
+  scope: { migrations: string[] } | { filter: Record<string, string> };
+  /** The plan that the person has read. Skein refuses the decision if the plan is another by now. */
+  plan?: string | null;
+};
+
+/** Shows what an action would do, and then does exactly that. */
+export function ActionDialog({
+  action,
+  scope,
+  plan,
+  onClose,
+}: ActionRequest & { onClose: (acted: boolean) => void }): JSX.Element {
+  const { verb, effect, destructive } = ACTIONS[action];
+  const preview = useRead<ActionPreview>('/actions/preview', { body: { action, ...scope } });
+  const write = useWrite<ActionAnswer>();
+  const [reason, setReason] = useState('');
+  const seen = preview.value?.seen ?? [];
+  const close = (): void => onClose(Boolean(write.value));
+
+  async function confirm(): Promise<void> {
+    const answer = isDecision(action)
+      ? await write.send('/decisions', {
+          approve: action === 'approve',
+          seen: seen.map(one => ({ ...one, plan: plan ?? one.plan })),
+          reason,
+        })
+      : await write.send('/actions', { action, seen, reason });
+    if (answer?.refused.length === 0) onClose(true);
+  }
+
+  return (
+    <Dialog isOpen onOpenChange={close} width={560}>
+      <DialogHeader>{preview.value ? `${verb} ${counted(seen.length, 'migration')}?` : verb}</DialogHeader>
+      <DialogBody data-skein>
+        <Stack>
+          {write.value ? (
+            <Outcome answer={write.value} />
+          ) : (
+            <Await loaded={preview}>{value => <Preview preview={value} effect={effect} />}</Await>
+          )}
+          {!write.value && seen.length > 0 && (
+            <TextField label="Reason" secondaryLabel="for the audit log" value={reason} onChange={setReason} />
+          )}
+          <RequestAlert problem={write.problem} />
+        </Stack>
+      </DialogBody>
+      <DialogFooter>
+        <Button variant="secondary" onPress={close}>
+          Go back
+        </Button>
+        {!write.value && seen.length > 0 && (
+          <Button destructive={destructive} isPending={write.pending} onPress={confirm}>
+            {verb} {number(seen.length)}
+          </Button>
+        )}
+      </DialogFooter>
+    </Dialog>
+  );
+}
+
+function Preview({ preview, effect }: { preview: ActionPreview; effect: string }): JSX.Element {
+  const more = preview.seen.length - SHOWN;
+  return (
+    <>
+      {preview.seen.length > 0 && (
+        <>
+          <Text as="p">
+            {effect} Size of the sources: {bytes(preview.bytes)}.
+          </Text>
+          <ul className={styles.lines}>
+            {preview.datasets.slice(0, SHOWN).map((dataset, index) => (
+              <li key={index}>
+                <Text>{dataset}</Text>
+              </li>
+            ))}
+            {more > 0 && (
+              <li>
+                <Text>and {number(more)} more</Text>
+              </li>
+            )}
+          </ul>
+        </>
+      )}
+      {preview.refused.map(({ count, problem, datasets }) => (
+        <Alert
+          key={problem.why}
+          icon
+          status="warning"
+          title={`Skein leaves ${number(count)} alone: ${sentence(problem.why)}`}
+          description={datasets.join(', ') + (count > datasets.length ? ', …' : '')}
+        />
+      ))}
+    </>
+  );
+}
+
+function Outcome({ answer: { done, refused } }: { answer: ActionAnswer }): JSX.Element {
+  return (
+    <>
+      <Text as="p" role="alert">
+        Done for {number(done)}. Skein refused {number(refused.length)}.
+      </Text>
+      {refused.slice(0, SHOWN).map(({ migration, problem }) => (
+        <ProblemAlert key={migration} title={problem.dataset ?? migration} problem={problem} />
+      ))}
+    </>
+  );
+}

@@ -1,0 +1,79 @@
+import { Card, CardBody, CardHeader, Flex, Text } from '@backstage/ui';
+import type { ReactNode } from 'react';
+import styles from './styles.module.css';
+
+export function Stack({ children }: { children: ReactNode }): JSX.Element {
+  return (
+    <Flex direction="column" gap="4">
+      {children}
+    </Flex>
+  );
+}
+
+export function Section({ title, children }: { title: string; children: ReactNode }): JSX.Element {
+  return (
+    <Card data-skein>
+      <CardHeader>
+        <Text as="h3" variant="title-x-small" weight="bold">
+          {title}
+        </Text>
+      </CardHeader>
+      <CardBody>
+        <Stack>{children}</Stack>
+      </CardBody>
+    </Card>
+  );
+}
+
+export function Facts({ facts }: { facts: Record<string, ReactNode> }): JSX.Element {
+  return (
+    <dl className={`${styles.fields} ${styles.top}`}>
+      {Object.entries(facts)
+        .filter(([, value]) => value)
+        .map(([name, value]) => (
+          <div key={name}>
+            <dt>
+              <Text variant="body-small" color="secondary">
+                {name}
+              </Text>
+            </dt>
+            <dd>
+              <Text as="div">{value}</Text>
+            </dd>
+          </div>
+        ))}
+    </dl>
+  );
+}
+
+export function Code({ children }: { children: string }): JSX.Element {
+  return <pre className={styles.code}>{children}</pre>;
+}
+
+/** For reading only. Backstage's own table cuts long text, and makes every cell a stop for the keyboard. */
+export function Rows({ title, heads, rows }: { title: string; heads: string[]; rows: ReactNode[][] }): JSX.Element {
+  if (rows.length === 0) return <Text color="secondary">{title}: none.</Text>;
+  return (
+    <table className={styles.table}>
+      <caption>{title}</caption>
+      <thead>
+        <tr>
+          {heads.map(head => (
+            <th key={head} scope="col">
+              {head}
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map((cells, row) => (
+          <tr key={row}>
+            {cells.map((cell, column) => (
+              <td key={heads[column]}>{cell}</td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}

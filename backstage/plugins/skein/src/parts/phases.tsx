@@ -1,0 +1,102 @@
+// Every phase has a word and a shape of its own, so colour is never the only sign.
+import { Link, Text } from '@backstage/ui';
+import {
+  type RemixiconComponentType,
+  RiArrowGoBackLine,
+  RiCheckboxCircleFill,
+  RiCloseCircleLine,
+  RiErrorWarningFill,
+  RiHistoryLine,
+  RiHourglassLine,
+  RiPauseCircleFill,
+  RiPlayCircleFill,
+  RiScales3Line,
+  RiSearchLine,
+  RiTimeLine,
+  RiUploadCloud2Line,
+  RiUserFollowFill,
+} from '@remixicon/react';
+import { counted, type Facets, type MigrationRow, type Phase } from '@skein/backstage-plugin-common';
+import { number } from './format';
+import styles from './styles.module.css';
+
+type Look = { label: string; tone: string; Icon: RemixiconComponentType };
+
+/** In the order of the bar. */
+export const PHASES: Record<Phase, Look> = {
+  committed: { label: 'Published', tone: styles.done, Icon: RiCheckboxCircleFill },
+  commit: { label: 'Publishing', tone: styles.running, Icon: RiUploadCloud2Line },
+  validation: { label: 'Validating', tone: styles.running, Icon: RiScales3Line },
+  execution: { label: 'Copying', tone: styles.running, Icon: RiPlayCircleFill },
+  preparation: { label: 'Planning', tone: styles.running, Icon: RiSearchLine },
+  rolling_back: { label: 'Rolling back', tone: styles.running, Icon: RiArrowGoBackLine },
+  ready: { label: 'Ready', tone: styles.waiting, Icon: RiHourglassLine },
+  queued: { label: 'Queued', tone: styles.waiting, Icon: RiTimeLine },
+  approval: { label: 'Needs approval', tone: styles.attention, Icon: RiUserFollowFill },
+  paused: { label: 'Paused', tone: styles.attention, Icon: RiPauseCircleFill },
+  quarantined: { label: 'Quarantined', tone: styles.failed, Icon: RiErrorWarningFill },
+  rolled_back: { label: 'Rolled back', tone: styles.waiting, Icon: RiHistoryLine },
+  cancelled: { label: 'Cancelled', tone: styles.waiting, Icon: RiCloseCircleLine },
+};
+
+/** A newer Skein may have more phases, and an address may name anything. */
+export function lookOf(phase: string): Look {
+  return Object.keys(PHASES).includes(phase) ? PHASES[phase as Phase] : { ...PHASES.queued, label: phase };
+}
+
+export function PhaseLabel({ phase, count }: { phase: string; count?: number }): JSX.Element {
+  const { label, tone, Icon } = lookOf(phase);
+  return (
+    <Text className={`${styles.phase} ${tone}`}>
+      <Icon size={16} aria-hidden />
+      {label} {count !== undefined && <strong>{number(count)}</strong>}
+    </Text>
+  );
+}
+
+export function countOf(facets: Facets | undefined, name: string, value: string): number {
+  return facets?.facets.find(facet => facet.name === name)?.values.find(one => one.value === value)?.count ?? 0;
+}
+
+export function PhaseBar({ facets, hrefOf }: { facets: Facets; hrefOf: (phase: string) => string }): JSX.Element {
+  const parts = Object.keys(PHASES)
+    .map(phase => ({ phase, count: countOf(facets, 'phase', phase) }))
+    .filter(({ count }) => count > 0);
+  return (
+    <>
+      <div className={styles.bar} aria-hidden>
+        {parts.map(({ phase, count }) => (
+          <span
+            key={phase}
+            className={lookOf(phase).tone}
+            style={{ flex: `${count} 0 3px` }}
+            title={lookOf(phase).label}
+          />
+        ))}
+      </div>
+      <ul className={styles.wrap} aria-label="Migrations by phase">
+        {parts.map(part => (
+          <li key={part.phase}>
+            <Link standalone href={hrefOf(part.phase)}>
+              <PhaseLabel {...part} />
+            </Link>
+          </li>
+        ))}
+      </ul>
+    </>
+  );
+}
+
+export function Progress({ row }: { row: MigrationRow }): JSX.Element {
+  if (row.batches === 0) return <Text color="secondary">–</Text>;
+  return (
+    <div>
+      <div className={styles.bar} aria-hidden>
+        <span className={lookOf(row.phase).tone} style={{ width: `${(100 * row.batchesDone) / row.batches}%` }} />
+      </div>
+      <Text variant="body-small" color="secondary">
+        {number(row.batchesDone)} of {counted(row.batches, 'batch', 'batches')}
+      </Text>
+    </div>
+  );
+}

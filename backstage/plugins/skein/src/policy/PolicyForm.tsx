@@ -1,0 +1,148 @@
+import { Button, Checkbox, Select, TextAreaField, TextField } from '@backstage/ui';
+import type { Connection, Grant } from '@skein/backstage-plugin-common';
+import { useState } from 'react';
+import { Section } from '../parts/layout';
+import styles from '../parts/styles.module.css';
+import { ColumnRules } from './ColumnRules';
+import { type Draft, emptyDraft, toYaml } from './draft';
+import { Review } from './Review';
+import { TablePicker } from './TablePicker';
+
+function only(values: string[]): string {
+  return values.length === 1 ? values[0] : '';
+}
+
+function Choice({
+  label,
+  values,
+  value,
+  onChange,
+}: {
+  label: string;
+  values: string[];
+  value: string;
+  onChange: (value: string) => void;
+}): JSX.Element {
+  return (
+    <Select
+      label={label}
+      placeholder="Choose"
+      options={values.map(id => ({ id, label: id }))}
+      value={value || null}
+      onChange={id => onChange(String(id))}
+    />
+  );
+}
+
+export function PolicyForm({ connections, grants }: { connections: Connection[]; grants: Grant[] }): JSX.Element {
+  const operates = grants.filter(({ roles }) => roles.includes('operator'));
+  const teams = [...new Set(operates.flatMap(grant => grant.teams ?? []))];
+  const sources = connections.filter(({ source }) => source).map(({ name }) => name);
+  const targets = connections.filter(({ target }) => target).map(({ name }) => name);
+  const [draft, setDraft] = useState(
+    emptyDraft({
+      team: only(teams),
+      source: only(sources.filter(name => !targets.includes(name))),
+      target: only(targets),
+    }),
+  );
+  const [yaml, setYaml] = useState<string>();
+  const change = (part: Partial<Draft>): void => setDraft(last => ({ ...last, ...part }));
+
+  if (yaml !== undefined) {
+    return (
+      <>
+        <Section title="Policy">
+          <TextAreaField
+            label="YAML"
+            description="The command `skein docs policy` describes every key."
+            rows={20}
+            value={yaml}
+            onChange={setYaml}
+          />
+          <div>
+            <Button variant="tertiary" onPress={() => setYaml(undefined)}>
+              Discard these edits and go back to the form
+            </Button>
+          </div>
+        </Section>
+        <Review policy={yaml} missing={[]} />
+      </>
+    );
+  }
+  const required = {
+    tables: draft.tables.length,
+    'a target': draft.target,
+    "the policy's name": draft.name,
+    'a team': draft.team,
+  };
+  return (
+    <>
+      <Section title="Tables">
+        <div className={styles.fields}>
+          <Choice
+            label="Source"
+            values={sources}
+            value={draft.source}
+            onChange={source => source !== draft.source && change({ source, tables: [] })}
+          />
+          <Choice label="Target" values={targets} value={draft.target} onChange={target => change({ target })} />
+          <TextField
+            label="Names of the new tables"
+            value={draft.targetName}
+            onChange={targetName => change({ targetName })}
+          />
+        </div>
+        {draft.source && (
+          <TablePicker
+            key={draft.source}
+            connection={draft.source}
+            chosen={draft.tables}
+            onChange={tables => change({ tables })}
+          />
+        )}
+      </Section>
+      <Section title="Rules">
+        <Checkbox isSelected={draft.dropDuplicates} onChange={dropDuplicates => change({ dropDuplicates })}>
+          Remove rows that are exact duplicates
+        </Checkbox>
+        <TextField
+          label="Keep only rows where"
+          secondaryLabel="optional, in SQL"
+          value={draft.filter}
+          onChange={filter => change({ filter })}
+        />
+        <ColumnRules rules={draft.columns} onChange={columns => change({ columns })} />
+      </Section>
+      <Section title="Policy">
+        <div className={styles.fields}>
+          <TextField
+            label="Policy name"
+            secondaryLabel="lower case, digits and -"
+            value={draft.name}
+            onChange={name => change({ name })}
+          />
+          {operates.every(grant => grant.teams) ? (
+            <Choice label="Team" values={teams} value={draft.team} onChange={team => change({ team })} />
+          ) : (
+            <TextField label="Team" value={draft.team} onChange={team => change({ team })} />
+          )}
+        </div>
+        <Checkbox isSelected={draft.notBySubmitter} onChange={notBySubmitter => change({ notBySubmitter })}>
+          Somebody other than me must approve
+        </Checkbox>
+        <div>
+          <Button variant="tertiary" onPress={() => setYaml(toYaml(draft))}>
+            Edit as YAML, for checks, partitioning and more
+          </Button>
+        </div>
+      </Section>
+      <Review
+        policy={toYaml(draft)}
+        missing={Object.entries(required)
+          .filter(([, value]) => !value)
+          .map(([what]) => what)}
+      />
+    </>
+  );
+}

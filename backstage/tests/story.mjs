@@ -1,0 +1,273 @@
+// One story on a real portal and a real fleet. Each test goes on where the one before it ended.
+import assert from 'node:assert/strict';
+import { after, afterEach, before, test } from 'node:test';
+import { chromium } from 'playwright-core';
+import { Person } from './person.mjs';
+import { Portal, until } from './portal.mjs';
+
+const portal = new Portal();
+const { site } = portal;
+let browser;
+
+before(async () => {
+  await portal.open();
+  browser = await chromium.launch({ executablePath: process.env.SKEIN_TEST_CHROMIUM, args: ['--disable-gpu'] });
+});
+afterEach(() => Promise.all(browser?.contexts().map(context => context.close()) ?? []));
+after(async () => {
+  await browser?.close();
+  await portal.close();
+});
+
+let broken = false;
+
+/** A test that is skipped once an earlier one has failed. */
+function step(name, run) {
+  test(name, async t => {
+    if (broken) return t.skip();
+    try {
+      await run(t);
+    } catch (error) {
+      broken = true;
+      await browser
+        .contexts()[0]
+        ?.pages()[0]
+        .screenshot({ path: `${process.env.SKEIN_TEST_SCREENSHOTS}/failure.png` });
+      throw error;
+    }
+  });
+}
+
+async function visit(name, path) {
+  const person = await Person.signIn(browser, portal, name);
+  await person.page.goto(path);
+  return person;
+}
+
+const idOf = async table => (await site.call('GET', `/v1/migrations/${table}`)).row.id;
+const inCatalog = (count, filter) =>
+  until(`${count} entities have ${filter}`, async () => (await portal.entities('vera', filter)) === count, 300);
+const titlesFor = async name =>
+  (await portal.call(name, '/notifications/notifications')).body.notifications.map(({ payload }) => payload.title);
+const notified = (name, title) =>
+  until(`${name} is told ${title}`, async () => (await titlesFor(name)).some(one => title.test(one)), 500);
+
+step('the catalog has every migration, and follows a change of phase', async t => {
+  t.diagnostic(`${await portal.mirrored()} entities after ${(Date.now() - portal.startedAt) / 1000} s`);
+  await inCatalog(
+    (await site.phases('lyrics')).quarantined,
+    'spec.policy=lyrics,metadata.labels.skein/error-code,metadata.labels.tier=gold',
+  );
+  const began = Date.now();
+  await site.act('pause', (await site.migrations('search')).slice(0, 1), 'later');
+  await inCatalog(1, 'spec.policy=search,spec.lifecycle=paused');
+  t.diagnostic(`a change of phase after ${(Date.now() - began) / 1000} s`);
+});
+
+step('a data owner chooses tables, corrects a rule, reads the plans and submits them', async () => {
+  const olga = await visit('olga', '/migrations');
+  await olga.sees('Your teams have no migrations yet');
+  await olga.press('Migrate tables', 'link');
+  await olga.inspect('new', async () => {
+    await olga.choose('Source', 'legacy');
+    await olga.choose('Target', 'lake');
+    await olga.type('Find tables', 'podcasts');
+    await olga.sees('8 tables found');
+    for (const table of ['episodes', 'shows', 'hosts', 'chapters']) await olga.press(`podcasts.${table}`, 'checkbox');
+    await olga.press('Remove rows that are exact duplicates', 'checkbox');
+    await olga.press('Drop a column');
+    await olga.type('Column to drop', '<b>nothing</b>');
+    await olga.type('Policy name', 'podcasts');
+    await olga.press('Show plans');
+    await olga.sees('4 cannot, and would go into quarantine');
+    await olga.sees('<b>nothing</b>');
+    await olga.type('Column to drop', 'owner');
+    await olga.lacks('Submit');
+    await olga.press('Show plans');
+    await olga.press(/podcasts.episodes →/);
+    await olga.sees('Columns of podcasts.episodes');
+  });
+  await olga.press('Submit');
+  await olga.sees('Needs approval 4');
+  await olga.press(/podcasts.episodes/, 'row');
+  await olga.sees('This plan waits for an approver');
+  await olga.lacks('Approve');
+});
+
+step('a viewer finds everything, keeps the filter in the address, and is refused any change', async () => {
+  const vera = await visit('vera', '/migrations');
+  await vera.inspect('list', () => vera.sees('Rolling back'));
+  await vera.press(/^Need a person/, 'radio');
+  await vera.choose('Team', 'team-catalogue');
+  await vera.type('Search', 'lyrics_0002');
+  await vera.page.waitForURL(/state=attention&team=team-catalogue&text=lyrics_0002/);
+  await vera.page.reload();
+  await vera.press(/lyrics.lyrics_0002/, 'row');
+  await vera.inspect('failed', () => vera.sees('What to do'));
+  await vera.lacks('Retry');
+  await vera.page.goto('/migrations/new');
+  await vera.sees('Skein refused this: FORBIDDEN');
+  await vera.screenshot('refused');
+
+  const [{ id, plan }] = await site.migrations('podcasts');
+  const decision = { approve: true, items: [{ migration: id, plan }] };
+  for (const name of ['vera', 'olga'])
+    assert.equal((await portal.call(name, '/skein/decisions', decision)).body.code, 'FORBIDDEN');
+  await assert.rejects(site.nodes[0].call('POST', '/v1/decisions', { token: portal.token, body: decision }), {
+    status: 403,
+  });
+  assert.equal((await portal.call('ivan', '/skein/policies', { policy: '' })).body.code, 'PORTAL_FORBIDDEN');
+  assert.equal((await portal.call('vera', '/skein/fleet')).status, 404);
+  assert.equal((await fetch(`${portal.address}/api/skein/migrations`)).status, 401);
+});
+
+step('an approver is notified, approves on the entity page, rejects one, and approves the rest at once', async () => {
+  await notified('paul', /waits? for you: podcasts/);
+  await inCatalog(4, 'spec.policy=podcasts');
+  const paul = await visit('paul', '/catalog/default/group/team-podcasts');
+  await paul.inspect('team', () => paul.sees('4 of your 4 tables wait for you'));
+  await paul.press('Notifications', 'link');
+  await paul.sees('for you: podcasts');
+  await paul.screenshot('notifications');
+  await paul.press(/for you: podcasts/, 'link');
+  await paul.press(/podcasts.episodes/, 'row');
+  await paul.press('Show in catalog', 'link');
+  await paul.sees('Plan, evidence and actions');
+  await paul.sees('episodes-hive');
+  await paul.screenshot('entity');
+  await paul.page.goto(`${paul.page.url()}/migration`);
+  await paul.inspect('approval', () => paul.sees('This plan waits for you'));
+  await paul.press('Approve');
+  await paul.type('Reason', 'read it');
+  await paul.press('Approve 1');
+  await paul.seesPhase('Published');
+
+  await paul.press('Migrations', 'link');
+  await paul.press(/podcasts.chapters/, 'row');
+  await paul.press('Reject');
+  await paul.press('Reject 1');
+  await paul.seesPhase('Cancelled');
+
+  const { planned } = await site.call('GET', '/v1/migrations/podcasts.hosts/plan');
+  site.spoil({ location: planned.ready.source.location.split(site.warehouse)[1] }, 'changed');
+  await paul.press('All migrations', 'link');
+  await paul.inspect('bulk', async () => {
+    await paul.page.getByRole('checkbox', { name: /select all/i }).check({ force: true });
+    await paul.press('Approve');
+    await paul.sees('Skein leaves');
+  });
+  await paul.press('Approve 2');
+  await paul.sees('Published 2');
+  await paul.sees('SOURCE_CHANGED');
+  assert.match(JSON.stringify(await site.call('GET', '/v1/audit?actor=user:default/paul')), /plans_approved.*read it/);
+});
+
+step('the owner is told, finds the lineage and the evidence, and takes a table back', async () => {
+  await notified('olga', /published: podcasts/);
+  await notified('olga', /1 migration paused for a difference: podcasts/);
+  await until(
+    'the new dataset depends on the old one',
+    async () => {
+      const { body } = await portal.call('olga', '/catalog/entities/by-name/resource/default/episodes-iceberg');
+      return body.relations.some(
+        ({ type, targetRef }) => type === 'dependsOn' && targetRef === 'resource:default/episodes-hive',
+      );
+    },
+    500,
+  );
+  const olga = await visit('olga', '/catalog/default/resource/episodes-iceberg');
+  await olga.inspect('dataset', () => olga.sees('Comes from'));
+  await olga.press('legacy:podcasts.episodes', 'link');
+  await olga.inspect('evidence', () => olga.sees('Found in the target'));
+  for (const [tab, text] of [
+    ['Batches', 'Rows read'],
+    ['Log', 'Recent log lines'],
+    ['History', 'user:default/paul'],
+  ]) {
+    await olga.press(tab, 'tab');
+    await olga.sees(text);
+  }
+  await olga.press('Roll back');
+  await olga.press('Roll back 1');
+  await olga.seesPhase('Rolled back');
+  await olga.sees('readers find an empty table');
+  await olga.page.setViewportSize({ width: 390, height: 844 });
+  await olga.screenshot('phone');
+});
+
+step('a template plans and applies as the person who runs it', async () => {
+  const olga = await visit('olga', '/create/templates/default/migrate-to-iceberg');
+  const values = { name: 'ratings', team: 'team-podcasts', tables: 'podcasts.ratings' };
+  await olga.type('Policy name', values.name);
+  await olga.type('Team', values.team);
+  await olga.type('Tables', values.tables);
+  await olga.press('Review');
+  await olga.press('Create');
+  await olga.sees('Follow the migrations');
+  await olga.screenshot('template');
+  assert.equal((await site.call('GET', '/v1/policies/ratings')).row.appliedBy, 'user:default/olga');
+
+  for (const [name, why] of [
+    ['vera', /FORBIDDEN/],
+    ['ivan', /PORTAL_FORBIDDEN/],
+    ['olga', /The policy ratings exists/],
+  ]) {
+    const { body } = await portal.call(name, '/scaffolder/v2/tasks', {
+      templateRef: 'template:default/migrate-to-iceberg',
+      values,
+    });
+    const task = `/scaffolder/v2/tasks/${body.id}`;
+    await until('the task fails', async () => (await portal.call(name, task)).body.status === 'failed', 200);
+    assert.match(JSON.stringify((await portal.call(name, `${task}/events`)).body), why);
+  }
+});
+
+step('the entity of a migration that is gone is removed', async () => {
+  await inCatalog(1, 'spec.source.table=podcasts.ratings');
+  const { document } = await site.call('GET', '/v1/policies/ratings');
+  document.spec.source.include = ['podcasts.sponsors'];
+  await site.call('POST', '/v1/policies', document);
+  await inCatalog(0, 'spec.source.table=podcasts.ratings');
+  await inCatalog(1, 'spec.source.table=podcasts.sponsors');
+});
+
+step('nobody sees names or counts of the tables of other teams', async () => {
+  assert.deepEqual([await portal.entities('olga'), await portal.entities('nora')], [5, 0]);
+  assert.equal((await portal.call('olga', '/skein/migrations/facets')).body.total, 5);
+  assert.equal((await portal.call('nora', '/skein/migrations/facets')).status, 403);
+  assert.equal((await portal.call('olga', `/skein/migrations/${await idOf('ads.impressions_0001')}`)).status, 404);
+  for (const path of [
+    '/catalog/entities',
+    '/catalog/entity-facets?facet=metadata.title',
+    '/skein/connections/legacy/tables?limit=1000',
+  ]) {
+    const { status, body } = await portal.call('olga', path);
+    assert.equal(status, 200);
+    assert.doesNotMatch(JSON.stringify(body), /impressions|lyrics|songs/, path);
+  }
+  assert.deepEqual(await titlesFor('nora'), []);
+});
+
+step('the death of a node is not noticed; without Skein the page says so and the catalog stays', async () => {
+  const vera = await visit('vera', `/migrations/${await idOf('podcasts.sponsors')}`);
+  await vera.seesPhase('Needs approval');
+  const failed = [];
+  vera.page.on('response', response => response.status() >= 500 && failed.push(response.url()));
+  await site.nodes[2].kill();
+  const { body } = await portal.call('olga', '/skein/actions', {
+    action: 'cancel',
+    migrations: [await idOf('podcasts.sponsors')],
+  });
+  assert.equal(body.done, 1);
+  await vera.seesPhase('Cancelled');
+  await inCatalog(1, 'spec.policy=ratings,spec.lifecycle=cancelled');
+  assert.deepEqual(failed, []);
+
+  const total = await portal.mirrored();
+  await Promise.all(site.nodes.map(node => node.kill()));
+  await vera.sees('What you see below is from before');
+  await vera.inspect('away', () => vera.sees('Skein is not reachable'));
+  assert.deepEqual([await portal.entities('vera'), await portal.entities('olga')], [total, 5]);
+});
+
+test('no page had a script error, a fault of axe or a secret', () => assert.deepEqual(Person.faults, []));
