@@ -248,6 +248,22 @@ step('nobody sees names or counts of the tables of other teams', async () => {
   assert.deepEqual(await titlesFor('nora'), []);
 });
 
+step('a task is shown only to its creator and to those who see all teams', async () => {
+  const list = async (name, query = '') => (await portal.call(name, `/scaffolder/v2/tasks${query}`)).body;
+  assert.equal((await list('vera')).tasks.length, 4);
+  const { tasks } = await list('olga');
+  assert.deepEqual(
+    tasks.map(task => task.createdBy),
+    ['user:default/olga', 'user:default/olga'],
+  );
+  for (const query of ['', '?createdBy=user:default/olga']) {
+    assert.deepEqual(await list('nora', query), { tasks: [], totalTasks: 0 });
+  }
+  for (const part of ['', '/events', '/eventstream']) {
+    assert.equal((await portal.call('nora', `/scaffolder/v2/tasks/${tasks[0].id}${part}`)).status, 403, part);
+  }
+});
+
 step('the death of a node is not noticed; without Skein the page says so and the catalog stays', async () => {
   const vera = await visit('vera', `/migrations/${await idOf('podcasts.sponsors')}`);
   await vera.seesPhase('Needs approval');

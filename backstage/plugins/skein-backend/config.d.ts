@@ -22,5 +22,7 @@ export interface Config {
     pagePath?: string;
     /** Whether notifications are sent; by default they are. */
     notifications?: boolean;
+    /** Whether a scaffolder task, of any template, is shown only to its creator and to those who see all teams; by default it is. */
+    privateTasks?: boolean;
   };
 }

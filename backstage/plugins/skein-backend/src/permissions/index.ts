@@ -5,7 +5,7 @@ import { hideOtherTeamsMigrations } from './policy';
 
 export { hideOtherTeamsMigrations };
 
-/** Takes the place of the allow-all policy: it allows everything except the entities of other teams' migrations. */
+/** Takes the place of the allow-all policy: it allows everything except other teams' migrations and other people's tasks. */
 export default createBackendModule({
   pluginId: 'permission',
   moduleId: 'skein',

@@ -10,6 +10,7 @@ export type Settings = {
   owner: string;
   pagePath: string;
   notifications: boolean;
+  privateTasks: boolean;
 };
 
 export function readSettings(root: Config): Settings {
@@ -27,5 +28,6 @@ export function readSettings(root: Config): Settings {
     owner: config.getOptionalString('owner') ?? 'group:default/{team}',
     pagePath: config.getOptionalString('pagePath') ?? '/migrations',
     notifications: config.getOptionalBoolean('notifications') ?? true,
+    privateTasks: config.getOptionalBoolean('privateTasks') ?? true,
   };
 }
