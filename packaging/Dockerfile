@@ -11,8 +11,8 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     && mkdir /out && tar -xf /dist/*.tar.gz -C /out --strip-components=1
 
 FROM debian:bookworm-slim
-# Object stores and catalogs are verified with the system's certificates.
-RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
+# Object stores and catalogs are verified with the system's certificates. Kerberos is loaded at run time.
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates libgssapi-krb5-2 && rm -rf /var/lib/apt/lists/*
 # Files of a node are its user's alone; give mounted folders to this user.
 RUN useradd --system --uid 7400 --create-home --home-dir /var/lib/skein skein
 COPY --from=build /out/ /usr/local/

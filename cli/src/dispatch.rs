@@ -38,10 +38,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
         }
         Command::Status { policy, watch: true } => watch::run(&client()?, policy.as_deref(), format),
         Command::Status { policy, watch: false } => status::run(&client()?, policy.as_deref(), format),
-        Command::Connections { connection: None, .. } => connections::run(&client()?, format),
-        Command::Connections { connection: Some(connection), text, free, limit } => {
-            connections::tables(&client()?, &connection, (text, free), limit, format)
-        }
+        Command::Connections(arguments) => connections::run(client, arguments, format),
         Command::Policies(policies) => policy::look(&client()?, &policies, format),
         Command::List { filter, view, facets, limit } => {
             let wanted = list::Wanted { filter: &filter, view: view.as_deref(), facets, limit };

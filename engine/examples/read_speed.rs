@@ -5,20 +5,13 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use anyhow::{Context, Result, bail};
-use skein_engine::batch::BATCH_ROWS;
+use anyhow::{Context, Result};
 use skein_engine::files::Files;
-use skein_engine::source::{HiveSource, read_input};
+use skein_engine::source::HiveSource;
 use skein_protocol::connection::HiveFiles;
-use skein_protocol::ids::{Generation, MigrationId, TableName};
-use skein_protocol::inspection::TargetState;
-use skein_protocol::plan::{Plan, Planned};
-use skein_protocol::{planner, policy};
 
 mod cpu;
-
-const POLICY: &str = "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: { name: speed, owner: bench }\nspec:\n  \
-    source: { connection: legacy, include: [\"*.*\"] }\n  target: { connection: lake }\n";
+mod reading;
 
 fn main() -> Result<()> {
     let mut arguments = std::env::args().skip(1);
@@ -36,9 +29,9 @@ fn main() -> Result<()> {
         if !wanted.is_empty() && !wanted.contains(&dataset.table) {
             continue;
         }
-        let plan = plan(&source, &dataset)?;
+        let plan = reading::plan(&source, &dataset)?;
         let began = cpu::seconds()?;
-        let rows = read(&files, &plan)?;
+        let rows = reading::read(&files, &plan)?;
         let spent = cpu::seconds()? - began;
         let bytes: u64 = plan.source.files.iter().map(|file| file.bytes).sum();
         println!(
@@ -47,25 +40,4 @@ fn main() -> Result<()> {
         );
     }
     Ok(())
-}
-
-fn plan(source: &HiveSource, dataset: &TableName) -> Result<Plan> {
-    let policy = policy::parse(POLICY).map_err(|errors| anyhow::anyhow!("{errors:?}"))?;
-    let target = TargetState { location: "/nowhere".to_owned(), occupied_by: None };
-    let inspection = source.inspect(dataset, target).map_err(|failure| anyhow::anyhow!("{failure}"))?;
-    let migration = MigrationId::derive(&policy.metadata.name, Generation(1), dataset);
-    match planner::plan(&policy, migration, Generation(1), dataset, &inspection) {
-        Planned::Ready(plan) => Ok(*plan),
-        Planned::Refused(refusal) => bail!("{refusal:?}"),
-    }
-}
-
-fn read(files: &Files, plan: &Plan) -> Result<usize> {
-    let mut rows = 0;
-    for input in plan.stages[0].batches.iter().flat_map(|batch| &batch.inputs) {
-        for batch in read_input(files, plan, input, BATCH_ROWS)? {
-            rows += batch?.num_rows();
-        }
-    }
-    Ok(rows)
 }

@@ -9,6 +9,8 @@ use std::io;
 use skein_protocol::data_plane::Failure;
 use skein_protocol::problem::{Code, Problem};
 
+use crate::kerberos::KerberosError;
+
 /// Sources of an error that are followed; chains are three or four long, a longer one is a cycle.
 const MAX_CHAIN: usize = 16;
 
@@ -19,6 +21,9 @@ pub fn of_io(doing: &str, place: &str, error: &io::Error) -> Failure {
     // A catalog that gave no credentials has said why.
     if let Some(failure) = failure_in(error) {
         return failure.clone();
+    }
+    if let Some(kerberos) = KerberosError::inside(error) {
+        return Failure::transient(kerberos.problem(Code::Io));
     }
     let code = io_code(error);
     let next = match code {

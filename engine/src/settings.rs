@@ -1,18 +1,22 @@
 //! How an engine and its workers are tuned.
 
+use std::path::PathBuf;
+
 use serde::{Deserialize, Serialize};
 
 use crate::batch::BATCH_ROWS;
 
 /// What can be set about an engine.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EngineSettings {
     /// Rows of the record batches that work goes on in.
     pub batch_rows: usize,
+    /// A folder in which an engine and its workers count their calls to name nodes; without one each counts alone.
+    pub shared_folder: Option<PathBuf>,
 }
 
 impl Default for EngineSettings {
     fn default() -> Self {
-        Self { batch_rows: BATCH_ROWS }
+        Self { batch_rows: BATCH_ROWS, shared_folder: None }
     }
 }

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
+use crate::connection::{CheckOptions, CheckStep};
 use crate::evidence::testimonies::testimony::Answer;
 use crate::evidence::{BatchEvidence, RuleCheck};
 use crate::hash::Hash256;
@@ -376,6 +377,12 @@ pub trait DataPlane: Send + Sync + 'static {
             format!("nothing here speaks to engines ({})", request.plan.source.dataset),
             "Leave the witness out of the policy",
         )))
+    }
+
+    /// Tries each step that a migration needs of a connection. A step that fails is part of the answer.
+    async fn check_connection(&self, name: ConnectionName, _options: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
+        let what = format!("The connection {name} cannot be checked");
+        Err(Failure::permanent(Problem::new(Code::ConnectionKind, what, "this node has no engine", "Ask a skein-node")))
     }
 
     /// Points the target's name at a metadata file if the name is free. The one step that makes a target visible.

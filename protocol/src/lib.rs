@@ -40,6 +40,7 @@ pub mod secret;
 pub mod shown;
 pub mod text;
 pub mod time;
+pub mod transactional;
 pub mod types;
 pub mod wire;
 pub mod witness;

@@ -1,6 +1,7 @@
 //! Arguments of the command line.
 
 mod audit;
+mod connections;
 mod events;
 mod fleet;
 mod list;
@@ -14,6 +15,7 @@ use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
 use crate::exit;
 pub(crate) use audit::{AuditCommand, AuditFilterArgs};
+pub(crate) use connections::ConnectionsArgs;
 pub(crate) use events::EventsArgs;
 pub(crate) use fleet::{
     FleetCommand, FleetInit, NodeCommand, QuarantineAction, QuarantineCommand, QuarantineFilterArgs,
@@ -156,20 +158,8 @@ pub(crate) enum Command {
         #[arg(short, long)]
         watch: bool,
     },
-    /// List the connections that policies can name, or the tables of one with the policies that migrate them.
-    Connections {
-        /// The connection whose tables are listed.
-        connection: Option<String>,
-        /// Text that the table's name contains.
-        #[arg(long, requires = "connection")]
-        text: Option<String>,
-        /// Only tables that no policy migrates.
-        #[arg(long, requires = "connection")]
-        free: bool,
-        /// Maximum number of tables.
-        #[arg(long, default_value_t = 1000)]
-        limit: u32,
-    },
+    /// List the connections that policies can name, list the tables of one, or check one step by step.
+    Connections(ConnectionsArgs),
     /// List policies, or show one.
     Policies(PoliciesArgs),
     /// List migrations.

@@ -1,15 +1,58 @@
-//! `connections`: what policies can name as source and target, and the tables that are there.
+//! `connections`: what policies can name as source and target, the tables that are there, and whether a connection works.
 
 use anyhow::Result;
 use skein_protocol::api::{ConnectionRow, Page, SourceTable};
+use skein_protocol::connection::{CheckOptions, CheckResult, CheckStep};
+use skein_protocol::ids::ConnectionName;
 
 use super::pages;
-use crate::args::Format;
+use crate::args::{ConnectionsArgs, Format};
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::output::{self, Table};
 
-pub(crate) fn run(client: &Client, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: impl Fn() -> Result<Client>, arguments: ConnectionsArgs, format: Format) -> Result<Exit> {
+    let ConnectionsArgs { connection, name, text, free, limit, table, target } = arguments;
+    match (connection.as_deref(), name) {
+        (None, _) => list(&client()?, format),
+        (Some(connection), None) => tables(&client()?, connection, (text, free), limit, format),
+        (Some("check"), Some(name)) => {
+            check(&client()?, &name, &CheckOptions { table, target: target.map(ConnectionName) }, format)
+        }
+        (Some(_), Some(extra)) => {
+            eprintln!(
+                "error: unexpected argument {extra:?}\nnext: write `skein connections NAME` or `skein connections check NAME`"
+            );
+            Ok(Exit::Usage)
+        }
+    }
+}
+
+fn check(client: &Client, name: &str, options: &CheckOptions, format: Format) -> Result<Exit> {
+    let steps: Vec<CheckStep> = client.post(&format!("/v1/connections/{name}/check"), options)?;
+    let exit = if steps.iter().any(|step| step.result == CheckResult::Failed) { Exit::Failure } else { Exit::Success };
+    if output::document(format, &steps)? {
+        return Ok(exit);
+    }
+    let mut table = Table::new(&["RESULT", "STEP", "CHECKED"]);
+    let mut problems = String::new();
+    for CheckStep { step, subject, result, found, problem } in steps {
+        let result = match result {
+            CheckResult::Ok => "ok",
+            CheckResult::Warning => "warning",
+            CheckResult::Skipped => "skipped",
+            CheckResult::Failed => "FAILED",
+        };
+        table.row(vec![result.into(), step.into(), format!("{subject}: {found}").into()]);
+        problems.extend(
+            problem.map(|problem| format!("\n{}\n  why:  {}\n  next: {}\n", problem.what, problem.why, problem.next)),
+        );
+    }
+    output::print(&(table.render() + &problems))?;
+    Ok(exit)
+}
+
+fn list(client: &Client, format: Format) -> Result<Exit> {
     let rows: Vec<ConnectionRow> = client.get("/v1/connections", &[])?;
     if output::document(format, &rows)? {
         return Ok(Exit::Success);
@@ -24,7 +67,7 @@ pub(crate) fn run(client: &Client, format: Format) -> Result<Exit> {
     Ok(Exit::Success)
 }
 
-pub(crate) fn tables(
+fn tables(
     client: &Client,
     connection: &str,
     (text, free): (Option<String>, bool),

@@ -22,18 +22,22 @@ const PAGES: &[(&str, &str)] = &[
     ("configuration", include_str!("../../../docs/configuration.md")),
     ("console", include_str!("../../../docs/console.md")),
     ("errors", include_str!("../../../docs/errors/README.md")),
-    ("events", include_str!("../../../docs/events.md")),
+    ("events", include_str!("../../../docs/monitoring/events.md")),
     ("fleet", include_str!("../../../docs/fleet.md")),
+    ("hadoop", include_str!("../../../docs/hadoop.md")),
     ("invariants", include_str!("../../../docs/internals/invariants.md")),
-    ("lists", include_str!("../../../docs/lists.md")),
+    ("kerberos", include_str!("../../../docs/sources/kerberos.md")),
+    ("lists", include_str!("../../../docs/monitoring/lists.md")),
     ("metastore", include_str!("../../../docs/sources/metastore.md")),
     ("policy", include_str!("../../../docs/policy.md")),
     ("providers", include_str!("../../../docs/scaling/providers.md")),
     ("reports", include_str!("../../../docs/reports.md")),
     ("scaling", include_str!("../../../docs/scaling/README.md")),
+    ("sequencefile-rcfile", include_str!("../../../docs/sources/sequencefile-rcfile.md")),
     ("simulation", include_str!("../../../docs/internals/simulation.md")),
     ("table-description", include_str!("../../../docs/sources/table-description.md")),
     ("text-tables", include_str!("../../../docs/sources/text-tables.md")),
+    ("transactional", include_str!("../../../docs/sources/transactional.md")),
     ("upgrading", include_str!("../../../docs/upgrading.md")),
     ("witness", include_str!("../../../docs/witness.md")),
 ];
@@ -98,7 +102,7 @@ mod tests {
 
     #[test]
     fn every_page_of_the_manual_is_found_by_its_path() {
-        for folder in ["", "sources", "internals"] {
+        for folder in ["", "sources", "monitoring", "internals"] {
             let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(folder);
             for path in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
                 if path.extension().is_some_and(|ending| ending == "md") {

@@ -7,6 +7,7 @@
 //! between two record batches. A panic in the work becomes a failure of that call alone.
 //! What decodes foreign files runs in processes of its own where the engine has workers (`worker`), else here.
 
+mod check;
 mod serve;
 
 use std::collections::BTreeMap;
@@ -14,7 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use async_trait::async_trait;
-use skein_protocol::connection::{Connection, Connections};
+use skein_protocol::connection::{CheckOptions, CheckStep, Connection, Connections};
 use skein_protocol::data_plane::{
     BatchRequest, BatchResult, Class, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable,
     ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable,
@@ -29,7 +30,7 @@ use skein_protocol::witness::Answer;
 use crate::batch::{self, Counters, Work};
 use crate::blocking::blocking;
 use crate::failure::{internal, of_io};
-use crate::files::{Files, ObjectStores, Vended};
+use crate::files::{Files, Hdfs, ObjectStores, Vended};
 use crate::hiveserver2::{LegacyServer, no_server};
 use crate::iceberg::catalog::{self, Catalog};
 use crate::iceberg::names::BESIDE;
@@ -50,6 +51,7 @@ const MOST_FOLDERS: usize = 8;
 /// Moves bytes between the connections of one node.
 #[derive(Debug)]
 pub struct Engine {
+    connections: Connections,
     sources: BTreeMap<ConnectionName, Result<Arc<Source>, Failure>>,
     targets: BTreeMap<ConnectionName, Result<Arc<Target>, Failure>>,
     legacy: BTreeMap<ConnectionName, Arc<LegacyServer>>,
@@ -83,9 +85,10 @@ impl Engine {
                 objects.vend(&config.warehouse, &config.storage, vendor);
             }
         }
-        let files = Files::with_objects(Arc::clone(&fsyncs), Arc::new(objects));
+        let hdfs = Hdfs::new(Arc::clone(&runtime), connections.values(), settings.shared_folder.clone());
+        let files = Files::with_objects(Arc::clone(&fsyncs), Arc::new(objects)).with_hdfs(hdfs);
         let (mut sources, mut targets, mut legacy) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        for (name, connection) in connections {
+        for (name, connection) in connections.clone() {
             match connection {
                 Connection::HiveFiles(config) => {
                     let source = HiveSource::new(name.clone(), config, files.clone());
@@ -111,7 +114,7 @@ impl Engine {
             }
         }
         let (counters, progress) = (Arc::default(), ReadProgress::default());
-        Self { sources, targets, legacy, files, fsyncs, counters, settings, progress, workers: None }
+        Self { connections, sources, targets, legacy, files, fsyncs, counters, settings, progress, workers: None }
     }
 
     /// An engine over `connections` that decodes foreign files in processes that run `program`: what ends a decoder fails
@@ -124,7 +127,7 @@ impl Engine {
         settings: EngineSettings,
         program: WorkerProgram,
     ) -> std::io::Result<Self> {
-        let workers = Workers::new(program, &connections, settings)?;
+        let workers = Workers::new(program, &connections, settings.clone())?;
         Ok(Self { workers: Some(Arc::new(workers)), ..Self::new(connections, settings) })
     }
 
@@ -154,6 +157,12 @@ impl Engine {
     /// Takes what a catalog gave out for the table at `location` from the process that asked.
     pub(crate) fn take_credentials(&self, location: &str, vended: Vended) -> std::io::Result<()> {
         self.files.take_credentials(location, vended)
+    }
+
+    /// The files that its connections reach.
+    #[must_use]
+    pub fn files(&self) -> &Files {
+        &self.files
     }
 
     /// Counts what a worker has done.
@@ -188,7 +197,7 @@ impl Engine {
         if let Some(target) = self.targets.get(name) {
             return target.clone();
         }
-        if !self.sources.contains_key(name) {
+        if !self.connections.contains_key(name) {
             return Err(self.unknown(name));
         }
         Err(Failure::permanent(Problem::new(
@@ -200,7 +209,7 @@ impl Engine {
     }
 
     fn unknown(&self, name: &ConnectionName) -> Failure {
-        let known: Vec<&str> = self.sources.keys().map(|name| name.0.as_str()).collect();
+        let known: Vec<&str> = self.connections.keys().map(|name| name.0.as_str()).collect();
         let why = format!(
             "this node's configuration has only {}",
             if known.is_empty() { "none".to_owned() } else { known.join(", ") }
@@ -335,6 +344,10 @@ impl DataPlane for Engine {
         let name = request.plan.checks.witness.as_ref().map(|witness| witness.connection.clone()).unwrap_or_default();
         let server = self.legacy.get(&name).cloned().ok_or_else(|| no_server(&name))?;
         server.ask(request).await
+    }
+
+    async fn check_connection(&self, name: ConnectionName, options: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
+        self.check(&name, options).await
     }
 
     async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {

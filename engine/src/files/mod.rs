@@ -1,6 +1,6 @@
 //! Files that are written once: created new, hashed as they are written, durable before anybody is told.
 //!
-//! In: bytes and locations, on this machine or in object stores. Out: [`StagedWriter`], [`Opened`], lengths and hashes.
+//! In: bytes and locations, on this machine, on HDFS or in object stores. Out: [`StagedWriter`], [`Opened`], lengths and hashes.
 //! Holds: [`Files`], which counts what it forces to the disk. Not here: what the files hold, which files may be removed (`iceberg::collect`).
 //!
 //! A name is never given to an incomplete file twice: data files have names of their own for each attempt, and
@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use skein_protocol::connection::is_object;
+use skein_protocol::connection::{is_hdfs, is_object};
 use skein_protocol::evidence::Sum128;
 use xxhash_rust::xxh3::Xxh3;
 
@@ -20,6 +20,7 @@ use folders::Folders;
 
 mod connector;
 mod folders;
+mod hdfs;
 mod objects;
 mod opened;
 mod stat;
@@ -28,6 +29,7 @@ mod tests;
 mod vended;
 mod writer;
 
+pub(crate) use hdfs::{Hdfs, unfinished_name};
 pub use objects::ObjectStores;
 pub use opened::{Cursor, Opened};
 pub use stat::Stat;
@@ -45,6 +47,7 @@ pub struct Files {
     temporaries: Arc<AtomicU64>,
     folders: Arc<Folders>,
     objects: Arc<ObjectStores>,
+    hdfs: Arc<Hdfs>,
 }
 
 /// What lies in a folder of staged files.
@@ -57,7 +60,7 @@ pub struct Listed {
 }
 
 /// What lies directly in a folder of a store.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ListedFolder {
     /// Objects by their names in the folder.
     pub objects: Vec<(String, Stat)>,
@@ -75,7 +78,13 @@ impl Files {
     /// The same with object stores.
     #[must_use]
     pub fn with_objects(fsyncs: Arc<AtomicU64>, objects: Arc<ObjectStores>) -> Self {
-        Self { fsyncs, temporaries: Arc::default(), folders: Arc::default(), objects }
+        Self { fsyncs, temporaries: Arc::default(), folders: Arc::default(), objects, hdfs: Arc::default() }
+    }
+
+    /// The same with HDFS.
+    #[must_use]
+    pub(crate) fn with_hdfs(self, hdfs: Hdfs) -> Self {
+        Self { hdfs: Arc::new(hdfs), ..self }
     }
 
     /// How often a file or a folder was forced to the disk.
@@ -113,6 +122,9 @@ impl Files {
     /// When the name exists (even as a dangling link), or the file or a folder cannot be made. For an object it may be
     /// the writer that tells.
     pub fn create_new(&self, location: &str) -> io::Result<StagedWriter> {
+        if is_hdfs(location) {
+            return Ok(StagedWriter::hdfs(self.clone(), self.hdfs.create(location)?));
+        }
         if is_object(location) {
             let object = self.objects.object(location)?;
             return Ok(StagedWriter::object(self.clone(), Arc::clone(&self.objects), object));
@@ -127,6 +139,9 @@ impl Files {
     /// # Errors
     /// When it is not there or cannot be read.
     pub fn open(&self, location: &str) -> io::Result<Opened> {
+        if is_hdfs(location) {
+            return Ok(Opened::remote(self.hdfs.open(location)?));
+        }
         if is_object(location) {
             return Opened::object(Arc::clone(&self.objects), self.objects.object(location)?);
         }
@@ -138,6 +153,10 @@ impl Files {
     /// # Errors
     /// As [`Files::open`].
     pub fn read(&self, location: &str) -> io::Result<Vec<u8>> {
+        if is_hdfs(location) {
+            let mut bytes = Vec::new();
+            return self.open(location)?.from(0).read_to_end(&mut bytes).map(|_| bytes);
+        }
         if is_object(location) {
             return self.objects.read(&self.objects.object(location)?).map(Into::into);
         }
@@ -150,7 +169,7 @@ impl Files {
     /// As [`Files::open`].
     pub fn length(&self, location: &str) -> io::Result<u64> {
         if is_object(location) {
-            return self.objects.head(&self.objects.object(location)?).map(|found| found.size);
+            return self.stat_object(location).map(|stat| stat.bytes);
         }
         fs::metadata(local(location)?).map(|found| found.len())
     }
@@ -182,11 +201,16 @@ impl Files {
     /// # Errors
     /// When it is no location in a store, or the store refuses.
     pub fn list_objects(&self, location: &str) -> io::Result<Vec<Listed>> {
-        let (found, _) = self.objects.list(&self.objects.object(location)?)?;
-        let listed = |meta: object_store::ObjectMeta| {
-            Some(Listed { name: meta.location.filename()?.to_owned(), bytes: meta.size })
-        };
-        Ok(found.into_iter().filter_map(listed).collect())
+        let objects = self.list_folder(location)?.objects.into_iter();
+        Ok(objects.map(|(name, stat)| Listed { name, bytes: stat.bytes }).collect())
+    }
+
+    /// Whether a store has a folder at `location`. In an object store a folder exists while something is in it.
+    ///
+    /// # Errors
+    /// As [`Files::list_objects`].
+    pub fn has_folder(&self, location: &str) -> io::Result<bool> {
+        if is_hdfs(location) { self.hdfs.is_folder(location) } else { Ok(!self.list_below(location, 1)?.is_empty()) }
     }
 
     /// What lies directly in the folder `location` of a store.
@@ -194,6 +218,9 @@ impl Files {
     /// # Errors
     /// As [`Files::list_objects`].
     pub fn list_folder(&self, location: &str) -> io::Result<ListedFolder> {
+        if is_hdfs(location) {
+            return self.hdfs.list_folder(location);
+        }
         let folder = self.objects.object(location)?;
         let (found, folders) = self.objects.list(&folder)?;
         // The folder's own mark is not in it.
@@ -202,10 +229,14 @@ impl Files {
     }
 
     /// All objects in the folder `location` of a store and in the folders below it, at most `most`, by their paths from there.
+    /// HDFS also has empty folders, whose paths end with `/`.
     ///
     /// # Errors
     /// As [`Files::list_objects`].
     pub fn list_below(&self, location: &str, most: usize) -> io::Result<Vec<(String, Stat)>> {
+        if is_hdfs(location) {
+            return self.hdfs.list_below(location, most);
+        }
         let folder = self.objects.object(location)?;
         let found = self.objects.list_below(&folder, most)?;
         Ok(found.into_iter().map(|(path, meta)| (path, Stat::of(&meta))).collect())
@@ -216,6 +247,9 @@ impl Files {
     /// # Errors
     /// As [`Files::open`].
     pub fn stat_object(&self, location: &str) -> io::Result<Stat> {
+        if is_hdfs(location) {
+            return self.hdfs.stat(location);
+        }
         self.objects.head(&self.objects.object(location)?).map(|found| Stat::of(&found))
     }
 
@@ -224,6 +258,9 @@ impl Files {
     /// # Errors
     /// As [`Files::list_objects`].
     pub fn remove_object(&self, location: &str) -> io::Result<()> {
+        if is_hdfs(location) {
+            return self.hdfs.remove(location);
+        }
         self.objects.remove(&self.objects.object(location)?)
     }
 
@@ -244,6 +281,12 @@ impl Files {
     pub fn write_new_set(&self, set: &[(&str, &[u8])]) -> io::Result<()> {
         let mut folders = Vec::new();
         for (location, bytes) in set {
+            if is_hdfs(location) {
+                let mut writer = self.hdfs.create(location)?;
+                writer.append(bytes)?;
+                writer.finish()?;
+                continue;
+            }
             if is_object(location) {
                 self.objects.create_or_equal(&self.objects.object(location)?, bytes.to_vec())?;
                 continue;

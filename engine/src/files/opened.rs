@@ -36,13 +36,36 @@ enum Kind {
     Object(Arc<Remote>),
 }
 
-/// An object as it was when it was opened.
+/// A remote file as it was when it was opened.
+pub(super) trait Ranges: std::fmt::Debug + Send + Sync + 'static {
+    fn stat(&self) -> &Stat;
+
+    /// Bytes `start..end`, which lie within its length; never those of a file that has replaced it.
+    fn range(&self, start: u64, end: u64) -> io::Result<Bytes>;
+}
+
 #[derive(Debug)]
-struct Remote {
+struct ObjectRanges {
     stores: Arc<ObjectStores>,
     object: Object,
     tag: Option<String>,
     stat: Stat,
+}
+
+impl Ranges for ObjectRanges {
+    fn stat(&self) -> &Stat {
+        &self.stat
+    }
+
+    fn range(&self, start: u64, end: u64) -> io::Result<Bytes> {
+        self.stores.range(&self.object, start, end, self.tag.as_ref())
+    }
+}
+
+/// A remote file with the blocks that were fetched of it.
+#[derive(Debug)]
+struct Remote {
+    file: Box<dyn Ranges>,
     /// Latest last.
     blocks: Mutex<VecDeque<(u64, Bytes)>>,
 }
@@ -60,8 +83,12 @@ impl Opened {
     pub(super) fn object(stores: Arc<ObjectStores>, object: Object) -> io::Result<Self> {
         let found = stores.head(&object)?;
         let stat = Stat::of(&found);
-        let remote = Remote { stores, object, tag: found.e_tag, stat, blocks: Mutex::default() };
-        Ok(Self { kind: Kind::Object(Arc::new(remote)), length: found.size })
+        Ok(Self::remote(ObjectRanges { stores, object, tag: found.e_tag, stat }))
+    }
+
+    pub(super) fn remote(file: impl Ranges) -> Self {
+        let length = file.stat().bytes;
+        Self { kind: Kind::Object(Arc::new(Remote { file: Box::new(file), blocks: Mutex::default() })), length }
     }
 
     /// Length in bytes when it was opened.
@@ -75,7 +102,7 @@ impl Opened {
     pub fn stat(&self) -> Option<&Stat> {
         match &self.kind {
             Kind::Local(_) => None,
-            Kind::Object(remote) => Some(&remote.stat),
+            Kind::Object(remote) => Some(remote.file.stat()),
         }
     }
 
@@ -129,12 +156,12 @@ impl Opened {
 
 impl Remote {
     fn fetch(&self, start: u64, end: u64) -> io::Result<Bytes> {
-        let bytes = self.stores.range(&self.object, start, end, self.tag.as_ref())?;
+        let bytes = self.file.range(start, end)?;
         if bytes.len() as u64 == end - start {
             return Ok(bytes);
         }
         let why = format!("{} bytes came instead of {}", bytes.len(), end - start);
-        Err(io::Error::new(io::ErrorKind::UnexpectedEof, format!("{}: {why}", self.object.location)))
+        Err(io::Error::new(io::ErrorKind::UnexpectedEof, why))
     }
 
     /// What is left at `at` of the block that has it.

@@ -5,14 +5,14 @@
 use object_store::ObjectMeta;
 
 /// Length, time and version of an object.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Stat {
     /// Length in bytes.
     pub bytes: u64,
-    /// Time of last modification, nanoseconds since 1970, in whole seconds: stores tell parts of a second when they list objects and
+    /// Time of last modification, nanoseconds since 1970, in object stores in whole seconds: they tell parts of a second when they list objects and
     /// leave them out when they are asked for one.
     pub modified_nanos: u64,
-    /// Its entity tag, which every store has; empty where one should not.
+    /// Its entity tag, which every object store has; empty on HDFS.
     pub version: String,
 }
 

@@ -11,6 +11,7 @@ use object_store::MultipartUpload;
 use skein_protocol::evidence::Sum128;
 use xxhash_rust::xxh3::Xxh3;
 
+use super::hdfs::HdfsWriter;
 use super::objects::{Object, ObjectStores};
 use super::{Files, folder_of};
 
@@ -29,6 +30,7 @@ pub struct StagedWriter {
 enum To {
     File { path: PathBuf, file: Option<File> },
     Object(Box<Upload>),
+    Hdfs(Box<HdfsWriter>),
 }
 
 struct Upload {
@@ -50,6 +52,10 @@ impl StagedWriter {
         Self { files, to: To::Object(Box::new(upload)), hasher: Box::new(Xxh3::new()), bytes: 0 }
     }
 
+    pub(super) fn hdfs(files: Files, writer: HdfsWriter) -> Self {
+        Self { files, to: To::Hdfs(Box::new(writer)), hasher: Box::new(Xxh3::new()), bytes: 0 }
+    }
+
     /// Forces the file and its folder to the disk; its length and the XXH3-128 of its content.
     ///
     /// # Errors
@@ -57,7 +63,7 @@ impl StagedWriter {
     pub fn finish(self) -> io::Result<(u64, Sum128)> {
         let folder = match &self.to {
             To::File { path, .. } => Some((self.files.clone(), path.clone())),
-            To::Object(_) => None,
+            To::Object(_) | To::Hdfs(_) => None,
         };
         let finished = self.finish_before_folder()?;
         if let Some((files, path)) = folder {
@@ -79,6 +85,7 @@ impl StagedWriter {
                 *file = None;
             }
             To::Object(upload) => upload.finish()?,
+            To::Hdfs(writer) => writer.finish()?,
         }
         Ok((self.bytes, Sum128(self.hasher.digest128())))
     }
@@ -87,6 +94,7 @@ impl StagedWriter {
         match &self.to {
             To::File { path, .. } => path.display().to_string(),
             To::Object(upload) => upload.object.location.clone(),
+            To::Hdfs(writer) => writer.path().to_owned(),
         }
     }
 }
@@ -154,6 +162,7 @@ impl Write for StagedWriter {
             To::File { file: Some(file), .. } => file.write(buffer)?,
             To::File { file: None, .. } => return Err(finished_before()),
             To::Object(upload) => upload.write(buffer)?,
+            To::Hdfs(writer) => writer.append(buffer).map(|()| buffer.len())?,
         };
         self.hasher.update(&buffer[..written]);
         self.bytes += written as u64;

@@ -17,6 +17,7 @@ use std::time::{Duration, Instant};
 use skein_protocol::connection::{HiveServer2, LegacyEngine};
 use skein_protocol::data_plane::{Failure, WitnessRequest};
 use skein_protocol::plan::Plan;
+use skein_protocol::problem::{Code, Problem};
 use skein_protocol::witness::{Answer, Facts, Scope, queries};
 
 use crate::batch::Cancel;
@@ -104,6 +105,16 @@ impl LegacyServer {
         let engine = asked.ok().map(|(engine, _)| engine);
         *known = Some((Instant::now(), engine));
         engine
+    }
+
+    /// Opens a session, and asks for the engine's name and version.
+    pub(crate) fn version(&self) -> Result<String, Problem> {
+        let asked = Session::open(&self.config, &self.runtime).and_then(|mut session| session.engine());
+        let next = "Compare the connection's transport, authentication and tls with the server's hive-site.xml";
+        let failed = |error: ServerError| {
+            Problem::new(Code::CatalogUnavailable, "No session can be opened", error.to_string(), next)
+        };
+        asked.map(|(engine, version)| format!("{engine} {version}")).map_err(failed)
     }
 
     /// Asks everything about a table in one session.

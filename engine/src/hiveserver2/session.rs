@@ -63,7 +63,12 @@ impl Session {
         let transport = Transport::open(config, runtime).map_err(|error| broken(&address, "a connection", &error))?;
         let mut session = Self { address, transport, sequence: 0, handle: Value::Other, open: false };
         let (user, password) = config.credentials();
-        let request = fields([(1, Value::Int(PROTOCOL_VERSION)), (2, text(user)), (3, text(password))]);
+        let version = (1, Value::Int(PROTOCOL_VERSION));
+        let request = if config.kerberos().is_some() {
+            fields([version])
+        } else {
+            fields([version, (2, text(user)), (3, text(password))])
+        };
         let answer = session.call("OpenSession", &request, CALL_TIME)?;
         let handle = answer.0.get(&3).cloned();
         session.handle = handle.ok_or_else(|| session.malformed("OpenSession", "it gives no session"))?;

@@ -7,7 +7,7 @@
 //! <location>/metadata/00000-<uuid>.metadata.json, snap-<snapshot>-0-<uuid>.avro, <uuid>-m<n>.avro
 //! ```
 
-use skein_protocol::connection::is_object;
+use skein_protocol::connection::{is_hdfs, is_object};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, Run, StageNo};
 use skein_protocol::problem::{Code, Problem};
@@ -80,7 +80,7 @@ pub fn table_place(table_location: &str) -> Result<String, Failure> {
         return Ok(trimmed.to_owned());
     }
     let path = path_of(trimmed).map_err(|error| {
-        let next = "Give the target connection a warehouse on a local disk or in an object store";
+        let next = "Give the target connection a warehouse on a local disk, on HDFS or in an object store";
         Failure::permanent(Problem::new(
             Code::LocationForbidden,
             "finding the table's folder failed",
@@ -95,7 +95,11 @@ pub fn table_place(table_location: &str) -> Result<String, Failure> {
 /// remove a table's whole folder with its name, and the tombstone of a withdrawn table must survive that.
 fn tombstone_place(table_location: &str, uuid: Uuid) -> Result<String, Failure> {
     let place = table_place(table_location)?;
-    Ok(if is_object(&place) { format!("{place}{BESIDE}tombstone_{}", uuid.simple()) } else { place })
+    Ok(if is_object(&place) && !is_hdfs(&place) {
+        format!("{place}{BESIDE}tombstone_{}", uuid.simple())
+    } else {
+        place
+    })
 }
 
 /// The names of one try at a table's metadata.
@@ -197,7 +201,7 @@ mod tests {
         let tombstone = of(table).unwrap();
         assert!(tombstone.metadata().starts_with("s3://lake/db/t_skein_tombstone_"), "{}", tombstone.metadata());
         assert_eq!(of("/lake/db/t").unwrap().place(), "file:///lake/db/t");
-        assert!(of("hdfs://n/t").is_err());
+        assert!(of("ftp://n/t").is_err());
     }
 
     #[test]

@@ -3,7 +3,6 @@
 //! In: a name, arguments, how the result is read. Out: the result, or why there is none.
 
 use std::cell::Cell;
-use std::io::{Read, Write};
 use std::time::Instant;
 
 use thrift::protocol::{
@@ -15,6 +14,7 @@ use thrift::transport::TBufferedReadTransport;
 use super::channel::Channel;
 use super::wire::{self, MAX_ANSWER_BYTES};
 use super::{MetastoreError, Session};
+use crate::transport::{frame, frame_length};
 
 /// Bytes that are read from the connection at once.
 const READ_BYTES: usize = 64 << 10;
@@ -52,7 +52,7 @@ pub(super) fn structure(
 }
 
 impl Argument<'_> {
-    fn write(&self, output: &mut dyn TOutputProtocol) -> thrift::Result<()> {
+    pub(super) fn write(&self, output: &mut dyn TOutputProtocol) -> thrift::Result<()> {
         let (number, kind) = match self {
             Self::Text(number, _) => (*number, TType::String),
             Self::Short(number, _) => (*number, TType::I16),
@@ -133,25 +133,22 @@ impl Session {
     }
 
     fn exchange<T>(
-        &self,
+        &mut self,
         name: &str,
         arguments: &[Argument<'_>],
         left: &Cell<u64>,
         result_type: TType,
         read: impl FnOnce(&mut dyn TInputProtocol) -> thrift::Result<T>,
     ) -> thrift::Result<Answer<T>> {
-        let mut channel = Channel { stream: &self.stream, until: Instant::now() + self.call_time, left };
         let mut request = request(name, self.sequence, arguments)?;
         if self.framed {
-            let length = u32::try_from(request.len()).expect("a request names some hundred partitions");
-            request = [&length.to_be_bytes()[..], &request].concat();
+            request = frame(&request)?;
         }
-        channel.write_all(&request)?;
+        self.link.send(&request, Instant::now() + self.call_time)?;
         if self.framed {
-            let mut length = [0; 4];
-            channel.read_exact(&mut length)?;
-            left.set(u64::from(u32::from_be_bytes(length)).min(MAX_ANSWER_BYTES));
+            left.set(frame_length(&mut self.link)?.min(MAX_ANSWER_BYTES));
         }
+        let channel = Channel { link: &mut self.link, left };
         let buffered = TBufferedReadTransport::with_capacity(READ_BYTES, channel);
         let mut input = TBinaryInputProtocol::with_config(buffered, true, wire::limits());
         let begin = input.read_message_begin()?;

@@ -1,19 +1,13 @@
-//! The bytes of one call: written and read until a deadline, and never more than an answer may have.
-//!
-//! In: a connection, a deadline. Out: bytes. Not here: what they mean (`wire`, `call`).
+//! The bytes of one answer, and never more than it may have.
 
 use std::cell::Cell;
-use std::io::{self, Read, Write};
-use std::net::TcpStream;
-use std::time::Instant;
+use std::io::{self, Read};
 
-use crate::sockets;
+use crate::transport::Link;
 
-/// Reads and writes of one call.
+/// Reads of one call.
 pub(super) struct Channel<'a> {
-    pub(super) stream: &'a TcpStream,
-    /// When the call is given up.
-    pub(super) until: Instant,
+    pub(super) link: &'a mut Link,
     /// Bytes that may still be read.
     pub(super) left: &'a Cell<u64>,
 }
@@ -24,18 +18,8 @@ impl Read for Channel<'_> {
         if most == 0 {
             return Err(io::Error::new(io::ErrorKind::InvalidData, "the answer is too long"));
         }
-        let read = sockets::read(self.stream, &mut into[..most], self.until)?;
+        let read = self.link.read(&mut into[..most])?;
         self.left.set(self.left.get() - read as u64);
         Ok(read)
-    }
-}
-
-impl Write for Channel<'_> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        sockets::write(self.stream, bytes, self.until)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.stream.flush()
     }
 }

@@ -5,6 +5,8 @@
 use skein_protocol::data_plane::Failure;
 use skein_protocol::problem::{Code, Problem};
 
+use crate::kerberos::KerberosError;
+
 /// An error of a session.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum MetastoreError {
@@ -14,6 +16,9 @@ pub(crate) enum MetastoreError {
         /// What each address said.
         why: String,
     },
+    /// The login failed.
+    #[error(transparent)]
+    Kerberos(KerberosError),
     /// The connection broke, or the answer did not come in time.
     #[error("{address} did not answer {call}: {why}")]
     Broken {
@@ -65,10 +70,11 @@ impl MetastoreError {
         let why = self.to_string();
         let problem = |code, what: &str, next: &str| Problem::new(code, what, why.clone(), next);
         match &self {
+            Self::Kerberos(error) => Failure::transient(error.problem(Code::CatalogUnavailable)),
             Self::Unreachable { .. } | Self::Broken { .. } => Failure::transient(problem(
                 Code::CatalogUnavailable,
                 "The metastore cannot be asked",
-                "Check that it runs at one of the connection's uris and wants neither Kerberos nor TLS; Skein retries automatically",
+                "Check that it runs at one of the connection's uris, and that authentication, qop, tls and caFile fit it; Skein retries automatically",
             )),
             // Mostly its database is away for a while.
             Self::Told { .. } => Failure::transient(problem(
@@ -79,7 +85,7 @@ impl MetastoreError {
             Self::Malformed { .. } => Failure::permanent(problem(
                 Code::FrameInvalid,
                 "The metastore's answer cannot be read",
-                "Check that a Hive Metastore listens there and whether it wants framed messages (framed: true)",
+                "Check that a Hive Metastore listens there and whether it wants Kerberos (authentication: kerberos), TLS (tls: true) or framed messages (framed: true)",
             )),
             Self::UnknownCall { .. } | Self::Declared => Failure::permanent(problem(
                 Code::SourceUnreadable,

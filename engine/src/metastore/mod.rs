@@ -7,6 +7,7 @@
 //! Everything blocks. Every call has a deadline, and nothing is allocated for a size that an answer only claims.
 
 mod call;
+mod catalogs;
 mod channel;
 mod error;
 #[cfg(any(test, feature = "fuzzing"))]
@@ -17,22 +18,25 @@ mod request;
 mod stand_in;
 #[cfg(test)]
 mod tests;
+mod transactions;
 mod wire;
 mod write;
 
-use std::net::TcpStream;
+use std::io;
 use std::time::{Duration, Instant};
 
-use skein_protocol::connection::{MetastoreAddress, MetastoreService};
+use skein_protocol::connection::{MetastoreAddress, MetastoreService, Qop};
 use skein_protocol::ids::TableName;
 use thrift::protocol::TType;
 
+pub(crate) use catalogs::in_catalog;
 pub(crate) use error::MetastoreError;
 pub(crate) use objects::{Column, Partition, Storage, Table};
 
 pub(crate) use write::NewTable;
 
-use crate::sockets;
+use crate::kerberos::KerberosError;
+use crate::transport::{Link, Stream};
 use call::Argument;
 use request::TableRequest;
 
@@ -44,28 +48,44 @@ const NO_SUCH_TABLE: i16 = 2;
 /// A connection to a metastore. After an error it is of no more use: what comes next on it is not known.
 #[derive(Debug)]
 pub(crate) struct Session {
-    stream: TcpStream,
+    link: Link,
     address: MetastoreAddress,
     framed: bool,
     call_time: Duration,
     sequence: i32,
 }
 
+fn connect(config: MetastoreService<'_>, address: &MetastoreAddress) -> io::Result<Link> {
+    let time = Duration::from_secs(config.connect_seconds);
+    let stream = Stream::open((&address.host, address.port), config.tls, config.ca_file, Instant::now() + time)?;
+    match config.kerberos() {
+        Some(service) => Link::with_kerberos(stream, service, &address.host, time),
+        None => Ok(Link::bare(stream)),
+    }
+}
+
 impl Session {
     /// Connects to the first address that answers.
     pub(crate) fn open(config: MetastoreService<'_>) -> Result<Self, MetastoreError> {
-        let time = Duration::from_secs(config.connect_seconds);
-        let mut said = Vec::new();
+        let (mut said, mut kerberos) = (Vec::new(), None);
         for address in config.addresses() {
-            match sockets::connect(&address.host, address.port, Instant::now() + time) {
-                Ok(stream) => {
+            match connect(config, &address) {
+                Ok(link) => {
                     let call_time = Duration::from_secs(config.call_seconds);
-                    return Ok(Self { stream, address, framed: config.framed, call_time, sequence: 0 });
+                    return Ok(Self { link, address, framed: config.framed, call_time, sequence: 0 });
                 }
-                Err(error) => said.push(format!("{address}: {error}")),
+                Err(error) => {
+                    kerberos = kerberos.or_else(|| KerberosError::inside(&error).cloned());
+                    said.push(format!("{address}: {error}"));
+                }
             }
         }
-        Err(MetastoreError::Unreachable { why: said.join("; ") })
+        Err(kerberos.map_or_else(|| MetastoreError::Unreachable { why: said.join("; ") }, MetastoreError::Kerberos))
+    }
+
+    /// The protection that Kerberos gives its messages.
+    pub(crate) fn qop(&self) -> Option<Qop> {
+        self.link.qop()
     }
 
     /// Names of all databases.
@@ -80,7 +100,7 @@ impl Session {
 
     /// One table or view; none if there is none.
     pub(crate) fn table(&mut self, name: &TableName) -> Result<Option<Table>, MetastoreError> {
-        let request = [Argument::Struct(1, &TableRequest(name))];
+        let request = [Argument::Struct(1, &TableRequest(name, None))];
         let mut answer = self.call("get_table_req", &request, Some(NO_SUCH_TABLE), TType::Struct, objects::found_table);
         // Metastores before Hive 2.3 know the older call alone, those since Hive 4.0.1 the newer one.
         if let Err(MetastoreError::UnknownCall { .. }) = answer {

@@ -12,14 +12,16 @@ use super::write::{field, text};
 /// failure of its own.
 const KNOWS_INSERT_ONLY_TABLES: i32 = 2;
 
-/// `GetTableRequest`.
+/// `GetTableRequest`: a table, and its catalog. It names no processor capabilities, so Hive 4 answers with the table as it is
+/// stored, and not with what it would make of it for an engine.
 #[derive(Debug)]
-pub(super) struct TableRequest<'a>(pub(super) &'a TableName);
+pub(super) struct TableRequest<'a>(pub(super) &'a TableName, pub(super) Option<&'a str>);
 
 impl Written for TableRequest<'_> {
     fn fields(&self, output: &mut dyn TOutputProtocol) -> thrift::Result<()> {
         text(output, 1, &self.0.database)?;
         text(output, 2, &self.0.table)?;
+        self.1.iter().try_for_each(|catalog| text(output, 4, catalog))?;
         field(output, 3, TType::Struct, |output| {
             structure(output, |output| {
                 field(output, 1, TType::List, |output| {

@@ -70,8 +70,15 @@ fn request(stream: &TcpStream, framed: bool) -> Option<(String, i32)> {
 pub(super) fn config(addresses: &[SocketAddr]) -> HiveMetastore {
     HiveMetastore {
         uris: addresses.iter().map(|address| format!("thrift://{address}")).collect(),
+        catalog: None,
         allowed_roots: vec!["/".to_owned()],
         authentication: Authentication::None,
+        service_principal: None,
+        qop: Default::default(),
+        hadoop: Default::default(),
+        tls: false,
+        ca_file: None,
+        locations: Vec::new(),
         framed: false,
         storage: Default::default(),
         connect_seconds: 30,

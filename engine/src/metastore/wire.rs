@@ -47,6 +47,22 @@ pub(super) fn fields(
     }
 }
 
+/// Reads a struct for the one field that has this number and type.
+pub(super) fn one_field<T>(
+    input: &mut dyn TInputProtocol,
+    wanted: (i16, TType),
+    mut read: impl FnMut(&mut dyn TInputProtocol) -> thrift::Result<T>,
+) -> thrift::Result<T> {
+    let mut found = None;
+    fields(input, |input, number, kind| {
+        if (number, kind) == wanted {
+            found = Some(read(input)?);
+        }
+        Ok((number, kind) == wanted)
+    })?;
+    found.ok_or_else(|| new_protocol_error(ProtocolErrorKind::InvalidData, format!("it has no field {}", wanted.0)))
+}
+
 /// Reads a list, element by element.
 pub(super) fn list(
     input: &mut dyn TInputProtocol,

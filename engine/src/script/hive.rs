@@ -17,8 +17,8 @@ use datafusion::logical_expr::CreateExternalTable;
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ids::{Generation, MigrationId, PolicyName, TableName};
 use skein_protocol::inspection::{
-    AvroFormat, DescribedBy, JsonLinesFormat, OpenCsvFormat, OrcFormat, ParquetFormat, SourceColumn, SourceFormat,
-    TextFormat,
+    AvroFormat, BinaryFormat, DescribedBy, JsonLinesFormat, OpenCsvFormat, OrcFormat, ParquetFormat, RecordFormat,
+    SourceColumn, SourceFormat, TextFormat,
 };
 use skein_protocol::plan::{
     BatchInput, Dialect, PLAN_FORMAT, Plan, PlanSource, PlanTarget, PlannedChecks, Strategy, StrategyKind,
@@ -127,34 +127,25 @@ fn source(location: &str, options: &Options<'_>) -> Result<PlanSource, String> {
             writer_time_zone: options.number("writer_time_zone")?,
         }),
         Some("text") => SourceFormat::Text(text_format(options)?),
-        Some("opencsv") => {
-            let usual = OpenCsvFormat::default();
-            SourceFormat::OpenCsv(OpenCsvFormat {
-                separator: options.number("separator")?.unwrap_or(usual.separator),
-                quote: options.number("quote")?.unwrap_or(usual.quote),
-                escape: options.number("escape")?.unwrap_or(usual.escape),
-                skip_header_lines: options.number("skip_header_lines")?.unwrap_or(0),
-                skip_footer_lines: options.number("skip_footer_lines")?.unwrap_or(0),
-            })
-        }
-        Some("json") => SourceFormat::JsonLines(JsonLinesFormat {
-            skip_header_lines: options.number("skip_header_lines")?.unwrap_or(0),
-            skip_footer_lines: options.number("skip_footer_lines")?.unwrap_or(0),
-            null_empty_lines: options.number("null_empty_lines")?.unwrap_or(false),
-            hive_version: options.number("hive_version")?.unwrap_or_default(),
-        }),
+        Some("opencsv") => SourceFormat::OpenCsv(open_csv_format(options)?),
+        Some("json") => SourceFormat::JsonLines(json_format(options)?),
+        Some("sequencefile") => SourceFormat::SequenceFile(record_format(options)?),
+        Some("rcfile") => SourceFormat::RcFile(record_format(options)?),
         Some(other) => return Err(format!("there is no format {other:?}")),
     };
     let path = Path::new(location);
     let dataset = TableName::new("source", path.file_name().map(|name| name.to_string_lossy()).unwrap_or_default());
-    let files = list_at(&dataset, path, &columns).map_err(|failure| failure.to_string())?;
+    let acid = options.get("transactional").map(serde_json::from_str).transpose();
+    let acid = acid.map_err(|error| format!("transactional is not a list of committed writes: {error}"))?;
+    let (files, described_by) =
+        list_at(&dataset, path, &columns, acid.as_ref()).map_err(|failure| failure.to_string())?;
     let location = location.to_owned();
     Ok(PlanSource {
         connection: "script".into(),
         dataset,
         location,
         format,
-        described_by: DescribedBy::Description,
+        described_by,
         columns,
         files,
         other_formats: Vec::new(),
@@ -184,6 +175,39 @@ fn of_iceberg(options: &Options<'_>, named: &[SourceColumn]) -> Result<PlanSourc
 fn defaults(options: &Options<'_>) -> Result<BTreeMap<String, String>, String> {
     let text = options.get("defaults").filter(|text| !text.is_empty()).unwrap_or("{}");
     serde_json::from_str(text).map_err(|error| format!("defaults are {text:?}: {error}"))
+}
+
+fn record_format(options: &Options<'_>) -> Result<RecordFormat, String> {
+    Ok(match options.get("serde").unwrap_or_default() {
+        "text" => RecordFormat::Text(text_format(options)?),
+        "opencsv" => RecordFormat::OpenCsv(open_csv_format(options)?),
+        "json" => RecordFormat::Json(json_format(options)?),
+        "binary" => RecordFormat::Binary(BinaryFormat {
+            julian: options.number("julian")?.unwrap_or(false),
+            writer_time_zone: options.number("writer_time_zone")?,
+        }),
+        other => return Err(format!("serde is {other:?}: write text, binary, opencsv or json")),
+    })
+}
+
+fn open_csv_format(options: &Options<'_>) -> Result<OpenCsvFormat, String> {
+    let usual = OpenCsvFormat::default();
+    Ok(OpenCsvFormat {
+        separator: options.number("separator")?.unwrap_or(usual.separator),
+        quote: options.number("quote")?.unwrap_or(usual.quote),
+        escape: options.number("escape")?.unwrap_or(usual.escape),
+        skip_header_lines: options.number("skip_header_lines")?.unwrap_or(0),
+        skip_footer_lines: options.number("skip_footer_lines")?.unwrap_or(0),
+    })
+}
+
+fn json_format(options: &Options<'_>) -> Result<JsonLinesFormat, String> {
+    Ok(JsonLinesFormat {
+        skip_header_lines: options.number("skip_header_lines")?.unwrap_or(0),
+        skip_footer_lines: options.number("skip_footer_lines")?.unwrap_or(0),
+        null_empty_lines: options.number("null_empty_lines")?.unwrap_or(false),
+        hive_version: options.number("hive_version")?.unwrap_or_default(),
+    })
 }
 
 fn text_format(options: &Options<'_>) -> Result<TextFormat, String> {

@@ -12,6 +12,7 @@ use crate::progress::ReadProgress;
 
 /// A connection that is read.
 #[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "a node has a handful of them, and they are not moved about")]
 pub enum Source {
     /// Hive's files, with or without a metastore.
     Hive(HiveSource),

@@ -120,7 +120,8 @@ pub(crate) fn unsupported(name: &str, why: &str, findings: &mut Findings) {
         Code::FormatUnsupported,
         format!("The table's format is {name}"),
         format!(
-            "{why}; Parquet, ORC, Avro, delimited text (LazySimpleSerDe), OpenCSVSerde and JsonSerDe can be migrated"
+            "{why}; Parquet, ORC, Avro, delimited text (LazySimpleSerDe), OpenCSVSerde and JsonSerDe can be migrated, and so can \
+             SequenceFile and RCFile whose description names the input format and one of Hive's text or binary SerDes"
         ),
         "Copy the table to Parquet in Hive first, or leave it out",
     );

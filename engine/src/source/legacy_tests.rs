@@ -12,7 +12,7 @@ use arrow::util::display::{ArrayFormatter, FormatOptions};
 use serde_json::Value;
 use skein_protocol::connection::HiveFiles;
 use skein_protocol::ids::{ConnectionName, TableName};
-use skein_protocol::inspection::{Inspection, TargetState};
+use skein_protocol::inspection::{Inspection, SourceFormat, TargetState};
 use skein_protocol::plan::{BatchInput, Plan, PlanSource};
 use skein_protocol::problem::Code;
 
@@ -27,10 +27,16 @@ fn fixture() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/data/legacy")
 }
 
-fn inspect(root: &Path, table: &str) -> Inspection {
+fn config(root: &Path) -> HiveFiles {
     let text = |path: &str| root.join(path).display().to_string();
-    let config =
-        HiveFiles { warehouse: text("warehouse"), description: Some(text("metastore.json")), ..HiveFiles::at("") };
+    HiveFiles { warehouse: text("warehouse"), description: Some(text("metastore.json")), ..HiveFiles::at("") }
+}
+
+fn inspect(root: &Path, table: &str) -> Inspection {
+    inspect_with(config(root), table)
+}
+
+fn inspect_with(config: HiveFiles, table: &str) -> Inspection {
     let target = TargetState { location: String::new(), occupied_by: None };
     HiveSource::new(ConnectionName::from("legacy"), config, disk())
         .inspect(&TableName::new(DATABASE, table), target)
@@ -156,10 +162,44 @@ fn orc_avro_json_and_packed_text_give_the_rows_that_parquet_gives() {
 }
 
 #[test]
-fn formats_without_a_reader_are_refused_by_name() {
-    for (table, name) in [("airings_rc", "RCFile"), ("airings_seq", "SequenceFile")] {
-        let problems = inspect(&fixture(), table).problems;
-        assert!(problems.iter().any(|p| p.code == Code::FormatUnsupported && p.what.contains(name)), "{problems:?}");
+fn sequence_and_rc_files_give_the_rows_that_parquet_and_text_give() {
+    let read = |table| rows(&batches(&plan(inspect(&fixture(), table))));
+    for (table, same) in [
+        ("airings_rc", "airings"),
+        ("airings_seq_binary", "airings"),
+        ("airings_rc_text", "airings_text"),
+        ("airings_seq", "airings_text"),
+    ] {
+        assert_eq!(read(table), read(same), "{table}");
+    }
+}
+
+#[test]
+fn binary_timestamps_outside_utc_are_refused_until_the_version_of_hive_is_named() {
+    let config = HiveFiles { writer_time_zone: Some("Europe/Rome".parse().unwrap()), ..config(&fixture()) };
+    assert!(inspect_with(config.clone(), "airings_rc").problems[0].next.contains("hiveVersion"));
+    plan(inspect_with(config.clone(), "airings_rc_text"));
+    plan(inspect_with(HiveFiles { hive_version: "2.3".parse().unwrap(), ..config }, "airings_rc"));
+}
+
+#[tokio::test]
+async fn a_script_reads_sequence_and_rc_files_as_their_plan_does() {
+    let (hive_version, writer_time_zone) = ("2.3".parse().unwrap(), Some("Europe/Rome".parse().unwrap()));
+    let config = HiveFiles { hive_version, writer_time_zone, ..config(&fixture()) };
+    for table in ["airings_rc", "airings_seq"] {
+        let plan = plan(inspect_with(config.clone(), table));
+        let PlanSource { format, columns, location, .. } = &plan.source;
+        let (SourceFormat::RcFile(serde) | SourceFormat::SequenceFile(serde)) = format else { panic!("{format:?}") };
+        let columns: Vec<_> = columns.iter().map(|column| format!("{:?} {}", column.name, column.data_type)).collect();
+        let options = [("columns", columns.join(", ")), ("format", format.name().to_owned())];
+        let option = |(key, value): (&str, String)| format!("'{key}' '{}'", value.replace('\\', "\\\\"));
+        let options = options.into_iter().chain(serde.options()).map(option).collect::<Vec<_>>().join(", ");
+        let script = format!(
+            "CREATE EXTERNAL TABLE source STORED AS HIVE LOCATION '{location}' OPTIONS ({options});
+             CREATE TABLE target AS SELECT slot, jingle, aired_at FROM source;"
+        );
+        let read = rows(&crate::script::run_script(&script, 64 << 20).await.unwrap().target);
+        assert_eq!(read, only(&rows(&batches(&plan)), &read[0]), "{table}");
     }
 }
 

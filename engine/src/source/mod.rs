@@ -16,6 +16,7 @@ mod iceberg;
 mod inspection;
 mod listing;
 mod location;
+mod probe;
 mod read;
 mod schema;
 
@@ -123,6 +124,10 @@ impl HiveSource {
             roots: self.roots(),
         };
         let seen = look.at_table(&mut findings);
+        let location = look.description.and_then(|description| description.tables.get(dataset)?.location.as_deref());
+        if let Some(note) = location.and_then(|location| look.roots.note_on_move(location)) {
+            findings.note(note);
+        }
         let (problems, notes) = findings.finish();
         let problems = findings::whole(problems)?;
         Ok(Inspection {
@@ -155,8 +160,17 @@ impl HiveSource {
             _ => failure,
         })?;
         let described = description.as_ref().and_then(|description| description.tables.get(dataset));
-        if std::mem::discriminant(&source.described_by) != std::mem::discriminant(&described_by) {
+        let (snapshot, planned_by) = (source.described_by.acid(), source.described_by.without_acid());
+        let acid = described.and_then(|table| table.acid.as_ref());
+        if std::mem::discriminant(&planned_by) != std::mem::discriminant(&described_by)
+            || snapshot.is_some() != acid.is_some()
+        {
             return Err(changed(dataset, "the table description has changed"));
+        }
+        if let (Some(snapshot), Some(now)) = (snapshot, acid)
+            && let Some(write) = now.write_ids.committed_since(&snapshot.state.write_ids)
+        {
+            return Err(changed(dataset, &format!("write id {write} was committed after the plan was made")));
         }
         let roots = self.roots();
         let located =
@@ -178,14 +192,24 @@ impl HiveSource {
         let columns = source.columns.iter().filter(|column| column.partition);
         let columns = columns.map(|column| (column.name.clone(), column.data_type.clone())).collect();
         let partitions = described_partitions::of_plan(described, columns, &mut findings);
-        let listing = listing::list(&located, &roots, &partitions, &mut findings);
+        let listing = listing::list_as_of(&located, &roots, &partitions, acid, &mut findings);
         let (problems, _) = findings.finish();
         if let Some(problem) = problems.into_iter().next() {
             return Err(location::failure(problem));
         }
         let files: Vec<SourceFile> = listing.files.iter().map(|found| seen_files::source_file(found, None)).collect();
+        if let Some(snapshot) = snapshot {
+            let deletes = listing.acid.deletes.values().map(|found| seen_files::source_file(found, None));
+            let of_deletes = || machine::source::differences(&snapshot.delete_files, &deletes.collect::<Vec<_>>());
+            if let Some(Problem { why, .. }) = machine::source::changes(plan, &files).or_else(of_deletes) {
+                return Err(changed(
+                    dataset,
+                    &format!("its files have changed without a write, as by a compaction: {why}"),
+                ));
+            }
+        }
         // Files that differ are told one by one; here all are the same, and what they mean is not.
-        if described_by != source.described_by && machine::source::changes(plan, &files).is_none() {
+        if described_by != planned_by && machine::source::changes(plan, &files).is_none() {
             let why = "what the metastore says of its columns, its format or its partitions has changed";
             return Err(changed(dataset, why));
         }
@@ -223,7 +247,7 @@ impl HiveSource {
     fn roots(&self) -> Roots {
         match &self.origin {
             Origin::Files { config, .. } => Roots::of(config, &self.places),
-            Origin::Metastore(metastore) => Roots::under(&metastore.config.allowed_roots, &self.places),
+            Origin::Metastore(metastore) => Roots::of_metastore(&metastore.config, &self.places),
         }
     }
 
@@ -250,7 +274,7 @@ impl HiveSource {
         roots: &Roots,
     ) -> Result<Located, Problem> {
         if let Some(location) = described.and_then(|table| table.location.as_deref()) {
-            return roots.resolve(&location::path_of(location, &self.description_folder())?);
+            return roots.resolve(&roots.path_of(location, &self.description_folder())?);
         }
         let Origin::Files { config, .. } = &self.origin else {
             let next = "Set the table's location in the metastore";

@@ -1,6 +1,8 @@
 //! The configuration file and what its references stand for.
 
+use std::os::unix::process::CommandExt;
 use std::path::Path;
+use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 use skein_node::config::{Config, Reference, parse};
@@ -18,6 +20,17 @@ pub(crate) fn read(file: &Path) -> Result<Config> {
             bail!("the configuration {} is refused:\n{}", file.display(), list.join("\n"))
         }
     }
+}
+
+/// Starts this program again in the same process if the configuration names another `krb5.conf` than the environment. The
+/// Kerberos library takes it from there alone, and a running program cannot change its environment safely.
+pub(crate) fn use_krb5_conf(config: &Config) -> Result<()> {
+    const VARIABLE: &str = "KRB5_CONFIG";
+    let named = config.connections.values().find_map(|connection| connection.hadoop().kerberos.krb5_conf.as_ref());
+    let Some(file) = named.filter(|file| std::env::var(VARIABLE).as_ref() != Ok(file)) else { return Ok(()) };
+    std::fs::File::open(file).with_context(|| format!("hadoop.kerberos.krb5Conf: {file} cannot be read"))?;
+    let error = Command::new(std::env::current_exe()?).args(std::env::args_os().skip(1)).env(VARIABLE, file).exec();
+    Err(error).with_context(|| format!("the node cannot restart itself; start it with {VARIABLE}={file}"))
 }
 
 /// Reads the configuration and prints what is worth a second look.
@@ -49,6 +62,8 @@ fn missing(config: &Config) -> Vec<String> {
                     .map(|place| (place.clone(), true)),
             );
         }
+        let kerberos = &connection.hadoop().kerberos;
+        wanted.extend(kerberos.keytab.iter().chain(&kerberos.krb5_conf).map(|file| (file.clone(), false)));
         for (place, made) in wanted {
             let path = Path::new(place.strip_prefix("file://").unwrap_or(&place));
             let needed = if made { path.parent().unwrap_or(path) } else { path };
@@ -72,6 +87,15 @@ fn lookup(reference: &Reference) -> Result<String, String> {
     match reference {
         Reference::Env(name) => {
             std::env::var(name).map_err(|_| format!("the variable {name} is not set, or is not a text"))
+        }
+        Reference::OptionalFile(path) => {
+            match std::fs::read(path) {
+                // Comments in Latin-1 are no reason to refuse a file.
+                Ok(bytes) => Ok(skein_protocol::text::decode(&bytes)
+                    .unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned())),
+                Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(String::new()),
+                Err(error) => Err(format!("{path} cannot be read: {error}")),
+            }
         }
         Reference::File(path) => match std::fs::read_to_string(path) {
             Ok(text) => Ok(text.trim_end_matches(['\r', '\n']).to_owned()),

@@ -13,7 +13,8 @@ fn main() -> ExitCode {
 }
 
 fn engine(config: &Config) -> anyhow::Result<Engine> {
-    let (connections, settings) = (config.connections.clone(), EngineSettings::default());
+    let connections = config.connections.clone();
+    let settings = EngineSettings { shared_folder: Some(config.data_dir.clone().into()), ..EngineSettings::default() };
     Ok(match config.engine.isolation {
         Isolation::Process => Engine::isolated(connections, settings, worker_program()?)?,
         Isolation::None => Engine::new(connections, settings),

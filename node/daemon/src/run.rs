@@ -36,6 +36,7 @@ struct Joining {
 /// Runs a node as the arguments say.
 pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
     let mut config = super::configuration::read(&arguments.config)?;
+    super::configuration::use_krb5_conf(&config)?;
     if let Some(dir) = &arguments.machine_dir {
         provider::process::adapt(&mut config, dir);
     }

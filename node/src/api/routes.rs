@@ -16,6 +16,7 @@ use skein_protocol::api::{
     SourceTable, Status, Summary, TableFilter, TokenRequest, TokenRow, ViewRequest, ViewRow, WhoAmI,
 };
 use skein_protocol::audit::{Head, Record};
+use skein_protocol::connection::{CheckOptions, CheckStep};
 use skein_protocol::plan::difference::PlanDifference;
 use skein_protocol::policy::Policy;
 
@@ -137,6 +138,13 @@ fn of_connections() -> Vec<Route> {
         )
         .query(of::<TableFilter>)
         .needs(Permission::Operate),
+        Route::post(
+            "/v1/connections/{name}/check",
+            "Tries each step that a migration needs of a connection, from this node; writes and removes one file in the lake",
+            (json::<CheckOptions>(), json::<Vec<CheckStep>>()),
+            post(connections::check),
+        )
+        .needs(Permission::Administer),
     ]
 }
 

@@ -6,12 +6,13 @@ use std::net::SocketAddr;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_yaml_ng::{Mapping, Value};
-use skein_protocol::connection::{Connection, Connections, StorageOptions, in_store, is_object};
+use skein_protocol::connection::{Connection, Connections, is_object};
 use skein_protocol::ids::ConnectionName;
 use skein_protocol::machine::publishing::{TOMBSTONE_MILLIS, tombstone_millis};
 use skein_protocol::wire::Format;
 
 use super::alerts::alerts;
+use super::connections::connections;
 use super::engine::engine;
 use super::fleet::fleet;
 use super::listening::{Given, listening};
@@ -94,7 +95,7 @@ pub fn parse(
     };
     let sections = Sections::take(root, &mut errors);
     let node: NodeSection = section(sections.node, "node", &mut errors).unwrap_or_default();
-    let connections = connections(sections.connections, &mut errors);
+    let connections = connections(sections.connections, lookup, &mut errors);
     let tokens = tokens(sections.tokens, &mut errors);
     let connection_limits = limits(sections.limits, &connections, &mut errors);
     let fleet = fleet(sections.fleet, &mut errors);
@@ -190,36 +191,6 @@ pub(super) fn section<T: DeserializeOwned>(value: Option<Value>, at: &str, error
     }
 }
 
-fn connections(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Connections {
-    let named: BTreeMap<String, Value> = section(value, "connections", errors).unwrap_or_default();
-    let mut connections = Connections::new();
-    for (name, value) in named {
-        let at = format!("connections.{name}");
-        if let Err(why) = plain_name(&name) {
-            errors.push(ConfigError::new(&at, why, "for example `legacy`"));
-        }
-        let before = errors.len();
-        if let Some(connection) = section::<Connection>(Some(value), &at, errors) {
-            check_paths(&at, &connection, errors);
-            errors.extend(connection.unfit_addresses().into_iter().map(|(key, why)| {
-                let is_server = matches!(connection, Connection::HiveServer2(_));
-                let next = if is_server { "write HOST:PORT" } else { "write https://HOST:PORT, or http" };
-                ConfigError::new(format!("{at}.{key}"), why.to_string(), next)
-            }));
-            connections.insert(ConnectionName(name), connection);
-        } else if errors.len() == before {
-            errors.push(ConfigError::new(
-                &at,
-                "it is empty",
-                "write at least its kind: hive-files, hive-metastore, iceberg or hiveserver2",
-            ));
-        }
-    }
-    check_apart(&connections, errors);
-    check_stores(&connections, errors);
-    connections
-}
-
 /// `limits: {connections: {legacy: 8}}`: most batches at once over the whole fleet.
 fn limits(
     value: Option<Value>,
@@ -250,139 +221,19 @@ fn checks(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Checks {
     })
 }
 
-/// Every path of a connection is absolute and says where it leads.
-fn check_paths(at: &str, connection: &Connection, errors: &mut Vec<ConfigError>) {
-    let mut paths: Vec<(String, &str)> = Vec::new();
-    match connection {
-        Connection::HiveFiles(hive) => {
-            paths.push(("warehouse".to_owned(), &hive.warehouse));
-            paths.extend(hive.description.iter().map(|path| ("description".to_owned(), path.as_str())));
-            let roots = hive.allowed_roots.iter().enumerate();
-            paths.extend(roots.map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str())));
-        }
-        Connection::HiveMetastore(metastore) => {
-            let roots = metastore.allowed_roots.iter().enumerate();
-            paths.extend(roots.map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str())));
-            let wrong = metastore.wrong().into_iter();
-            errors.extend(wrong.map(|wrong| ConfigError::new(format!("{at}.{}", wrong.key), wrong.why, wrong.next)));
-        }
-        Connection::Iceberg(iceberg) => {
-            paths.extend(iceberg.catalog_file.iter().map(|path| ("catalogFile".to_owned(), path.as_str())));
-            paths.push(("warehouse".to_owned(), &iceberg.warehouse));
-            let roots = iceberg.allowed_roots.iter().enumerate();
-            paths.extend(roots.map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str())));
-            let rest = iceberg.rest.iter().filter_map(|rest| rest.ca_file.as_deref());
-            paths.extend(rest.map(|path| ("rest.caFile".to_owned(), path)));
-            let postgres = iceberg.postgres.iter().filter_map(|postgres| postgres.ca_file.as_deref());
-            paths.extend(postgres.map(|path| ("postgres.caFile".to_owned(), path)));
-            let wrong = iceberg.hive.iter().flat_map(|hive| hive.service().wrong());
-            errors
-                .extend(wrong.map(|wrong| ConfigError::new(format!("{at}.hive.{}", wrong.key), wrong.why, wrong.next)));
-            let vended = iceberg.rest.as_ref().is_some_and(|rest| rest.vended_credentials);
-            if vended && !in_store(&iceberg.warehouse).is_some_and(|(root, _)| root.starts_with("s3://")) {
-                let why = format!("the warehouse {:?} is not in S3", iceberg.warehouse);
-                let next = "only credentials for S3 are taken from a catalog: write the store's own into `storage`";
-                errors.push(ConfigError::new(format!("{at}.rest.vendedCredentials"), why, next));
-            }
-            if iceberg.catalog().is_none() {
-                let why = "it names no catalog, or more than one";
-                errors.push(ConfigError::new(at, why, "write one of catalogFile, rest, postgres and hive"));
-            }
-        }
-        Connection::HiveServer2(server) => {
-            paths.extend(server.ca_file.iter().map(|path| ("caFile".to_owned(), path.as_str())));
-            let wrong = server.wrong().into_iter();
-            errors.extend(wrong.map(|wrong| ConfigError::new(format!("{at}.{}", wrong.key), wrong.why, wrong.next)));
-        }
-    }
-    for (key, path) in paths {
-        check_absolute(&format!("{at}.{key}"), path, errors);
-    }
-}
-
 pub(super) fn check_absolute(at: &str, path: &str, errors: &mut Vec<ConfigError>) {
-    let of_data = ["warehouse", "description"].iter().any(|key| at.ends_with(key)) || at.contains("allowedRoots");
+    let of_data =
+        ["warehouse", "description", "].to"].iter().any(|key| at.ends_with(key)) || at.contains("allowedRoots");
     let place = of_data && is_object(path);
     if of_data && !place && path.contains("://") {
-        let next = "write /…, s3://BUCKET/…, gs://BUCKET/… or abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/…";
+        let next =
+            "write /…, hdfs://NAME/…, s3://BUCKET/…, gs://BUCKET/… or abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/…";
         errors.push(ConfigError::new(at, format!("{path:?} is not a supported kind of location"), next));
     } else if !path.starts_with('/') && !place {
         errors.push(ConfigError::new(at, format!("{path:?} is not an absolute path"), "write it from the root: /…"));
     } else if path.split('/').any(|part| part == "..") {
         errors.push(ConfigError::new(at, format!("{path:?} goes up with `..`"), "write the path without `..`"));
     }
-}
-
-/// Every store is reached in one way, whichever connection names it.
-fn check_stores(connections: &Connections, errors: &mut Vec<ConfigError>) {
-    let mut known: BTreeMap<String, (&ConnectionName, &StorageOptions)> = BTreeMap::new();
-    for (name, connection) in connections {
-        let (roots, storage) = connection.stores();
-        for root in roots {
-            let (other, options) = *known.entry(root.clone()).or_insert((name, storage));
-            if options != storage {
-                let why = format!("connection {other} reaches {root} with other options");
-                errors.push(ConfigError::new(format!("connections.{name}.storage"), why, "write the same in both"));
-            }
-        }
-    }
-    check_vended_stores(connections, errors);
-}
-
-/// A warehouse whose catalog gives out its keys is reached by its location: no other connection has that in another store.
-fn check_vended_stores(connections: &Connections, errors: &mut Vec<ConfigError>) {
-    let vended = |connection: &Connection| match connection {
-        Connection::Iceberg(target) if target.rest.as_ref().is_some_and(|rest| rest.vended_credentials) => {
-            Some(target.warehouse.clone())
-        }
-        _ => None,
-    };
-    for (name, connection) in connections {
-        let (Some(warehouse), Some(endpoint)) = (vended(connection), connection.store_endpoint()) else { continue };
-        for (other_name, other) in connections.iter().filter(|(other, _)| *other != name) {
-            let Some(elsewhere) = other.store_endpoint().filter(|other| *other != endpoint) else { continue };
-            // Of two such warehouses the pair is looked at once.
-            let theirs = vended(other).filter(|_| other_name > name);
-            let places = other.places().into_iter().chain(theirs);
-            if places.into_iter().any(|place| is_below(&place, &warehouse) || is_below(&warehouse, &place)) {
-                let why = format!("connection {other_name} has {warehouse} in another store, at {elsewhere}");
-                let next = "a node tells stores apart by their buckets: use two nodes, or another bucket";
-                errors.push(ConfigError::new(format!("connections.{name}.storage"), why, next));
-            }
-        }
-    }
-}
-
-/// No target is written below a source: sources stay untouched.
-fn check_apart(connections: &Connections, errors: &mut Vec<ConfigError>) {
-    for (target_name, target) in connections {
-        let Connection::Iceberg(target) = target else { continue };
-        for (source_name, source) in connections {
-            let read: &[String] = match source {
-                Connection::HiveFiles(source) => std::slice::from_ref(&source.warehouse),
-                Connection::HiveMetastore(source) => &source.allowed_roots,
-                Connection::Iceberg(_) | Connection::HiveServer2(_) => continue,
-            };
-            let warehouse = Some(("warehouse", &target.warehouse));
-            let catalog_file = target.catalog_file.as_ref().map(|file| ("catalogFile", file));
-            for (key, path) in warehouse.into_iter().chain(catalog_file) {
-                if read.iter().any(|folder| is_below(path, folder)) {
-                    let why = format!("{path} lies in the warehouse of connection {source_name}, which is only read");
-                    let next = "choose a folder outside of every source";
-                    errors.push(ConfigError::new(format!("connections.{target_name}.{key}"), why, next));
-                }
-            }
-        }
-    }
-}
-
-/// Whether `path` is `folder` or lies in it, by its name alone.
-fn is_below(path: &str, folder: &str) -> bool {
-    let parts = |path: &str| {
-        let path = in_store(path).map_or_else(|| path.to_owned(), |(root, key)| format!("{root}/{key}"));
-        path.split('/').filter(|part| !part.is_empty() && *part != ".").map(str::to_owned).collect::<Vec<_>>()
-    };
-    parts(path).starts_with(&parts(folder))
 }
 
 pub(super) fn plain_name(name: &str) -> Result<(), String> {

@@ -5,9 +5,11 @@
 //! binary does both), opening connections (the data plane).
 
 mod alerts;
+mod connections;
 mod decode;
 mod engine;
 mod fleet;
+mod hadoop;
 mod listening;
 mod portals;
 mod reference;

@@ -13,6 +13,8 @@ pub enum Reference {
     Env(String),
     /// `${file:PATH}`: a file's content, without the line end at its end.
     File(String),
+    /// A file of a Hadoop cluster's configuration: its content, which is empty if it does not exist.
+    OptionalFile(String),
 }
 
 /// Replaces every reference in every text of `value`.

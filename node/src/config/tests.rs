@@ -109,7 +109,7 @@ connections:
 }
 
 #[test]
-fn a_metastore_that_wants_kerberos_and_a_target_below_its_roots_are_refused_by_name() {
+fn a_qop_without_kerberos_and_a_target_below_a_metastores_roots_are_refused_by_name() {
     let text = |more: &str| {
         format!(
             "node: {{ dataDir: /d }}
@@ -119,9 +119,9 @@ connections:
         )
     };
     assert!(parse(&text(""), 1, &lookup).is_ok());
-    let kerberos = errors(&text(", authentication: kerberos"));
+    let kerberos = errors(&text(", qop: auth-conf"));
     assert_eq!(kerberos.len(), 1, "{kerberos:?}");
-    assert!(kerberos[0].starts_with("connections.hive.authentication: Kerberos is not supported"), "{kerberos:?}");
+    assert!(kerberos[0].starts_with("connections.hive.authentication: servicePrincipal and qop"), "{kerberos:?}");
     let below = errors(&text("").replace("[/srv/hive]", "[/srv/hive, /srv, hive]"));
     assert_eq!(below.len(), 3, "{below:?}");
     assert!(below.iter().any(|error| error.starts_with("connections.hive.allowedRoots[2]: ")), "{below:?}");

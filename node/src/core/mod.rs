@@ -69,7 +69,7 @@ pub(crate) struct Core {
     /// The addresses of members as they were when this node joined.
     pub(crate) first_peers: Vec<SocketAddr>,
     /// What is taken out of what the data plane says.
-    secrets: Secrets,
+    pub(crate) secrets: Secrets,
     supervisor: OnceLock<SupervisorHandle>,
     /// Monotonic time of the start.
     pub(crate) started: Duration,

@@ -7,7 +7,8 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Wrong;
+use super::kerberos::unused_keys;
+use super::{Hadoop, KerberosService, Qop, Wrong};
 use crate::outgoing::{Destination, Unfit, destination};
 use crate::secret::Secret;
 
@@ -31,6 +32,15 @@ pub struct HiveServer2 {
     /// How it wants to know who asks (`hive.server2.authentication`).
     #[serde(default)]
     pub authentication: ServerAuthentication,
+    /// Its Kerberos principal, in which `_HOST` stands for its host; by default `hive/_HOST`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service_principal: Option<String>,
+    /// The weakest protection that is accepted with Kerberos.
+    #[serde(default)]
+    pub qop: Qop,
+    /// Who logs in with Kerberos.
+    #[serde(default)]
+    pub hadoop: Hadoop,
     /// Who asks. Without a check of passwords it still decides what may be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
@@ -70,7 +80,7 @@ pub enum ServerAuthentication {
     NoSasl,
     /// By user and password (`LDAP`, `PAM`, `CUSTOM`).
     Plain,
-    /// Kerberos over SASL: named so that it can be refused by name.
+    /// Kerberos over SASL, or in a header of HTTP.
     Kerberos,
 }
 
@@ -109,6 +119,13 @@ impl HiveServer2 {
         self.tls || self.ca_file.is_some()
     }
 
+    /// How to log in, if it requires Kerberos.
+    #[must_use]
+    pub fn kerberos(&self) -> Option<KerberosService<'_>> {
+        (self.authentication == ServerAuthentication::Kerberos)
+            .then(|| KerberosService::of_hive(&self.hadoop.kerberos, self.service_principal.as_deref(), self.qop))
+    }
+
     /// The path over HTTP, without a slash before it.
     #[must_use]
     pub fn http_path(&self) -> &str {
@@ -130,17 +147,15 @@ impl HiveServer2 {
             found.push(Wrong { key: key.to_owned(), why: why.to_owned(), next });
         };
         match self.authentication {
-            ServerAuthentication::Kerberos => {
-                wrong(
-                    "authentication",
-                    "Kerberos is not supported",
-                    "name an endpoint that takes a user and a password",
-                );
+            ServerAuthentication::Kerberos if self.transport == Transport::Http && self.qop != Qop::Auth => {
+                wrong("qop", "Kerberos does not protect messages over HTTP", "write tls: true instead");
             }
             ServerAuthentication::Plain if self.user.is_none() || self.password.is_none() => {
                 wrong("authentication", "plain requires a user and a password", "write both: password: ${env:NAME}");
             }
-            ServerAuthentication::None | ServerAuthentication::NoSasl if self.password.is_some() => {
+            ServerAuthentication::None | ServerAuthentication::NoSasl | ServerAuthentication::Kerberos
+                if self.password.is_some() =>
+            {
                 wrong(
                     "password",
                     "this authentication checks no password",
@@ -164,6 +179,7 @@ impl HiveServer2 {
         if !self.http_path().chars().all(plain) {
             wrong("path", "it has characters that no path of HiveServer2 has", "for example cliservice");
         }
+        found.extend(unused_keys(self.service_principal.as_deref(), self.qop).filter(|_| self.kerberos().is_none()));
         found
     }
 }
@@ -191,8 +207,8 @@ mod tests {
     }
 
     #[test]
-    fn kerberos_and_what_contradicts_itself_are_refused_by_name() {
-        assert_eq!(keys(r#"{"address": "h:1", "authentication": "kerberos"}"#), ["authentication"]);
+    fn what_contradicts_itself_is_refused_by_name() {
+        assert_eq!(keys(r#"{"address": "h:1", "qop": "auth-conf"}"#), ["authentication"]);
         assert_eq!(keys(r#"{"address": "h:1", "authentication": "plain", "user": "u"}"#), ["authentication"]);
         assert_eq!(keys(r#"{"address": "h:1", "user": "u", "password": "p", "tls": true}"#), ["password"]);
         assert_eq!(keys(r#"{"address": "h:1", "path": "x"}"#), ["path"]);

@@ -2,8 +2,8 @@
 
 use super::StorageOptions;
 
-/// Schemes of locations in object stores.
-const OBJECT_SCHEMES: [&str; 8] = ["s3", "s3a", "s3n", "gs", "az", "azure", "abfs", "abfss"];
+/// Schemes of locations in stores. HDFS counts as one: it is remote and has no links.
+const OBJECT_SCHEMES: [&str; 10] = ["s3", "s3a", "s3n", "gs", "az", "azure", "abfs", "abfss", "hdfs", "viewfs"];
 /// Those of Azure. With the account in it, `abfss://container@account.…`, every reader of Iceberg knows a location.
 const AZURE_SCHEMES: [&str; 4] = ["az", "azure", "abfs", "abfss"];
 /// Where accounts of Azure's public cloud are.
@@ -15,6 +15,17 @@ const EMULATED_ACCOUNT: &str = "devstoreaccount1";
 #[must_use]
 pub fn is_object(location: &str) -> bool {
     OBJECT_SCHEMES.iter().any(|scheme| location.strip_prefix(scheme).is_some_and(|rest| rest.starts_with("://")))
+}
+
+/// Whether a location lies on HDFS, directly or through a mount table.
+#[must_use]
+pub fn is_hdfs(location: &str) -> bool {
+    location.starts_with("hdfs://") || location.starts_with("viewfs://")
+}
+
+/// What follows `folder` in `location`, if that is the folder or lies in it: nothing, or a path that begins with `/`.
+pub(super) fn rest_below<'a>(location: &'a str, folder: &str) -> Option<&'a str> {
+    location.strip_prefix(folder.trim_end_matches('/')).filter(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 /// The root of the store that a location lies in (`s3://bucket`) and its key there, spelt in one way: `s3a` and `s3n` are
@@ -70,7 +81,7 @@ mod tests {
             assert_eq!(in_store(location), Some(("s3://b".to_owned(), "w/t")), "{location}");
         }
         assert_eq!(in_store("/w/t"), None);
-        assert_eq!(in_store("hdfs://n/w"), None);
+        assert_eq!(in_store("ftp://n/w"), None);
         assert_eq!(in_store("s3:///w"), None);
     }
 

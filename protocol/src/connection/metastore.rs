@@ -8,7 +8,10 @@ use std::str::FromStr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HiveVersion, StorageOptions, WriterZones, ZoneOfTables};
+use super::kerberos::unused_keys;
+use super::{
+    Hadoop, HiveVersion, Kerberos, KerberosService, MovedLocation, Qop, StorageOptions, WriterZones, ZoneOfTables,
+};
 use crate::time::zone::Zone;
 
 /// How long a connection may take to come about, unless the configuration says otherwise: another address is tried then.
@@ -21,21 +24,42 @@ const MOST_SECONDS: u64 = 3_600;
 /// What an address begins with.
 const SCHEME: &str = "thrift://";
 
-/// A Hive Metastore that is asked over Thrift. Data files are read from local folders and from object stores.
+/// A Hive Metastore that is asked over Thrift. Data files are read from local folders, HDFS and object stores.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct HiveMetastore {
     /// Its addresses, `thrift://host:port`; they are tried in this order.
     pub uris: Vec<String>,
+    /// The catalog whose databases are read (Hive 3 and later); the metastore's default one without it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub catalog: Option<String>,
     /// Folders under which every location of tables and partitions must lie after links are resolved: absolute, or in object
     /// stores (`s3://bucket/prefix`).
     pub allowed_roots: Vec<String>,
     /// How the object stores are reached that roots lie in.
     #[serde(default, skip_serializing_if = "StorageOptions::is_empty")]
     pub storage: StorageOptions,
+    /// How HDFS is reached, and who logs in with Kerberos.
+    #[serde(default)]
+    pub hadoop: Hadoop,
+    /// Folders that are read somewhere else than where the tables say.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub locations: Vec<MovedLocation>,
     /// How it wants to know who calls.
     #[serde(default)]
     pub authentication: Authentication,
+    /// Its Kerberos principal, in which `_HOST` stands for its host; by default `hive/_HOST`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service_principal: Option<String>,
+    /// The weakest protection that is accepted with Kerberos.
+    #[serde(default)]
+    pub qop: Qop,
+    /// Whether the connection is encrypted (`hive.metastore.use.SSL`).
+    #[serde(default)]
+    pub tls: bool,
+    /// PEM file of authorities that are trusted besides the system's, absolute.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_file: Option<String>,
     /// Whether messages have frames (`hive.metastore.thrift.framed.transport.enabled`).
     #[serde(default)]
     pub framed: bool,
@@ -75,6 +99,18 @@ pub struct HiveCatalog {
     /// How it wants to know who calls.
     #[serde(default)]
     pub authentication: Authentication,
+    /// Its Kerberos principal, in which `_HOST` stands for its host; by default `hive/_HOST`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service_principal: Option<String>,
+    /// The weakest protection that is accepted with Kerberos.
+    #[serde(default)]
+    pub qop: Qop,
+    /// Whether the connection is encrypted (`hive.metastore.use.SSL`).
+    #[serde(default)]
+    pub tls: bool,
+    /// PEM file of authorities that are trusted besides the system's, absolute.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_file: Option<String>,
     /// Whether messages have frames (`hive.metastore.thrift.framed.transport.enabled`).
     #[serde(default)]
     pub framed: bool,
@@ -91,6 +127,13 @@ pub struct HiveCatalog {
 pub struct MetastoreService<'a> {
     uris: &'a [String],
     authentication: Authentication,
+    client: &'a Kerberos,
+    service_principal: Option<&'a str>,
+    qop: Qop,
+    /// Whether the connection is encrypted.
+    pub tls: bool,
+    /// PEM file of authorities that are trusted besides the system's.
+    pub ca_file: Option<&'a str>,
     /// Whether messages have frames.
     pub framed: bool,
     /// How long a connection may take to come about, seconds.
@@ -106,7 +149,7 @@ pub enum Authentication {
     /// Not at all.
     #[default]
     None,
-    /// Kerberos over SASL: named so that it can be refused by name.
+    /// Kerberos over SASL.
     Kerberos,
 }
 
@@ -170,11 +213,17 @@ impl HiveMetastore {
     /// How it is reached.
     #[must_use]
     pub fn service(&self) -> MetastoreService<'_> {
+        let client = &self.hadoop.kerberos;
         let Self { uris, authentication, framed, connect_seconds, call_seconds, .. } = self;
         let (authentication, framed) = (*authentication, *framed);
         MetastoreService {
             uris,
             authentication,
+            client,
+            service_principal: self.service_principal.as_deref(),
+            qop: self.qop,
+            tls: self.tls || self.ca_file.is_some(),
+            ca_file: self.ca_file.as_deref(),
             framed,
             connect_seconds: *connect_seconds,
             call_seconds: *call_seconds,
@@ -206,12 +255,17 @@ impl HiveMetastore {
 impl HiveCatalog {
     /// How it is reached.
     #[must_use]
-    pub fn service(&self) -> MetastoreService<'_> {
-        let Self { uris, authentication, framed, connect_seconds, call_seconds } = self;
+    pub fn service<'a>(&'a self, client: &'a Kerberos) -> MetastoreService<'a> {
+        let Self { uris, authentication, framed, connect_seconds, call_seconds, .. } = self;
         let (authentication, framed) = (*authentication, *framed);
         MetastoreService {
             uris,
             authentication,
+            client,
+            service_principal: self.service_principal.as_deref(),
+            qop: self.qop,
+            tls: self.tls || self.ca_file.is_some(),
+            ca_file: self.ca_file.as_deref(),
             framed,
             connect_seconds: *connect_seconds,
             call_seconds: *call_seconds,
@@ -219,7 +273,14 @@ impl HiveCatalog {
     }
 }
 
-impl MetastoreService<'_> {
+impl<'a> MetastoreService<'a> {
+    /// How to log in, if it requires Kerberos.
+    #[must_use]
+    pub fn kerberos(&self) -> Option<KerberosService<'a>> {
+        (self.authentication == Authentication::Kerberos)
+            .then(|| KerberosService::of_hive(self.client, self.service_principal, self.qop))
+    }
+
     /// Everything that is wrong with it.
     #[must_use]
     pub fn wrong(&self) -> Vec<Wrong> {
@@ -233,9 +294,11 @@ impl MetastoreService<'_> {
                 wrong(&format!("uris[{index}]"), error.to_string(), "for example thrift://metastore.example.com:9083");
             }
         }
-        if self.authentication == Authentication::Kerberos {
-            let why = "Kerberos is not supported".to_owned();
-            wrong("authentication", why, "use a metastore, or an address of it, that does not ask for it");
+        if self.authentication == Authentication::Kerberos && self.framed {
+            wrong("framed", "a metastore with Kerberos has no framed transport".to_owned(), "write framed: false");
+        }
+        if let Some(unused) = unused_keys(self.service_principal, self.qop).filter(|_| self.kerberos().is_none()) {
+            wrong(&unused.key, unused.why, unused.next);
         }
         for (key, seconds) in [("connectSeconds", self.connect_seconds), ("callSeconds", self.call_seconds)] {
             if !(1..=MOST_SECONDS).contains(&seconds) {
@@ -268,8 +331,8 @@ mod tests {
     }
 
     #[test]
-    fn kerberos_missing_addresses_and_missing_roots_are_refused_by_name() {
-        let text = r#"{"uris": ["ms"], "allowedRoots": [], "authentication": "kerberos", "callSeconds": 0}"#;
+    fn a_qop_without_kerberos_missing_addresses_and_missing_roots_are_refused_by_name() {
+        let text = r#"{"uris": ["ms"], "allowedRoots": [], "qop": "auth-conf", "callSeconds": 0}"#;
         let config: HiveMetastore = serde_json::from_str(text).unwrap();
         let keys: Vec<String> = config.wrong().into_iter().map(|wrong| wrong.key).collect();
         assert_eq!(keys, ["uris[0]", "authentication", "callSeconds", "allowedRoots"]);

@@ -3,10 +3,14 @@
 //! Holds: the configuration types. Not here: opening anything (the engine), secrets' values (references only:
 //! `${env:NAME}`, `${file:PATH}` are resolved by the binary when it reads its configuration).
 
+mod check;
+mod hadoop;
 mod hive_version;
 mod hiveserver2;
+mod kerberos;
 mod location;
 mod metastore;
+mod moved;
 mod writer_zone;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,12 +22,16 @@ use crate::ids::ConnectionName;
 use crate::outgoing::{Unfit, destination};
 use crate::secret::Secret;
 use crate::time::zone::Zone;
+pub use check::{CheckOptions, CheckResult, CheckStep};
+pub use hadoop::{Hadoop, HdfsPlace};
 pub use hive_version::{HiveVersion, NotAHiveVersion};
 pub use hiveserver2::{HiveServer2, LegacyEngine, ServerAuthentication, Transport};
-pub use location::{in_store, is_object, published};
+pub use kerberos::{Kerberos, KerberosService, Qop};
+pub use location::{in_store, is_hdfs, is_object, published};
 pub use metastore::{
     Authentication, HiveCatalog, HiveMetastore, MetastoreAddress, MetastoreService, NotAnAddress, Wrong,
 };
+pub use moved::{MovedLocation, Relocation};
 pub use writer_zone::{WriterZones, ZoneOfTables};
 
 /// All connections of a node, by name.
@@ -32,7 +40,6 @@ pub type Connections = BTreeMap<ConnectionName, Connection>;
 /// One connection.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", tag = "kind", deny_unknown_fields)]
-#[expect(clippy::large_enum_variant, reason = "a node has a handful of them, and they are not moved about")]
 pub enum Connection {
     /// A legacy warehouse as folders of files in Hive's layout.
     HiveFiles(HiveFiles),
@@ -60,6 +67,12 @@ pub struct HiveFiles {
     /// How the object stores are reached that the warehouse, the description or the roots lie in.
     #[serde(default, skip_serializing_if = "StorageOptions::is_empty")]
     pub storage: StorageOptions,
+    /// How HDFS is reached, and who logs in with Kerberos.
+    #[serde(default)]
+    pub hadoop: Hadoop,
+    /// Folders that are read somewhere else than where the tables say.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub locations: Vec<MovedLocation>,
     /// The time zone of Hive's machines, for files that do not name their writer's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writer_time_zone: Option<Zone>,
@@ -81,6 +94,8 @@ impl HiveFiles {
             description: None,
             allowed_roots: Vec::new(),
             storage: StorageOptions::new(),
+            hadoop: Hadoop::default(),
+            locations: Vec::new(),
             writer_time_zone: None,
             writer_time_zones: Vec::new(),
             hive_version: HiveVersion::Any,
@@ -121,6 +136,9 @@ pub struct IcebergTarget {
     /// How the object stores of the warehouse and the roots are reached.
     #[serde(default, skip_serializing_if = "StorageOptions::is_empty")]
     pub storage: StorageOptions,
+    /// How HDFS is reached, and who logs in with Kerberos.
+    #[serde(default)]
+    pub hadoop: Hadoop,
 }
 
 /// Options of an object store, as the crate `object_store` names them: `aws_endpoint`, `aws_access_key_id`,
@@ -193,6 +211,7 @@ impl IcebergTarget {
             warehouse: warehouse.into(),
             allowed_roots: Vec::new(),
             storage: StorageOptions::new(),
+            hadoop: Hadoop::default(),
         }
     }
 
@@ -242,8 +261,38 @@ impl Connection {
     /// Roots of the object stores of its [`Connection::places`] (`s3://bucket`), and how they are reached.
     #[must_use]
     pub fn stores(&self) -> (BTreeSet<String>, &StorageOptions) {
-        let places = self.places();
-        (places.iter().filter_map(|place| Some(in_store(place)?.0)).collect(), self.storage())
+        (self.roots().filter(|root| !is_hdfs(root)).collect(), self.storage())
+    }
+
+    /// Roots of its places on HDFS (`hdfs://cluster`).
+    #[must_use]
+    pub fn file_systems(&self) -> BTreeSet<String> {
+        self.roots().filter(|root| is_hdfs(root)).collect()
+    }
+
+    fn roots(&self) -> impl Iterator<Item = String> {
+        self.places().into_iter().filter_map(|place| Some(in_store(&place)?.0))
+    }
+
+    /// Its section `hadoop`.
+    #[must_use]
+    pub fn hadoop(&self) -> &Hadoop {
+        match self {
+            Self::HiveFiles(hive) => &hive.hadoop,
+            Self::HiveMetastore(metastore) => &metastore.hadoop,
+            Self::Iceberg(iceberg) => &iceberg.hadoop,
+            Self::HiveServer2(server) => &server.hadoop,
+        }
+    }
+
+    /// The metastore that it asks, as a source or as a catalog.
+    #[must_use]
+    pub fn metastore(&self) -> Option<MetastoreService<'_>> {
+        match self {
+            Self::HiveMetastore(metastore) => Some(metastore.service()),
+            Self::Iceberg(iceberg) => iceberg.hive.as_ref().map(|hive| hive.service(&iceberg.hadoop.kerberos)),
+            Self::HiveFiles(_) | Self::HiveServer2(_) => None,
+        }
     }
 
     /// The address of its store, where the connection itself says it and it is no cloud's own.

@@ -2,6 +2,7 @@
 //!
 //! In: nothing (plain types). Out: [`Inspection`], the input of `planner`. Not here: how it is found (the engine).
 
+mod records;
 mod text;
 
 use std::collections::BTreeMap;
@@ -15,7 +16,9 @@ use crate::ids::{ConnectionName, TableName};
 use crate::partitioning::PartitionField;
 use crate::problem::Problem;
 use crate::time::zone::Zone;
+use crate::transactional::AcidSnapshot;
 use crate::types::DataType;
+pub use records::{BinaryFormat, RecordFormat};
 pub use text::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat};
 
 /// The name of the folder that stands for a null partition value in Hive's layout.
@@ -39,6 +42,10 @@ pub enum SourceFormat {
     JsonLines(JsonLinesFormat),
     /// Parquet files of an Iceberg table, whose columns are found by field ids.
     Iceberg(IcebergFormat),
+    /// Hadoop's SequenceFile: each record's value is a row.
+    SequenceFile(RecordFormat),
+    /// Hive's RCFile.
+    RcFile(RecordFormat),
 }
 
 impl SourceFormat {
@@ -53,6 +60,8 @@ impl SourceFormat {
             Self::OpenCsv(_) => "opencsv",
             Self::JsonLines(_) => "json",
             Self::Iceberg(_) => "iceberg",
+            Self::SequenceFile(_) => "sequencefile",
+            Self::RcFile(_) => "rcfile",
         }
     }
 }
@@ -170,6 +179,32 @@ pub enum DescribedBy {
         /// Hash of the table's uuid, columns and partition spec: part of the fingerprint, as the snapshot is.
         said: Hash256,
     },
+    /// A metastore, of a transactional table.
+    // A variant and not a field: an older node would ignore a field and migrate deleted rows, but it cannot decode this.
+    TransactionalMetastore {
+        /// Hash of what it said of the table's columns, format, location and partitions: part of the fingerprint.
+        said: Hash256,
+        /// The writes that are read: part of the fingerprint.
+        snapshot: Box<AcidSnapshot>,
+    },
+}
+
+impl DescribedBy {
+    /// The snapshot, if the table is transactional.
+    #[must_use]
+    pub fn acid(&self) -> Option<&AcidSnapshot> {
+        if let Self::TransactionalMetastore { snapshot, .. } = self { Some(snapshot) } else { None }
+    }
+
+    /// The same without a snapshot of write ids.
+    #[must_use]
+    pub fn without_acid(&self) -> Self {
+        if let Self::TransactionalMetastore { said, .. } = self {
+            Self::Metastore { said: *said }
+        } else {
+            self.clone()
+        }
+    }
 }
 
 /// One column of the source, partition columns after the others.
@@ -219,7 +254,7 @@ pub struct SourceFile {
     pub version: String,
     /// Values of the partition columns, decoded once, in the columns' order; `null` for Hive's null folder.
     pub partition: Vec<Option<String>>,
-    /// Rows by the file's footer; absent where the format has none.
+    /// Rows by the file's footer, less those that a transactional table hides; absent where the format has none.
     pub rows: Option<u64>,
     /// Rows of each row group, where the format has them.
     pub row_groups: Vec<u64>,

@@ -140,10 +140,10 @@ impl Default for TextFormat {
 }
 
 /// Options of a script's table, by their names.
-type Options = Vec<(&'static str, String)>;
+pub(super) type Options = Vec<(&'static str, String)>;
 
 impl OpenCsvFormat {
-    fn options(&self) -> Options {
+    pub(super) fn options(&self) -> Options {
         let characters = [("separator", self.separator), ("quote", self.quote), ("escape", self.escape)];
         let characters = characters.map(|(name, character)| (name, character.to_string()));
         characters.into_iter().chain(lines(self.skip_header_lines, self.skip_footer_lines)).collect()
@@ -151,7 +151,7 @@ impl OpenCsvFormat {
 }
 
 impl JsonLinesFormat {
-    fn options(&self) -> Options {
+    pub(super) fn options(&self) -> Options {
         let mut options = lines(self.skip_header_lines, self.skip_footer_lines);
         if self.null_empty_lines {
             options.push(("null_empty_lines", true.to_string()));
@@ -164,7 +164,7 @@ impl JsonLinesFormat {
 }
 
 impl TextFormat {
-    fn options(&self) -> Options {
+    pub(super) fn options(&self) -> Options {
         let codes = self.separators.iter().map(u8::to_string).collect::<Vec<_>>().join(",");
         let escape = self.escape.map(|code| code.to_string()).unwrap_or_default();
         let mut options = vec![("separators", codes), ("escape", escape), ("null_text", self.null_text.clone())];

@@ -13,7 +13,13 @@ const NAMED_FILES: usize = 10;
 /// What happened to a source since it was planned; `None` when nothing did.
 #[must_use]
 pub fn changes(plan: &Plan, listed: &[SourceFile]) -> Option<Problem> {
-    let planned: BTreeMap<&str, &SourceFile> = by_path(&plan.source.files);
+    differences(&plan.source.files, listed).map(|problem| problem.of(&plan.source.dataset))
+}
+
+/// How `listed` files differ from `planned` ones; `None` when they do not.
+#[must_use]
+pub fn differences(planned: &[SourceFile], listed: &[SourceFile]) -> Option<Problem> {
+    let planned: BTreeMap<&str, &SourceFile> = by_path(planned);
     let present: BTreeMap<&str, &SourceFile> = by_path(listed);
     let mut said = Vec::new();
     for (path, before) in &planned {
@@ -43,7 +49,7 @@ pub fn changes(plan: &Plan, listed: &[SourceFile]) -> Option<Problem> {
         why.push_str(&format!("; and {more} more"));
     }
     let next = "retry the migration: it plans anew and asks for approval of the new plan";
-    Some(Problem::new(Code::SourceChanged, "the source changed since the plan", why, next).of(&plan.source.dataset))
+    Some(Problem::new(Code::SourceChanged, "the source changed since the plan", why, next))
 }
 
 fn by_path(files: &[SourceFile]) -> BTreeMap<&str, &SourceFile> {

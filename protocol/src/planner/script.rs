@@ -73,6 +73,7 @@ fn source(sql: &mut String, plan: &Plan) {
             options.extend(zone(&format.writer_time_zone));
         }
         SourceFormat::OpenCsv(_) | SourceFormat::JsonLines(_) | SourceFormat::Text(_) => {}
+        SourceFormat::SequenceFile(format) | SourceFormat::RcFile(format) => options.extend(format.options()),
         // Columns, files and values that files lack are in the metadata file.
         SourceFormat::Iceberg(format) => options.push(("metadata", format.metadata.clone())),
         SourceFormat::Avro(format) => {
@@ -82,6 +83,9 @@ fn source(sql: &mut String, plan: &Plan) {
             options.extend(format.case_sensitive.then(|| ("case_sensitive", "true".to_owned())));
             options.extend(zone(&format.writer_time_zone));
         }
+    }
+    if let Some(snapshot) = source.described_by.acid() {
+        options.push(("transactional", serde_json::to_string(&snapshot.state).expect("lists of ids are JSON")));
     }
     let options: Vec<String> = options.iter().map(|(key, value)| format!("  {} {}", text(key), text(value))).collect();
     line(sql, format!("OPTIONS (\n{}\n);", options.join(",\n")));

@@ -12,7 +12,7 @@ mod witness;
 pub use witness::witness;
 
 use crate::api::{OutsiderProof, ReaderHint};
-use crate::connection::{IcebergCatalog, IcebergTarget, is_object, published};
+use crate::connection::{IcebergCatalog, IcebergTarget, is_hdfs, is_object, published};
 use crate::evidence::TableEvidence;
 use crate::ids::{ConnectionName, TableName};
 use crate::ledger::migration::{Migration, Phase};
@@ -64,10 +64,11 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
     }
 }
 
-/// What an outsider runs on the legacy cluster, and what it must give; `None` where `spark64` was not computed.
+/// What an outsider runs on the legacy cluster, and what it must give; `None` where `spark64` was not computed, and for a
+/// transactional table, which Spark does not read correctly.
 #[must_use]
 pub fn outsider(plan: &Plan, evidence: &TableEvidence) -> Option<OutsiderProof> {
-    let found = evidence.spark.as_ref()?;
+    let found = evidence.spark.as_ref().filter(|_| plan.source.described_by.acid().is_none())?;
     let dataset = &plan.source.dataset;
     let columns = plan.source.columns.iter().map(|column| (column.name.as_str(), &column.data_type));
     let query = spark_query::spark_query(&dataset.database, &dataset.table, columns)?;
@@ -99,7 +100,9 @@ pub fn readers(connection: &IcebergTarget, target: &TableName, metadata_location
         }
         Some(IcebergCatalog::Hive(hive)) => {
             let uri = format!("type=\"hive\", uri={}", python(&hive.uris.join(",")));
-            (connection.catalog_name.as_str(), format!("{uri}, warehouse={}", python(&warehouse)))
+            let kerberos = hive.service(&connection.hadoop.kerberos).kerberos();
+            let kerberos = kerberos.map_or("", |_| ", **{\"hive.kerberos-authentication\": \"true\"}");
+            (connection.catalog_name.as_str(), format!("{uri}, warehouse={}{kerberos}", python(&warehouse)))
         }
         Some(IcebergCatalog::Sqlite(file)) => {
             let uri = format!("type=\"sql\", uri={}", python(&format!("sqlite:///{file}")));
@@ -116,10 +119,9 @@ pub fn readers(connection: &IcebergTarget, target: &TableName, metadata_location
         python(&target.database),
         python(&target.table),
     );
-    vec![
-        ReaderHint { reader: "DuckDB".to_owned(), command: duckdb },
-        ReaderHint { reader: "pyiceberg".to_owned(), command: pyiceberg },
-    ]
+    // DuckDB cannot read HDFS.
+    let duckdb = (!is_hdfs(metadata_location)).then(|| ReaderHint { reader: "DuckDB".to_owned(), command: duckdb });
+    duckdb.into_iter().chain([ReaderHint { reader: "pyiceberg".to_owned(), command: pyiceberg }]).collect()
 }
 
 /// How a migration is undone, as far as it has done something.

@@ -140,7 +140,9 @@ pub(crate) fn of(target: &IcebergTarget, files: &Files, runtime: &Arc<IoRuntime>
         Some(IcebergCatalog::Postgres(config)) => {
             Arc::new(PostgresCatalog::new(files.clone(), config.clone(), &target.catalog_name, Arc::clone(runtime)))
         }
-        Some(IcebergCatalog::Hive(config)) => Arc::new(HiveCatalog::new(files.clone(), config.clone())),
+        Some(IcebergCatalog::Hive(config)) => {
+            Arc::new(HiveCatalog::new(files.clone(), config.clone(), target.hadoop.kerberos.clone()))
+        }
         None => return Err(failure::internal("opening a catalog", "the connection does not name exactly one")),
     })
 }

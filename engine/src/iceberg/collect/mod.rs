@@ -21,7 +21,7 @@ use skein_protocol::problem::{Code, Problem};
 
 use super::names::{DATA_FOLDER, parse_staged_name, run_folder, table_place};
 use crate::failure;
-use crate::files::Files;
+use crate::files::{Files, unfinished_name};
 
 #[cfg(test)]
 mod tests;
@@ -97,7 +97,8 @@ fn remove(table: &Path, below: &[&str], request: &CollectRequest, keep: &HashSet
 
 /// Whether a file of this name may be removed.
 fn may_go(name: &str, request: &CollectRequest, keep: &HashSet<&str>) -> bool {
-    !keep.contains(name) && parse_staged_name(name).is_some_and(|(handout, _)| handout.epoch <= request.up_to)
+    let staged = parse_staged_name(unfinished_name(name).unwrap_or(name));
+    !keep.contains(name) && staged.is_some_and(|(handout, _)| handout.epoch <= request.up_to)
 }
 
 fn remove_objects(

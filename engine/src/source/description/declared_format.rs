@@ -2,7 +2,7 @@
 
 use super::TableDescription;
 use super::known::classes::{self, Input, Serde};
-use crate::source::formats::kind::{Format, SelfDescribing};
+use crate::source::formats::kind::{Container, Format, RecordSerde, Records, SelfDescribing};
 
 /// The format that a description names, if it names one.
 pub(crate) fn described(table: &TableDescription) -> Option<Format> {
@@ -23,6 +23,17 @@ pub(crate) fn of_classes(serde_class: &Option<String>, input_format: &Option<Str
         (_, Some(Input::Kept(keeper))) => Format::Other(keeper.name().to_owned()),
         // An input format decides how bytes become records, so it counts before the SerDe.
         (_, Some(Input::Other(name))) => Format::Other(name),
+        (serde, Some(Input::Records(container))) => match serde.and_then(|serde| in_container(&serde, container)) {
+            Some(serde) => Format::Records(Records { container, serde }),
+            None => {
+                let serde = serde_class.as_deref().map_or("no SerDe", classes::short);
+                Format::Other(format!("{} with {serde}", container.name()))
+            }
+        },
+        (Some(Serde::Binary | Serde::Columnar | Serde::BinaryColumnar), None) => {
+            let serde = classes::short(serde_class.as_deref().unwrap_or_default());
+            Format::Other(format!("{serde} without the input format of SequenceFile or RCFile"))
+        }
         // Spark reads such a table as Parquet; Hive cannot read it at all.
         (Some(Serde::Parquet), None | Some(Input::Parquet | Input::Lines)) | (None, Some(Input::Parquet)) => {
             Format::SelfDescribing(SelfDescribing::Parquet)
@@ -43,6 +54,18 @@ pub(crate) fn of_classes(serde_class: &Option<String>, input_format: &Option<Str
             Format::Other(format!("{} over {}", short(serde_class), short(input_format)))
         }
     })
+}
+
+/// How `serde` encodes rows, if it belongs to `container`.
+fn in_container(serde: &Serde, container: Container) -> Option<RecordSerde> {
+    use Container::{RcFile, SequenceFile};
+    match (container, serde) {
+        (SequenceFile, Serde::Delimited) | (RcFile, Serde::Columnar) => Some(RecordSerde::Delimited),
+        (SequenceFile, Serde::Binary) | (RcFile, Serde::BinaryColumnar) => Some(RecordSerde::Binary),
+        (SequenceFile, Serde::OpenCsv) => Some(RecordSerde::OpenCsv),
+        (SequenceFile, Serde::Json) => Some(RecordSerde::Json),
+        _ => None,
+    }
 }
 
 #[cfg(test)]
@@ -66,7 +89,12 @@ mod tests {
             (
                 format!("{hive}.serde2.lazy.LazySimpleSerDe"),
                 "org.apache.hadoop.mapred.SequenceFileInputFormat".to_owned(),
-                Format::Other("SequenceFile".to_owned()),
+                Format::Records(Records { container: Container::SequenceFile, serde: RecordSerde::Delimited }),
+            ),
+            (
+                format!("{hive}.serde2.lazybinary.LazyBinarySerDe2"),
+                "org.apache.hadoop.mapred.SequenceFileInputFormat".to_owned(),
+                Format::Other("SequenceFile with LazyBinarySerDe2".to_owned()),
             ),
             (
                 format!("{hive}.ql.io.orc.OrcSerde"),
@@ -91,7 +119,7 @@ mod tests {
             (
                 format!("{hive}.serde2.columnar.LazyBinaryColumnarSerDe"),
                 format!("{hive}.ql.io.RCFileInputFormat"),
-                Format::Other("RCFile".to_owned()),
+                Format::Records(Records { container: Container::RcFile, serde: RecordSerde::Binary }),
             ),
         ];
         for (serde, input_format, format) in table {

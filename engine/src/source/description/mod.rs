@@ -21,6 +21,7 @@ use serde_json::{Map, Value};
 use skein_protocol::ids::TableName;
 use skein_protocol::inspection::Documentation;
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::transactional::AcidState;
 
 use metastore::PlacedPartition;
 use own_format::OwnFormat;
@@ -67,6 +68,8 @@ pub(crate) struct TableDescription {
     pub(super) partitions: Option<Vec<String>>,
     /// The partitions with their places, where a metastore tells them.
     pub(super) placed: Option<Vec<PlacedPartition>>,
+    /// What is committed, where a metastore tells it of a transactional table that can be read.
+    pub(super) acid: Option<AcidState>,
     /// The SerDe's class.
     pub(super) serde: Option<String>,
     /// The input format's class.
@@ -175,6 +178,7 @@ fn table_of(raw: RawTable) -> Result<TableDescription, String> {
         partition_columns: columns(&raw.partition_columns)?,
         partitions: raw.partitions,
         placed: None,
+        acid: None,
         serde: raw.serde.filter(|text| !text.is_empty()),
         input_format: raw.input_format.filter(|text| !text.is_empty()),
         properties,

@@ -5,7 +5,7 @@ use skein_protocol::inspection::SourceFormat;
 
 use super::properties::{self, Properties};
 use super::{TableDescription, known};
-use crate::source::formats::kind::Format;
+use crate::source::formats::kind::{Format, RecordSerde};
 
 /// Classes and properties of a partition that are not its table's.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,6 +32,12 @@ pub(crate) fn settings(format: Option<&Format>, properties: &Properties) -> Resu
         Some(Format::Text) => Some(SourceFormat::Text(properties::text_format(properties, HiveVersion::Any)?)),
         Some(Format::OpenCsv) => Some(SourceFormat::OpenCsv(properties::open_csv_format(properties)?)),
         Some(Format::JsonLines) => Some(SourceFormat::JsonLines(properties::json_lines_format(properties)?)),
+        Some(Format::Records(records)) => match records.serde {
+            RecordSerde::Delimited => settings(Some(&Format::Text), properties)?,
+            RecordSerde::OpenCsv => settings(Some(&Format::OpenCsv), properties)?,
+            RecordSerde::Json => settings(Some(&Format::JsonLines), properties)?,
+            RecordSerde::Binary => None,
+        },
         // Hive hands the table's properties to their readers, never a partition's.
         Some(Format::SelfDescribing(_) | Format::Other(_)) | None => None,
     })

@@ -11,8 +11,17 @@ pub(crate) enum Format {
     OpenCsv,
     /// A JSON object a line, JsonSerDe.
     JsonLines,
+    /// SequenceFile or RCFile.
+    Records(Records),
     /// Anything else, by its name.
     Other(String),
+}
+
+impl Format {
+    /// Whether its files store neither names nor types, so that the description's order and types decide what is read.
+    pub(crate) fn is_positional(&self) -> bool {
+        matches!(self, Self::Text | Self::Records(Records { serde: RecordSerde::Delimited | RecordSerde::Binary, .. }))
+    }
 }
 
 /// A format whose files name their columns.
@@ -35,4 +44,43 @@ impl SelfDescribing {
             Self::Avro => "Avro",
         }
     }
+}
+
+/// A container with the SerDe of its rows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Records {
+    pub(crate) container: Container,
+    pub(crate) serde: RecordSerde,
+}
+
+/// A format that frames and compresses rows, and leaves their encoding to a SerDe.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Container {
+    /// Hadoop's SequenceFile.
+    SequenceFile,
+    /// Hive's RCFile.
+    RcFile,
+}
+
+impl Container {
+    /// Its name.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::SequenceFile => "SequenceFile",
+            Self::RcFile => "RCFile",
+        }
+    }
+}
+
+/// How the rows in a container are encoded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RecordSerde {
+    /// LazySimpleSerDe or ColumnarSerDe.
+    Delimited,
+    /// LazyBinarySerDe or LazyBinaryColumnarSerDe.
+    Binary,
+    /// OpenCSVSerde.
+    OpenCsv,
+    /// JsonSerDe.
+    Json,
 }

@@ -5,6 +5,7 @@ pub(crate) mod kind;
 pub(crate) mod magic;
 pub(crate) mod orc;
 pub(crate) mod parquet;
+pub(crate) mod records;
 pub(crate) mod tail;
 pub(crate) mod tails;
 pub(crate) mod text;

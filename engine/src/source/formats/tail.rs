@@ -4,10 +4,14 @@ use std::sync::Arc;
 
 use crate::source::schema::avro_schema;
 use crate::source::schema::calendar::WriterCalendar;
+use crate::source::schema::decoding::DecodeFailure;
 use crate::source::schema::file_schema::FileSchema;
 
 /// Most schemas that are looked through for each file.
 pub(crate) const MAX_SHARED_SCHEMAS: usize = 64;
+/// Why a file does not fit the place where it lies.
+pub(super) const UNEXPECTED_EVENTS: &str = "its rows are changes of a transactional table";
+pub(super) const MISSING_EVENTS: &str = "it has plain rows where the events of a transactional table are expected";
 
 /// What one file tells.
 #[derive(Debug, Clone)]
@@ -22,13 +26,24 @@ pub(crate) struct Tail {
     pub(crate) calendar: WriterCalendar,
     /// The schema of an Avro file.
     pub(crate) avro: Option<Arc<avro_schema::Type>>,
+    /// Whether it holds the events of a transactional table; the columns are those of their rows then.
+    pub(crate) events: bool,
 }
 
 impl Tail {
     /// A file of these parts.
     pub(crate) fn of_groups(row_groups: Vec<u64>, schema: Arc<FileSchema>, calendar: WriterCalendar) -> Self {
         let rows = row_groups.iter().fold(0_u64, |sum, rows| sum.saturating_add(*rows));
-        Self { rows, row_groups, schema, calendar, avro: None }
+        Self { rows, row_groups, schema, calendar, avro: None, events: false }
+    }
+
+    /// The same, if the file holds `events` exactly where they are expected. Hive writes empty buckets as plain files.
+    pub(crate) fn expecting(self, events: bool) -> Result<Self, DecodeFailure> {
+        match (self.events, events) {
+            (true, false) => Err(DecodeFailure::Unsupported(UNEXPECTED_EVENTS.to_owned())),
+            (false, true) if self.rows > 0 => Err(DecodeFailure::Unsupported(MISSING_EVENTS.to_owned())),
+            _ => Ok(self),
+        }
     }
 }
 

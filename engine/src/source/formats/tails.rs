@@ -34,12 +34,13 @@ pub(crate) fn tails(
     }
 }
 
-fn beside_each_other<S: Default>(
+/// What `read` makes of each file at `paths`, in their order. Each thread keeps an `S` between its files.
+pub(crate) fn beside_each_other<S: Default, T: Send>(
     places: &Places,
     paths: &[&Path],
     progress: &ReadProgress,
-    read: impl Fn(Opened, &mut S) -> Result<Tail, DecodeFailure> + Sync,
-) -> Vec<Result<Tail, DecodeFailure>> {
+    read: impl Fn(Opened, &mut S) -> Result<T, DecodeFailure> + Sync,
+) -> Vec<Result<T, DecodeFailure>> {
     let threads = match paths.first().and_then(|path| places::object(path)) {
         Some(_) => paths.len().clamp(1, STORE_THREADS),
         None => (paths.len() / FILES_A_THREAD).clamp(1, TAIL_THREADS),

@@ -133,7 +133,7 @@ impl DataFiles {
                 promised.len()
             ));
         }
-        Some(Self { listing: Listing { files: found, keys: Vec::new() }, promised })
+        Some(Self { listing: Listing { files: found, ..Listing::default() }, promised })
     }
 }
 

@@ -16,7 +16,7 @@ use super::seen_files::Tails;
 use crate::source::description::TableDescription;
 use crate::source::findings::Findings;
 use crate::source::formats::avro::{TableSchema, Type};
-use crate::source::location::{self, Roots, unreadable};
+use crate::source::location::{Roots, unreadable};
 use crate::source::schema::file_schema::{FileSchema, NOT_FOUND};
 use crate::types::arrow_type;
 
@@ -35,7 +35,7 @@ pub(crate) fn schema_text(table: &TableDescription, roots: &Roots, folder: &Path
             let (why, next) = ("it is read from files alone", "Describe the schema itself as avro.schema.literal");
             return Err(Problem::new(Code::LocationForbidden, "It is on a web server", why, next));
         }
-        let path = roots.resolve(&location::path_of(url, folder)?)?.path;
+        let path = roots.resolve(&roots.path_of(url, folder)?)?.path;
         let failed = |error: std::io::Error| unreadable(&path, &error);
         let bytes = roots.places().identity(&path).map_err(failed)?.bytes;
         if bytes > MAX_SCHEMA_BYTES {

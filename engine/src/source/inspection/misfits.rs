@@ -69,10 +69,13 @@ impl Inspector<'_> {
     }
 }
 
-/// Whether values may be there that are none of their column's type: text has any, other formats have types of their own.
+/// Whether values may be there that are none of their column's type: text, SequenceFile and RCFile store no types.
 fn may_misfit(format: &SourceFormat, columns: &[SourceColumn]) -> bool {
-    let is_text = matches!(format, SourceFormat::Text(_) | SourceFormat::JsonLines(_));
-    is_text && columns.iter().any(|column| !matches!(column.data_type, DataType::String | DataType::Binary))
+    let is_untyped = matches!(
+        format,
+        SourceFormat::Text(_) | SourceFormat::JsonLines(_) | SourceFormat::SequenceFile(_) | SourceFormat::RcFile(_)
+    );
+    is_untyped && columns.iter().any(|column| !matches!(column.data_type, DataType::String | DataType::Binary))
 }
 
 /// A few files, spread over all of them.

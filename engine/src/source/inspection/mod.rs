@@ -8,8 +8,10 @@ mod column_order;
 pub(crate) mod columns;
 mod misfits;
 mod other_formats;
+mod record_table;
 pub(crate) mod seen_files;
 mod text_table;
+pub(crate) mod transactional;
 
 use skein_protocol::connection::HiveVersion;
 use skein_protocol::ids::TableName;
@@ -19,10 +21,11 @@ use skein_protocol::inspection::{
 };
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::time::zone::Zone;
+use skein_protocol::transactional::AcidState;
 use skein_protocol::types::DataType;
 
 use super::HiveSource;
-use super::description::known::keepers::ManagedFormat;
+use super::description::known::keepers::{COPY_TO_PLAIN, ManagedFormat};
 use super::description::known::properties;
 use super::description::own_format::OwnFormat;
 use super::description::{Description, TableDescription, declared_format, metastore, table_reading, views};
@@ -92,7 +95,7 @@ impl Inspector<'_> {
         if table.is_view() {
             return views::refuse(self.dataset, table, findings);
         }
-        if let Some((keeper, told)) = ManagedFormat::of_table(table) {
+        if let Some((keeper, told)) = ManagedFormat::of_table(table).filter(|_| table.acid.is_none()) {
             return keeper.refuse(&told, findings);
         }
         let named = declared_format::described(table);
@@ -134,7 +137,8 @@ impl Inspector<'_> {
             metastore::report(placed, findings);
         }
         let partitions = described_partitions::of_description(table, partition_columns.clone(), findings);
-        let mut listing = listing::list(&located, &self.roots, &partitions, findings);
+        let acid = table.acid.as_ref();
+        let mut listing = listing::list_as_of(&located, &self.roots, &partitions, acid, findings);
         if table.buckets > 0 {
             findings.note(format!(
                 "The table is bucketed ({} buckets); its files are read as any others, and the target has no buckets.",
@@ -142,6 +146,10 @@ impl Inspector<'_> {
             ));
         }
         let others = other_formats::split_off(&mut listing);
+        if acid.is_some_and(|state| !state.insert_only) && !others.is_empty() {
+            let why = "a partition has another SerDe or other properties than the table";
+            return findings.add(listing::transactional::refusal(&seen.location, why, COPY_TO_PLAIN));
+        }
         let own = (!others.is_empty()).then(|| table.with_format(&OwnFormat::of_table(table)));
         let table = own.as_ref().unwrap_or(table);
         let format = match named {
@@ -164,6 +172,7 @@ impl Inspector<'_> {
             Format::Text => self.text(Lines::Delimited, table, file_columns, &listing, seen, findings),
             Format::OpenCsv => self.text(Lines::OpenCsv, table, file_columns, &listing, seen, findings),
             Format::JsonLines => self.text(Lines::Json, table, file_columns, &listing, seen, findings),
+            Format::Records(records) => self.records(records, table, file_columns, &listing, seen, findings),
             Format::Other(name) => return unsupported(&name, "the table description says so", findings),
         };
         if let Some(file_columns) = file_columns {
@@ -171,6 +180,19 @@ impl Inspector<'_> {
                 self.at_own_formats(others, table, &file_columns, &keys, seen, findings);
             }
             seen.columns = with_partitions(file_columns, partition_columns);
+        }
+        if let Some(state) = acid.filter(|_| !findings.prevented()) {
+            self.at_snapshot(state, &listing, seen, findings);
+        }
+    }
+
+    /// Adds the snapshot of a transactional table to what was `seen` of its files.
+    fn at_snapshot(&self, state: &AcidState, listing: &Listing, seen: &mut Seen, findings: &mut Findings) {
+        let DescribedBy::Metastore { said } = seen.described_by else { unreachable!("only a metastore has write ids") };
+        let (places, files) = (self.roots.places(), &mut seen.files);
+        match transactional::snapshot(places, self.dataset, &seen.location, state, &listing.acid, files, findings) {
+            Ok(snapshot) => seen.described_by = DescribedBy::TransactionalMetastore { said, snapshot: snapshot.into() },
+            Err(problem) => findings.add(problem),
         }
     }
 

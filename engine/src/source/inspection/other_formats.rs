@@ -29,7 +29,7 @@ pub(crate) fn split_off(listing: &mut Listing) -> BTreeMap<Arc<OwnFormat>, Listi
     listing.files = tables;
     for found in own {
         let Some(format) = found.own.clone() else { continue };
-        let of_format = || Listing { files: Vec::new(), keys: listing.keys.clone() };
+        let of_format = || Listing { keys: listing.keys.clone(), ..Listing::default() };
         others.entry(format).or_insert_with(of_format).files.push(found);
     }
     others
@@ -118,6 +118,7 @@ impl Inspector<'_> {
             Format::Text => self.text(Lines::Delimited, table, columns, listing, seen, findings),
             Format::OpenCsv => self.text(Lines::OpenCsv, table, columns, listing, seen, findings),
             Format::JsonLines => self.text(Lines::Json, table, columns, listing, seen, findings),
+            Format::Records(records) => self.records(records, table, columns, listing, seen, findings),
             // Such partitions are refused before (`metastore`).
             Format::Other(_) => None,
         }

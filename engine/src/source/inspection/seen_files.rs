@@ -45,7 +45,8 @@ impl Tails {
         let paths: Vec<&Path> = listing.files.iter().map(|found| found.path.as_path()).collect();
         let mut all = Self { known: Vec::with_capacity(paths.len()), of: Vec::with_capacity(paths.len()) };
         for (index, tail) in tails(places, format, &paths, findings.progress()).into_iter().enumerate() {
-            match tail {
+            let role = listing.acid.roles.get(&listing.files[index].relative);
+            match tail.and_then(|tail| tail.expecting(role.is_some_and(|role| role.file.events))) {
                 Ok(tail) => {
                     all.known.push(tail);
                     all.of.push(index);

@@ -21,7 +21,7 @@ use crate::source::location::places::Places;
 use crate::source::location::unreadable;
 
 /// Columns by their names.
-type Columns = Vec<(String, DataType)>;
+pub(super) type Columns = Vec<(String, DataType)>;
 
 /// A SerDe that reads lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -89,7 +89,12 @@ impl Inspector<'_> {
     }
 
     /// The SerDe's properties; an error names one that would change values and is not supported.
-    fn settings(&self, lines: Lines, table: &TableDescription, columns: &Columns) -> Result<SourceFormat, String> {
+    pub(super) fn settings(
+        &self,
+        lines: Lines,
+        table: &TableDescription,
+        columns: &Columns,
+    ) -> Result<SourceFormat, String> {
         let types = || columns.iter().map(|(_, data_type)| data_type);
         let hive_version = self.source.hive_version();
         Ok(match lines {
@@ -179,7 +184,7 @@ fn differs_by_version(data_type: &DataType) -> bool {
 }
 
 /// Says by whose rules times are read, where there are any.
-fn note_version(settings: &SourceFormat, columns: &Columns, findings: &mut Findings) {
+pub(super) fn note_version(settings: &SourceFormat, columns: &Columns, findings: &mut Findings) {
     let version = match settings {
         SourceFormat::Text(format) => format.hive_version,
         SourceFormat::JsonLines(format) => Some(format.hive_version),
@@ -209,7 +214,7 @@ fn unordered(why: String) -> Problem {
 }
 
 /// OpenCSVSerde's columns are strings, whatever the table's definition says.
-fn as_strings(columns: Columns, findings: &mut Findings) -> Columns {
+pub(super) fn as_strings(columns: Columns, findings: &mut Findings) -> Columns {
     if columns.iter().any(|(_, data_type)| *data_type != DataType::String) {
         findings.note(
             "OpenCSVSerde shows all columns as strings, and so they are migrated, whatever the description says.",
@@ -218,7 +223,7 @@ fn as_strings(columns: Columns, findings: &mut Findings) -> Columns {
     columns.into_iter().map(|(name, _)| (name, DataType::String)).collect()
 }
 
-fn report_unclear(columns: &Columns, findings: &mut Findings) {
+pub(super) fn report_unclear(columns: &Columns, findings: &mut Findings) {
     for (name, data_type) in columns {
         if let Some(unclear) = unclear_type(data_type) {
             findings.problem(

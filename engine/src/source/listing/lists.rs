@@ -52,7 +52,7 @@ impl Walk<'_> {
             Err(problem) => return self.findings.add(problem),
         };
         for line in lines.lines().filter(|line| !line.trim().is_empty()) {
-            let named = location::path_of(line, metastore::root()).and_then(|path| self.named(&path));
+            let named = self.roots.path_of(line, metastore::root()).and_then(|path| self.named(&path));
             match named {
                 Ok(files) => files.into_iter().for_each(|(path, identity)| self.take(path, identity, relative, values)),
                 Err(problem) => self.findings.add(refuse(problem)),
@@ -109,7 +109,9 @@ impl Walk<'_> {
         let folder = path.parent().unwrap_or(path);
         if !lists.listed.contains_key(folder) {
             let objects = self.roots.places().objects_below(folder, MAX_FILES + 1);
-            let objects = objects.map_err(|error| unreadable(folder, &error))?;
+            let objects = objects
+                .and_then(|found| places::complete(found, MAX_FILES + 1))
+                .map_err(|error| unreadable(folder, &error))?;
             lists.listed.insert(folder.to_owned(), objects.into_iter().collect());
         }
         let objects = &lists.listed[folder];

@@ -9,13 +9,16 @@ pub(crate) mod described_partitions;
 mod lists;
 mod marks;
 mod placed;
+pub(crate) mod transactional;
 mod unions;
 
 use std::collections::{BTreeSet, HashSet};
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use skein_protocol::problem::Code;
+use skein_protocol::transactional::AcidState;
 use skein_protocol::types::DataType;
 
 use super::description::known::keepers::ManagedFormat;
@@ -27,6 +30,7 @@ use super::location::tree::{Kind, Tree};
 use super::location::{Located, Roots, unreadable};
 use super::schema::partitions::{self, KeyValue};
 use lists::Lists;
+use transactional::AcidFiles;
 
 /// Most files of one table: a plan lists each of them, and more than this is a sign of a wrong location.
 pub(super) const MAX_FILES: usize = 1_000_000;
@@ -78,10 +82,23 @@ pub(crate) struct Listing {
     pub(super) files: Vec<Found>,
     /// Names of the partition columns, in the order of the folders.
     pub(super) keys: Vec<String>,
+    /// What else a transactional table has.
+    pub(super) acid: AcidFiles,
 }
 
 /// Lists the data files under `table`; problems and notes go to `findings`.
 pub(super) fn list(table: &Located, roots: &Roots, partitions: &Partitions, findings: &mut Findings) -> Listing {
+    list_as_of(table, roots, partitions, None, findings)
+}
+
+/// The same of a table that is transactional if `acid` says what is committed.
+pub(super) fn list_as_of(
+    table: &Located,
+    roots: &Roots,
+    partitions: &Partitions,
+    acid: Option<&AcidState>,
+    findings: &mut Findings,
+) -> Listing {
     let keys = match partitions {
         Partitions::FromFolders => Vec::new(),
         Partitions::Described { columns, .. } | Partitions::Placed { columns, .. } => {
@@ -93,7 +110,7 @@ pub(super) fn list(table: &Located, roots: &Roots, partitions: &Partitions, find
         Ok(tree) => tree,
         Err(error) => {
             findings.add(unreadable(&table.path, &error));
-            return Listing { files: Vec::new(), keys };
+            return Listing { keys, ..Listing::default() };
         }
     };
     let mut walk = Walk {
@@ -101,8 +118,9 @@ pub(super) fn list(table: &Located, roots: &Roots, partitions: &Partitions, find
         tree,
         roots,
         partitions,
+        acid,
         findings,
-        listing: Listing { files: Vec::new(), keys },
+        listing: Listing { keys, ..Listing::default() },
         met: HashSet::new(),
         unknown: Vec::new(),
         empty: Vec::new(),
@@ -127,6 +145,8 @@ struct Walk<'a> {
     tree: Tree,
     roots: &'a Roots,
     partitions: &'a Partitions,
+    /// What is committed of a transactional table; none within a partition, where no further bases and deltas may be.
+    acid: Option<&'a AcidState>,
     findings: &'a mut Findings,
     listing: Listing,
     /// Described partitions whose folder was met.
@@ -156,6 +176,17 @@ impl Walk<'_> {
         if self.is_kept(folder, &names) {
             return;
         }
+        let is_partition = values.len() == self.listing.keys.len();
+        let Some(state) = self.acid.take_if(|_| is_partition) else {
+            return self.entries(folder, names, relative, values);
+        };
+        if let Err(problem) = self.transactional(state, folder, names, relative, values) {
+            self.findings.add(problem);
+        }
+        self.acid = Some(state);
+    }
+
+    fn entries(&mut self, folder: &Path, names: Vec<OsString>, relative: &str, values: &mut Vec<Option<String>>) {
         for name in names {
             let path = folder.join(&name);
             let Some(name) = name.to_str() else {
@@ -279,7 +310,7 @@ impl Walk<'_> {
 
     fn finish(mut self) -> Listing {
         if self.kept {
-            return Listing { files: Vec::new(), keys: self.listing.keys };
+            return Listing { keys: self.listing.keys, ..Listing::default() };
         }
         let depth = self.listing.keys.len();
         let misplaced: Vec<String> = self

@@ -13,7 +13,7 @@ use skein_protocol::problem::{Code, Problem};
 use super::{MAX_FILES, Partitions, Walk};
 use crate::source::description::metastore::{self, PlacedPartition};
 use crate::source::location::tree::Tree;
-use crate::source::location::{self, Located, places, unreadable};
+use crate::source::location::{Located, places, unreadable};
 use crate::source::schema::partitions;
 
 /// What was seen of all partitions.
@@ -79,7 +79,7 @@ fn one(walk: &mut Walk<'_>, partition: &PlacedPartition, seen: &mut Seen) {
             "Correct the partition in the metastore",
         );
     }
-    let path = match location::path_of(&partition.location, metastore::root()) {
+    let path = match walk.roots.path_of(&partition.location, metastore::root()) {
         Ok(path) => path,
         Err(problem) => return walk.findings.add(problem),
     };

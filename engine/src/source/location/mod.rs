@@ -10,10 +10,11 @@ pub(crate) mod tree;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use skein_protocol::connection::{HiveFiles, is_object};
+use skein_protocol::connection::{HiveFiles, HiveMetastore, Relocation, is_object};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::problem::{Code, Problem};
 
+use crate::kerberos::KerberosError;
 use places::Places;
 
 /// The folders under which every location must lie, links resolved.
@@ -21,6 +22,7 @@ use places::Places;
 pub(crate) struct Roots {
     roots: Vec<PathBuf>,
     places: Places,
+    relocation: Relocation,
 }
 
 /// A location that lies under the roots.
@@ -40,7 +42,30 @@ impl Roots {
         } else {
             &config.allowed_roots
         };
-        Self::under(configured, places)
+        let relocation = Relocation { default_file_system: None, moved: config.locations.clone() };
+        Self { relocation, ..Self::under(configured, places) }
+    }
+
+    /// The roots of a connection to a metastore.
+    pub(super) fn of_metastore(config: &HiveMetastore, places: &Places) -> Self {
+        let default_file_system = config.hadoop.default_file_system().map(str::to_owned);
+        let relocation = Relocation { default_file_system, moved: config.locations.clone() };
+        Self { relocation, ..Self::under(&config.allowed_roots, places) }
+    }
+
+    /// Where a location of a table, a partition or a schema is read: [`path_of`] after the connection's `locations`.
+    pub(super) fn path_of(&self, location: &str, description_folder: &Path) -> Result<PathBuf, Problem> {
+        path_of(&self.relocation.apply(location), description_folder)
+    }
+
+    /// The plan's note for a table that is not read at its own location.
+    pub(super) fn note_on_move(&self, location: &str) -> Option<String> {
+        let read = self.relocation.apply(location);
+        (!self.relocation.moved.is_empty() && read != location).then(|| {
+            format!(
+                "The table lies at {location} and is read at {read}. Only a witness can show that the copy is complete."
+            )
+        })
     }
 
     /// These roots. One that does not exist holds nothing, so it allows nothing.
@@ -49,7 +74,11 @@ impl Roots {
         let root = |root: &String| {
             if is_object(root) { places::plain(root).ok() } else { Path::new(root).canonicalize().ok() }
         };
-        Self { roots: configured.iter().filter_map(root).collect(), places: places.clone() }
+        Self {
+            roots: configured.iter().filter_map(root).collect(),
+            places: places.clone(),
+            relocation: Relocation::default(),
+        }
     }
 
     /// The ways to look at what lies under them.
@@ -64,6 +93,13 @@ impl Roots {
 
     /// Resolves `path`. What does not exist is located by its folder, which must exist.
     pub(super) fn resolve(&self, path: &Path) -> Result<Located, Problem> {
+        // A store has no links, so it need not be asked about a place outside of the roots.
+        if places::object(path)
+            .and_then(|location| places::plain(location).ok())
+            .is_some_and(|plain| !self.hold(&plain))
+        {
+            return Err(forbidden(path));
+        }
         let located = match self.places.canonical(path) {
             Ok(path) => Located { path, exists: true },
             Err(error) if error.kind() == io::ErrorKind::NotFound && places::object(path).is_some() => {
@@ -100,8 +136,8 @@ pub(super) fn path_of(location: &str, description_folder: &Path) -> Result<PathB
         Some((scheme, _)) if is_scheme(scheme) => Err(Problem::new(
             Code::LocationForbidden,
             format!("The table lies at {location:?}"),
-            format!("sources are local folders or lie in object stores, and {scheme}: is neither"),
-            "Copy or mount the folder, and name it as the location",
+            format!("sources lie in local folders, on HDFS or in object stores, and {scheme}: is none of them"),
+            "Copy or mount the folder, and map it in the connection's `locations`",
         )),
         _ => Ok(description_folder.join(location)),
     }
@@ -116,6 +152,9 @@ fn is_scheme(text: &str) -> bool {
 /// ([`failure`]).
 pub(super) fn unreadable(path: &Path, error: &io::Error) -> Problem {
     use io::ErrorKind::{InvalidInput, NotFound, PermissionDenied};
+    if let Some(kerberos) = KerberosError::inside(error) {
+        return kerberos.problem(Code::Io);
+    }
     if places::object(path).is_some() && !matches!(error.kind(), InvalidInput | NotFound | PermissionDenied) {
         let next = "Check that the store can be reached; Skein retries automatically";
         return Problem::new(Code::Io, format!("{} cannot be read", path.display()), error.to_string(), next);
@@ -167,7 +206,7 @@ mod tests {
         ] {
             assert_eq!(path_of(location, folder).unwrap(), Path::new(path), "{location}");
         }
-        assert_eq!(path_of("hdfs://nn/x", folder).unwrap_err().code, Code::LocationForbidden);
+        assert_eq!(path_of("ftp://nn/x", folder).unwrap_err().code, Code::LocationForbidden);
         assert_eq!(path_of("dt=2024-01-01 10:00/x", folder).unwrap(), Path::new("/data/dt=2024-01-01 10:00/x"));
     }
 

@@ -87,7 +87,7 @@ impl Places {
     /// Whether anything is there.
     pub(crate) fn exists(&self, place: &Path) -> io::Result<bool> {
         match object(place) {
-            Some(location) => self.files.list_below(location, 1).map(|found| !found.is_empty()),
+            Some(location) => self.files.has_folder(location),
             None => place.try_exists(),
         }
     }
@@ -134,16 +134,29 @@ impl Places {
     pub(crate) fn objects_below(&self, folder: &Path, most: usize) -> io::Result<Vec<(PathBuf, Identity)>> {
         let Some(location) = object(folder) else { return Ok(Vec::new()) };
         let found = self.files.list_below(location, most)?;
-        Ok(found.into_iter().map(|(path, stat)| (folder.join(path), stat.into())).collect())
+        let files = found.into_iter().filter(|(path, _)| !path.ends_with('/'));
+        Ok(files.map(|(path, stat)| (folder.join(path), stat.into())).collect())
     }
 
-    /// A table's folder with everything below it; `most` objects at most.
+    /// A table's folder with everything below it, which must be fewer than `most` objects.
     pub(crate) fn tree(&self, folder: &Path, most: usize) -> io::Result<Tree> {
         match object(folder) {
-            Some(location) => self.files.list_below(location, most).map(|found| Tree::of_objects(location, found)),
+            Some(location) => Ok(Tree::of_objects(location, complete(self.files.list_below(location, most)?, most)?)),
             None => Ok(Tree::Disk),
         }
     }
+}
+
+/// Refuses a listing that was cut at `most` entries. Hidden files count as entries, so a limit on data files would not notice it.
+pub(crate) fn complete<T>(found: Vec<T>, most: usize) -> io::Result<Vec<T>> {
+    if found.len() < most {
+        return Ok(found);
+    }
+    let why = format!(
+        "it holds more than {} files, hidden ones included; merge small files, or migrate it in parts",
+        most - 1
+    );
+    Err(io::Error::new(io::ErrorKind::InvalidInput, why))
 }
 
 /// A location in a store, spelt in one way.
@@ -160,6 +173,12 @@ pub(crate) fn plain(location: &str) -> io::Result<PathBuf> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_listing_that_reached_its_limit_is_refused_instead_of_taken_for_whole() {
+        assert_eq!(complete(vec!["_SUCCESS", "a"], 3).unwrap().len(), 2);
+        assert!(complete(vec!["_SUCCESS", "a", "b"], 3).unwrap_err().to_string().contains("more than 2 files"));
+    }
 
     #[test]
     fn locations_in_stores_are_joined_cut_and_compared_as_paths_are() {

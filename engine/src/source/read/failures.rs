@@ -11,6 +11,7 @@ use skein_protocol::inspection::{SourceColumn, SourceFile};
 use skein_protocol::problem::{Code, Problem};
 
 use crate::files::Opened;
+use crate::kerberos::KerberosError;
 use crate::source::formats::text::TextError;
 use crate::source::location::fingerprint::Identity;
 use crate::source::location::places::{self, Places};
@@ -54,6 +55,9 @@ fn changed(file: &SourceFile, why: &str, dataset: &TableName) -> Failure {
 }
 
 pub(crate) fn io_failure(path: &Path, error: &io::Error, dataset: &TableName) -> Failure {
+    if let Some(kerberos) = KerberosError::inside(error) {
+        return Failure::transient(kerberos.problem(Code::Io).of(dataset));
+    }
     let what = format!("{} cannot be read", path.display());
     match error.kind() {
         io::ErrorKind::NotFound => Failure::permanent(
@@ -69,7 +73,8 @@ pub(crate) fn io_failure(path: &Path, error: &io::Error, dataset: &TableName) ->
             Problem::new(Code::SourceUnreadable, what, error.to_string(), "Let the node's user read it").of(dataset),
         ),
         _ => Failure::transient(
-            Problem::new(Code::Io, what, error.to_string(), "Check the disk; the batch is retried").of(dataset),
+            Problem::new(Code::Io, what, error.to_string(), "Check the disk or the store; the batch is retried")
+                .of(dataset),
         ),
     }
 }

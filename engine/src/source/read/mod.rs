@@ -6,6 +6,7 @@
 //! is fetched.
 
 pub(crate) mod failures;
+pub(crate) mod transactional;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -20,15 +21,19 @@ use skein_protocol::plan::{BatchInput, Plan};
 use skein_protocol::problem::{Code, Problem};
 
 use super::formats::avro::AvroReader;
+use super::formats::kind::Container;
 use super::formats::orc::OrcReader;
 use super::formats::parquet::ParquetReader;
+use super::formats::records::RecordReader;
 use super::formats::text::{self, Record, TextError, TextReader};
 use super::location::places::{Places, place_of};
 use super::schema::decoding::{DecodeFailure, guarded};
 use super::schema::partitions::constant;
 use crate::files::{Files, Opened};
+use crate::progress::ReadProgress;
 use crate::types::source_schema;
 use failures::{bad_partition, decode_failure, open, verify};
+use transactional::TableFiles;
 
 /// Rows of a batch when the caller has no wish of its own: large enough to be cheap, small enough for a CPU's cache.
 pub const DEFAULT_BATCH_ROWS: usize = 8_192;
@@ -96,6 +101,20 @@ impl Decode for TextReader {
     }
 }
 
+impl Decode for RecordReader {
+    fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>, DecodeFailure> {
+        Self::next_batch(self, most)
+    }
+
+    fn rows(&self) -> Option<u64> {
+        None
+    }
+
+    fn unparsable(&self) -> Vec<ColumnReading> {
+        Self::unparsable(self).to_vec()
+    }
+}
+
 /// The decoder of `opened`, whose columns are `columns`, in the text's order where its fields have no names.
 pub(super) fn decoder(
     format: &SourceFormat,
@@ -116,11 +135,15 @@ pub(super) fn decoder(
         SourceFormat::Iceberg(format) => {
             Box::new(ParquetReader::open_by_id(opened, &file.path, columns, format, row_groups, batch_rows)?)
         }
-        SourceFormat::Orc(format) => Box::new(OrcReader::open(opened, columns, format, row_groups, batch_rows)?),
+        SourceFormat::Orc(format) => Box::new(OrcReader::open(opened, columns, format, row_groups, batch_rows, None)?),
         SourceFormat::Avro(format) => Box::new(AvroReader::open(opened, columns, format, batch_rows)?),
         SourceFormat::Text(format) => text(opened, Record::Delimited(format.clone()))?,
         SourceFormat::OpenCsv(format) => text(opened, Record::OpenCsv(format.clone()))?,
         SourceFormat::JsonLines(format) => text(opened, Record::JsonLines(format.clone()))?,
+        SourceFormat::SequenceFile(format) => {
+            Box::new(RecordReader::open(&opened, Container::SequenceFile, columns, format)?)
+        }
+        SourceFormat::RcFile(format) => Box::new(RecordReader::open(&opened, Container::RcFile, columns, format)?),
     })
 }
 
@@ -148,10 +171,18 @@ pub fn read_input(files: &Files, plan: &Plan, input: &BatchInput, batch_rows: us
     let (path, places) = (place_of(&source.location, &file.path), Places::from(files.clone()));
     let opened = open(&places, &path, file, dataset)?;
     let (partitions, columns): (Vec<_>, Vec<_>) = source.columns.iter().cloned().partition(|column| column.partition);
+    let table = TableFiles { places: &places, dataset, location: &source.location, progress: &ReadProgress::default() };
+    let snapshot = source.described_by.acid().filter(|snapshot| !snapshot.state.insert_only);
+    let shown = snapshot.map(|snapshot| table.shown_rows(snapshot, file, input.row_groups)).transpose()?;
     // Decoders have walls of their own; what comes to its end between them is the file's doing as well.
-    let decoder =
-        guarded(|| decoder(source.format_of(input.file), opened, file, &columns, input.row_groups, batch_rows))
-            .map_err(|failure| decode_failure(failure, &places, &path, file, dataset))?;
+    let decoder = guarded(|| match source.format_of(input.file) {
+        SourceFormat::Orc(format) if shown.is_some() => {
+            let reader = OrcReader::open(opened, &columns, format, input.row_groups, batch_rows, shown)?;
+            Ok(Box::new(reader) as Box<dyn Decode>)
+        }
+        format => decoder(format, opened, file, &columns, input.row_groups, batch_rows),
+    })
+    .map_err(|failure| decode_failure(failure, &places, &path, file, dataset))?;
     let constants = partitions.into_iter().zip(file.partition.iter().cloned().chain(std::iter::repeat(None)));
     Ok(InputReader {
         schema: source_schema(&source.columns),

@@ -6,11 +6,12 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use skein_protocol::access::Rights;
 use skein_protocol::api::{ConnectionRow, Page, SourceTable, TableFilter};
-use skein_protocol::connection::{Connection, IcebergCatalog};
+use skein_protocol::connection::{CheckOptions, CheckStep, Connection, IcebergCatalog};
 use skein_protocol::data_plane::SelectRequest;
 use skein_protocol::ids::{ConnectionName, PolicyName, TableName};
 use skein_protocol::ledger::{Phase, State as LedgerState};
@@ -20,7 +21,7 @@ use skein_protocol::problem::Problem;
 use crate::api::Api;
 use crate::api::error::ApiError;
 use crate::api::request::auth::Caller;
-use crate::api::request::extract::Params;
+use crate::api::request::extract::{self, Params};
 use crate::api::request::paging;
 use crate::api::request::visibility::{hidden_tables, sees_policy};
 use crate::api::selecting::{SOURCE_KINDS, TARGET_KINDS, check_connection};
@@ -70,6 +71,24 @@ pub(crate) async fn tables(
         }
     }
     Ok(Json(page))
+}
+
+/// Checks a connection from this node.
+pub(crate) async fn check(
+    State(api): State<Arc<Api>>,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<Vec<CheckStep>>, ApiError> {
+    let options: CheckOptions = extract::json(body).await?;
+    let steps = api.core.act(|plane| plane.check_connection(ConnectionName(name), options)).await;
+    let secrets = &api.core.secrets;
+    let hide = |step: CheckStep| CheckStep {
+        subject: secrets.hide(&step.subject),
+        found: secrets.hide(&step.found),
+        problem: step.problem.map(|problem| secrets.hide_in(problem)),
+        ..step
+    };
+    Ok(Json(steps.map_err(|failure| failure.problem)?.into_iter().map(hide).collect()))
 }
 
 /// All connections, without anything secret.

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use iceberg::spec::TableMetadata;
-use skein_protocol::connection::HiveCatalog as Config;
+use skein_protocol::connection::{HiveCatalog as Config, Kerberos};
 use skein_protocol::data_plane::{
     Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced,
 };
@@ -42,6 +42,7 @@ const OWNER: &str = "skein";
 pub(super) struct HiveCatalog {
     files: Files,
     config: Config,
+    kerberos: Kerberos,
     /// Databases that are known to exist.
     databases: Mutex<Known>,
 }
@@ -58,12 +59,12 @@ enum Standing {
 
 impl HiveCatalog {
     /// The metastore that `config` names. Nothing is asked yet.
-    pub(super) fn new(files: Files, config: Config) -> Self {
-        Self { files, config, databases: Mutex::default() }
+    pub(super) fn new(files: Files, config: Config, kerberos: Kerberos) -> Self {
+        Self { files, config, kerberos, databases: Mutex::default() }
     }
 
     fn session(&self) -> Result<Session, Failure> {
-        Session::open(self.config.service()).map_err(looked)
+        Session::open(self.config.service(&self.kerberos)).map_err(looked)
     }
 
     fn standing(session: &mut Session, name: &TableName) -> Result<Standing, Failure> {

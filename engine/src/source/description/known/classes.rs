@@ -3,6 +3,7 @@
 //! In: names of classes. Out: what each makes of a table's files. Packages do not count: tools leave them out, and Hive has moved some.
 
 use super::keepers::ManagedFormat;
+use crate::source::formats::kind::Container;
 
 /// How an input format finds records.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -15,6 +16,8 @@ pub(crate) enum Input {
     Orc,
     /// Avro's object container files.
     Avro,
+    /// SequenceFile or RCFile.
+    Records(Container),
     /// The folder's files are lists of the data files, which lie elsewhere. The SerDe says what is in those.
     Lists,
     /// Another format says which files count.
@@ -38,6 +41,12 @@ pub(crate) enum Serde {
     Orc,
     /// AvroSerDe.
     Avro,
+    /// LazyBinarySerDe.
+    Binary,
+    /// ColumnarSerDe.
+    Columnar,
+    /// LazyBinaryColumnarSerDe.
+    BinaryColumnar,
     /// None of these, by its name.
     Other(String),
 }
@@ -61,8 +70,8 @@ pub(crate) fn input(class: &str) -> Input {
         "OrcInputFormat" => Input::Orc,
         "AvroContainerInputFormat" => Input::Avro,
         "SymlinkTextInputFormat" => Input::Lists,
-        name if name.contains("RCFile") => Input::Other("RCFile".to_owned()),
-        name if name.contains("SequenceFile") => Input::Other("SequenceFile".to_owned()),
+        "RCFileInputFormat" => Input::Records(Container::RcFile),
+        "SequenceFileInputFormat" => Input::Records(Container::SequenceFile),
         name => Input::Other(name.to_owned()),
     }
 }
@@ -81,6 +90,9 @@ pub(crate) fn serde(class: &str) -> Serde {
         "ParquetHiveSerDe" => Serde::Parquet,
         "OrcSerde" => Serde::Orc,
         "AvroSerDe" => Serde::Avro,
+        "LazyBinarySerDe" => Serde::Binary,
+        "ColumnarSerDe" => Serde::Columnar,
+        "LazyBinaryColumnarSerDe" => Serde::BinaryColumnar,
         name => Serde::Other(name.to_owned()),
     }
 }

@@ -29,6 +29,9 @@ pub(crate) enum ManagedFormat {
     Other(String),
 }
 
+/// What always helps with a transactional table. It must be external: Hive 3 may make every managed table transactional.
+pub(crate) const COPY_TO_PLAIN: &str = "In Hive, INSERT its rows INTO an external table, and migrate that one";
+
 /// Properties whose value names a format.
 const NAMES_OF_FORMATS: [&str; 2] = ["table_type", "spark.sql.sources.provider"];
 /// Properties that one format alone writes.
@@ -159,9 +162,10 @@ impl ManagedFormat {
         if let Self::Other(name) = self {
             return unsupported(name, told, findings);
         }
-        let transactions = "only Hive's transaction log says which of its files are current";
-        let insert =
-            "In Hive, INSERT its rows INTO a table with TBLPROPERTIES ('transactional'='false'), and migrate that one";
+        let transactions = "its current files are known only where a metastore of Hive 3 or later has it with transactional=true, \
+                            as an insert-only table or as one of ORC with the default transactional_properties";
+        let insert = "Read it through a connection of kind hive-metastore to Hive 3 or later; or in Hive, INSERT its rows INTO an \
+                      external table, and migrate that one";
         let (code, what, why, next) = match self {
             Self::Transactions => {
                 (Code::LayoutUnsupported, "It is a transactional table".to_owned(), transactions, insert)

@@ -10,7 +10,7 @@
 use skein_protocol::problem::{Code, Problem};
 
 use crate::source::description::properties::Properties;
-use crate::source::formats::kind::{Format, SelfDescribing};
+use crate::source::formats::kind::{Container, Format, RecordSerde, SelfDescribing};
 
 /// What becomes of a property.
 #[derive(Debug, Clone, Copy)]
@@ -57,7 +57,7 @@ const LINES: Family = Family {
     ],
 };
 
-/// Files that tell their columns themselves: Hive leaves out their first rows, too, and other readers of its tables do not.
+/// Files that are not plain text: Hive leaves out their first rows, too, and other readers of its tables do not.
 const ROWS: Family = Family {
     read: &["skip.*"],
     known: &[("skip.header.line.count", Only(NONE)), ("skip.footer.line.count", Only(NONE))],
@@ -95,6 +95,10 @@ const DELIMITED: Family = Family {
         ("serialization.sort.order*", Harmless),
     ],
 };
+
+/// ColumnarSerDe takes the properties of LazySimpleSerDe, but does not convert from other encodings.
+const COLUMNAR: Family =
+    Family { read: &["serialization.encoding"], known: &[("serialization.encoding", Only(&["UTF-8", "UTF8"]))] };
 
 /// OpenCSVSerde.
 const OPEN_CSV: Family = Family {
@@ -206,7 +210,7 @@ const AVRO: Family = Family {
     ],
 };
 
-const ALL: [&Family; 9] = [&FILES, &LINES, &ROWS, &DELIMITED, &OPEN_CSV, &JSON, &PARQUET, &ORC, &AVRO];
+const ALL: [&Family; 10] = [&FILES, &LINES, &ROWS, &DELIMITED, &COLUMNAR, &OPEN_CSV, &JSON, &PARQUET, &ORC, &AVRO];
 
 /// What Hive hands to input formats as settings: a partition's own never reach them.
 const OF_TABLES_ALONE: [&str; 9] = [
@@ -240,6 +244,13 @@ pub(crate) fn unknown(format: &Format, properties: &Properties) -> Option<String
         Format::SelfDescribing(SelfDescribing::Parquet) => &[&FILES, &ROWS, &PARQUET],
         Format::SelfDescribing(SelfDescribing::Orc) => &[&FILES, &ROWS, &ORC],
         Format::SelfDescribing(SelfDescribing::Avro) => &[&FILES, &ROWS, &AVRO],
+        Format::Records(records) => match (records.serde, records.container) {
+            (RecordSerde::Delimited, Container::SequenceFile) => &[&FILES, &ROWS, &DELIMITED],
+            (RecordSerde::Delimited, Container::RcFile) => &[&FILES, &ROWS, &DELIMITED, &COLUMNAR],
+            (RecordSerde::Binary, _) => &[&FILES, &ROWS],
+            (RecordSerde::OpenCsv, _) => &[&FILES, &ROWS, &OPEN_CSV],
+            (RecordSerde::Json, _) => &[&FILES, &ROWS, &JSON],
+        },
         // It is refused altogether.
         Format::Other(_) => &[],
     };

@@ -13,16 +13,16 @@ use skein_protocol::data_plane::Failure;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::TableName;
 use skein_protocol::inspection::{Documentation, HIVE_NULL_PARTITION, SourceFormat};
-use skein_protocol::problem::Code;
+use skein_protocol::problem::{Code, Problem};
 
 use super::known::keepers::ManagedFormat;
 use super::known::{self, classes};
 use super::own_format::{self, OwnFormat};
 use super::properties::{Properties, merged};
 use super::{DescribedColumn, DescribedColumns, TableDescription, declared_format, table_reading};
-use crate::metastore::{Column, MetastoreError, Partition, Session, Storage, Table};
+use crate::metastore::{Column, MetastoreError, Partition, Session, Storage, Table, in_catalog};
 use crate::source::findings::Findings;
-use crate::source::formats::kind::Format;
+use crate::source::formats::kind::{Format, SelfDescribing};
 
 /// Properties that tell how large a table was or when it was touched: they change without any change of its rows' meaning.
 const INCIDENTAL: [&str; 11] = [
@@ -97,14 +97,36 @@ impl PlacedPartition {
 impl MetastoreTables {
     /// All tables and views.
     pub(crate) fn names(&self) -> Result<BTreeSet<TableName>, Failure> {
-        self.read_names().map_err(MetastoreError::into_failure)
+        self.read_names(self.session()?).map_err(MetastoreError::into_failure)
     }
 
-    fn read_names(&self) -> Result<BTreeSet<TableName>, MetastoreError> {
-        let mut session = Session::open(self.config.service())?;
+    /// A session with a metastore that has the configured catalog: Hive 2 would ignore its name, and later ones show it as empty.
+    fn session(&self) -> Result<Session, Failure> {
+        let mut session = Session::open(self.config.service()).map_err(MetastoreError::into_failure)?;
+        let Some(catalog) = &self.config.catalog else { return Ok(session) };
+        let known = session.catalogs().map_err(MetastoreError::into_failure)?;
+        if known.contains(catalog) {
+            return Ok(session);
+        }
+        let why = if known.is_empty() {
+            "catalogs came with Hive 3".to_owned()
+        } else {
+            format!("it has {}", known.join(", "))
+        };
+        let what = format!("The metastore has no catalog {catalog:?}");
+        Err(Failure::permanent(Problem::new(
+            Code::SourceUnreadable,
+            what,
+            why,
+            "Correct or remove the connection's catalog",
+        )))
+    }
+
+    fn read_names(&self, mut session: Session) -> Result<BTreeSet<TableName>, MetastoreError> {
+        let catalog = self.config.catalog.as_deref();
         let mut names = BTreeSet::new();
-        for database in session.databases()? {
-            let tables = session.tables(&database)?;
+        for database in session.databases_of(catalog)? {
+            let tables = session.tables(&in_catalog(catalog, &database))?;
             names.extend(tables.into_iter().map(|table| name_of(&database, &table)));
         }
         Ok(names)
@@ -112,28 +134,48 @@ impl MetastoreTables {
 
     /// What it says of `dataset` now; none if it has no such table.
     pub(crate) fn describe(&self, dataset: &TableName) -> Result<Option<Said>, Failure> {
-        self.read(dataset).map_err(|error| {
-            let failure = error.into_failure();
-            Failure { problem: failure.problem.of(dataset), ..failure }
-        })
+        let said = self.session().and_then(|session| self.read(session, dataset).map_err(MetastoreError::into_failure));
+        said.map_err(|failure| Failure { problem: failure.problem.of(dataset), ..failure })
     }
 
-    fn read(&self, dataset: &TableName) -> Result<Option<Said>, MetastoreError> {
-        let mut session = Session::open(self.config.service())?;
-        let Some(table) = session.table(dataset)? else { return Ok(None) };
+    fn read(&self, mut session: Session, dataset: &TableName) -> Result<Option<Said>, MetastoreError> {
+        let catalog = self.config.catalog.as_deref();
+        let Some(table) = session.table_of(catalog, dataset)? else { return Ok(None) };
+        // Before the partitions are asked for, so that each committed write finds its partition among them.
+        let acid = match readable_transactions(&table) {
+            Some(kind) => session.acid_state(dataset, kind == ManagedFormat::InsertOnly)?,
+            None => None,
+        };
         let mut partitions = Vec::new();
         let classes = [&table.storage.input_format, &table.storage.serde].map(Option::as_deref);
         // Such a table is refused, however many partitions it has.
         let kept = ManagedFormat::of(&merged(&table.properties, &table.storage.serde_properties), classes).is_some();
-        if !table.partition_columns.is_empty() && !kept {
+        if !table.partition_columns.is_empty() && (!kept || acid.is_some()) {
             let mut own = Own::of(&table.storage, &table.properties, self.config.hive_version);
-            session.partitions(dataset, |partition| partitions.push(own.place(partition)))?;
+            let name = TableName::new(in_catalog(catalog, &dataset.database), &dataset.table);
+            session.partitions(&name, |partition| partitions.push(own.place(partition)))?;
         }
         // Their order in the answers says nothing.
         partitions.sort_unstable();
         let hash = hash(&table, &partitions);
-        Ok(Some(Said { table: description(table, partitions), hash }))
+        Ok(Some(Said { table: TableDescription { acid, ..description(table, partitions) }, hash }))
     }
+}
+
+/// Which kind of transactional table it is, if it is of a kind whose layout is known.
+fn readable_transactions(table: &Table) -> Option<ManagedFormat> {
+    let mut others = table.properties.clone();
+    let mut take =
+        |name: &str| Some(others.remove(name).or_else(|| others.remove(&name.to_uppercase()))?.to_lowercase());
+    take("transactional").filter(|value| value == "true")?;
+    let Storage { serde, input_format, .. } = &table.storage;
+    let is_orc = declared_format::of_classes(serde, input_format) == Some(Format::SelfDescribing(SelfDescribing::Orc));
+    let kind = match take("transactional_properties").as_deref() {
+        Some("insert_only") => ManagedFormat::InsertOnly,
+        None | Some("default") if is_orc => ManagedFormat::Transactions,
+        _ => return None,
+    };
+    ManagedFormat::of(&others, [input_format, serde].map(Option::as_deref)).is_none().then_some(kind)
 }
 
 fn name_of(database: &str, table: &str) -> TableName {
@@ -208,15 +250,15 @@ impl<'a> Own<'a> {
         {
             return Differs::Meaning(why);
         }
-        let text = format == Some(&Format::Text);
+        let positional = format.is_some_and(Format::is_positional);
         for (number, (ours, theirs)) in self.storage.columns.iter().zip(&theirs.columns).enumerate() {
             let position = number + 1;
             // Hive finds the columns of a partition by position in its table's, whatever the format is.
-            if !text && !self.nameless && !ours.name.eq_ignore_ascii_case(&theirs.name) {
+            if !positional && !self.nameless && !ours.name.eq_ignore_ascii_case(&theirs.name) {
                 let (ours, theirs) = (&ours.name, &theirs.name);
                 return Differs::Meaning(format!("its column {position} is {theirs:?}, the table's is {ours:?}"));
             }
-            if text && !same_type(&ours.type_text, &theirs.type_text) {
+            if positional && !same_type(&ours.type_text, &theirs.type_text) {
                 let (name, ours, theirs) = (&ours.name, &ours.type_text, &theirs.type_text);
                 return Differs::Meaning(format!("its column {name:?} is {theirs}, the table's is {ours}"));
             }
@@ -242,6 +284,7 @@ fn description(table: Table, partitions: Vec<PlacedPartition>) -> TableDescripti
         columns: described(table.storage.columns),
         partition_columns: described(table.partition_columns),
         partitions: None,
+        acid: None,
         placed: partitioned.then_some(partitions),
         serde: table.storage.serde,
         input_format: table.storage.input_format,
@@ -351,6 +394,10 @@ pub(crate) fn compare_statistics(
     mut found: impl Iterator<Item = Option<u64>>,
     findings: &mut Findings,
 ) {
+    // Footers count deleted rows too.
+    if table.acid.as_ref().is_some_and(|state| !state.insert_only) {
+        return;
+    }
     let add = |sum: u64, rows: Option<u64>| Some(sum.saturating_add(rows?));
     let of_partitions = || {
         let placed = table.placed.as_ref().filter(|placed| !placed.is_empty())?;

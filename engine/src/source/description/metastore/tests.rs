@@ -61,6 +61,10 @@ fn a_partition_of_another_meaning_is_told_with_the_reason() {
     assert!(meaning(&differs(&parquet, storage(PARQUET, PARQUET_INPUT, &[("b", "string")]))).contains("column 1"));
     let rows = storage(PARQUET, "org.apache.hadoop.hive.ql.io.RCFileInputFormat", &[("a", "int")]);
     assert!(meaning(&differs(&parquet, rows)).contains("RCFile"));
+    // Binary rows have neither names nor types.
+    let rc = |column| storage("LazyBinaryColumnarSerDe", "RCFileInputFormat", &[column, ("b", "string")]);
+    assert_eq!(differs(&parquet, rc(("x", "int"))), Differs::No);
+    assert!(meaning(&differs(&parquet, rc(("a", "smallint")))).contains("\"a\" is smallint"));
     let mut unknown = text.clone();
     unknown.serde_properties.insert("serialization.trim".to_owned(), "true".to_owned());
     assert!(meaning(&differs(&text, unknown)).contains("serialization.trim=\"true\""));

@@ -8,15 +8,19 @@
 mod blocks;
 mod chunks;
 mod clock;
+mod events;
 mod fractions;
 mod message;
 mod padding;
 mod reader;
+mod shown;
 mod stripe;
 mod tail;
 mod timestamps;
 
+pub(crate) use events::{Deletes, MAX_DELETES, RowFilter};
 pub(crate) use reader::OrcReader;
+pub(crate) use shown::ShownRows;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use tail::look_at_file as look_at;
 pub(crate) use tail::tail;

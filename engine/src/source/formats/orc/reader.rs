@@ -9,6 +9,7 @@ use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
 use arrow::datatypes::{Field, FieldRef, Fields, Schema, SchemaRef};
 use orc_rust::ArrowReader;
 use orc_rust::projection::ProjectionMask;
+use orc_rust::schema::DataType as OrcType;
 use skein_protocol::evidence::ColumnReading;
 use skein_protocol::inspection::{OrcFormat, SourceColumn};
 use skein_protocol::time::zone::Zone;
@@ -16,9 +17,11 @@ use skein_protocol::time::zone::Zone;
 use super::chunks::Chunks;
 use super::clock::Clock;
 use super::padding::Padding;
-use super::tail::{StripeRows, open};
+use super::shown::ShownRows;
+use super::tail::{ROW_COLUMN, StripeRows, open};
 use super::timestamps::{decoded, settled};
 use crate::files::Opened;
+use crate::source::formats::tail::UNEXPECTED_EVENTS;
 use crate::source::formats::watched::Watched;
 use crate::source::schema::adapted::{Adapted, plain};
 use crate::source::schema::decoding::{DecodeFailure, guarded};
@@ -38,42 +41,63 @@ pub(crate) struct OrcReader {
     paddings: Vec<Padding>,
     adapted: Adapted,
     rows: u64,
+    /// Which rows count, in a table whose rows can be deleted.
+    shown: Option<ShownRows>,
+    /// In a file of events, the positions of the columns that are read within their rows.
+    of_row: Option<Vec<usize>>,
 }
 
 impl OrcReader {
-    /// A reader of `columns` in `stripes` (first and number; all by default) of `file`.
+    /// A reader of `columns` in `stripes` (first and number; all by default) of `file`, and of all rows unless `shown` says which.
     pub(crate) fn open(
         file: Opened,
         columns: &[SourceColumn],
         format: &OrcFormat,
         stripes: Option<(u32, u32)>,
         batch_rows: usize,
+        mut shown: Option<ShownRows>,
     ) -> Result<Self, DecodeFailure> {
         let watched = Watched::new(file);
         let opened = open(watched.clone())?;
+        if opened.events.is_some() && shown.is_none() {
+            return Err(DecodeFailure::Unsupported(UNEXPECTED_EVENTS.to_owned()));
+        }
         let names: Vec<&str> = columns.iter().map(|column| column.name.as_str()).collect();
         let reading = Reading::of_orc(format).of_file(&opened.schema);
         let (adapted, positions) =
             Adapted::find(columns, &opened.schema.as_found(&names, reading), &opened.calendar, reading)?;
         let selected = selected(&opened.stripes, stripes)?;
-        let rows = selected.iter().map(|stripe| stripe.rows).sum();
+        let mut rows = selected.iter().map(|stripe| stripe.rows).sum();
+        if let Some(shown) = &mut shown {
+            let before = opened.stripes.iter().take(stripes.map_or(0, |(first, _)| first as usize));
+            shown.skip(before.map(|stripe| stripe.rows).sum());
+            rows = shown.left;
+        }
         let bytes = match selected {
             [] => 0..0,
             [first, ..] => offset(first)?..offset(&selected[selected.len() - 1])?.saturating_add(1),
         };
         let schema: Fields = positions.iter().map(|position| Arc::clone(&opened.schema.fields[*position])).collect();
-        let as_decoded: Fields = schema
+        let as_decoded: Fields = opened
+            .events
+            .as_ref()
+            .unwrap_or(&schema)
             .iter()
             .map(|field| -> FieldRef { Arc::new(Field::clone(field).with_data_type(decoded(field.data_type()))) })
             .collect();
         let root = opened.builder.file_metadata().root_data_type();
-        let indices = positions.iter().map(|position| root.children()[*position].data_type().column_index());
+        let stored = match root.children().get(ROW_COLUMN).map(orc_rust::schema::NamedColumn::data_type) {
+            Some(OrcType::Struct { children, .. }) if opened.events.is_some() => children,
+            _ => root.children(),
+        };
+        let indices = positions.iter().map(|position| stored[*position].data_type().column_index());
         let paddings = positions.iter().map(|position| match format.hive_version {
-            Some(_) => Padding::of(root.children()[*position].data_type()),
+            Some(_) => Padding::of(stored[*position].data_type()),
             None => Padding::None,
         });
         let paddings = paddings.collect();
-        let mask = ProjectionMask::roots(root, indices);
+        // The decoder cannot leave out parts of a struct.
+        let mask = if opened.events.is_some() { ProjectionMask::all() } else { ProjectionMask::roots(root, indices) };
         let batches = guarded(|| {
             let builder = opened.builder.with_projection(mask).with_schema(Arc::new(Schema::new(as_decoded)));
             Ok::<_, DecodeFailure>(builder.with_batch_size(batch_rows).with_file_byte_range(bytes).build())
@@ -88,10 +112,12 @@ impl OrcReader {
             paddings,
             adapted,
             rows,
+            shown,
+            of_row: opened.events.map(|_| positions),
         })
     }
 
-    /// Rows that the footer promises in the stripes that are read.
+    /// Rows that the footer promises in the stripes that are read, less those that the plan has counted as hidden.
     pub(crate) fn rows(&self) -> u64 {
         self.rows
     }
@@ -106,9 +132,13 @@ impl OrcReader {
         let next = guarded(|| Ok::<_, DecodeFailure>(self.batches.next()));
         let batch = match next {
             Err(error) => return Err(self.failed(error.to_string())),
-            Ok(None) => return Ok(None),
+            Ok(None) => return self.shown.iter().try_for_each(ShownRows::finish).map(|()| None),
             Ok(Some(Err(error))) => return Err(self.failed(plain(error))),
             Ok(Some(Ok(batch))) => batch,
+        };
+        let batch = match &mut self.shown {
+            Some(shown) => shown.take(batch, self.of_row.as_deref())?,
+            None => batch,
         };
         // A stripe's footer is read right before its first batch.
         self.clock.turn_to(self.chunks.zone(), self.writer_zone.as_ref())?;

@@ -10,6 +10,7 @@ use std::collections::{HashMap, HashSet};
 use arrow::datatypes::{DataType as ArrowType, Fields as ArrowFields};
 use orc_rust::error::OrcError;
 use orc_rust::schema::TimestampPrecision;
+use orc_rust::statistics::{ColumnStatistics, TypeStatistics};
 use orc_rust::{ArrowReaderBuilder, ArrowSchemaOptions};
 
 use super::blocks::{Codec, unpacked};
@@ -40,6 +41,11 @@ const JULIAN: u64 = 1;
 const PROLEPTIC: u64 = 2;
 /// Columns of a table whose rows are changes.
 const ACID_COLUMNS: [&str; 6] = ["operation", "originalTransaction", "bucket", "rowId", "currentTransaction", "row"];
+/// Position of the inserted row among them.
+pub(super) const ROW_COLUMN: usize = 5;
+/// Why a data file with other events than inserts is refused.
+pub(super) const HIVE_2_EVENTS: &str =
+    "it has updates or deletes among its inserts, as Hive 2 wrote them (ACID version 1)";
 
 impl From<OrcError> for DecodeFailure {
     fn from(error: OrcError) -> Self {
@@ -54,11 +60,18 @@ pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, Dec
     if opened.may_lack_zone && opened.schema.fields.iter().any(|field| has_times(field.data_type())) {
         opened.calendar.zone = opened.first_zone()?;
     }
-    Ok(Tail::of_groups(
-        opened.stripes.iter().map(|stripe| stripe.rows).collect(),
-        shapes.shared(opened.schema),
-        opened.calendar,
-    ))
+    let events = opened.events.is_some();
+    let operations = opened.builder.file_metadata().column_file_statistics().get(1);
+    if events
+        && matches!(
+            operations.and_then(ColumnStatistics::type_statistics),
+            Some(TypeStatistics::Integer { max: 1.., .. })
+        )
+    {
+        return Err(DecodeFailure::Unsupported(HIVE_2_EVENTS.to_owned()));
+    }
+    let rows = opened.stripes.iter().map(|stripe| stripe.rows).collect();
+    Ok(Tail { events, ..Tail::of_groups(rows, shapes.shared(opened.schema), opened.calendar) })
 }
 
 /// A stripe: where it starts, and its rows.
@@ -74,6 +87,8 @@ pub(super) struct Opened {
     pub(super) chunks: Chunks,
     pub(super) stripes: Vec<StripeRows>,
     pub(super) schema: FileSchema,
+    /// The stored columns of a file of events; `schema` has those of their rows then.
+    pub(super) events: Option<ArrowFields>,
     pub(super) calendar: WriterCalendar,
     may_lack_zone: bool,
     watched: Watched,
@@ -264,9 +279,11 @@ fn decode(watched: Watched, looked: Looked) -> Result<Opened, DecodeFailure> {
         let schema = root.create_arrow_schema_with_options(&HashMap::new(), options);
         Ok::<ArrowFields, DecodeFailure>(schema.fields)
     })?;
-    if schema.iter().map(|field| field.name().as_str()).eq(ACID_COLUMNS) {
-        return Err(DecodeFailure::Unsupported("its rows are changes of a transactional table".to_owned()));
-    }
-    let schema = FileSchema::new(schema);
-    Ok(Opened { builder, chunks, stripes, schema, calendar, may_lack_zone, watched, codec, first_stripe })
+    let events = schema.iter().map(|field| field.name().as_str()).eq(ACID_COLUMNS).then(|| schema.clone());
+    let schema = match events.as_ref().map(|events| events[ROW_COLUMN].data_type()) {
+        None => FileSchema::new(schema),
+        Some(ArrowType::Struct(row)) => FileSchema::new(row.clone()),
+        Some(_) => return Err(damaged("the rows of its events are no structs")),
+    };
+    Ok(Opened { builder, chunks, stripes, schema, events, calendar, may_lack_zone, watched, codec, first_stripe })
 }

@@ -27,15 +27,15 @@ use crate::types::arrow_type;
 
 /// A string that is not UTF-8.
 #[derive(Debug)]
-pub(super) struct NotUtf8;
+pub(crate) struct NotUtf8;
 
 /// Collects the values of one column.
-pub(super) struct TextColumn {
-    pub(super) values: Values,
+pub(crate) struct TextColumn {
+    pub(crate) values: Values,
 }
 
 /// Values by their type.
-pub(super) enum Values {
+pub(crate) enum Values {
     Boolean(BooleanBuilder),
     TinyInt(PrimitiveBuilder<Int8Type>),
     SmallInt(PrimitiveBuilder<Int16Type>),
@@ -55,17 +55,17 @@ pub(super) enum Values {
 
 /// What a described length does to a string.
 #[derive(Clone, Copy)]
-pub(super) enum Length {
+pub(crate) enum Length {
     Any,
     Padded(u32),
     Limited(u32),
 }
 
 /// What nested values have besides their children.
-pub(super) struct Parts {
+pub(crate) struct Parts {
     data_type: ArrowType,
     offsets: Vec<i32>,
-    pub(super) nulls: NullBufferBuilder,
+    pub(crate) nulls: NullBufferBuilder,
     /// Kept between values to spare allocations.
     ranges: Vec<(usize, usize)>,
 }
@@ -81,7 +81,7 @@ impl Parts {
     }
 
     /// Closes a list or map with `items` items.
-    pub(super) fn close(&mut self, items: Option<usize>) {
+    pub(crate) fn close(&mut self, items: Option<usize>) {
         let last = self.offsets[self.offsets.len() - 1];
         let items = i32::try_from(items.unwrap_or(0)).expect("a batch is made of fewer bytes than 32 bits can count");
         self.offsets.push(last + items);
@@ -126,7 +126,7 @@ impl TextColumn {
     }
 
     /// Adds a field. `level` is the position of the separator within it, should it be nested.
-    pub(super) fn push(
+    pub(crate) fn push(
         &mut self,
         field: Option<&[u8]>,
         level: usize,
@@ -249,7 +249,7 @@ fn integer<T: ArrowPrimitiveType<Native: TryFrom<i64>>>(
     }));
 }
 
-fn string<'a>(bytes: &'a [u8], length: Length, tally: &mut ColumnReading) -> Result<Cow<'a, str>, NotUtf8> {
+pub(crate) fn string<'a>(bytes: &'a [u8], length: Length, tally: &mut ColumnReading) -> Result<Cow<'a, str>, NotUtf8> {
     let text = std::str::from_utf8(bytes).map_err(|_| NotUtf8)?;
     tally.fitting += 1;
     Ok(match length {

@@ -13,7 +13,7 @@ use crate::source::schema::scalars;
 
 /// What makes a map's key the same as another, however they are written.
 #[derive(Debug, PartialEq, Eq, Hash)]
-pub(super) enum Key<'a> {
+pub(crate) enum Key<'a> {
     /// Bytes of a text without its escapes.
     Text(Cow<'a, [u8]>),
     /// The bits of a double.
@@ -24,7 +24,7 @@ pub(super) enum Key<'a> {
 
 impl Key<'_> {
     /// LazySimpleSerDe takes 0.0 and -0.0 for one key; JsonSerDe does not.
-    pub(super) fn without_sign_of_zero(self) -> Self {
+    pub(crate) fn without_sign_of_zero(self) -> Self {
         if self == Self::Floating((-0.0_f64).to_bits()) { Self::Floating(0) } else { self }
     }
 
@@ -69,7 +69,7 @@ impl TextColumn {
 
 impl Length {
     /// What is left of a map's key: others may differ from it behind that.
-    fn of_key(self, bytes: Cow<'_, [u8]>) -> Cow<'_, [u8]> {
+    pub(crate) fn of_key(self, bytes: Cow<'_, [u8]>) -> Cow<'_, [u8]> {
         let (Self::Padded(length) | Self::Limited(length)) = self else { return bytes };
         let Ok(text) = std::str::from_utf8(&bytes) else { return bytes };
         let kept = limit(text, length);

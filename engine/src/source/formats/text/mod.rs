@@ -6,39 +6,39 @@
 //! Unreadable values of other types than strings are null, because that is what Hive shows; they are counted.
 //! Strings that are not UTF-8 stop the reading: no target could hold them.
 
-mod columns;
+mod batch;
+pub(super) mod columns;
 mod fields;
 mod json;
 mod json_numbers;
 mod json_tree;
-mod keys;
+pub(super) mod keys;
 mod lines;
 mod opencsv;
 mod packed;
 mod rows;
 
 use std::io::{self, Read};
-use std::sync::Arc;
 
-use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
-use arrow::datatypes::{Schema, SchemaRef};
+use arrow::array::RecordBatch;
 use skein_protocol::connection::HiveVersion;
 use skein_protocol::evidence::ColumnReading;
 use skein_protocol::inspection::{JsonLinesFormat, OpenCsvFormat, SourceColumn, TextEncoding, TextFormat};
 
-use crate::types::source_schema;
-use columns::TextColumn;
+pub(super) use batch::BatchBuilder;
 pub(crate) use fields::{split, unescape};
 use json::JsonRules;
 pub(crate) use json::unclear_type;
 pub(crate) use lines::Lines;
 pub(crate) use opencsv::CsvFields;
 pub(crate) use packed::open;
+pub(super) use packed::unpacking;
 use rows::Rows;
+pub(super) use rows::decoded;
 
 /// A batch is closed when it was made of this many bytes of text, whatever its rows: it bounds memory, and
 /// keeps offsets within 32 bits.
-const MAX_BATCH_BYTES: usize = 32 << 20;
+pub(super) const MAX_BATCH_BYTES: usize = 32 << 20;
 
 /// Why a text file cannot be read on.
 #[derive(Debug, thiserror::Error)]
@@ -94,28 +94,54 @@ impl Record {
 /// Reads batches of a text file's columns.
 pub(crate) struct TextReader {
     rows: Rows<Box<dyn Read + Send>>,
-    record: Record,
-    /// The properties for fields that are no record of LazySimpleSerDe: no escapes.
-    plain: TextFormat,
-    described: Vec<SourceColumn>,
-    schema: SchemaRef,
-    columns: Vec<TextColumn>,
-    tallies: Vec<ColumnReading>,
-    starts: Vec<(usize, usize)>,
-    csv: CsvFields,
-    json: JsonRules,
+    parser: LineParser,
+    batch: BatchBuilder,
 }
 
 impl TextReader {
     /// A reader of `text`, whose fields are `columns`, in their order where the fields have no names.
     pub(crate) fn new(text: Box<dyn Read + Send>, columns: &[SourceColumn], record: Record) -> Self {
         let (header, footer, encoding) = record.lines();
-        let json = if let Record::JsonLines(format) = &record { format.hive_version } else { HiveVersion::Any };
         Self {
             rows: Rows::new(text, header, footer, encoding),
-            schema: source_schema(columns),
-            tallies: vec![ColumnReading::default(); columns.len()],
-            columns: columns.iter().map(|column| TextColumn::new(&column.data_type)).collect(),
+            parser: LineParser::new(columns, record),
+            batch: BatchBuilder::new(columns),
+        }
+    }
+
+    /// How the values were read so far, column by column.
+    pub(crate) fn unparsable(&self) -> &[ColumnReading] {
+        self.batch.tallies()
+    }
+
+    /// The next batch of at most `most` rows; `None` at the end.
+    pub(crate) fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>, TextError> {
+        let (mut rows, mut bytes) = (0, 0);
+        while rows < most && bytes < MAX_BATCH_BYTES {
+            let Some((number, row)) = self.rows.next_row()? else { break };
+            self.parser.push(number, &row, &mut self.batch)?;
+            bytes += row.len();
+            rows += 1;
+        }
+        Ok(self.batch.finish(rows))
+    }
+}
+
+/// Turns rows of text into values, whether they come from a text file or from a SequenceFile.
+pub(crate) struct LineParser {
+    record: Record,
+    /// The properties for fields that are no record of LazySimpleSerDe: no escapes.
+    plain: TextFormat,
+    described: Vec<SourceColumn>,
+    starts: Vec<(usize, usize)>,
+    csv: CsvFields,
+    json: JsonRules,
+}
+
+impl LineParser {
+    pub(crate) fn new(columns: &[SourceColumn], record: Record) -> Self {
+        let json = if let Record::JsonLines(format) = &record { format.hive_version } else { HiveVersion::Any };
+        Self {
             described: columns.to_vec(),
             record,
             plain: TextFormat::default(),
@@ -125,53 +151,28 @@ impl TextReader {
         }
     }
 
-    /// How the values were read so far, column by column.
-    pub(crate) fn unparsable(&self) -> &[ColumnReading] {
-        &self.tallies
+    pub(crate) fn record(&self) -> &Record {
+        &self.record
     }
 
-    /// The next batch of at most `most` rows; `None` at the end.
-    pub(crate) fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>, TextError> {
-        let (mut rows, mut bytes) = (0, 0);
-        while rows < most && bytes < MAX_BATCH_BYTES {
-            match self.push_row()? {
-                Some(length) => bytes += length,
-                None => break,
-            }
-            rows += 1;
-        }
-        if rows == 0 {
-            return Ok(None);
-        }
-        let arrays: Vec<ArrayRef> = self.columns.iter_mut().map(TextColumn::finish).collect();
-        let options = RecordBatchOptions::new().with_row_count(Some(rows));
-        let batch = RecordBatch::try_new_with_options(Arc::<Schema>::clone(&self.schema), arrays, &options);
-        Ok(Some(batch.expect("each column got one value a row, of the schema's type")))
-    }
-
-    /// Adds the fields of the next row, and tells its length; `None` at the end.
-    fn push_row(&mut self) -> Result<Option<usize>, TextError> {
-        let Some((number, row)) = self.rows.next_row()? else { return Ok(None) };
-        let row = row.as_ref();
-        let not_utf8 = |index: usize| {
-            let column = self.schema.field(index).name().clone();
-            move |columns::NotUtf8| TextError::NotUtf8 { line: number, column }
-        };
-        let columns = self.columns.iter_mut().zip(&mut self.tallies).enumerate();
+    /// Adds the fields of `row`, which errors call line `number`, to `batch`.
+    pub(crate) fn push(&mut self, number: u64, row: &[u8], batch: &mut BatchBuilder) -> Result<(), TextError> {
+        let not_utf8 = |column: &str| TextError::NotUtf8 { line: number, column: column.to_owned() };
+        let columns = batch.columns().enumerate();
         match &self.record {
             Record::Delimited(format) => {
                 let (most, rest) = (self.described.len(), format.last_column_takes_rest);
                 split(row, format.separators[0], format.escape, most, rest, &mut self.starts);
-                for (index, (column, tally)) in columns {
+                for (index, (name, column, tally)) in columns {
                     let field = self.starts.get(index).map(|(start, end)| &row[*start..*end]);
-                    column.push(field, 1, format, tally).map_err(not_utf8(index))?;
+                    column.push(field, 1, format, tally).map_err(|_| not_utf8(name))?;
                 }
             }
             Record::OpenCsv(format) => {
                 self.csv.cut(row, format);
-                for (index, (column, tally)) in columns {
+                for (index, (name, column, tally)) in columns {
                     tally.nulled += u64::from(self.csv.left_open() == Some(index));
-                    column.push_value(self.csv.get(index), 1, &self.plain, tally).map_err(not_utf8(index))?;
+                    column.push_value(self.csv.get(index), 1, &self.plain, tally).map_err(|_| not_utf8(name))?;
                 }
             }
             Record::JsonLines(format) => {
@@ -180,16 +181,16 @@ impl TextReader {
                     [] if format.null_empty_lines => Vec::new(),
                     row => json_tree::parse(row).map_err(invalid)?,
                 };
-                for (index, (column, tally)) in columns {
+                for (index, (name, column, tally)) in columns {
                     let described = &self.described[index];
-                    let place = json::Place { name: &described.name, position: index };
+                    let place = json::Place { name, position: index };
                     self.json
                         .push_member(column, Some(&members), place, &described.data_type, tally)
-                        .map_err(|why| invalid(format!("column {:?}: {why}", described.name)))?;
+                        .map_err(|why| invalid(format!("column {name:?}: {why}")))?;
                 }
             }
         }
-        Ok(Some(row.len()))
+        Ok(())
     }
 }
 

@@ -24,7 +24,11 @@ pub(crate) fn open(file: &Opened, path: &str) -> io::Result<Box<dyn Read + Send>
         .map_err(|name| io::Error::new(ErrorKind::InvalidData, format!("it holds {name} and no text")))?;
     let all = file.from(0);
     let Some(packing) = packing else { return Ok(Box::new(all)) };
-    let packed = BufReader::with_capacity(PACKED_BYTES, all);
+    unpacking(BufReader::with_capacity(PACKED_BYTES, all), packing)
+}
+
+/// The plain bytes of a stream that one of Hadoop's codecs wrote.
+pub(crate) fn unpacking(packed: impl BufRead + Send + 'static, packing: Packing) -> io::Result<Box<dyn Read + Send>> {
     let plain: Box<dyn Read + Send> = match packing {
         Packing::Gzip => Box::new(MultiGzDecoder::new(packed)),
         Packing::Bzip2 => Box::new(MultiBzDecoder::new(packed)),
@@ -73,6 +77,10 @@ fn snappy(chunk: &[u8], most: usize) -> Result<Vec<u8>, String> {
     let length = snap::raw::decompress_len(chunk).map_err(|error| error.to_string())?;
     if length > most {
         return Err(format!("a chunk of {length} bytes in a block of {most}"));
+    }
+    // Three bytes of Snappy stand for 64 plain ones at most.
+    if length > chunk.len().saturating_mul(22) {
+        return Err(format!("a chunk of {} bytes claims {length} plain ones", chunk.len()));
     }
     snap::raw::Decoder::new().decompress_vec(chunk).map_err(|error| error.to_string())
 }

@@ -66,7 +66,7 @@ impl<R: Read> Rows<R> {
 }
 
 /// `line` in UTF-8. Bytes that are no characters of the encoding become the replacement character, as in Java.
-fn decoded(line: &[u8], encoding: TextEncoding) -> Cow<'_, [u8]> {
+pub(crate) fn decoded(line: &[u8], encoding: TextEncoding) -> Cow<'_, [u8]> {
     if encoding == TextEncoding::Utf8 || line.is_ascii() {
         return Cow::Borrowed(line);
     }

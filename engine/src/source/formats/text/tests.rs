@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io::Write;
 
-use arrow::array::{Array, AsArray};
+use arrow::array::{Array, ArrayRef, AsArray};
 use arrow::datatypes::{Decimal128Type, Int32Type};
 use arrow::util::display::{ArrayFormatter, FormatOptions};
 

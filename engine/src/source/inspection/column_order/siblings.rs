@@ -13,8 +13,8 @@ use crate::source::description::{DescribedColumn, Description, TableDescription,
 use crate::source::formats::kind::Format;
 use crate::source::formats::tail::Tail;
 use crate::source::formats::tails::tails;
+use crate::source::location::Roots;
 use crate::source::location::places::Places;
-use crate::source::location::{Roots, path_of};
 
 /// Most tables whose files are looked at.
 const MAX_SIBLINGS: usize = 64;
@@ -76,7 +76,7 @@ fn names_in_order(table: &TableDescription, description_folder: &Path, roots: &R
     let located = table
         .location
         .as_deref()
-        .and_then(|location| path_of(location, description_folder).ok())
+        .and_then(|location| roots.path_of(location, description_folder).ok())
         .and_then(|path| roots.resolve(&path).ok());
     let Some(located) = located.filter(|located| located.exists) else { return Vec::new() };
     // Columns that were added later are in the last partition's files, if anywhere.

@@ -99,6 +99,7 @@ fn requests(site: &Site) -> Vec<(&'static str, Value)> {
         ("/v1/quarantine/replay", json!({ "migrations": [id], "filter": few, "reason": "x" })),
         ("/v1/quarantine/discard", json!({ "migrations": [id], "filter": few, "reason": "x" })),
         ("/v1/tokens", json!({ "name": "ann", "roles": ["viewer"], "teams": ["team"], "reason": "x" })),
+        ("/v1/connections/{name}/check", json!({ "table": "db.a", "target": "lake" })),
         ("/v1/fleet/tokens", json!({ "reason": "x" })),
         ("/v1/nodes/{id}/drain", json!({ "cancel": true, "reason": "x" })),
     ]
@@ -129,7 +130,7 @@ fn in_every_text_field_of_the_api_whatever_is_written_is_refused_or_stays_text()
             );
         }
         for (path, template) in templates {
-            let path = path.replace("{id}", &site.node.id().to_string());
+            let path = path.replace("{id}", &site.node.id().to_string()).replace("{name}", "legacy");
             let mut places = Vec::new();
             texts(&template, "", &mut places);
             for place in places {

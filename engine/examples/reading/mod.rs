@@ -1,0 +1,34 @@
+//! Plans a table and decodes all of its rows.
+
+use anyhow::{Result, bail};
+use skein_engine::batch::BATCH_ROWS;
+use skein_engine::files::Files;
+use skein_engine::source::{HiveSource, read_input};
+use skein_protocol::ids::{Generation, MigrationId, TableName};
+use skein_protocol::inspection::TargetState;
+use skein_protocol::plan::{Plan, Planned};
+use skein_protocol::{planner, policy};
+
+const POLICY: &str = "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: { name: speed, owner: bench }\nspec:\n  \
+    source: { connection: legacy, include: [\"*.*\"] }\n  target: { connection: lake }\n";
+
+pub(crate) fn plan(source: &HiveSource, dataset: &TableName) -> Result<Plan> {
+    let policy = policy::parse(POLICY).map_err(|errors| anyhow::anyhow!("{errors:?}"))?;
+    let target = TargetState { location: "/nowhere".to_owned(), occupied_by: None };
+    let inspection = source.inspect(dataset, target).map_err(|failure| anyhow::anyhow!("{failure}"))?;
+    let migration = MigrationId::derive(&policy.metadata.name, Generation(1), dataset);
+    match planner::plan(&policy, migration, Generation(1), dataset, &inspection) {
+        Planned::Ready(plan) => Ok(*plan),
+        Planned::Refused(refusal) => bail!("{refusal:?}"),
+    }
+}
+
+pub(crate) fn read(files: &Files, plan: &Plan) -> Result<usize> {
+    let mut rows = 0;
+    for input in plan.stages[0].batches.iter().flat_map(|batch| &batch.inputs) {
+        for batch in read_input(files, plan, input, BATCH_ROWS)? {
+            rows += batch?.num_rows();
+        }
+    }
+    Ok(rows)
+}

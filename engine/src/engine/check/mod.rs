@@ -1,0 +1,207 @@
+//! Checks a connection step by step, with the clients that migrations use.
+
+mod steps;
+
+use std::io;
+use std::sync::Arc;
+
+use skein_protocol::connection::{
+    CheckOptions, CheckStep, Connection, HdfsPlace, HiveServer2, IcebergTarget, KerberosService, MetastoreService, Qop,
+    is_hdfs, is_object,
+};
+use skein_protocol::data_plane::Failure;
+use skein_protocol::ids::{ConnectionName, TableName};
+use skein_protocol::problem::{Code, Problem};
+use uuid::Uuid;
+
+use super::{Engine, Target};
+use crate::blocking::blocking;
+use crate::failure::of_io;
+use crate::files::Files;
+use crate::hiveserver2::LegacyServer;
+use crate::metastore::Session;
+use crate::source::{HiveSource, Source};
+use steps::{Steps, Stopped};
+
+/// Tables that are tried until one has a file: some are views, empty, or outside of the allowed roots.
+const MAX_TABLES: usize = 20;
+
+/// A connection with the client that the engine has for it.
+struct Subject {
+    name: ConnectionName,
+    config: Connection,
+    client: Client,
+}
+
+enum Client {
+    Source(Arc<Source>),
+    Lake(Box<IcebergTarget>, Arc<Target>),
+    Witness(Box<HiveServer2>, Arc<LegacyServer>),
+}
+
+impl Engine {
+    pub(super) async fn check(&self, name: &ConnectionName, options: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
+        let subject = self.subject(name)?;
+        let is_source = matches!(subject.client, Client::Source(_));
+        let only_lake = self.targets.keys().next().filter(|_| is_source && self.targets.len() == 1);
+        let lake = options.target.as_ref().or(only_lake);
+        let lake = lake.map(|name| self.target(name).and_then(|_| self.subject(name))).transpose()?;
+        let mut check = Check { files: self.files.clone(), table: options.table, steps: Steps::default() };
+        blocking("checking a connection", move |_| {
+            let passed =
+                std::iter::once(&subject).chain(&lake).try_for_each(|subject| check.connection(subject)).is_ok();
+            if passed && is_source && lake.is_none() {
+                check.steps.skip(("write", "the lake"), "name one with --target");
+            }
+            Ok(check.steps.0)
+        })
+        .await
+    }
+
+    fn subject(&self, name: &ConnectionName) -> Result<Subject, Failure> {
+        let config = self.connections.get(name).ok_or_else(|| self.unknown(name))?;
+        let client = match (config, self.legacy.get(name)) {
+            (Connection::HiveServer2(config), Some(server)) => {
+                Client::Witness(config.clone().into(), Arc::clone(server))
+            }
+            (Connection::Iceberg(config), _) => Client::Lake(config.clone().into(), self.target(name)?),
+            _ => Client::Source(self.source(name)?),
+        };
+        Ok(Subject { name: name.clone(), config: config.clone(), client })
+    }
+}
+
+struct Check {
+    files: Files,
+    table: Option<TableName>,
+    steps: Steps,
+}
+
+impl Check {
+    fn connection(&mut self, subject: &Subject) -> Result<(), Stopped> {
+        if let Some(metastore) = subject.config.metastore() {
+            self.metastore(metastore)?;
+        }
+        self.file_systems(&subject.config)?;
+        let name = subject.name.0.as_str();
+        match &subject.client {
+            Client::Source(source) => {
+                let tables = source.select().map_err(|failure| failure.problem);
+                let tables =
+                    self.steps.record(("tables", name), tables, |tables| format!("{} listed", tables.len()))?;
+                let Source::Hive(source) = source.as_ref() else { return Ok(()) };
+                let tables = self.table.take().map_or(tables, |table| vec![table]);
+                self.one_file(source, &tables)
+            }
+            Client::Lake(config, target) => {
+                // Listing a metastore's Iceberg tables would ask for each of its tables.
+                let loaded = target.catalog.load(&TableName::new("default", "skein_check"));
+                self.steps
+                    .record(("catalog", name), loaded.map_err(|failure| failure.problem), |_| "answers".to_owned())?;
+                self.write(config, &target.warehouse)
+            }
+            Client::Witness(config, server) => {
+                let address: Vec<_> =
+                    config.destination().into_iter().map(|at| (at.host, at.port.unwrap_or_default())).collect();
+                self.steps.reach(&address, config.kerberos(), Code::CatalogUnavailable)?;
+                self.steps.record(("engine", &config.address), server.version(), String::clone).map(drop)
+            }
+        }
+    }
+
+    fn metastore(&mut self, service: MetastoreService<'_>) -> Result<(), Stopped> {
+        let addresses: Vec<(String, u16)> = service.addresses().into_iter().map(|at| (at.host, at.port)).collect();
+        self.steps.reach(&addresses, service.kerberos(), Code::CatalogUnavailable)?;
+        let asked = Session::open(service).and_then(|mut session| session.databases().map(|_| session.qop()));
+        let uris: Vec<String> = service.addresses().iter().map(ToString::to_string).collect();
+        let describe = |qop: &Option<Qop>| {
+            let kerberos = qop.map(|qop| format!(", Kerberos {qop}")).unwrap_or_default();
+            format!("answers{kerberos}{}", if service.tls { ", TLS" } else { "" })
+        };
+        self.steps
+            .record(("metastore", &uris.join(",")), asked.map_err(|error| error.into_failure().problem), describe)
+            .map(drop)
+    }
+
+    fn file_systems(&mut self, connection: &Connection) -> Result<(), Stopped> {
+        let hadoop = connection.hadoop();
+        let principal = hadoop.property("dfs.namenode.kerberos.principal").filter(|_| hadoop.is_secure());
+        let kerberos =
+            principal.map(|principal| KerberosService { client: &hadoop.kerberos, principal, least: Qop::Auth });
+        for place in connection.places().iter().filter(|place| is_hdfs(place)) {
+            // If either fails, the next step says why.
+            if let Ok(HdfsPlace::Path { service, .. }) = hadoop.resolve(place)
+                && let Ok(name_nodes) = hadoop.name_nodes(&service)
+            {
+                self.steps.reach(&name_nodes, kerberos, Code::Io)?;
+            }
+            let found =
+                self.files.has_folder(place).map_err(|error| of_io("Asking the name node", place, &error).problem);
+            self.steps.record(("hdfs", place), found, |is| {
+                if *is { "answers" } else { "answers; no such folder" }.to_owned()
+            })?;
+        }
+        Ok(())
+    }
+
+    fn one_file(&mut self, source: &HiveSource, tables: &[TableName]) -> Result<(), Stopped> {
+        let mut tried = Vec::new();
+        for table in tables.iter().step_by(tables.len().div_ceil(MAX_TABLES).max(1)) {
+            let found = source.find_a_file(table);
+            let is_final = match &found {
+                Ok((_, file)) => file.is_some(),
+                Err(problem) => matches!(problem.code, Code::Io | Code::CatalogUnavailable),
+            };
+            if is_final {
+                tried = vec![(table, found)];
+                break;
+            }
+            tried.push((table, found));
+        }
+        let Some((table, found)) = tried.into_iter().min_by_key(|(_, found)| found.is_ok()) else {
+            self.steps.skip(("table", "none"), "the connection has no tables");
+            return Ok(());
+        };
+        let table = table.to_string();
+        let (folder, file) = self.steps.record(("table", &table), found, |(folder, _)| folder.display().to_string())?;
+        let Some(file) = file else {
+            self.steps.skip(("file", &table), "no file found; name another table with --table");
+            return Ok(());
+        };
+        let name = file.strip_prefix(folder).unwrap_or(&file).display().to_string();
+        self.steps
+            .record(("file", &name), source.read_beginning(&file), |bytes| format!("read {bytes} bytes"))
+            .map(drop)
+    }
+
+    fn write(&mut self, config: &IcebergTarget, warehouse: &str) -> Result<(), Stopped> {
+        if config.rest.as_ref().is_some_and(|rest| rest.vended_credentials) {
+            self.steps.skip(("write", warehouse), "the catalog gives out credentials only for tables");
+            return Ok(());
+        }
+        let written = write_and_remove(&self.files, &format!("{warehouse}/_skein_check_{}", Uuid::new_v4().simple()));
+        if let Err(error) = &written
+            && error.kind() == io::ErrorKind::PermissionDenied
+            && config.rest.is_some()
+            && !is_hdfs(warehouse)
+            && is_object(warehouse)
+        {
+            let next = "A catalog that owns its store allows only files of tables, which is fine; otherwise check the keys in `storage`";
+            self.steps.warn(
+                ("write", warehouse),
+                Problem::new(Code::Io, "The store refused a file outside of a table", error.to_string(), next),
+            );
+            return Ok(());
+        }
+        let written = written.map_err(|error| of_io("Writing to the lake", warehouse, &error).problem);
+        self.steps.record(("write", warehouse), written, |()| "wrote, read and removed a file".to_owned())
+    }
+}
+
+fn write_and_remove(files: &Files, location: &str) -> io::Result<()> {
+    const CONTENT: &[u8] = b"Written by `skein connections check`. It can be removed.\n";
+    files.write_new(location, CONTENT)?;
+    let read = files.read(location);
+    let removed = if is_object(location) { files.remove_object(location) } else { std::fs::remove_file(location) };
+    if read? == CONTENT { removed } else { Err(io::Error::other("the file was read back with other bytes")) }
+}

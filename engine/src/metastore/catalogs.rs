@@ -1,0 +1,50 @@
+//! Catalogs, which hold databases since Hive 3. Calls that are older than they are take a catalog within the database's name.
+
+use skein_protocol::ids::TableName;
+use thrift::protocol::TType;
+
+use super::call::Argument;
+use super::request::TableRequest;
+use super::{MetastoreError, NO_SUCH_TABLE, Session, Table, objects, wire};
+
+/// A database's name for the calls that list tables and partitions.
+pub(crate) fn in_catalog(catalog: Option<&str>, database: &str) -> String {
+    catalog.map_or_else(|| database.to_owned(), |catalog| format!("@{catalog}#{database}"))
+}
+
+impl Session {
+    /// Names of all catalogs; none before Hive 3.
+    pub(crate) fn catalogs(&mut self) -> Result<Vec<String>, MetastoreError> {
+        let answer = self.call("get_catalogs", &[], None, TType::Struct, |input| {
+            wire::one_field(input, (1, TType::List), wire::texts)
+        });
+        match answer {
+            Err(MetastoreError::UnknownCall { .. }) => Ok(Vec::new()),
+            answer => answer,
+        }
+    }
+
+    /// Names of all databases of a catalog, or of the default one.
+    pub(crate) fn databases_of(&mut self, catalog: Option<&str>) -> Result<Vec<String>, MetastoreError> {
+        if catalog.is_none() {
+            return self.databases();
+        }
+        self.call("get_databases", &[Argument::Text(1, &in_catalog(catalog, ""))], None, TType::List, wire::texts)
+    }
+
+    /// One table or view of a catalog, or of the default one; none if there is none.
+    pub(crate) fn table_of(
+        &mut self,
+        catalog: Option<&str>,
+        name: &TableName,
+    ) -> Result<Option<Table>, MetastoreError> {
+        if catalog.is_none() {
+            return self.table(name);
+        }
+        let request = [Argument::Struct(1, &TableRequest(name, catalog))];
+        match self.call("get_table_req", &request, Some(NO_SUCH_TABLE), TType::Struct, objects::found_table) {
+            Err(MetastoreError::Declared) => Ok(None),
+            answer => answer.map(Some),
+        }
+    }
+}

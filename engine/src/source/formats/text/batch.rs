@@ -1,0 +1,49 @@
+//! The columns of a batch while its rows are added.
+
+use std::sync::Arc;
+
+use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
+use arrow::datatypes::SchemaRef;
+use skein_protocol::evidence::ColumnReading;
+use skein_protocol::inspection::SourceColumn;
+
+use super::columns::TextColumn;
+use crate::types::source_schema;
+
+/// Collects one batch after another, and counts over all of them how values were read.
+pub(crate) struct BatchBuilder {
+    schema: SchemaRef,
+    columns: Vec<TextColumn>,
+    tallies: Vec<ColumnReading>,
+}
+
+impl BatchBuilder {
+    pub(crate) fn new(columns: &[SourceColumn]) -> Self {
+        Self {
+            schema: source_schema(columns),
+            columns: columns.iter().map(|column| TextColumn::new(&column.data_type)).collect(),
+            tallies: vec![ColumnReading::default(); columns.len()],
+        }
+    }
+
+    /// The columns with their names. A row adds one value to each.
+    pub(crate) fn columns(&mut self) -> impl Iterator<Item = (&str, &mut TextColumn, &mut ColumnReading)> {
+        let all = self.schema.fields().iter().zip(&mut self.columns).zip(&mut self.tallies);
+        all.map(|((field, column), tally)| (field.name().as_str(), column, tally))
+    }
+
+    pub(crate) fn tallies(&self) -> &[ColumnReading] {
+        &self.tallies
+    }
+
+    /// The `rows` that were added since the last batch; `None` if there are none.
+    pub(crate) fn finish(&mut self, rows: usize) -> Option<RecordBatch> {
+        if rows == 0 {
+            return None;
+        }
+        let arrays: Vec<ArrayRef> = self.columns.iter_mut().map(TextColumn::finish).collect();
+        let options = RecordBatchOptions::new().with_row_count(Some(rows));
+        let batch = RecordBatch::try_new_with_options(Arc::clone(&self.schema), arrays, &options);
+        Some(batch.expect("each column got one value a row, of the schema's type"))
+    }
+}

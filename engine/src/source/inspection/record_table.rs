@@ -1,0 +1,156 @@
+//! Looks at tables of SequenceFile and RCFile: the SerDe's settings, and each file's header.
+//!
+//! In: a described table, its listed files. Out: its format and its columns.
+
+use std::path::Path;
+
+use skein_protocol::connection::HiveVersion;
+use skein_protocol::inspection::{BinaryFormat, RecordFormat, SourceFormat};
+use skein_protocol::problem::{Code, Problem};
+use skein_protocol::types::DataType;
+
+use super::seen_files::source_file;
+use super::text_table::{Columns, Lines, as_strings, note_version, report_unclear};
+use super::{Inspector, Seen};
+use crate::source::description::{TableDescription, properties};
+use crate::source::findings::Findings;
+use crate::source::formats::kind::{Container, RecordSerde, Records};
+use crate::source::formats::records::RecordReader;
+use crate::source::formats::tails::beside_each_other;
+use crate::source::listing::Listing;
+use crate::source::location::unreadable;
+use crate::source::read::failures::decode_failure;
+use crate::source::schema::decoding::DecodeFailure;
+
+const COPY: &str = "Copy the table to Parquet in Hive first";
+
+impl Inspector<'_> {
+    /// Fills in the format and the files; the columns as the SerDe has them.
+    pub(super) fn records(
+        &self,
+        Records { container, serde }: Records,
+        table: &TableDescription,
+        columns: Columns,
+        listing: &Listing,
+        seen: &mut Seen,
+        findings: &mut Findings,
+    ) -> Option<Columns> {
+        if serde != RecordSerde::Json && !table.columns.ordered && columns.len() > 1 {
+            findings.problem(
+                Code::DescriptionInvalid,
+                "The order of the columns is not known: the description has sorted their names",
+                format!("{} does not name its columns, so only their order tells which is which", container.name()),
+                "Describe the columns as a list of {\"name\", \"type\"} in the order of the table's definition",
+            );
+            return None;
+        }
+        let columns = if serde == RecordSerde::OpenCsv { as_strings(columns, findings) } else { columns };
+        if let Some(names) = holding(&columns, &DataType::TimestampTz) {
+            let what = format!("Timestamps with a time zone are not supported in {}", container.name());
+            findings.problem(Code::TypeUnsupported, what, format!("these columns hold them: {names}"), COPY);
+            return None;
+        }
+        let format = match serde {
+            RecordSerde::Delimited => self.text_records(Lines::Delimited, table, &columns, findings),
+            RecordSerde::OpenCsv => self.text_records(Lines::OpenCsv, table, &columns, findings),
+            RecordSerde::Json => self.text_records(Lines::Json, table, &columns, findings),
+            RecordSerde::Binary => self.binary_records(&columns, findings),
+        };
+        let format = format.map_err(|problem| findings.add(problem)).ok()?;
+        self.check_headers(container, &format, listing, findings);
+        seen.files = listing.files.iter().map(|found| source_file(found, None)).collect();
+        seen.format = Some(match container {
+            Container::SequenceFile => SourceFormat::SequenceFile(format),
+            Container::RcFile => SourceFormat::RcFile(format),
+        });
+        Some(columns)
+    }
+
+    fn text_records(
+        &self,
+        lines: Lines,
+        table: &TableDescription,
+        columns: &Columns,
+        findings: &mut Findings,
+    ) -> Result<RecordFormat, Problem> {
+        let refused =
+            |why| Problem::new(Code::FormatUnsupported, "The SerDe's properties are not supported", why, COPY);
+        let settings = self.settings(lines, table, columns).map_err(refused)?;
+        note_version(&settings, columns, findings);
+        Ok(match settings {
+            SourceFormat::Text(format) => RecordFormat::Text(format),
+            SourceFormat::OpenCsv(format) => RecordFormat::OpenCsv(format),
+            SourceFormat::JsonLines(format) => {
+                report_unclear(columns, findings);
+                RecordFormat::Json(format)
+            }
+            _ => unreachable!("SerDes of lines have these settings"),
+        })
+    }
+
+    /// Chooses calendar and zone, and says what was assumed.
+    fn binary_records(&self, columns: &Columns, findings: &mut Findings) -> Result<RecordFormat, Problem> {
+        let (version, zone) = (self.source.hive_version(), self.writer_zone(columns));
+        let timestamps = holding(columns, &DataType::Timestamp);
+        if timestamps.is_none() && holding(columns, &DataType::Date).is_none() {
+            return Ok(RecordFormat::Binary(BinaryFormat::default()));
+        }
+        match (timestamps, version, &zone) {
+            (None, ..) => {}
+            (Some(names), HiveVersion::V3 | HiveVersion::V4, _) => findings.note(format!(
+                "Timestamps are read as stored, as Hive {version} reads them ({names}). In files that Hive 2 or Spark wrote, that is \
+                 UTC and not the writer's wall clock."
+            )),
+            (Some(names), HiveVersion::Any, Some(zone)) if !zone.is_utc() => {
+                return Err(Problem::new(
+                    Code::FormatUnsupported,
+                    format!("The table's timestamps depend on the version of Hive ({names})"),
+                    format!(
+                        "Hive 2 shows binary timestamps in {zone}, later versions as they are stored, and the connection names no version"
+                    ),
+                    "Set hiveVersion of the connection and plan again",
+                ));
+            }
+            (Some(names), _, Some(zone)) => findings.note(format!(
+                "Timestamps are read as the wall clock in {zone}, the connection's writerTimeZone ({names})."
+            )),
+            (Some(names), _, None) => findings.first_note(format!(
+                "Timestamps are taken as written in the time zone UTC: if Hive 2 or Spark wrote them in another, set writerTimeZone \
+                 and hiveVersion of the connection and plan again ({names})."
+            )),
+        }
+        if version.is_any() {
+            findings.note(
+                "Days before 1582-10-15, such as 0001-01-01, are read as Hive 2 and Spark show them. Hive 3.1 and 4 show other days: \
+                 if the table is theirs, set hiveVersion of the connection and plan again.",
+            );
+        }
+        Ok(RecordFormat::Binary(BinaryFormat::of(version, zone)))
+    }
+
+    /// Each file names its own codec and classes, so each can be the one that is not supported.
+    fn check_headers(&self, container: Container, format: &RecordFormat, listing: &Listing, findings: &mut Findings) {
+        let places = self.roots.places();
+        let paths: Vec<&Path> = listing.files.iter().map(|found| found.path.as_path()).collect();
+        let opened = beside_each_other(places, &paths, findings.progress(), |file, (): &mut ()| {
+            RecordReader::open(&file, container, &[], format).map(drop)
+        });
+        for (found, opened) in listing.files.iter().zip(opened) {
+            match opened {
+                Ok(()) => {}
+                Err(DecodeFailure::Io(error)) => findings.add(unreadable(&found.path, &error)),
+                Err(failure) => {
+                    let file = source_file(found, None);
+                    findings.add(decode_failure(failure, places, &found.path, &file, self.dataset).problem);
+                }
+            }
+        }
+    }
+}
+
+/// The names of the columns that hold `wanted` at any depth, if any do.
+fn holding(columns: &Columns, wanted: &DataType) -> Option<String> {
+    let found = columns.iter().filter(|(_, data_type)| properties::holds(data_type, &|part| part == wanted));
+    let names: Vec<&str> = found.map(|(name, _)| name.as_str()).collect();
+    (!names.is_empty()).then(|| names.join(", "))
+}

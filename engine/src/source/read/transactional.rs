@@ -1,0 +1,79 @@
+//! Reads the delete events of a transactional table. Their files are held against the plan as data files are.
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::ids::TableName;
+use skein_protocol::inspection::SourceFile;
+use skein_protocol::shown;
+use skein_protocol::transactional::AcidSnapshot;
+
+use super::failures::{decode_failure, open, verify};
+use crate::failure::internal;
+use crate::files::Opened;
+use crate::progress::ReadProgress;
+use crate::source::formats::orc::{Deletes, MAX_DELETES, RowFilter, ShownRows};
+use crate::source::listing::transactional::refusal;
+use crate::source::location::places::{Places, place_of};
+use crate::source::schema::decoding::{DecodeFailure, guarded};
+
+/// Where the files of a table are.
+pub(crate) struct TableFiles<'a> {
+    pub(crate) places: &'a Places,
+    pub(crate) dataset: &'a TableName,
+    pub(crate) location: &'a str,
+    pub(crate) progress: &'a ReadProgress,
+}
+
+impl TableFiles<'_> {
+    /// What `decode` makes of `file`, if that is the listed one before and after.
+    pub(crate) fn read<T>(
+        &self,
+        file: &SourceFile,
+        decode: impl FnOnce(Opened) -> Result<T, DecodeFailure>,
+    ) -> Result<T, Failure> {
+        let path = place_of(self.location, &file.path);
+        self.progress.reading(0, &file.path);
+        let opened = open(self.places, &path, file, self.dataset)?;
+        let decoded = guarded(|| decode(opened))
+            .map_err(|failure| decode_failure(failure, self.places, &path, file, self.dataset))?;
+        verify(self.places, &path, file, self.dataset)?;
+        Ok(decoded)
+    }
+
+    /// The committed events of the delete files with these numbers.
+    pub(crate) fn deletes(
+        &self,
+        snapshot: &AcidSnapshot,
+        numbers: impl IntoIterator<Item = u32>,
+    ) -> Result<Deletes, Failure> {
+        let mut deletes = Deletes::default();
+        for number in numbers {
+            let file = snapshot.delete_files.get(number as usize);
+            let file = file.ok_or_else(|| internal("reading delete events", "the plan has no such file"))?;
+            if !self.read(file, |opened| deletes.add(opened, number, &snapshot.state.write_ids, MAX_DELETES))? {
+                let most = shown::number(MAX_DELETES as u64);
+                let why =
+                    format!("its bucket has more than {most} delete events, which is the most that are held in memory");
+                let next = "Run ALTER TABLE … COMPACT 'major' in Hive, and retry when it has ended";
+                return Err(Failure::permanent(refusal(&file.path, why, next).of(self.dataset)));
+            }
+        }
+        Ok(deletes)
+    }
+
+    /// Which rows in `stripes` (first and number; all by default) of a planned data file are shown.
+    pub(super) fn shown_rows(
+        &self,
+        snapshot: &AcidSnapshot,
+        file: &SourceFile,
+        stripes: Option<(u32, u32)>,
+    ) -> Result<ShownRows, Failure> {
+        let deletions = snapshot.deletions.get(&file.path);
+        let deletes = self.deletes(snapshot, deletions.into_iter().flat_map(|deletions| &deletions.by).copied())?;
+        let (first, number) = stripes.unwrap_or((0, u32::MAX));
+        Ok(ShownRows {
+            filter: RowFilter::new(snapshot.state.write_ids.clone(), deletes),
+            next_row: deletions.and_then(|deletions| deletions.first_row),
+            left: file.row_groups.iter().skip(first as usize).take(number as usize).sum(),
+        })
+    }
+}

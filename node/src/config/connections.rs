@@ -1,0 +1,197 @@
+//! The section `connections`: each one by itself, and what they must agree on.
+
+use std::collections::BTreeMap;
+
+use serde_yaml_ng::Value;
+use skein_protocol::connection::{Connection, Connections, HdfsPlace, MovedLocation, StorageOptions, in_store};
+use skein_protocol::ids::ConnectionName;
+
+use super::ConfigError;
+use super::decode::{check_absolute, plain_name, section};
+use super::hadoop::{self, Lookup};
+
+pub(super) fn connections(value: Option<Value>, lookup: Lookup<'_>, errors: &mut Vec<ConfigError>) -> Connections {
+    let named: BTreeMap<String, Value> = section(value, "connections", errors).unwrap_or_default();
+    let mut connections = Connections::new();
+    for (name, mut value) in named {
+        let at = format!("connections.{name}");
+        if let Err(why) = plain_name(&name) {
+            errors.push(ConfigError::new(&at, why, "for example `legacy`"));
+        }
+        if let Err(error) = hadoop::complete(&at, &mut value, lookup) {
+            errors.push(error);
+            continue;
+        }
+        let before = errors.len();
+        if let Some(connection) = section::<Connection>(Some(value), &at, errors) {
+            check_paths(&at, &connection, errors);
+            errors.extend(connection.unfit_addresses().into_iter().map(|(key, why)| {
+                let is_server = matches!(connection, Connection::HiveServer2(_));
+                let next = if is_server { "write HOST:PORT" } else { "write https://HOST:PORT, or http" };
+                ConfigError::new(format!("{at}.{key}"), why.to_string(), next)
+            }));
+            connections.insert(ConnectionName(name), connection);
+        } else if errors.len() == before {
+            errors.push(ConfigError::new(
+                &at,
+                "it is empty",
+                "write at least its kind: hive-files, hive-metastore, iceberg or hiveserver2",
+            ));
+        }
+    }
+    check_apart(&connections, errors);
+    check_stores(&connections, errors);
+    hadoop::check_agreement(&connections, errors);
+    connections
+}
+
+/// Every path of a connection is absolute and says where it leads.
+fn check_paths(at: &str, connection: &Connection, errors: &mut Vec<ConfigError>) {
+    let mut paths: Vec<(String, &str)> = Vec::new();
+    match connection {
+        Connection::HiveFiles(hive) => {
+            paths.push(("warehouse".to_owned(), &hive.warehouse));
+            paths.extend(hive.description.iter().map(|path| ("description".to_owned(), path.as_str())));
+            paths.extend(moved_to(&hive.locations));
+            let roots = hive.allowed_roots.iter().enumerate();
+            paths.extend(roots.map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str())));
+        }
+        Connection::HiveMetastore(metastore) => {
+            let roots = metastore.allowed_roots.iter().enumerate();
+            paths.extend(roots.map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str())));
+            paths.extend(metastore.ca_file.iter().map(|path| ("caFile".to_owned(), path.as_str())));
+            paths.extend(moved_to(&metastore.locations));
+            let wrong = metastore.wrong().into_iter();
+            errors.extend(wrong.map(|wrong| ConfigError::new(format!("{at}.{}", wrong.key), wrong.why, wrong.next)));
+        }
+        Connection::Iceberg(iceberg) => {
+            paths.extend(iceberg.catalog_file.iter().map(|path| ("catalogFile".to_owned(), path.as_str())));
+            paths.push(("warehouse".to_owned(), &iceberg.warehouse));
+            let roots = iceberg.allowed_roots.iter().enumerate();
+            paths.extend(roots.map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str())));
+            let rest = iceberg.rest.iter().filter_map(|rest| rest.ca_file.as_deref());
+            paths.extend(rest.map(|path| ("rest.caFile".to_owned(), path)));
+            let postgres = iceberg.postgres.iter().filter_map(|postgres| postgres.ca_file.as_deref());
+            paths.extend(postgres.map(|path| ("postgres.caFile".to_owned(), path)));
+            let wrong = connection.metastore().into_iter().flat_map(|hive| hive.wrong());
+            paths.extend(
+                connection.metastore().and_then(|hive| hive.ca_file).map(|path| ("hive.caFile".to_owned(), path)),
+            );
+            errors
+                .extend(wrong.map(|wrong| ConfigError::new(format!("{at}.hive.{}", wrong.key), wrong.why, wrong.next)));
+            let vended = iceberg.rest.as_ref().is_some_and(|rest| rest.vended_credentials);
+            if vended && !in_store(&iceberg.warehouse).is_some_and(|(root, _)| root.starts_with("s3://")) {
+                let why = format!("the warehouse {:?} is not in S3", iceberg.warehouse);
+                let next = "only credentials for S3 are taken from a catalog: write the store's own into `storage`";
+                errors.push(ConfigError::new(format!("{at}.rest.vendedCredentials"), why, next));
+            }
+            if iceberg.catalog().is_none() {
+                let why = "it names no catalog, or more than one";
+                errors.push(ConfigError::new(at, why, "write one of catalogFile, rest, postgres and hive"));
+            }
+        }
+        Connection::HiveServer2(server) => {
+            paths.extend(server.ca_file.iter().map(|path| ("caFile".to_owned(), path.as_str())));
+            let wrong = server.wrong().into_iter();
+            errors.extend(wrong.map(|wrong| ConfigError::new(format!("{at}.{}", wrong.key), wrong.why, wrong.next)));
+        }
+    }
+    let hadoop = connection.hadoop();
+    for (key, path) in [
+        ("confDir", &hadoop.conf_dir),
+        ("hiveConfDir", &hadoop.hive_conf_dir),
+        ("kerberos.keytab", &hadoop.kerberos.keytab),
+        ("kerberos.krb5Conf", &hadoop.kerberos.krb5_conf),
+    ] {
+        paths.extend(path.as_deref().map(|path| (format!("hadoop.{key}"), path)));
+    }
+    let wrong = hadoop.wrong(&connection.places()).into_iter();
+    errors.extend(wrong.map(|wrong| ConfigError::new(format!("{at}.{}", wrong.key), wrong.why, wrong.next)));
+    for (key, path) in paths {
+        check_absolute(&format!("{at}.{key}"), path, errors);
+    }
+}
+
+fn moved_to(locations: &[MovedLocation]) -> impl Iterator<Item = (String, &str)> {
+    locations.iter().enumerate().map(|(index, moved)| (format!("locations[{index}].to"), moved.to.as_str()))
+}
+
+/// Every store is reached in one way, whichever connection names it.
+fn check_stores(connections: &Connections, errors: &mut Vec<ConfigError>) {
+    let mut known: BTreeMap<String, (&ConnectionName, &StorageOptions)> = BTreeMap::new();
+    for (name, connection) in connections {
+        let (roots, storage) = connection.stores();
+        for root in roots {
+            let (other, options) = *known.entry(root.clone()).or_insert((name, storage));
+            if options != storage {
+                let why = format!("connection {other} reaches {root} with other options");
+                errors.push(ConfigError::new(format!("connections.{name}.storage"), why, "write the same in both"));
+            }
+        }
+    }
+    check_vended_stores(connections, errors);
+}
+
+/// A warehouse whose catalog gives out its keys is reached by its location: no other connection has that in another store.
+fn check_vended_stores(connections: &Connections, errors: &mut Vec<ConfigError>) {
+    let vended = |connection: &Connection| match connection {
+        Connection::Iceberg(target) if target.rest.as_ref().is_some_and(|rest| rest.vended_credentials) => {
+            Some(target.warehouse.clone())
+        }
+        _ => None,
+    };
+    for (name, connection) in connections {
+        let (Some(warehouse), Some(endpoint)) = (vended(connection), connection.store_endpoint()) else { continue };
+        for (other_name, other) in connections.iter().filter(|(other, _)| *other != name) {
+            let Some(elsewhere) = other.store_endpoint().filter(|other| *other != endpoint) else { continue };
+            // Of two such warehouses the pair is looked at once.
+            let theirs = vended(other).filter(|_| other_name > name);
+            let places = other.places().into_iter().chain(theirs);
+            if places.into_iter().any(|place| is_below(&place, &warehouse) || is_below(&warehouse, &place)) {
+                let why = format!("connection {other_name} has {warehouse} in another store, at {elsewhere}");
+                let next = "a node tells stores apart by their buckets: use two nodes, or another bucket";
+                errors.push(ConfigError::new(format!("connections.{name}.storage"), why, next));
+            }
+        }
+    }
+}
+
+/// No target is written below a source: sources stay untouched.
+fn check_apart(connections: &Connections, errors: &mut Vec<ConfigError>) {
+    // One folder of HDFS has several names: with a port, without, through a mount table.
+    let real = |connection: &Connection, place: &str| match connection.hadoop().resolve(place) {
+        Ok(HdfsPlace::Path { service, path }) => format!("hdfs://{service}{path}"),
+        _ => place.to_owned(),
+    };
+    for (target_name, lake) in connections {
+        let Connection::Iceberg(target) = lake else { continue };
+        for (source_name, source) in connections {
+            let read: &[String] = match source {
+                Connection::HiveFiles(source) => std::slice::from_ref(&source.warehouse),
+                Connection::HiveMetastore(source) => &source.allowed_roots,
+                Connection::Iceberg(_) | Connection::HiveServer2(_) => continue,
+            };
+            let warehouse = Some(("warehouse", &target.warehouse));
+            let catalog_file = target.catalog_file.as_ref().map(|file| ("catalogFile", file));
+            for (key, path) in warehouse.into_iter().chain(catalog_file) {
+                if read
+                    .iter()
+                    .any(|folder| is_below(path, folder) || is_below(&real(lake, path), &real(source, folder)))
+                {
+                    let why = format!("{path} lies in the warehouse of connection {source_name}, which is only read");
+                    let next = "choose a folder outside of every source";
+                    errors.push(ConfigError::new(format!("connections.{target_name}.{key}"), why, next));
+                }
+            }
+        }
+    }
+}
+
+/// Whether `path` is `folder` or lies in it, by its name alone.
+fn is_below(path: &str, folder: &str) -> bool {
+    let parts = |path: &str| {
+        let path = in_store(path).map_or_else(|| path.to_owned(), |(root, key)| format!("{root}/{key}"));
+        path.split('/').filter(|part| !part.is_empty() && *part != ".").map(str::to_owned).collect::<Vec<_>>()
+    };
+    parts(path).starts_with(&parts(folder))
+}

@@ -1,0 +1,47 @@
+//! What checking a connection asks for and finds.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::ids::{ConnectionName, TableName};
+use crate::problem::Problem;
+
+/// What a check tries besides the connection itself.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct CheckOptions {
+    /// The table of a Hive source to read; by default the first that has a file.
+    pub table: Option<TableName>,
+    /// The lake to check after a Hive source; by default the node's only one.
+    pub target: Option<ConnectionName>,
+}
+
+/// One step of a check. A check ends at the first service that fails.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CheckStep {
+    /// `name`, `port`, `ticket`, `hdfs`, `metastore`, `tables`, `engine`, `catalog`, `table`, `file` or `write`.
+    pub step: String,
+    /// What was tried.
+    pub subject: String,
+    /// How it ended.
+    pub result: CheckResult,
+    /// What was found.
+    pub found: String,
+    /// Why it failed, and what to do.
+    pub problem: Option<Problem>,
+}
+
+/// How a step of a check ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum CheckResult {
+    /// It works.
+    Ok,
+    /// It failed, and migrations may work all the same.
+    Warning,
+    /// It was not tried.
+    Skipped,
+    /// It does not work.
+    Failed,
+}

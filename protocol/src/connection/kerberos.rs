@@ -1,0 +1,92 @@
+//! Who logs in with Kerberos, and to which service.
+
+use std::fmt;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::metastore::Wrong;
+
+/// The section `hadoop.kerberos` of a connection. If it is empty, the ticket cache of the node's user counts.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct Kerberos {
+    /// Who logs in: `skein@EXAMPLE.COM`.
+    pub principal: Option<String>,
+    /// The file with the principal's keys, absolute.
+    pub keytab: Option<String>,
+    /// A ticket cache that another program keeps fresh: a path, or `TYPE:name`.
+    pub ticket_cache: Option<String>,
+    /// The `krb5.conf`, absolute. A node has one.
+    pub krb5_conf: Option<String>,
+}
+
+impl Kerberos {
+    pub(super) fn wrong(&self) -> Option<Wrong> {
+        let (why, next) = match (self.principal.as_deref().unwrap_or_default(), &self.keytab, &self.ticket_cache) {
+            (_, Some(_), Some(_)) => ("it has both a keytab and a ticketCache", "write one of them"),
+            ("", Some(_), _) | ("", _, Some(_)) => ("it names no principal", "write principal: NAME@REALM"),
+            (principal, ..) if principal.contains("_HOST") => {
+                ("the node's own principal has _HOST in it", "write the host's name, or ${env:HOSTNAME}")
+            }
+            _ => return None,
+        };
+        Some(Wrong { key: "hadoop.kerberos".to_owned(), why: why.to_owned(), next })
+    }
+}
+
+/// SASL's quality of protection, from weakest to strongest.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Qop {
+    /// Both sides prove who they are.
+    #[default]
+    Auth,
+    /// Messages are signed.
+    AuthInt,
+    /// Messages are encrypted.
+    AuthConf,
+}
+
+impl fmt::Display for Qop {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Auth => "auth",
+            Self::AuthInt => "auth-int",
+            Self::AuthConf => "auth-conf",
+        })
+    }
+}
+
+/// A service that requires Kerberos.
+#[derive(Debug, Clone, Copy)]
+pub struct KerberosService<'a> {
+    /// Who logs in.
+    pub client: &'a Kerberos,
+    /// The service's principal, in which `_HOST` stands for its host.
+    pub principal: &'a str,
+    /// The weakest protection that is accepted.
+    pub least: Qop,
+}
+
+impl<'a> KerberosService<'a> {
+    /// One of Hive's services, which is `hive/_HOST` in the default realm unless `principal` says otherwise.
+    pub(super) fn of_hive(client: &'a Kerberos, principal: Option<&'a str>, least: Qop) -> Self {
+        Self { client, principal: principal.unwrap_or("hive/_HOST"), least }
+    }
+
+    /// The service's principal on `host`.
+    #[must_use]
+    pub fn principal_on(&self, host: &str) -> String {
+        self.principal.replace("_HOST", &host.to_ascii_lowercase())
+    }
+}
+
+/// Refuses keys that promise a protection which a service without Kerberos does not give.
+pub(super) fn unused_keys(principal: Option<&str>, qop: Qop) -> Option<Wrong> {
+    (principal.is_some() || qop != Qop::Auth).then(|| Wrong {
+        key: "authentication".to_owned(),
+        why: "servicePrincipal and qop apply only to Kerberos".to_owned(),
+        next: "write authentication: kerberos, or leave them out",
+    })
+}
