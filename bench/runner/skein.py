@@ -1,6 +1,6 @@
 """Starts Skein for one piece of work: a node as its own process, and the command line beside it.
 
-In:    a warehouse folder, a scratch folder, what to do.
+In:    a warehouse folder or the keys of a connection to one, a scratch folder, what to do.
 Out:   the finished catalog, and what the node and the command line cost together.
 Holds: the only place in the benchmark that knows the node's configuration and the command line.
 Not here: how costs are taken (`measure.py`), what is compared (`works.py`).
@@ -50,13 +50,13 @@ def policy(clean: bool, validate: bool) -> dict:
     return {"apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": metadata, "spec": spec}
 
 
-def node_config(source: Path, out: Path, port: int, isolation: str | None = None) -> dict:
+def node_config(source: Path | dict, out: Path, port: int, isolation: str | None = None) -> dict:
     """The node's configuration: all defaults but where things are, plain HTTP, and where files are decoded if that is compared."""
     return {
         **({"engine": {"isolation": isolation}} if isolation else {}),
         "node": {"dataDir": str(out / "node"), "listen": f"127.0.0.1:{port}", "tls": "off"},
         "connections": {
-            "legacy": {"kind": "hive-files", "warehouse": str(source)},
+            "legacy": {"kind": "hive-files", **(source if isinstance(source, dict) else {"warehouse": str(source)})},
             "lake": {
                 "kind": "iceberg",
                 "catalogFile": str(out / "catalog.sqlite"),
@@ -77,7 +77,7 @@ def free_port() -> int:
 class Fleet:
     """One running node."""
 
-    def __init__(self, binaries: Binaries, source: Path, out: Path, sync_summary: Path | None,
+    def __init__(self, binaries: Binaries, source: Path | dict, out: Path, sync_summary: Path | None,
                  isolation: str | None = None) -> None:
         self.binaries, self.out = binaries, out
         (out / "warehouse").mkdir(parents=True)
@@ -121,7 +121,7 @@ class Fleet:
                 time.sleep(0.02)
 
 
-def run(binaries: Binaries, source: Path, out: Path, *, clean: bool, validate: bool, sync_summary: Path | None,
+def run(binaries: Binaries, source: Path | dict, out: Path, *, clean: bool, validate: bool, sync_summary: Path | None,
         isolation: str | None = None) -> dict:
     """One measured run. The clock runs from the start of the node to its end."""
     out.mkdir(parents=True)

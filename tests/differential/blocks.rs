@@ -1,4 +1,4 @@
-//! Compares tables of Parquet, ORC and Avro, and makes those files small on which Hive and Skein differ.
+//! Compares tables of Parquet, ORC, Avro, SequenceFile and RCFile, and makes those files small on which Hive and Skein differ.
 
 use std::fmt::Write as _;
 
@@ -17,20 +17,25 @@ use crate::table::Table;
 const ATTEMPTS: usize = 300;
 const FILE: &str = "f";
 
-/// How the two disagree, in words that are the same for files that are alike. Skein reads these formats by one set of rules, whatever
-/// version of Hive a connection names: where the versions disagree, it must show what one of them shows.
+/// How the two disagree, in words that are the same for files that are alike. Skein reads Parquet, ORC and Avro by one set of rules, whatever
+/// version of Hive a connection names: where the versions disagree, it must show what one of them shows. SequenceFile and RCFile
+/// it must read as the judge does, and it may refuse none that the judge reads.
 fn disagreement(site: &mut Site, arrow: &mut ArrowWriter, made: &Made) -> Result<Option<String>, String> {
     lay(site, arrow, made)?;
     let shown = site.shown(&made.table, false).remove(0);
     let row_type = shown.row_type.clone().unwrap_or_default();
     let hive: Result<Vec<_>, _> = shown.row_type.and_then(|_| shown.rows.into_iter().collect());
+    let strict = made.table.classes.is_container();
     Ok(match (hive, site.read(&made.table)) {
         (_, Read::Panicked) => Some("Skein panics".to_owned()),
+        (Ok(_), Read::Refused(why)) if strict => Some(format!("Skein refuses: {}", general(&why))),
         (_, Read::Refused(_)) => None,
         (Ok(_), Read::Rows { types, .. }) if other_types(&row_type, &types).is_some() => other_types(&row_type, &types),
         (Err(_), Read::Rows { rows, .. }) if site.is_shown_by_any(&made.table, &rows) => None,
         (Err(why), Read::Rows { .. }) => Some(format!("Hive fails: {}", general(&why))),
-        (Ok(hive), Read::Rows { rows, .. }) if hive != rows && site.is_shown_by_any(&made.table, &rows) => None,
+        (Ok(hive), Read::Rows { rows, .. }) if !strict && hive != rows && site.is_shown_by_any(&made.table, &rows) => {
+            None
+        }
         (Ok(hive), Read::Rows { rows, .. }) if hive.len() != rows.len() => Some("another number of rows".to_owned()),
         (Ok(hive), Read::Rows { types, rows }) => {
             let differing = hive.iter().zip(&rows).find(|(theirs, own)| theirs != own);
@@ -42,6 +47,10 @@ fn disagreement(site: &mut Site, arrow: &mut ArrowWriter, made: &Made) -> Result
 /// Reads `made` with both.
 pub(crate) fn compare(findings: &mut Findings, site: &mut Site, arrow: &mut ArrowWriter, made: &Made) {
     let found = match disagreement(site, arrow, made) {
+        // Otherwise a codec that Java lacks would go unjudged.
+        Err(why) if made.table.classes.is_container() => {
+            return findings.differs(format!("the writer fails: {}", general(&why)), || made.table.told());
+        }
         Err(why) => return findings.refuses_table(&format!("(the writer itself) {why}")),
         Ok(found) => found,
     };
@@ -58,14 +67,14 @@ pub(crate) fn compare(findings: &mut Findings, site: &mut Site, arrow: &mut Arro
 /// Writes the table's only file.
 fn lay(site: &mut Site, arrow: &mut ArrowWriter, made: &Made) -> Result<(), String> {
     let folder = site.files();
-    for old in std::fs::read_dir(&folder).expect("the folder is there") {
-        std::fs::remove_file(old.expect("it can be listed").path()).expect("it is ours");
-    }
+    site.clear();
     let path = folder.join(FILE);
     match &made.writer {
         Writer::Hive(version) => {
             let columns = made.columns.iter().map(|column| (column.name.clone(), column.data_type.to_string()));
-            let table = Table { columns: columns.collect(), ..Table::new(made.table.classes, &[]) };
+            let classes = made.table.classes;
+            let before = if classes.is_container() { made.table.clone() } else { Table::new(classes, &[]) };
+            let table = Table { columns: columns.collect(), ..before };
             let row = |row: &Vec<crate::generators::value::Value>| {
                 let mut bytes = Vec::new();
                 row.iter().for_each(|value| value.write(&mut bytes));

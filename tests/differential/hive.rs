@@ -28,6 +28,8 @@ pub(crate) struct Shown {
 /// One version's classes.
 pub(crate) struct Hive {
     pub(crate) version: &'static str,
+    /// The time zone of its machine.
+    pub(crate) zone: String,
     process: Child,
     orders: ChildStdin,
     answers: BufReader<ChildStdout>,
@@ -45,7 +47,7 @@ impl Hive {
             .expect("the oracle starts");
         let orders = process.stdin.take().expect("it is piped");
         let answers = BufReader::with_capacity(1 << 16, process.stdout.take().expect("it is piped"));
-        Self { version, process, orders, answers }
+        Self { version, zone: zone.to_owned(), process, orders, answers }
     }
 
     /// What Hive shows of `table`, whose files lie in `folder`.
@@ -55,7 +57,21 @@ impl Hive {
 
     /// Writes `rows` (`values`) into a new file of `table`.
     pub(crate) fn write(&mut self, table: &Table, folder: &Path, file: &str, rows: &[Vec<u8>]) -> Result<(), String> {
-        let mut order = table.order("write", folder);
+        self.write_all(table.order("write", folder), file, rows)
+    }
+
+    /// Stores `lines` as they are in a new SequenceFile or RCFile of `table`.
+    pub(crate) fn write_lines(
+        &mut self,
+        table: &Table,
+        folder: &Path,
+        file: &str,
+        lines: &[Vec<u8>],
+    ) -> Result<(), String> {
+        self.write_all(table.order("lines", folder), file, lines)
+    }
+
+    fn write_all(&mut self, mut order: Order, file: &str, rows: &[Vec<u8>]) -> Result<(), String> {
         order.text(file);
         order.count(rows.len());
         rows.iter().for_each(|row| order.bytes(row));

@@ -76,7 +76,7 @@ pub(crate) fn compare(findings: &mut Findings, site: &mut Site, text: &Text) {
             Read::Panicked => false,
             Read::Rows { rows, .. } => {
                 let versions = versions.get_or_insert_with(|| {
-                    lay(site, lines);
+                    lay(site, table, lines);
                     site.shown(table, true)
                 });
                 let mut whole = versions.iter().filter(|shown| shown.rows.len() == lines.len());
@@ -108,25 +108,30 @@ fn example(site: &mut Site, table: &Table, line: &[u8]) -> String {
     }
 }
 
-fn lay(site: &Site, lines: &[Vec<u8>]) {
+fn lay(site: &mut Site, table: &Table, lines: &[Vec<u8>]) {
+    site.clear();
+    if table.classes.is_container() {
+        let folder = site.files();
+        return site.hives[site.judge].write_lines(table, &folder, "f", lines).expect("Hive stores any bytes");
+    }
     let mut text = lines.join(&b'\n');
     text.push(b'\n');
     std::fs::write(site.files().join("f"), text).expect("the file can be written");
 }
 
 fn hive(site: &mut Site, table: &Table, lines: &[Vec<u8>]) -> Shown {
-    lay(site, lines);
+    lay(site, table, lines);
     site.shown(table, false).remove(0)
 }
 
 fn read(site: &mut Site, table: &Table, lines: &[Vec<u8>]) -> Read {
-    lay(site, lines);
+    lay(site, table, lines);
     site.read(table)
 }
 
 /// The line that a refusal names.
 fn named_line(why: &str) -> Option<usize> {
-    let (_, after) = why.split_once("line ")?;
+    let (_, after) = why.split_once(": row ").or_else(|| why.split_once("line "))?;
     after.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
 }
 
@@ -219,6 +224,6 @@ fn told(site: &mut Site, table: &Table, lines: &[Vec<u8>]) -> String {
     for line in lines {
         let _ = write!(text, "\n  line   {:?}  [{}]", String::from_utf8_lossy(line), hex(line));
     }
-    lay(site, lines);
+    lay(site, table, lines);
     text + &everybody(site, table)
 }

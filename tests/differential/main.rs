@@ -22,8 +22,8 @@ use skein_protocol::random::Random;
 use arrow_writer::ArrowWriter;
 use findings::Findings;
 use generators::files::{self, Made};
-use generators::json;
 use generators::text::{self, Text};
+use generators::{json, records};
 use hive::{Hive, VERSIONS};
 use site::Site;
 
@@ -37,15 +37,23 @@ fn wanted<T: std::str::FromStr>(name: &str, usual: T) -> T {
 }
 
 /// Java starts slowly, so that all tests share it. It ends with this process, whose end closes its input.
-static SITE: LazyLock<Mutex<Site>> =
-    LazyLock::new(|| Mutex::new(Site::new(VERSIONS.into_iter().map(|version| Hive::start(version, "UTC")).collect())));
+static SITE: LazyLock<Mutex<Site>> = LazyLock::new(|| site_in("UTC"));
+
+fn site_in(zone: &str) -> Mutex<Site> {
+    Mutex::new(Site::new(VERSIONS.into_iter().map(|version| Hive::start(version, zone)).collect()))
+}
 
 /// Compares the tables that `one` makes and reads, until there were enough rows. It tells how many it tried. Hive's versions take turns
 /// as the judge.
-fn compare(seed: u64, rows: u64, mut one: impl FnMut(&mut Findings, &mut Site, &mut Random) -> usize) {
+fn compare(
+    site: &Mutex<Site>,
+    seed: u64,
+    rows: u64,
+    mut one: impl FnMut(&mut Findings, &mut Site, &mut Random) -> usize,
+) {
     let seed = wanted("SKEIN_DIFFERENTIAL_SEED", seed);
     let rows = wanted("SKEIN_DIFFERENTIAL_ROWS", rows);
-    let mut site = SITE.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut site = site.lock().unwrap_or_else(PoisonError::into_inner);
     let (mut findings, mut tried) = (Findings::default(), 0);
     for number in 0.. {
         site.judge = number % VERSIONS.len();
@@ -62,7 +70,7 @@ fn compare(seed: u64, rows: u64, mut one: impl FnMut(&mut Findings, &mut Site, &
 }
 
 fn compare_lines(seed: u64, generator: fn(&mut Random) -> Text) {
-    compare(seed, ROWS, |findings, site, random| {
+    compare(&SITE, seed, ROWS, |findings, site, random| {
         let text = generator(random);
         lines::compare(findings, site, &text);
         text.lines.len()
@@ -70,8 +78,12 @@ fn compare_lines(seed: u64, generator: fn(&mut Random) -> Text) {
 }
 
 fn compare_files(seed: u64, generator: fn(&mut Random) -> Made) {
+    compare_files_at(&SITE, seed, generator);
+}
+
+fn compare_files_at(site: &Mutex<Site>, seed: u64, mut generator: impl FnMut(&mut Random) -> Made) {
     let mut arrow = ArrowWriter::start();
-    compare(seed, ROWS_OF_FILES, |findings, site, random| {
+    compare(site, seed, ROWS_OF_FILES, |findings, site, random| {
         let made = generator(random);
         blocks::compare(findings, site, &mut arrow, &made);
         made.rows.len()
@@ -95,7 +107,9 @@ fn json_serde_shows_what_skein_reads() {
 
 #[test]
 fn partitions_with_properties_of_their_own_show_what_skein_reads() {
-    compare(7, ROWS_OF_FILES, |findings, site, random| partitions::compare(findings, site, partitions::parted(random)));
+    compare(&SITE, 7, ROWS_OF_FILES, |findings, site, random| {
+        partitions::compare(findings, site, partitions::parted(random))
+    });
 }
 
 #[test]
@@ -111,4 +125,33 @@ fn orc_files_show_what_skein_reads() {
 #[test]
 fn avro_files_show_what_skein_reads() {
     compare_files(6, files::avro);
+}
+
+#[test]
+fn containers_that_hive_wrote_show_what_skein_reads() {
+    let mut kinds = records::kinds().cycle();
+    compare_files_at(&SITE, 8, |random| records::written(random, kinds.next().expect("a cycle has no end")));
+}
+
+#[test]
+fn containers_of_odd_text_show_what_skein_reads() {
+    let mut serdes = records::TEXT_SERDES.into_iter().cycle();
+    compare(&SITE, 9, records::ROWS_OF_TEXT, |findings, site, random| {
+        let text = records::of_text(random, serdes.next().expect("a cycle has no end"));
+        lines::compare(findings, site, &text);
+        text.lines.len()
+    });
+}
+
+#[test]
+fn containers_of_times_outside_utc_show_what_skein_reads() {
+    let site = site_in(&wanted("SKEIN_DIFFERENTIAL_ZONE", "America/New_York".to_owned()));
+    compare_files_at(&site, 10, records::of_times);
+}
+
+#[test]
+fn containers_beside_text_in_one_table_show_what_skein_reads() {
+    compare(&SITE, 11, records::ROWS_OF_TEXT, |findings, site, random| {
+        partitions::compare(findings, site, partitions::in_containers(random))
+    });
 }

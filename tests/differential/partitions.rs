@@ -7,7 +7,7 @@ use crate::generators::text::{self, Text, any_type};
 use crate::lines::fewer;
 use crate::site::{Site, everybody, other_types};
 use crate::skein::Read;
-use crate::table::{CSV, Partition, Table};
+use crate::table::{CSV, Classes, LAZY, Partition, RC, SEQUENCE, Table};
 
 /// Lines of a partition.
 const LINES: usize = 40;
@@ -39,6 +39,16 @@ pub(crate) fn parted(random: &mut Random) -> Parted {
         lines.push(made.lines.into_iter().take(LINES).collect());
     }
     Parted { table, lines }
+}
+
+/// The same, with partitions from before and after the table's file format was altered.
+pub(crate) fn in_containers(random: &mut Random) -> Parted {
+    let mut parted = parted(random);
+    let csv = Classes { serde: CSV.serde, ..SEQUENCE };
+    let choices = if parted.table.classes == CSV { [&CSV, &csv, &csv] } else { [&LAZY, &SEQUENCE, &RC] };
+    parted.table.classes = *random.pick(&choices);
+    parted.table.partitions.iter_mut().for_each(|partition| partition.own.classes = *random.pick(&choices));
+    parted
 }
 
 /// The same table with other properties, and with another type now and then.
@@ -92,12 +102,16 @@ pub(crate) fn compare(findings: &mut Findings, site: &mut Site, parted: Parted) 
     count
 }
 
-fn lay(site: &Site, parted: &Parted) {
+fn lay(site: &mut Site, parted: &Parted) {
     let folder = site.files();
     std::fs::remove_dir_all(&folder).expect("it is ours");
     for (partition, lines) in parted.table.partitions.iter().zip(&parted.lines) {
         let own = folder.join(&partition.folder);
         std::fs::create_dir_all(&own).expect("it can be made");
+        if partition.own.classes.is_container() {
+            site.hives[0].write_lines(&partition.own, &own, "f", lines).expect("Hive stores any bytes");
+            continue;
+        }
         let mut text = lines.join(&b'\n');
         text.push(b'\n');
         std::fs::write(own.join("f"), text).expect("the file can be written");

@@ -7,7 +7,7 @@ use skein_protocol::types::DataType;
 use tempfile::TempDir;
 
 use crate::hive::{Hive, Shown};
-use crate::skein::{self, DescribedBy, Read};
+use crate::skein::{self, Cluster, DescribedBy, Read};
 use crate::table::Table;
 use crate::values;
 
@@ -34,6 +34,12 @@ impl Site {
         self.folder.path().join("t")
     }
 
+    /// Empties the table's folder. Hadoop leaves a checksum file beside what it writes, which would not fit the next file.
+    pub(crate) fn clear(&self) {
+        std::fs::remove_dir_all(self.files()).expect("the folder is ours");
+        std::fs::create_dir(self.files()).expect("it was just removed");
+    }
+
     /// What Hive shows of the files that lie here: the judge, or all versions.
     pub(crate) fn shown(&mut self, table: &Table, by_all: bool) -> Vec<Shown> {
         let folder = self.files();
@@ -55,7 +61,7 @@ impl Site {
         self.asked += 1;
         let description = self.folder.path().join("description.json");
         std::fs::write(&description, table.description(&self.files())).expect("the description can be written");
-        skein::read(DescribedBy::File(&description), self.hives[self.judge].version)
+        skein::read(DescribedBy::File(&description), self.cluster())
     }
 
     /// What Skein reads of them when a metastore describes the table.
@@ -63,7 +69,12 @@ impl Site {
         self.asked += 1;
         let folder = self.files();
         let port = self.hives[0].serve(table, &folder);
-        skein::read(DescribedBy::Metastore(&port, &folder), self.hives[self.judge].version)
+        skein::read(DescribedBy::Metastore(&port, &folder), self.cluster())
+    }
+
+    fn cluster(&self) -> Cluster<'_> {
+        let judge = &self.hives[self.judge];
+        Cluster { version: judge.version, zone: &judge.zone }
     }
 }
 

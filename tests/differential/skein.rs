@@ -43,16 +43,24 @@ pub(crate) enum DescribedBy<'a> {
     Metastore(&'a str, &'a Path),
 }
 
+/// What the connection says of Hive.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Cluster<'a> {
+    pub(crate) version: &'a str,
+    pub(crate) zone: &'a str,
+}
+
 /// Reads the table `default.t` by the rules of a version of Hive.
-pub(crate) fn read(described: DescribedBy<'_>, hive_version: &str) -> Read {
-    match std::panic::catch_unwind(|| rows(described, hive_version)) {
+pub(crate) fn read(described: DescribedBy<'_>, hive: Cluster<'_>) -> Read {
+    match std::panic::catch_unwind(|| rows(described, hive)) {
         Ok(Ok((types, rows))) => Read::Rows { types, rows },
         Ok(Err(why)) => Read::Refused(why),
         Err(_) => Read::Panicked,
     }
 }
 
-fn source(described: DescribedBy<'_>, hive_version: &str, files: Files) -> HiveSource {
+fn source(described: DescribedBy<'_>, hive: Cluster<'_>, files: Files) -> HiveSource {
+    let zone = (hive.zone != "UTC").then_some(hive.zone);
     match described {
         DescribedBy::File(description) => {
             let folder = description.parent().expect("it lies in a folder");
@@ -60,23 +68,25 @@ fn source(described: DescribedBy<'_>, hive_version: &str, files: Files) -> HiveS
                 "warehouse": folder,
                 "description": description,
                 "allowedRoots": [folder],
-                "hiveVersion": hive_version,
+                "hiveVersion": hive.version,
+                "writerTimeZone": zone,
             });
             let config = serde_json::from_value(config).expect("it is a configuration");
             HiveSource::new("legacy".into(), config, files)
         }
         DescribedBy::Metastore(port, folder) => {
             let uris = [format!("thrift://127.0.0.1:{port}")];
-            let config = json!({ "uris": uris, "allowedRoots": [folder], "hiveVersion": hive_version });
+            let config =
+                json!({ "uris": uris, "allowedRoots": [folder], "hiveVersion": hive.version, "writerTimeZone": zone });
             let config = serde_json::from_value(config).expect("it is a configuration");
             HiveSource::of_metastore("legacy".into(), config, files)
         }
     }
 }
 
-fn rows(described: DescribedBy<'_>, hive_version: &str) -> Result<(Vec<DataType>, Vec<Vec<u8>>), String> {
+fn rows(described: DescribedBy<'_>, hive: Cluster<'_>) -> Result<(Vec<DataType>, Vec<Vec<u8>>), String> {
     let files = Files::new(Arc::default());
-    let source = source(described, hive_version, files.clone());
+    let source = source(described, hive, files.clone());
     let plan = plan(&source)?;
     let types = plan.source.columns.iter().map(|column| column.data_type.clone()).collect();
     let mut rows = Vec::new();

@@ -42,6 +42,28 @@ pub(crate) const AVRO: Classes = Classes {
     output: "org.apache.hadoop.hive.ql.io.avro.AvroContainerOutputFormat",
 };
 
+pub(crate) const SEQUENCE: Classes = Classes {
+    serde: LAZY.serde,
+    input: "org.apache.hadoop.mapred.SequenceFileInputFormat",
+    output: "org.apache.hadoop.hive.ql.io.HiveSequenceFileOutputFormat",
+};
+pub(crate) const SEQUENCE_BINARY: Classes =
+    Classes { serde: "org.apache.hadoop.hive.serde2.lazybinary.LazyBinarySerDe", ..SEQUENCE };
+pub(crate) const RC: Classes = Classes {
+    serde: "org.apache.hadoop.hive.serde2.columnar.ColumnarSerDe",
+    input: "org.apache.hadoop.hive.ql.io.RCFileInputFormat",
+    output: "org.apache.hadoop.hive.ql.io.RCFileOutputFormat",
+};
+pub(crate) const RC_BINARY: Classes =
+    Classes { serde: "org.apache.hadoop.hive.serde2.columnar.LazyBinaryColumnarSerDe", ..RC };
+
+impl Classes {
+    /// Whether the files are SequenceFile or RCFile.
+    pub(crate) fn is_container(self) -> bool {
+        [SEQUENCE.input, RC.input].contains(&self.input)
+    }
+}
+
 /// A table without its files.
 #[derive(Debug, Clone)]
 pub(crate) struct Table {

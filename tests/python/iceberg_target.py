@@ -18,6 +18,7 @@ import duckdb
 import duckdb_extension_avro
 import duckdb_extension_httpfs
 import duckdb_extension_iceberg
+import hdfs_copy
 from hive_source import literal
 from pyiceberg.catalog import Catalog, load_catalog
 from pyiceberg.catalog.sql import SqlCatalog
@@ -45,6 +46,8 @@ def connect(threads: int | None = None, catalog: Path | None = None) -> duckdb.D
         key, secret = literal(stored["s3.access-key-id"]), literal(stored["s3.secret-access-key"])
         connection.execute(f"CREATE SECRET (TYPE s3, KEY_ID {key}, SECRET {secret}, ENDPOINT {literal(endpoint)}, "
                            f"REGION {literal(stored['s3.region'])}, URL_STYLE 'path', USE_SSL false)")
+    if hdfs_copy.FOLDER:
+        connection.register_filesystem(hdfs_copy.ForDuckDb())
     if threads is not None:
         connection.execute(f"SET threads = {threads}")
     return connection
@@ -120,6 +123,8 @@ class PyIcebergTables:
             return StaticTable.from_metadata(entry.metadata_location, stored)
         if entry.catalog not in self.catalogs:
             options = {"uri": f"sqlite:///{self.file}", "init_catalog_tables": "false"}
+            if hdfs_copy.FOLDER:
+                options["py-io-impl"] = "hdfs_copy.ForPyIceberg"
             remote = properties(self.file) is not None
             self.catalogs[entry.catalog] = opened(self.file) if remote else SqlCatalog(entry.catalog, **options)
         return self.catalogs[entry.catalog].load_table((*entry.namespace.split("."), entry.table))

@@ -2,6 +2,7 @@
 """The lake as an outsider finds it: which tables are visible, what they refer to, and how others change them.
 
   lake.py --catalog CATALOG list                          every visible table: metadata, rows, spec, files
+  lake.py --catalog CATALOG rows                          the rows of every visible table
   lake.py --catalog CATALOG count NAMESPACE.TABLE FILTER  rows that pyiceberg finds with a row filter
   lake.py --catalog CATALOG append NAMESPACE.TABLE        appends the table's first row once more, as somebody else
   lake.py --catalog CATALOG create NAMESPACE.TABLE DIR    makes a table of somebody else, with one row, under DIR
@@ -69,13 +70,20 @@ def described(catalog_file: Path, tables: iceberg_target.PyIcebergTables) -> dic
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--catalog", type=Path, required=True)
-    parser.add_argument("verb", choices=["list", "count", "append", "create", "remove"])
+    parser.add_argument("verb", choices=["list", "rows", "count", "append", "create", "remove"])
     parser.add_argument("rest", nargs="*")
     args = parser.parse_args()
     tables = iceberg_target.PyIcebergTables(args.catalog)
     answer: object = None
     if args.verb == "list":
         answer = described(args.catalog, tables)
+    elif args.verb == "rows":
+        answer = {
+            f"{entry.namespace}.{entry.table}": [
+                list(row.values()) for row in tables.load(entry).scan().to_arrow().to_pylist()
+            ]
+            for entry in iceberg_target.entries(args.catalog)
+        }
     elif args.verb == "count":
         entry = iceberg_target.find(args.catalog, args.rest[0])
         answer = tables.load(entry).scan(row_filter=args.rest[1]).to_arrow().num_rows
@@ -92,7 +100,7 @@ def main() -> int:
         entry = iceberg_target.find(args.catalog, args.rest[0])
         tables.load(entry)
         tables.catalogs[entry.catalog].drop_table(args.rest[0])
-    json.dump(answer, sys.stdout, indent=1, ensure_ascii=False)
+    json.dump(answer, sys.stdout, indent=1, ensure_ascii=False, default=str)
     print()
     return 0
 

@@ -114,14 +114,18 @@ impl Cli {
         answer.body_mut().read_json().expect("it is JSON")
     }
 
-    /// Waits until nothing goes on by itself.
+    /// Waits until nothing goes on by itself. Each migration that comes to rest starts the time limit anew.
     pub fn rest(&self) {
-        until("everything has come to rest", || {
-            let status = self.status();
-            let phases = status["phases"].as_object().expect("phases are counted");
-            let resting = ["approval", "committed", "rolled_back", "paused", "quarantined", "cancelled"];
-            phases.iter().all(|(phase, count)| resting.contains(&phase.as_str()) || count == 0).then_some(())
-        });
+        let resting = ["approval", "committed", "rolled_back", "paused", "quarantined", "cancelled"];
+        let mut fewest = u64::MAX;
+        while fewest > 0 {
+            fewest = until("everything has come to rest", || {
+                let status = self.status();
+                let phases = status["phases"].as_object().expect("phases are counted");
+                let moving = phases.iter().filter(|(phase, _)| !resting.contains(&phase.as_str()));
+                Some(moving.filter_map(|(_, count)| count.as_u64()).sum()).filter(|moving| *moving < fewest)
+            });
+        }
     }
 
     /// One migration.

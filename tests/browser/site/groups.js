@@ -1,6 +1,7 @@
 // Which tables there are, and how each group of them comes into its phase and stays there.
 //
 // `bring(site, tables)` is called once the fleet runs. Policies have the names of their databases.
+// Groups that block a slot or a connection for good come `last`, one after the other: they would keep others from their phases.
 
 import { until } from './until.js';
 
@@ -108,6 +109,7 @@ export const groups = [
   {
     // Their catalog is locked in the end: some are about to be published, the others about to be taken back.
     database: 'royalties',
+    last: true,
     tables: 4,
     name: numbered('statement'),
     async bring(site) {
@@ -118,9 +120,9 @@ export const groups = [
       await site.approve(published);
       await site.reach('royalties', 'committed', published.length);
       await site.lockVault();
-      await site.act('rollback', published, 'the auditors ask for the old tables');
       await site.approve(migrations.slice(published.length));
       await site.reach('royalties', 'commit', this.tables - published.length);
+      await site.act('rollback', published, 'the auditors ask for the old tables');
       await site.reach('royalties', 'rolling_back', published.length);
     },
   },
@@ -128,6 +130,7 @@ export const groups = [
     // Their store does not answer any more once they are planned: neither a batch that reads the first ones, nor a validation that
     // lists the others.
     database: 'masters',
+    last: true,
     tables: 4,
     cold: true,
     name: numbered('recording'),

@@ -7,6 +7,8 @@ OUT_DIR/warehouse/radio.db/…   the data files as Hive lays them out
 OUT_DIR/metastore.json         what the metastore says of each table, locations relative to OUT_DIR
 OUT_DIR/facts.json             what Spark counts in each table, in the form that `read_table.py --against` reads
 
+The files of the four CONTAINERS are from a run with pyspark 4.0.5.
+
 It stays in the repository as the record of how the fixture was made; tests read the fixture and need neither Spark nor Java.
 """
 
@@ -47,6 +49,16 @@ FLAT = "slot INT, listeners BIGINT, loudness DOUBLE, fee DECIMAL(20,3), jingle S
 ALL = FLAT + ", tags ARRAY<STRING>, votes MAP<STRING,INT>, crew STRUCT<host:STRING,guests:INT>"
 FLAT_NAMES = ", ".join(column.split()[0] for column in FLAT.split(", "))
 
+CONTAINERS = [
+    ("airings_rc", "columnar.LazyBinaryColumnarSerDe", "RCFILE"),
+    ("airings_rc_text", "columnar.ColumnarSerDe", "RCFILE"),
+    ("airings_seq", "lazy.LazySimpleSerDe", "SEQUENCEFILE"),
+    ("airings_seq_binary", "lazybinary.LazyBinarySerDe", "SEQUENCEFILE"),
+]
+# The codec and the type of compression, for the tables that have one.
+COMPRESSED = {"airings_bz2": ("BZip2Codec", "RECORD"), "airings_rc_text": ("DefaultCodec", "BLOCK"),
+              "airings_seq": ("SnappyCodec", "BLOCK")}
+
 TABLES = [
     (f"CREATE TABLE airings ({ALL}) PARTITIONED BY (station STRING) STORED AS PARQUET",
      "INSERT OVERWRITE airings PARTITION(station) SELECT * FROM rows"),
@@ -69,8 +81,8 @@ TABLES = [
      "INSERT OVERWRITE airings_bz2 SELECT slot, jingle FROM rows"),
     ("CREATE TABLE later_orc (slot INT, added STRING, words VARCHAR(9), code CHAR(5)) PARTITIONED BY (station STRING) CLUSTERED BY (slot) INTO 2 BUCKETS STORED AS ORC",
      "INSERT OVERWRITE later_orc PARTITION(station) SELECT slot, jingle, concat('c', slot), concat('f', slot % 20), station FROM rows"),
-    ("CREATE TABLE airings_rc (slot INT) STORED AS RCFILE", "INSERT OVERWRITE airings_rc SELECT slot FROM rows LIMIT 5"),
-    ("CREATE TABLE airings_seq (slot INT) STORED AS SEQUENCEFILE", "INSERT OVERWRITE airings_seq SELECT slot FROM rows LIMIT 5"),
+    *[(f"CREATE TABLE {name} ({ALL}, station STRING) ROW FORMAT SERDE 'org.apache.hadoop.hive.serde2.{serde}' STORED AS {container}",
+       f"INSERT OVERWRITE {name} SELECT /*+ COALESCE(1) */ * FROM rows") for name, serde, container in CONTAINERS],
     ("CREATE TABLE buckets (slot INT, jingle STRING) CLUSTERED BY (slot) INTO 2 BUCKETS STORED AS PARQUET",
      "INSERT OVERWRITE buckets SELECT slot, jingle FROM rows LIMIT 40"),
     ("CREATE VIEW loud AS SELECT slot FROM airings WHERE loudness > 20", None),
@@ -169,10 +181,13 @@ def main() -> None:
     spark.sql(AIRINGS).createTempView("rows")
     for create, insert in TABLES:
         spark.sql(create)
-        packed = "airings_bz2" in create
+        name = create.split()[2]
+        packed = name in COMPRESSED
+        codec, kind = COMPRESSED.get(name, ("BZip2Codec", "RECORD"))
         spark.sql(f"SET hive.exec.compress.output={str(packed).lower()}")
         spark.sql(f"SET mapreduce.output.fileoutputformat.compress={str(packed).lower()}")
-        spark.sql("SET mapreduce.output.fileoutputformat.compress.codec=org.apache.hadoop.io.compress.BZip2Codec")
+        spark.sql(f"SET mapreduce.output.fileoutputformat.compress.codec=org.apache.hadoop.io.compress.{codec}")
+        spark.sql(f"SET mapreduce.output.fileoutputformat.compress.type={kind}")
         if insert:
             spark.sql(insert)
     metastore, counted = {}, {}

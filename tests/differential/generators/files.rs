@@ -89,7 +89,7 @@ pub(crate) fn avro(random: &mut Random) -> Made {
     Made { table, writer, columns, rows }
 }
 
-fn rows(random: &mut Random, columns: &[Written], writer: &Writer) -> Vec<Vec<Value>> {
+pub(super) fn rows(random: &mut Random, columns: &[Written], writer: &Writer) -> Vec<Vec<Value>> {
     let first = match writer {
         Writer::Hive(_) => FIRST_DAY,
         // It writes fractions of a second before 1970 as no version of Hive reads them: few files have such.

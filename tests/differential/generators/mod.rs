@@ -3,5 +3,6 @@
 pub(crate) mod avro;
 pub(crate) mod files;
 pub(crate) mod json;
+pub(crate) mod records;
 pub(crate) mod text;
 pub(crate) mod value;

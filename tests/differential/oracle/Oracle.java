@@ -71,7 +71,8 @@ public class Oracle {
             try {
                 switch (order) {
                     case "read" -> read(new Orders(in), out);
-                    case "write" -> Writer.write(new Orders(in), in);
+                    case "write" -> Writer.write(new Orders(in), in, false);
+                    case "lines" -> Writer.write(new Orders(in), in, true);
                     case "serve" -> frame(out, TYPE, String.valueOf(Metastore.serve(new Orders(in))).getBytes("UTF-8"));
                     case "avro" -> Writer.avro(in);
                     default -> throw new IOException("no such order: " + order);

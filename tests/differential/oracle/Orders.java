@@ -35,7 +35,7 @@ class Orders {
     }
 
     boolean isText() {
-        return table.getSd().getInputFormat().endsWith("TextInputFormat");
+        return table.getSd().getSerdeInfo().getSerializationLib().matches(".*\\.(LazySimpleSerDe|ColumnarSerDe|OpenCSVSerde|JsonSerDe)");
     }
 
     private static StorageDescriptor storage(DataInputStream in) throws IOException {

@@ -24,6 +24,8 @@ import org.apache.hadoop.hive.ql.io.HiveOutputFormat;
 import org.apache.hadoop.hive.ql.metadata.Table;
 import org.apache.hadoop.hive.ql.plan.TableDesc;
 import org.apache.hadoop.hive.serde2.AbstractSerDe;
+import org.apache.hadoop.hive.serde2.columnar.BytesRefArrayWritable;
+import org.apache.hadoop.hive.serde2.columnar.BytesRefWritable;
 import org.apache.hadoop.hive.serde2.objectinspector.ObjectInspector;
 import org.apache.hadoop.hive.serde2.typeinfo.CharTypeInfo;
 import org.apache.hadoop.hive.serde2.typeinfo.ListTypeInfo;
@@ -33,14 +35,18 @@ import org.apache.hadoop.hive.serde2.typeinfo.StructTypeInfo;
 import org.apache.hadoop.hive.serde2.typeinfo.TypeInfo;
 import org.apache.hadoop.hive.serde2.typeinfo.TypeInfoUtils;
 import org.apache.hadoop.hive.serde2.typeinfo.VarcharTypeInfo;
+import org.apache.hadoop.io.Text;
 import org.apache.hadoop.io.Writable;
 import org.apache.hadoop.mapred.JobConf;
 import org.apache.hadoop.mapred.Reporter;
 
 /** Writes files as Hive does (`INSERT`), and Avro files of any schema. */
 class Writer {
-    /** The order: a table, a file's name, a number of rows, rows as {@link Values} has them. */
-    static void write(Orders order, DataInputStream in) throws Exception {
+    /** Marks a table's property that stands for a `SET` before the `INSERT`. */
+    private static final String SET = "set.";
+
+    /** The order: a table, a file's name, a number of rows; rows as {@link Values} has them, or lines that are stored as they are. */
+    static void write(Orders order, DataInputStream in, boolean lines) throws Exception {
         String name = Orders.text(in);
         byte[][] rows = new byte[in.readInt()][];
         for (int i = 0; i < rows.length; i++) {
@@ -54,6 +60,12 @@ class Writer {
             "struct<" + String.join(",", order.table.getSd().getCols().stream().map(c -> c.getName() + ":" + c.getType()).toList()) + ">");
         ObjectInspector inspector = TypeInfoUtils.getStandardJavaObjectInspectorFromTypeInfo(type);
         JobConf job = new JobConf(Oracle.CONF);
+        order.table.getParameters().forEach((key, value) -> {
+            if (key.startsWith(SET)) {
+                job.set(key.substring(SET.length()), value);
+            }
+        });
+        boolean compressed = job.getBoolean("hive.exec.compress.output", false);
         String serdeClass = order.table.getSd().getSerdeInfo().getSerializationLib();
         AbstractSerDe serde = (AbstractSerDe) Class.forName(serdeClass).getDeclaredConstructor().newInstance();
         serde.initialize(job, properties, null);
@@ -61,12 +73,32 @@ class Writer {
             (HiveOutputFormat<?, ?>) described.getOutputFileFormatClass().getDeclaredConstructor().newInstance();
         Path path = new Path(table.getPath(), name);
         FileSinkOperator.RecordWriter writer =
-            format.getHiveRecordWriter(job, path, serde.getSerializedClass(), false, properties, Reporter.NULL);
+            format.getHiveRecordWriter(job, path, serde.getSerializedClass(), compressed, properties, Reporter.NULL);
         for (byte[] row : rows) {
+            if (lines) {
+                boolean columnar = serde.getSerializedClass() == BytesRefArrayWritable.class;
+                writer.write(columnar ? cells(row, properties, order.table.getSd().getColsSize()) : new Text(row));
+                continue;
+            }
             Object value = struct(new DataInputStream(new ByteArrayInputStream(row)), type);
             writer.write((Writable) serde.serialize(value, inspector));
         }
         writer.close(false);
+    }
+
+    /** A line cut into `count` cells at the table's separator. */
+    private static Writable cells(byte[] line, Properties properties, int count) {
+        char separator = properties.getProperty("field.delim", "\1").charAt(0);
+        BytesRefArrayWritable cells = new BytesRefArrayWritable(count);
+        for (int index = 0, start = 0; index < count; index++) {
+            int end = start;
+            while (end < line.length && line[end] != separator) {
+                end++;
+            }
+            cells.set(index, new BytesRefWritable(line, start, end - start));
+            start = Math.min(end + 1, line.length);
+        }
+        return cells;
     }
 
     /** The order: a path, a codec, a schema, a number of records, records in Avro's JSON form. */

@@ -46,10 +46,17 @@
       <artifactId>jackson-databind</artifactId>
       <version>2.13.5</version>
     </dependency>
+    <!-- From 3.4 on it writes gzip into SequenceFile and RCFile without its native library. -->
     <dependency>
       <groupId>org.apache.hadoop</groupId>
       <artifactId>hadoop-client-runtime</artifactId>
-      <version>3.3.6</version>
+      <version>3.4.1</version>
+    </dependency>
+    <!-- Hadoop's Lz4Codec needs it, and does not bring it. -->
+    <dependency>
+      <groupId>org.lz4</groupId>
+      <artifactId>lz4-java</artifactId>
+      <version>1.7.1</version>
     </dependency>
   </dependencies>
 </project>

@@ -61,7 +61,8 @@ FLAT = "id INT, big BIGINT, ratio DOUBLE, fee DECIMAL(12,3), word STRING, day DA
 NESTED = "tags ARRAY<STRING>, votes MAP<STRING,INT>, crew STRUCT<host:STRING,guests:INT>"
 EVERY = f"{FLAT}, live BOOLEAN, tiny TINYINT, small SMALLINT, single FLOAT, raw BINARY, {NESTED}"
 FORMATS = [
-    *[statement for name, form in (("every_parquet", "PARQUET"), ("every_orc", "ORC"), ("every_text", "TEXTFILE")) for statement in (
+    *[statement for name, form in (("every_parquet", "PARQUET"), ("every_orc", "ORC"), ("every_text", "TEXTFILE"),
+                                   ("every_rc", "RCFILE"), ("every_sequence", "SEQUENCEFILE")) for statement in (
         f"CREATE TABLE {name} ({EVERY}) PARTITIONED BY (hour STRING) STORED AS {form}",
         f"INSERT INTO {name} PARTITION(hour) SELECT * FROM types")],
     f"CREATE TABLE every_avro ({FLAT}, {NESTED}) PARTITIONED BY (hour STRING) STORED AS AVRO",
@@ -113,8 +114,6 @@ LOAD = [
     "!widened",
     "INSERT INTO widened PARTITION(day='2') SELECT big, word FROM rows WHERE id < 20",
     # What is refused by name.
-    "CREATE TABLE rows_in_columns (id INT) STORED AS RCFILE",
-    "CREATE TABLE sequence (id INT) STORED AS SEQUENCEFILE",
     "CREATE VIEW loud AS SELECT id FROM plays WHERE fee > 20",
     "CREATE TABLE spark_csv (id INT) USING csv",
     "CREATE EXTERNAL TABLE forbidden (id INT) STORED AS PARQUET LOCATION '{folder}/forbidden/t'",
@@ -130,7 +129,7 @@ LOAD = [
     "!mixed",
 ]
 COUNTED = ["plays", "notes", "camelcase", "outlying", "silence", "many", "drawers", "widened", "mixed",
-           "every_parquet", "every_orc", "every_text", "every_avro", "piped", "quoted"]
+           "every_parquet", "every_orc", "every_text", "every_avro", "every_rc", "every_sequence", "piped", "quoted"]
 # Spark has no class that reads Hive's JSON lines: it counts the rows that it wrote.
 COUNTED_IN = {"lined": "lined_rows"}
 

@@ -8,12 +8,14 @@ use skein_tests::{Node, Options, World, policy};
 use crate::place::store;
 
 /// Tables of every format, with and without partitions.
-const MIGRATED: [&str; 8] = [
+const MIGRATED: [&str; 10] = [
     "radio.airings",
     "radio.airings_avro",
     "radio.airings_json",
     "radio.airings_opencsv",
     "radio.airings_orc",
+    "radio.airings_rc",
+    "radio.airings_seq",
     "radio.airings_text",
     "radio.buckets",
     "radio.towns",
@@ -39,7 +41,6 @@ fn a_warehouse_in_an_object_store_migrates_as_spark_counted_it() {
     for name in MIGRATED {
         node.cli.expect(name, "committed", "");
     }
-    node.cli.expect("radio.airings_rc", "quarantined", "FORMAT_UNSUPPORTED");
     node.cli.expect("radio.loud", "quarantined", "NOT_A_TABLE");
     let (catalog, facts) = (world.catalog(), fixture().join("facts.json"));
     let mut arguments =

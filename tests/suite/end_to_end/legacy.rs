@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use skein_tests::{World, contents, policy};
 
 const DATABASE: &str = "radio";
-const MIGRATED: [&str; 13] = [
+const MIGRATED: [&str; 17] = [
     "airings",
     "airings_avro",
     "airings_bz2",
@@ -15,6 +15,10 @@ const MIGRATED: [&str; 13] = [
     "airings_opencsv",
     "airings_orc",
     "airings_pipe",
+    "airings_rc",
+    "airings_rc_text",
+    "airings_seq",
+    "airings_seq_binary",
     "airings_text",
     "buckets",
     "codes",
@@ -22,8 +26,7 @@ const MIGRATED: [&str; 13] = [
     "silence",
     "towns",
 ];
-const REFUSED: [(&str, &str); 3] =
-    [("airings_rc", "FORMAT_UNSUPPORTED"), ("airings_seq", "FORMAT_UNSUPPORTED"), ("loud", "NOT_A_TABLE")];
+const REFUSED: [(&str, &str); 1] = [("loud", "NOT_A_TABLE")];
 
 fn fixture() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("data/legacy")

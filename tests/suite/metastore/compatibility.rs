@@ -57,7 +57,7 @@ const KINDS: [(&str, &str); 14] = [
     ("many", "1,200 partitions"),
     ("mixed", "partitions in other formats, and with other separators, than their table"),
     ("drifting", "text, with a partition of another type"),
-    ("merging", "transactional (ACID)"),
+    ("merging", "transactional (ACID) in Hive 2; [those of Hive 3 and 4 migrate](transactional.md)"),
     ("loud", "a view"),
     ("spark_csv", "a data source of Spark's own"),
 ];

@@ -5,12 +5,14 @@ use skein_tests::{Node, World, policy};
 
 use crate::site::Metastore;
 
-const MIGRATED: [&str; 16] = [
+const MIGRATED: [&str; 18] = [
     "camelcase",
     "drawers",
     "every_avro",
     "every_orc",
     "every_parquet",
+    "every_rc",
+    "every_sequence",
     "every_text",
     "lined",
     "many",
@@ -23,13 +25,11 @@ const MIGRATED: [&str; 16] = [
     "silence",
     "widened",
 ];
-const REFUSED: [(&str, &str); 7] = [
+const REFUSED: [(&str, &str); 5] = [
     ("drifting", "SCHEMA_CONFLICT"),
     ("forbidden", "LOCATION_FORBIDDEN"),
     ("loud", "NOT_A_TABLE"),
     ("merging", "LAYOUT_UNSUPPORTED"),
-    ("rows_in_columns", "FORMAT_UNSUPPORTED"),
-    ("sequence", "FORMAT_UNSUPPORTED"),
     ("spark_csv", "FORMAT_UNSUPPORTED"),
 ];
 

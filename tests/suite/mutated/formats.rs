@@ -30,6 +30,10 @@ pub(crate) fn all() -> Vec<Format> {
         ("OpenCSV", "airings_opencsv", ""),
         ("JSON lines", "airings_json", ""),
         ("text, bzip2", "airings_bz2", ""),
+        ("RCFile (binary)", "airings_rc", ""),
+        ("RCFile (text)", "airings_rc_text", ""),
+        ("SequenceFile (text)", "airings_seq", ""),
+        ("SequenceFile (binary)", "airings_seq_binary", ""),
     ];
     let mut formats: Vec<Format> = own
         .into_iter()

@@ -1,0 +1,161 @@
+//! Tables that Hive 3.1 and 4.0 wrote, against the rows that the same Hive shows. Hive starts slowly, so each test has several steps.
+
+mod hive;
+mod lake;
+mod odd_files;
+mod plans;
+
+use serde_json::json;
+use skein_tests::{Readers, Store, policy};
+
+use crate::cluster::Cluster;
+use hive::{Hive, Tables};
+use lake::Lake;
+use plans::{plan, rows_by_script, rows_by_stripes, source};
+
+const HIVE_3: &str = "3.1.3";
+const HIVE_4: &str = "4.0.1";
+
+#[test]
+fn tables_of_hive_3_have_the_rows_that_it_shows_or_pause() {
+    everyday(HIVE_3);
+}
+
+#[test]
+fn tables_of_hive_4_have_the_rows_that_it_shows_or_pause() {
+    everyday(HIVE_4);
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn every_layout_of_hive_3_is_read_from_disk_and_from_a_store() {
+    rare(HIVE_3);
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn every_layout_of_hive_4_is_read_from_disk_and_from_a_store() {
+    rare(HIVE_4);
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn too_many_deletes_are_refused_until_the_table_is_compacted() {
+    let mut hive = Hive::start(HIVE_4);
+    hive.run(
+        "!set mapreduce.task.io.sort.mb 200
+         CREATE TABLE large (id INT) STORED AS ORC {acid}
+         INSERT INTO large SELECT a * 3000 + b FROM (SELECT posexplode(split(space(2799), ' ')) AS (a, x)) t \
+             LATERAL VIEW posexplode(split(space(2999), ' ')) u AS b, y
+         DELETE FROM large WHERE id < 8388608",
+    );
+    assert_eq!(plan(&hive, "large").unwrap().source_rows(), Some(8_400_000 - 8_388_608));
+    Lake::of(hive.connection()).migrates(&hive.tables());
+    hive.run("DELETE FROM large WHERE id = 8388608");
+    assert!(plan(&hive, "large").unwrap_err().contains("COMPACT 'major'"));
+    hive.run("ALTER TABLE large COMPACT 'major'\n!compact");
+    assert_eq!(rows_by_stripes(&plan(&hive, "large").unwrap()), hive.run("SELECT * FROM large"));
+}
+
+fn everyday(version: &'static str) {
+    let mut hive = Hive::start(version);
+    hive.run_file("everyday.sql");
+    let shown = hive.tables();
+    Lake::of(hive.connection()).migrates(&shown);
+    hdfs_gives_the_same_rows(&hive, &shown, &format!("/everyday-{version}"));
+    for table in ["changed", "appended", "converted"] {
+        assert_eq!(rows_by_script(&plan(&hive, table).unwrap()), shown[&format!("default.{table}")]);
+    }
+    odd_files::what_cannot_be_read_for_certain_is_refused(&hive);
+    odd_files::uncommitted_rows_among_committed_ones_are_left_out(&hive);
+    another_catalog_has_tables_of_its_own(&mut hive, &shown);
+    commits_and_compactions_after_the_plan_pause_and_other_writes_do_not(&mut hive);
+}
+
+fn hdfs_gives_the_same_rows(hive: &Hive, shown: &Tables, folder: &str) {
+    let (cluster, root) = (Cluster::shared(), format!("hdfs://cluster{folder}"));
+    cluster.run(&format!("put {} {folder}", hive.warehouse().display()));
+    let mut connection = cluster.connection(hive.connection());
+    connection["authentication"] = "none".into();
+    connection["allowedRoots"] = json!([root]);
+    connection["locations"] = json!([{ "from": format!("file:{}", hive.warehouse().display()), "to": root }]);
+    Lake::of(connection).migrates(shown);
+}
+
+fn another_catalog_has_tables_of_its_own(hive: &mut Hive, shown: &Tables) {
+    let mut connection = hive.connection();
+    connection["catalog"] = "other".into();
+    assert_eq!(source(connection.clone()).select().unwrap_err().problem.why, "it has hive");
+    hive.run("!catalog other plain");
+    Lake::of(connection).migrates(&[("copies.plain".to_owned(), shown["default.plain"].clone())].into());
+}
+
+fn commits_and_compactions_after_the_plan_pause_and_other_writes_do_not(hive: &mut Hive) {
+    let (lake, table) = (Lake::of(hive.connection()), "default.converted");
+    let cli = &lake.node.cli;
+    hive.run("!open DELETE FROM converted WHERE id % 4 = 0");
+    cli.apply(&policy("moving", table, ""));
+    for (orders, reason) in [
+        ("!commit", "was committed"),
+        ("ALTER TABLE converted COMPACT 'major'\n!compact\n!clean", "000000_0"),
+        ("UPDATE converted SET v = 'again' WHERE id < 9\nDELETE FROM converted WHERE id % 5 = 0", "was committed"),
+        ("ALTER TABLE converted COMPACT 'minor'\n!compact", "compaction"),
+    ] {
+        hive.run(orders);
+        cli.approve(table);
+        cli.expect(table, "paused", "SOURCE_CHANGED");
+        let problem = cli.show(table)["problem"].to_string();
+        assert!(problem.contains(reason), "{orders}: {problem}");
+        cli.act("retry", table);
+    }
+    hive.run(
+        "!clean\n!open DELETE FROM converted WHERE id > 9\n!abort\n!open INSERT INTO converted VALUES (100, 'open')",
+    );
+    cli.approve(table);
+    let shown = hive.run("SELECT * FROM converted");
+    assert_eq!(rows_by_stripes(&plan(hive, "converted").unwrap()), shown);
+    lake.holds(&[(table.to_owned(), shown)].into());
+}
+
+fn rare(version: &'static str) {
+    let mut hive = Hive::start(version);
+    hive.run_file("everyday.sql");
+    hive.run_file("rare.sql");
+    let shown = hive.tables();
+    Lake::of(hive.connection()).migrates(&shown);
+    for table in ["striped", "striped_converted"] {
+        let plan = plan(&hive, table).unwrap();
+        assert!(plan.source.files[0].row_groups.len() > 2, "{table}");
+        assert!(rows_by_stripes(&plan) == shown[&format!("default.{table}")], "{table}");
+    }
+    assert_eq!(rows_by_script(&plan(&hive, "compacted").unwrap()), shown["default.compacted"]);
+    duplicates_are_dropped_among_the_shown_rows(&mut hive);
+    a_store_gives_the_same_rows(&mut hive, shown, version);
+}
+
+fn duplicates_are_dropped_among_the_shown_rows(hive: &mut Hive) {
+    let lake = Lake::of(hive.connection());
+    let keyed = "clean: [{ keepOne: { key: [v], orderBy: [{ column: id, direction: asc }] } }]";
+    lake.node.cli.migrate(&policy("keyed", "default.striped", keyed));
+    lake.node.cli.migrate(&policy("exact", "default.loaded", "clean: [{ dropDuplicates: exact }]"));
+    lake.holds(&Tables::from([
+        ("default.striped".to_owned(), hive.run("SELECT min(id), v FROM striped GROUP BY v")),
+        ("default.loaded".to_owned(), hive.run("SELECT DISTINCT id, v FROM loaded")),
+    ]));
+}
+
+fn a_store_gives_the_same_rows(hive: &mut Hive, mut shown: Tables, version: &str) {
+    // A base without any file still hides what came before it.
+    std::fs::create_dir(hive.warehouse().join("managed/appended/base_0000003")).unwrap();
+    shown.insert("default.appended".to_owned(), Vec::new());
+    hdfs_gives_the_same_rows(hive, &shown, &format!("/rare-{version}"));
+    let store = Store::start();
+    let root = store.plain("warehouse");
+    store.put(&Readers::default(), &hive.warehouse(), &root);
+    let below = format!("file:{}/", hive.warehouse().display()).len();
+    hive.run(&format!("!database UPDATE SDS SET LOCATION = '{root}' || SUBSTR(LOCATION, {below})"));
+    let mut connection = hive.connection();
+    connection["allowedRoots"] = json!([root]);
+    connection["storage"] = json!(store.options(None));
+    Lake::of(connection).migrates(&shown);
+}
