@@ -90,6 +90,13 @@ impl Walk<'_> {
         if choice.base.is_none() {
             let known = self.listing.files.len();
             self.entries(path, originals, relative, values);
+            if let Some(found) = self.listing.files.get(known).filter(|_| state.insert_only) {
+                let why = "the table is insert-only, and the file lies outside of its bases and deltas; Hive shows its rows only \
+                           with hive.mm.allow.originals, which the metastore does not tell";
+                let next = "If Hive does not show its rows, move it out of the table's folder; if it does, INSERT the table's rows \
+                            INTO an external table in Hive, and migrate that one";
+                return Err(refusal(&found.relative, why, next));
+            }
             self.assign_roles(state, None, known)?;
         }
         for folder in choice.base.into_iter().chain(choice.deltas) {

@@ -68,6 +68,7 @@ fn everyday(version: &'static str) {
     }
     odd_files::what_cannot_be_read_for_certain_is_refused(&hive);
     odd_files::uncommitted_rows_among_committed_ones_are_left_out(&hive);
+    odd_files::a_file_beside_the_deltas_of_an_insert_only_table_is_refused(&mut hive, &shown["default.appended"]);
     another_catalog_has_tables_of_its_own(&mut hive, &shown);
     commits_and_compactions_after_the_plan_pause_and_other_writes_do_not(&mut hive);
 }

@@ -1,4 +1,4 @@
-//! Files that Hive's statements do not leave behind, put into a partition of the table `changed` one at a time. Its writes 1 to 3 are
+//! Files that Hive's statements do not leave behind, put into a table one at a time. Of the table `changed`, writes 1 to 3 are
 //! committed, and 4 is aborted.
 
 use std::fs;
@@ -44,6 +44,16 @@ pub(super) fn what_cannot_be_read_for_certain_is_refused(hive: &Hive) {
         let refusal = with_file(hive, &format!("{folder}/{file}"), &events, Result::unwrap_err);
         assert!(refusal.contains(reason), "{folder}/{file}: {refusal}");
     }
+}
+
+/// Spark leaves such a file when it writes into the folder of an insert-only table.
+pub(super) fn a_file_beside_the_deltas_of_an_insert_only_table_is_refused(hive: &mut Hive, shown: &[String]) {
+    let path = hive.warehouse().join("managed/appended/part-00000");
+    fs::write(&path, "777\u{1}stray\n").unwrap();
+    assert_eq!(hive.run("SELECT * FROM appended"), shown, "by default Hive leaves it out");
+    let refusal = plan(hive, "appended").map(|plan| plan.source.files).unwrap_err();
+    assert!(refusal.contains("part-00000") && refusal.contains("hive.mm.allow.originals"), "{refusal}");
+    fs::remove_file(path).unwrap();
 }
 
 /// A streaming writer puts several transactions into one file.
