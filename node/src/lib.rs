@@ -17,6 +17,7 @@ pub mod founding;
 pub mod host;
 mod journal;
 pub mod ledger;
+mod messages;
 pub mod metrics;
 mod node;
 pub mod pki;

@@ -30,6 +30,7 @@ use crate::fabric::FabricSetup;
 use crate::fleet::{self, FrameRouter, PEERS_FILE};
 use crate::journal::Journal;
 use crate::ledger::{Boot, Ledger, LedgerError, Peers, Subscription};
+use crate::messages::Messages;
 use crate::metrics::NodeStats;
 use crate::pki::{self, Authority, Identity};
 use crate::task::Task;
@@ -186,8 +187,8 @@ impl Node {
         }
         let tls = core.config.api.tls.is_some();
         tracing::info!(node = %core.node, boot, address = %server.address(), tls, slots = core.config.slots, "node started");
-        let alerts = Alerts::start(&core);
-        Ok(NodeHandle { core, tree, server, router, tasks, alerts })
+        let (alerts, messages) = (Alerts::start(&core), Messages::start(&core));
+        Ok(NodeHandle { core, tree, server, router, tasks, alerts, messages })
     }
 }
 
@@ -246,6 +247,7 @@ pub struct NodeHandle {
     router: Router,
     tasks: Vec<Task>,
     alerts: Option<Alerts>,
+    messages: Option<Messages>,
 }
 
 impl NodeHandle {
@@ -390,7 +392,7 @@ impl NodeHandle {
     /// # Errors
     /// When the ledger does not close cleanly; what was acknowledged is durable all the same.
     pub async fn stop(self) -> Result<(), NodeError> {
-        let Self { core, tree, server, router, tasks, alerts } = self;
+        let Self { core, tree, server, router, tasks, alerts, messages } = self;
         core.fleet.leave();
         let deadline = Instant::now() + Duration::from_millis(core.fleet.config.drain_millis);
         if core.fleet.peers.fabric().is_some() && core.may_act() && fleet::has_quorum(&core) {
@@ -399,6 +401,10 @@ impl NodeHandle {
                 Ok(Err(error)) => tracing::warn!(%error, "work was not handed over; others adopt it"),
                 Err(_) => tracing::warn!("work was not handed over in time; others adopt it"),
             }
+        }
+        // Before the goodbye, which may hand the lead to another node.
+        if let Some(messages) = messages {
+            messages.stop().await;
         }
         // Streams would go on for ever.
         core.journal.close();

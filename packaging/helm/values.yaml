@@ -5,7 +5,7 @@ image:
   tag: ''
   pullSecrets: []
 
-# Sections of every node's configuration, such as connections, limits, alerts and portals.
+# Sections of every node's configuration, such as connections, limits, signIn, messages and portals.
 config:
   connections: {}
 

@@ -25,6 +25,7 @@ pub mod invariant;
 pub mod judge;
 pub mod ledger;
 pub mod machine;
+pub mod messages;
 pub mod outgoing;
 pub mod partitioning;
 pub mod plan;

@@ -9,7 +9,7 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::secret::Secrets;
 
 use crate::config::AlertConfig;
-use crate::host::{Outbound, OutboundCall};
+use crate::host::{Outbound, OutboundAnswer, OutboundCall, OutboundMethod};
 
 /// `t=SECONDS,v1=HEX`: HMAC-SHA256 with the shared secret over `SECONDS.BODY`.
 pub const SIGNATURE_HEADER: &str = "Skein-Signature";
@@ -52,6 +52,7 @@ impl Delivery {
         let Some(message) = message(event, &self.fleet, incidents, now) else { return Ok(&[]) };
         let body = serde_json::to_vec(&message).map_err(|error| Failed(error.to_string()))?;
         let call = OutboundCall {
+            method: OutboundMethod::Deliver,
             url: self.config.url.expose().to_owned(),
             headers: vec![
                 ("content-type".to_owned(), "application/json".to_owned()),
@@ -59,22 +60,28 @@ impl Delivery {
                 (DELIVERY_HEADER.to_owned(), message.id.to_string()),
             ],
             body,
+            authorities: None,
             timeout: TIMEOUT,
         };
-        let answer = self.outbound.post(call).await.map_err(|error| Failed(error.to_string()))?;
-        if !(200..300).contains(&answer.status) {
-            let said = String::from_utf8_lossy(&answer.body);
-            // Some repeat what they were asked, and the address may be a secret.
-            let url = self.config.url.expose();
-            let path = url.splitn(4, '/').nth(3).unwrap_or_default();
-            let said = Secrets::new([url, path, self.config.secret.expose()]).hide(&said);
-            let said: String = said.chars().filter(|c| !c.is_control()).take(SHOWN_COMPLAINT).collect();
-            return Err(Failed(format!("it answered {}: {said}", answer.status)));
+        let answer = self.outbound.call(call).await.map_err(|error| Failed(error.to_string()))?;
+        if let Some(why) = refusal(&answer, self.config.url.expose(), self.config.secret.expose()) {
+            return Err(Failed(why));
         }
         let told = message.incidents.len();
         tracing::info!(host = self.host(), event = ?event, incidents = told, delivery = %message.id, "alert delivered");
         Ok(&incidents[..told])
     }
+}
+
+/// What a webhook said, unless it took the message. Some repeat what they were asked, and the address may be a secret.
+pub(crate) fn refusal(answer: &OutboundAnswer, url: &str, secret: &str) -> Option<String> {
+    if (200..300).contains(&answer.status) {
+        return None;
+    }
+    let path = url.splitn(4, '/').nth(3).unwrap_or_default();
+    let said = Secrets::new([url, path, secret]).hide(&String::from_utf8_lossy(&answer.body));
+    let said: String = said.chars().filter(|c| !c.is_control()).take(SHOWN_COMPLAINT).collect();
+    Some(format!("it answered {}: {said}", answer.status))
 }
 
 /// The signature of a body that is sent at this second since 1970.

@@ -19,6 +19,7 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use crate::core::{Core, Recorded};
 use crate::fleet::view::source;
+pub(crate) use delivery::refusal;
 pub use delivery::{DELIVERY_HEADER, SIGNATURE_HEADER};
 use delivery::{Delivery, Failed};
 

@@ -66,7 +66,11 @@ fn status_of(code: Code) -> StatusCode {
         | Code::AuthorityUnavailable
         | Code::ConnectionResting => StatusCode::SERVICE_UNAVAILABLE,
         Code::Internal => StatusCode::INTERNAL_SERVER_ERROR,
-        Code::CatalogUnavailable | Code::Io | Code::SourceUnreadable | Code::PeerUnreachable => StatusCode::BAD_GATEWAY,
+        Code::IdentityProviderUnavailable
+        | Code::CatalogUnavailable
+        | Code::Io
+        | Code::SourceUnreadable
+        | Code::PeerUnreachable => StatusCode::BAD_GATEWAY,
         _ => StatusCode::UNPROCESSABLE_ENTITY,
     }
 }

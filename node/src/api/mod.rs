@@ -23,18 +23,24 @@ use axum::Router;
 use axum::middleware::{from_fn, from_fn_with_state};
 
 use crate::core::Core;
-use console::SignIns;
 pub use console::{Needs, Place, places};
 use handlers::connections;
 pub use handlers::migrations::actions::MAX_ITEMS;
 pub(crate) use handlers::overview::status_of;
+use handlers::sign_in::provider::Discovered;
 use lists::roster::MigrationIndex;
+use request::attempts::Attempts;
 pub use request::auth::TOKEN_FILE;
 use request::auth::{Tokens, Uses};
 use request::middleware::{self, Guard};
 pub(crate) use server::certificate::entrance;
 pub(crate) use server::serve::Server;
 use streaming::Streams;
+
+/// From one address within a minute: a person who pastes the wrong thing tries less often.
+const WRONG_TOKENS: u32 = 10;
+/// From one address within a minute: a whole office may share the address.
+const PROVIDER_ATTEMPTS: u32 = 60;
 
 /// What handlers share.
 pub(crate) struct Api {
@@ -44,8 +50,12 @@ pub(crate) struct Api {
     uses: Uses,
     /// What lists of migrations look through.
     roster: MigrationIndex,
-    /// Failed attempts to sign in.
-    sign_ins: SignIns,
+    /// Wrong tokens on the sign-in page.
+    wrong_tokens: Attempts,
+    /// Calls to the identity provider that strangers caused.
+    provider_attempts: Attempts,
+    /// Where the identity provider's endpoints are.
+    discovered: Discovered,
     /// Who follows what happens.
     streams: Streams,
     /// What connections listed a moment ago.
@@ -68,7 +78,9 @@ pub(crate) async fn router(core: Arc<Core>) -> std::io::Result<Router> {
         core,
         tokens,
         uses: Uses::default(),
-        sign_ins: SignIns::default(),
+        wrong_tokens: Attempts::new(WRONG_TOKENS),
+        provider_attempts: Attempts::new(PROVIDER_ATTEMPTS),
+        discovered: Discovered::default(),
         streams: Streams::default(),
         roster: MigrationIndex::default(),
         listings: connections::Listings::default(),

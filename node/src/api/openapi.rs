@@ -142,6 +142,7 @@ fn content(media: Media, generator: &mut SchemaGenerator) -> Option<Value> {
             json!({ "application/yaml": { "schema": schema }, "application/json": { "schema": schema } })
         }
         Media::Lines(schema) => json!({ plans::MEDIA_TYPE: { "schema": schema(generator) } }),
+        Media::Form(schema) => json!({ "application/x-www-form-urlencoded": { "schema": schema(generator) } }),
         Media::Text(kind) => json!({ kind: { "schema": { "type": "string" } } }),
         Media::AnyJson => json!({ "application/json": { "schema": {} } }),
         Media::File(kind) => json!({ kind: {} }),

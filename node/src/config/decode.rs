@@ -11,11 +11,14 @@ use skein_protocol::ids::ConnectionName;
 use skein_protocol::machine::publishing::{TOMBSTONE_MILLIS, tombstone_millis};
 use skein_protocol::wire::Format;
 
-use super::alerts::alerts;
 use super::connections::connections;
 use super::engine::engine;
-use super::fleet::fleet;
+use super::fleet::{fleet, is_machine_name};
 use super::listening::{Given, listening};
+use super::outside::alerts::alerts;
+use super::outside::messages::messages;
+use super::outside::public_url;
+use super::outside::sign_in::sign_in;
 use super::portals::portals;
 use super::reference::{Reference, resolve};
 use super::scaling::scaling;
@@ -33,6 +36,10 @@ const MAX_NAME_CHARS: usize = 63;
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct NodeSection {
+    #[serde(default)]
+    name: Option<String>,
+    #[serde(default)]
+    public_url: Option<String>,
     #[serde(default)]
     listen: Option<String>,
     #[serde(default)]
@@ -104,7 +111,9 @@ pub fn parse(
     let engine = engine(sections.engine, &mut errors);
     let listen = listen(node.listen.as_deref(), &mut errors);
     let given = Given { tls: node.tls, names: node.names, proxies: node.proxies };
+    let public_url = public_url(node.public_url, &mut errors);
     let mut config = Config {
+        name: node.name.inspect(|name| check_node_name(name, &mut errors)),
         listen,
         api: listening(given, listen, &mut errors),
         data_dir: data_dir(node.data_dir, &mut errors),
@@ -114,6 +123,8 @@ pub fn parse(
         connections,
         tokens,
         portals: portals(sections.portals, &mut errors),
+        sign_in: sign_in(sections.sign_in, public_url.as_deref(), lookup, &mut errors),
+        messages: messages(sections.messages, public_url.as_deref(), lookup, &mut errors),
         connection_limits,
         fleet,
         scaling: None,
@@ -135,6 +146,8 @@ struct Sections {
     connections: Option<Value>,
     tokens: Option<Value>,
     portals: Option<Value>,
+    sign_in: Option<Value>,
+    messages: Option<Value>,
     limits: Option<Value>,
     fleet: Option<Value>,
     scaling: Option<Value>,
@@ -152,6 +165,8 @@ impl Sections {
                 Some("connections") => sections.connections = Some(value),
                 Some("tokens") => sections.tokens = Some(value),
                 Some("portals") => sections.portals = Some(value),
+                Some("signIn") => sections.sign_in = Some(value),
+                Some("messages") => sections.messages = Some(value),
                 Some("limits") => sections.limits = Some(value),
                 Some("fleet") => sections.fleet = Some(value),
                 Some("scaling") => sections.scaling = Some(value),
@@ -163,7 +178,7 @@ impl Sections {
                     errors.push(ConfigError::new(
                         key,
                         "there is no such section",
-                        "write node, fleet, scaling, connections, limits, tokens, portals, alerts, checks or engine",
+                        "write node, fleet, scaling, connections, limits, tokens, signIn, portals, messages, alerts, checks or engine",
                     ));
                 }
             }
@@ -244,6 +259,15 @@ pub(super) fn plain_name(name: &str) -> Result<(), String> {
         ));
     }
     Ok(())
+}
+
+/// Commands take a node's name or its number, so a name must not be a number.
+fn check_node_name(name: &str, errors: &mut Vec<ConfigError>) {
+    let is_plain = is_machine_name(name) && name.len() <= MAX_NAME_CHARS && !name.contains([':', '/']);
+    if !is_plain || name.bytes().all(|byte| byte.is_ascii_digit()) {
+        let why = format!("{name:?} is not a name: up to {MAX_NAME_CHARS} letters, digits and -_., not only digits");
+        errors.push(ConfigError::new("node.name", why, "for example `skein-1`"));
+    }
 }
 
 fn listen(text: Option<&str>, errors: &mut Vec<ConfigError>) -> SocketAddr {

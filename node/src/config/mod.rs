@@ -4,13 +4,14 @@
 //! [`ConfigError`]s. Holds: the checks that need no disk. Not here: reading the file and resolving references (the
 //! binary does both), opening connections (the data plane).
 
-mod alerts;
 mod connections;
 mod decode;
 mod engine;
 mod fleet;
+mod groups;
 mod hadoop;
 mod listening;
+mod outside;
 mod portals;
 mod reference;
 mod scaling;
@@ -30,11 +31,14 @@ use skein_protocol::wire::Format;
 
 use crate::checks::Checks;
 use crate::ledger::LedgerConfig;
-pub use alerts::{AlertConfig, Secret};
 pub use decode::parse;
 pub use engine::{EngineConfig, Isolation};
 pub use fleet::{DEFAULT_FLEET_LISTEN, FleetConfig, is_machine_name};
 pub use listening::{ApiCertificate, Listening, TlsConfig};
+pub use outside::alerts::{AlertConfig, Secret};
+pub use outside::messages::MessagesConfig;
+pub(crate) use outside::service_host;
+pub use outside::sign_in::SignInConfig;
 pub use portals::Portal;
 pub use reference::Reference;
 pub(crate) use scaling::check_networks;
@@ -57,6 +61,8 @@ pub const MAX_TOMBSTONE_SECONDS: u64 = 24 * 60 * 60;
 /// How a node is run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Config {
+    /// What people call this node.
+    pub name: Option<String>,
     /// Where the API listens; port 0: any free port.
     pub listen: SocketAddr,
     /// How callers reach it.
@@ -75,6 +81,10 @@ pub struct Config {
     pub tokens: Vec<NamedToken>,
     /// Programs that may call in people's names.
     pub portals: Vec<Portal>,
+    /// The identity provider at which people sign in.
+    pub sign_in: Option<SignInConfig>,
+    /// Chats and mailboxes that are told what needs a person.
+    pub messages: Option<MessagesConfig>,
     /// Most batches at once over the whole fleet that read from, or write to, a connection.
     pub connection_limits: BTreeMap<ConnectionName, u32>,
     /// How it takes part in a fleet; none: it is alone.
@@ -129,6 +139,7 @@ impl Config {
     #[must_use]
     pub fn for_tests() -> Self {
         Self {
+            name: None,
             listen: SocketAddr::from(([127, 0, 0, 1], 0)),
             api: Listening::default(),
             data_dir: "/nowhere".to_owned(),
@@ -138,6 +149,8 @@ impl Config {
             connections: Connections::new(),
             tokens: Vec::new(),
             portals: Vec::new(),
+            sign_in: None,
+            messages: None,
             connection_limits: BTreeMap::new(),
             fleet: None,
             scaling: None,

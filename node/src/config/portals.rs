@@ -1,14 +1,12 @@
 //! The section `portals`: programs that sign people in, and call in their names.
 
-use std::collections::BTreeSet;
-
 use serde::Deserialize;
 use serde_yaml_ng::Value;
-use skein_protocol::access::groups::{GroupRule, TEAM};
-use skein_protocol::access::{Rights, Role};
+use skein_protocol::access::Role;
+use skein_protocol::access::groups::GroupRule;
 
 use super::decode::{plain_name, section};
-use super::tokens::rights;
+use super::groups::{GroupSection, rules};
 use super::{ConfigError, Secret};
 
 /// RFC 7518 requires a key of at least the hash's size for HS256.
@@ -33,14 +31,6 @@ struct PortalSection {
     groups: Vec<GroupSection>,
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct GroupSection {
-    group: String,
-    roles: Vec<String>,
-    teams: Option<BTreeSet<String>>,
-}
-
 pub(super) fn portals(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Vec<Portal> {
     let items: Vec<Value> = section(value, "portals", errors).unwrap_or_default();
     let mut portals: Vec<Portal> = Vec::new();
@@ -57,26 +47,14 @@ pub(super) fn portals(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Ve
             let why = format!("it has {} bytes; expected at least {MIN_SECRET_BYTES}", signing_secret.len());
             errors.push(ConfigError::new(format!("{at}.signingSecret"), why, "make one with `openssl rand -hex 32`"));
         }
-        let rules =
-            groups.into_iter().enumerate().map(|(index, group)| rule(group, &format!("{at}.groups[{index}]"), errors));
-        portals.push(Portal { name, signing_secret: Secret::new(signing_secret), groups: rules.collect() });
+        let groups = rules(groups, &at, errors);
+        // Otherwise a stolen signing secret could create tokens that outlive it.
+        for (index, _) in groups.iter().enumerate().filter(|(_, rule)| rule.roles.contains(&Role::Admin)) {
+            let next = "write [operator, approver]; administrators use tokens";
+            let at = format!("{at}.groups[{index}].roles");
+            errors.push(ConfigError::new(at, "a portal cannot give the role admin", next));
+        }
+        portals.push(Portal { name, signing_secret: Secret::new(signing_secret), groups });
     }
     portals
-}
-
-fn rule(GroupSection { group, roles, teams }: GroupSection, at: &str, errors: &mut Vec<ConfigError>) -> GroupRule {
-    let Rights { roles, teams } = rights(&roles, teams, at, errors);
-    // Otherwise a stolen signing secret could create tokens that outlive it.
-    if roles.contains(&Role::Admin) {
-        let next = "write [operator, approver]; administrators use tokens";
-        errors.push(ConfigError::new(format!("{at}.roles"), "a portal cannot give the role admin", next));
-    }
-    if group.replacen(TEAM, "", 1).contains(['{', '}', '*']) {
-        let why = format!("{group:?} is not a group's name");
-        errors.push(ConfigError::new(format!("{at}.group"), why, format!("the only placeholder is {TEAM}, once")));
-    }
-    if group.contains(TEAM) && teams.is_some() {
-        errors.push(ConfigError::new(at, format!("it has both {TEAM} and teams"), "remove one of them"));
-    }
-    GroupRule { group, roles, teams }
 }

@@ -221,3 +221,25 @@ fn a_location_of_an_unknown_kind_is_refused_with_those_that_are_known() {
 fn errors_or_none(text: &str) -> Vec<String> {
     parse(text, 2, &lookup).err().into_iter().flatten().map(|error| error.to_string()).collect()
 }
+
+#[test]
+fn mistakes_in_sign_in_and_messages_are_all_told_and_show_no_secret() {
+    let found = errors(
+        "node: { dataDir: /data, name: '12' }
+signIn: { issuer: 'http://id.example', clientId: skein, groups: [], sessionMinutes: 0, caFile: /missing }
+messages:
+  smtp: { host: smtp.example, tls: off, password: hidden, from: nobody }
+  receivers:
+    - { name: chat, slack: 'http://chat.example/hidden', email: ['{tem}@example.com'], teams: [] }
+    - { name: chat, slack: 'https://chat.example/hidden' }
+    - { name: more, slack: 'https://chat.example/hidden', events: [pause] }",
+    );
+    let places: Vec<&str> = found.iter().map(|error| error.split(": ").next().unwrap()).collect();
+    assert_eq!(
+        places.join(" ").replace("messages.", ""),
+        "node.name signIn.issuer signIn.groups signIn.sessionMinutes signIn.caFile node.publicUrl smtp.tls smtp.from \
+         smtp.user node.publicUrl receivers[0] receivers[0].slack receivers[0].email receivers[0].teams receivers[1].name \
+         receivers[2]"
+    );
+    assert!(!found.concat().contains("hidden"), "{found:?}");
+}

@@ -41,16 +41,20 @@ pub(super) fn rights(
         let next = "write roles: [viewer], operator, approver or admin";
         errors.push(ConfigError::new(format!("{at}.roles"), "it has no role", next));
     }
-    if teams.as_ref().is_some_and(BTreeSet::is_empty) {
+    check_teams(teams.as_ref(), at, errors);
+    Rights { roles, teams }
+}
+
+pub(super) fn check_teams(teams: Option<&BTreeSet<String>>, at: &str, errors: &mut Vec<ConfigError>) {
+    if teams.is_some_and(BTreeSet::is_empty) {
         let next = "name the teams, or leave the key out for all of them";
         errors.push(ConfigError::new(format!("{at}.teams"), "it names no team", next));
     }
-    for team in teams.iter().flatten() {
+    for team in teams.into_iter().flatten() {
         if let Err(why) = policy::check_owner(team) {
             errors.push(ConfigError::new(format!("{at}.teams"), why, "teams are what policies name as metadata.owner"));
         }
     }
-    Rights { roles, teams }
 }
 
 pub(super) fn tokens(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Vec<NamedToken> {

@@ -42,6 +42,11 @@ pub(crate) fn start(core: &Arc<Core>) -> Vec<Task> {
         Task::start(leader::serve(core.clone())),
         Task::start(sealing::keep(core.clone())),
     ];
+    if core.config.name.is_some()
+        || core.ledger.read(|state| state.member(core.node).is_some_and(|own| own.name.is_some()))
+    {
+        tasks.push(Task::start(session::naming::record(core.clone())));
+    }
     if core.fleet.peers.fabric().is_some() {
         tasks.push(Task::start(gossip::talk(core.clone())));
         tasks.push(Task::start(steal::look_for_work(core.clone())));

@@ -18,6 +18,9 @@ pub use entropy::Entropy;
 pub use files::{FileMode, MAX_NODE_FILE_BYTES, NodeFiles};
 pub use log::{LogLines, NoLog};
 pub use network::{ByteStream, HttpListener, Network, StreamListener};
-pub use outbound::{MAX_OUTBOUND_ANSWER_BYTES, Outbound, OutboundAnswer, OutboundCall, OutboundError};
+pub use outbound::{
+    MAX_OUTBOUND_ANSWER_BYTES, Mail, MailServer, MailTls, Outbound, OutboundAnswer, OutboundCall, OutboundError,
+    OutboundMethod,
+};
 pub use provider::{Invitation, Provider};
 pub(crate) use wall_time::WallTime;

@@ -43,6 +43,10 @@ pub struct Scrape {
     pub age_millis: u64,
     /// Invariants that did not hold.
     pub invariants_broken: u64,
+    /// Messages that their receivers have not taken yet.
+    pub messages_waiting: u64,
+    /// Messages that were dropped unsent.
+    pub messages_dropped: u64,
     /// The demand for nodes, if the fleet scales.
     pub demand: Option<FleetDemand>,
 }
@@ -71,6 +75,7 @@ pub fn render(scrape: &Scrape) -> String {
         ("fleet_voters", "Nodes that vote.", scrape.voters),
         ("fleet_quorum", "Whether facts can be recorded.", u64::from(scrape.quorum)),
         ("fleet_age_milliseconds", "Since this node knew that it is up to date.", scrape.age_millis),
+        ("messages_waiting", "Messages that their receivers have not taken yet.", scrape.messages_waiting),
         ("ledger_applied_index", "Index of the last applied entry.", scrape.applied_index),
         ("ledger_leader", "Whether this node leads its ledger.", u64::from(scrape.leads)),
     ] {
@@ -98,6 +103,7 @@ pub fn render(scrape: &Scrape) -> String {
         ("batches_borrowed_total", "Batches that it ran for other nodes.", node.batches_borrowed),
         ("documents_fetched_total", "Documents copied to this voter afterwards.", node.documents_fetched),
         ("invariants_broken_total", "Invariants that did not hold.", scrape.invariants_broken),
+        ("messages_dropped_total", "Messages that were dropped unsent.", scrape.messages_dropped),
         ("ledger_syncs_total", "fsync calls of the ledger's storage.", ledger.syncs),
         ("ledger_written_bytes_total", "Bytes written to the ledger's storage.", ledger.written_bytes),
         ("ledger_commits_total", "Durable commits.", ledger.commits),

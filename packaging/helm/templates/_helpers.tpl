@@ -20,6 +20,7 @@ app.kubernetes.io/component: {{ last . }}
 {{- define "skein.ownConfig" -}}
 {{- $ := first . }}{{ $role := index $.Values (last .) }}{{ $least := include "skein.minWorkers" $ | int -}}
 node:
+  name: ${env:POD_NAME}
   listen: 0.0.0.0:7400
   dataDir: /var/lib/skein/node/data
   slots: {{ $role.slots }}

@@ -57,6 +57,18 @@ impl Grants {
         all
     }
 
+    /// Every role in any team, for every team that the person sees. It decides what is shown and offered, never what is done.
+    /// The role `admin` is in it only if it holds for all teams.
+    #[must_use]
+    pub fn combined(&self) -> Rights {
+        let mut all = Rights { roles: BTreeSet::new(), ..self.with(Permission::Read) };
+        all.roles.extend(self.0.iter().flat_map(|grant| &grant.roles));
+        if !self.with(Permission::Administer).has_for_all(Permission::Administer) && all.roles.remove(&Role::Admin) {
+            all.roles.extend([Role::Operator, Role::Approver]);
+        }
+        all
+    }
+
     /// The grant that gives `permission` in `team`. One that names the team is preferred: it can decide as the owner.
     #[must_use]
     pub fn in_team(&self, team: &str, permission: Permission) -> Option<&Rights> {
@@ -96,6 +108,13 @@ mod tests {
         let grants = grants(&["g/reviewers", "g/red-leads"]);
         let as_owner = |team| grants.in_team(team, Permission::Decide).unwrap().may_decide(team, Approver::Owner);
         assert_eq!((as_owner("red"), as_owner("blue")), (true, false));
+    }
+
+    #[test]
+    fn an_administrator_of_one_team_who_sees_all_teams_does_not_administer_the_fleet() {
+        let grants = Grants(vec![Rights::all().within("red"), Rights::of(Role::Viewer)]);
+        assert_eq!(grants.combined().to_string(), "viewer, operator, approver");
+        assert_eq!(Grants(vec![Rights::all()]).combined(), Rights::all());
     }
 
     #[test]

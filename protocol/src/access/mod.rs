@@ -6,6 +6,7 @@
 //! A team is what a policy's `metadata.owner` names. Rights are all or nothing for what belongs to no team: the fleet, tokens.
 
 pub mod groups;
+pub mod identity;
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -12,6 +12,7 @@ mod events;
 mod fleet;
 mod listing;
 mod logs;
+mod messages;
 mod migrations;
 mod policies;
 mod quarantine;
@@ -27,6 +28,7 @@ use crate::ids::NodeId;
 use crate::ledger::migration::Phase;
 use crate::policy::PolicyError;
 use crate::problem::Code;
+pub use access::sign_in::{DeviceAnswer, DevicePoll, DeviceStart, DeviceState, SignedOut};
 pub use access::{
     AccessTokenRequest, AccessTokenRow, AccessTokenState, IssuedAccessToken, MAX_ACCESS_TOKEN_SECONDS, PortalRow,
     RevokeQuery, WhoAmI,
@@ -51,6 +53,7 @@ pub use listing::{
     encoded, join_values, split_values,
 };
 pub use logs::{DEFAULT_LOG_LINES, LogQuery, MAX_LOG_LINES, MigrationLog, NodeLogLine, SilentNode};
+pub use messages::{MessageTest, MessageTests, ReceiverTest};
 pub use migrations::{BatchRow, MigrationDetail, MigrationRow, OutsiderProof, ReaderHint, Report};
 pub use policies::{
     ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, PlanLine, PlanTotals, PlannedDataset, PolicyDetail,

@@ -129,6 +129,11 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::AccessTokensUsed(_)
         | Entry::SignedIn { .. }
         | Entry::SignedOut { .. }
+        | Entry::PersonSignedIn { .. }
+        | Entry::PersonSignedOut { .. }
+        | Entry::NodeNamed { .. }
+        | Entry::MessagesQueued { .. }
+        | Entry::MessageSent { .. }
         | Entry::ViewSaved { .. }
         | Entry::ViewDeleted { .. }
         | Entry::AuditSealed { .. }

@@ -12,7 +12,10 @@ use crate::hash::Hash256;
 use crate::ids::{Generation, MigrationId};
 use crate::ledger::migration::Migration;
 use crate::ledger::state::State;
+use crate::wire::Format;
 
+/// The first format that has sessions of the identity provider.
+pub const PEOPLE_FORMAT: Format = Format(5);
 /// Earlier generations of a policy that are searched for an approval: whoever changes a policy more often without approving
 /// anything begins anew.
 const EARLIER_GENERATIONS: usize = 100;
@@ -79,6 +82,34 @@ pub struct SignIn {
     pub expires_at: u64,
 }
 
+/// Where a session's secret is kept. It is accepted only from there.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SessionKind {
+    /// In a browser's cookie.
+    Console,
+    /// In a file of `skein login`.
+    CommandLine,
+}
+
+/// A person who signed in at the identity provider.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PersonSession {
+    /// Stands in histories.
+    pub name: String,
+    /// The provider.
+    pub issuer: String,
+    /// The hash of their account there.
+    pub account: Hash256,
+    /// The hash of their session there, if the provider names it.
+    pub provider_session: Option<Hash256>,
+    /// Their groups that had a rule. Each call gets its rights from the node's present rules.
+    pub groups: Vec<String>,
+    /// Where the secret is kept.
+    pub kind: SessionKind,
+    /// The end, milliseconds since 1970.
+    pub expires_at: u64,
+}
+
 /// Who may call, and who has approved what.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Access {
@@ -88,6 +119,10 @@ pub struct Access {
     pub(super) sessions: BTreeMap<Hash256, SignIn>,
     /// Approvals of plans that wait for further ones.
     pub(super) approvals: BTreeMap<MigrationId, Vec<Approval>>,
+    /// Sessions of the identity provider's people, by the hashes of their secrets.
+    pub(super) people: BTreeMap<Hash256, PersonSession>,
+    /// Attempts that opened such a session, and when, for as long as their tokens could be replayed.
+    pub(super) attempts: BTreeMap<Hash256, u64>,
 }
 
 impl Access {
@@ -109,6 +144,12 @@ impl Access {
                 Some((&token.name, &token.rights))
             }
         }
+    }
+
+    /// Sessions of the identity provider's people, by the hashes of their secrets. Some may have expired.
+    #[must_use]
+    pub fn people(&self) -> &BTreeMap<Hash256, PersonSession> {
+        &self.people
     }
 
     /// Approvals of a migration's plan that waits for further ones.

@@ -10,6 +10,7 @@ pub mod entry;
 pub mod fold;
 pub mod members;
 pub mod migration;
+pub mod outbox;
 pub mod placement;
 pub mod policies;
 pub mod state;

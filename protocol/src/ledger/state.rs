@@ -12,6 +12,7 @@ use super::members::pool::{Pool, SizePoint};
 use super::members::{JoinToken, Member, Standing};
 use super::migration::{Migration, Phase, Tombstone};
 use super::migrations::Migrations;
+use super::outbox::Outbox;
 use super::policies::PolicyRecord;
 use super::tally::Tally;
 use super::views::{View, ViewId};
@@ -49,6 +50,8 @@ pub struct State {
     pub(super) raised_to: Option<Format>,
     /// What scaling decided.
     pub(super) pool: Pool,
+    /// Messages for people.
+    pub(super) outbox: Outbox,
     /// Running batches and what is through, policy by policy. It follows from the migrations and has no stored form.
     #[serde(skip)]
     pub(super) tally: Tally,
@@ -71,6 +74,7 @@ struct Stored {
     audit: AuditLog,
     raised_to: Option<Format>,
     pool: Pool,
+    outbox: Outbox,
 }
 
 impl From<Stored> for State {
@@ -91,6 +95,7 @@ impl From<Stored> for State {
             audit: stored.audit,
             raised_to: stored.raised_to,
             pool: stored.pool,
+            outbox: stored.outbox,
             tally,
         }
     }
@@ -163,6 +168,18 @@ impl State {
     #[must_use]
     pub fn member(&self, node: NodeId) -> Option<&Member> {
         self.members.get(&node)
+    }
+
+    /// A node's name, or its number if it has none.
+    #[must_use]
+    pub fn node_label(&self, node: NodeId) -> String {
+        self.members.get(&node).and_then(|member| member.name.clone()).unwrap_or_else(|| node.to_string())
+    }
+
+    /// Messages for people.
+    #[must_use]
+    pub fn outbox(&self) -> &Outbox {
+        &self.outbox
     }
 
     /// The nodes that work at the moment, as far as the ledger knows, draining ones included.

@@ -106,6 +106,7 @@ codes! {
     /** Something that must always be true was found not to be. */ InvariantBroken = "INVARIANT_BROKEN",
     /** The process that read a source's files ended before it was done. */ WorkerDied = "WORKER_DIED",
     /** The caller's roles or teams do not allow this. */ Forbidden = "FORBIDDEN",
+    /** The identity provider cannot be reached, or its answer cannot be used. */ IdentityProviderUnavailable = "IDENTITY_PROVIDER_UNAVAILABLE",
 }
 
 impl fmt::Display for Code {

@@ -20,6 +20,7 @@ pub struct Format(pub u8);
 static EARLIER: [LazyLock<Layout>; (Format::NEWEST.0 - Format::OLDEST.0) as usize] = [
     LazyLock::new(|| parse(include_str!("../../formats/2.json"))),
     LazyLock::new(|| parse(include_str!("../../formats/3.json"))),
+    LazyLock::new(|| parse(include_str!("../../formats/4.json"))),
 ];
 
 fn parse(file: &str) -> Layout {
@@ -53,7 +54,7 @@ impl Format {
     /// The oldest one that this build reads and writes.
     pub const OLDEST: Self = Self(2);
     /// The newest one: today's types as they are.
-    pub const NEWEST: Self = Self(4);
+    pub const NEWEST: Self = Self(5);
 
     /// The format of a frame, if this build knows it.
     ///

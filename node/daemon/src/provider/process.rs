@@ -38,6 +38,8 @@ pub(super) struct Processes {
 
 /// Turns the leader's configuration into that of the machine in `dir`.
 pub(crate) fn adapt(config: &mut Config, dir: &Path) {
+    // The leader's name is not this node's.
+    config.name = None;
     config.data_dir = dir.join("data").display().to_string();
     config.listen.set_port(0);
     if let Some(fleet) = &mut config.fleet {

@@ -44,7 +44,7 @@ pub(crate) async fn list(
     // A token may expire or be revoked while its holder listens.
     let standing = move |api: &Api| {
         let now = api.core.env.clock.wall_millis();
-        let caller = api.core.ledger.read(|state| api.tokens.caller(&headers, &api.core.config.portals, state, now));
+        let caller = api.core.ledger.read(|state| api.tokens.caller(&headers, &api.core.config, state, now));
         caller.ok().map(|caller| caller.rights)
     };
     let (tells, hangup) = (StreamContent::Events, hangup.map(|Extension(hangup)| hangup));

@@ -177,12 +177,14 @@ fn find(api: &Api, name: &str) -> Result<NodeRow, ApiError> {
     }
     // A machine that came back as another node has the address of the one that was removed.
     let members = view.nodes.into_iter().filter(|row| row.standing != Standing::Removed);
-    let mut named = members.filter(|row| row.address == name || row.api == name);
+    let mut named = members.filter(|row| row.address == name || row.api == name || row.name.as_deref() == Some(name));
     let first = named.next().ok_or_else(none)?;
     match named.next() {
         None => Ok(first),
-        Some(_) => {
-            Err(ApiError::invalid(format!("node {name}"), "several nodes have this address", "name one by its id"))
-        }
+        Some(_) => Err(ApiError::invalid(
+            format!("node {name}"),
+            "several nodes have this name or address",
+            "name one by its id",
+        )),
     }
 }

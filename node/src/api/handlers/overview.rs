@@ -174,6 +174,8 @@ pub(crate) async fn metrics(State(api): State<Arc<Api>>) -> Response {
     core.ledger.read_at(|index, state| {
         scrape.applied_index = index;
         scrape.policies = state.policies().len() as u64;
+        scrape.messages_waiting = state.outbox().waiting().len() as u64;
+        scrape.messages_dropped = state.outbox().dropped();
         scrape.nodes_active = state.active().count() as u64;
         scrape.phases = Phase::ALL.into_iter().map(|phase| (phase, state.count(phase) as u64)).collect();
     });

@@ -28,7 +28,7 @@ const MAX_NAME_CHARS: usize = 64;
 const PREFIX: &str = "skein_";
 
 pub(crate) async fn who_am_i(Extension(caller): Extension<Caller>) -> Json<WhoAmI> {
-    let Caller { name, rights, expires_at, token: _, grants } = caller;
+    let Caller { name, rights, expires_at, grants, .. } = caller;
     Json(WhoAmI { name, roles: rights.roles, teams: rights.teams, expires_at, grants })
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::{Path, Query, State};
 use axum::{Extension, Json};
+use skein_protocol::access::Permission;
 use skein_protocol::api::{Filter, MAX_VIEW_NAME_CHARS, MAX_VIEW_QUERY_CHARS, ViewRequest, ViewRow};
 use skein_protocol::ledger::Entry;
 use skein_protocol::ledger::views::{View, ViewId};
@@ -58,7 +59,8 @@ pub(crate) async fn save_as(api: &Api, caller: &Caller, request: ViewRequest) ->
         let why = format!("its name must be one line of 1 to {MAX_VIEW_NAME_CHARS} characters");
         return Err(ApiError::invalid("the view", why, "choose another name"));
     }
-    audience.check(&caller.rights)?;
+    let shares = |permission| audience.check(&caller.rights_for(permission));
+    shares(Permission::Decide).or_else(|_| shares(Permission::Operate))?;
     let (_, query) = understood(caller, &query)?;
     if query.len() > MAX_VIEW_QUERY_CHARS {
         let why = format!("its query has {} characters; the limit is {MAX_VIEW_QUERY_CHARS}", query.len());

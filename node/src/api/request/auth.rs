@@ -10,18 +10,21 @@ use axum::http::{HeaderMap, header};
 use skein_protocol::access::groups::Grants;
 use skein_protocol::access::{Permission, Rights, forbidden};
 use skein_protocol::hash::Hash256;
+use skein_protocol::ledger::access::SessionKind;
 use skein_protocol::ledger::{Standing, State};
 use skein_protocol::problem::{Code, Problem};
 
 use super::assertion::{self, Person};
 use crate::api::error::ApiError;
-use crate::config::{NODE_TOKEN_NAME, NamedToken, Portal};
+use crate::config::{Config, NODE_TOKEN_NAME, NamedToken};
 use crate::core::Core;
 use crate::env::Env;
 use crate::host::FileMode;
 
 /// The node file that holds the token which is made at the first start.
 pub const TOKEN_FILE: &str = "token";
+/// What the secret of a session of the identity provider begins with.
+pub(crate) const SESSION_PREFIX: &str = "skein_session_";
 /// Random bytes of a token: as many as its hash has.
 const TOKEN_BYTES: usize = 32;
 /// Longest token that is looked at.
@@ -31,7 +34,7 @@ const USE_MILLIS: u64 = 60 * 60 * 1000;
 /// Tokens whose use is remembered; beyond that all are forgotten, and the ledger is asked.
 const USES_KEPT: usize = 10_000;
 
-/// Who makes a call: the holder of a token, or a person at a portal.
+/// Who makes a call: the holder of a token, a person at a portal, or a person who signed in at the identity provider.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Caller {
     /// As histories name it.
@@ -42,20 +45,45 @@ pub(crate) struct Caller {
     pub(crate) expires_at: Option<u64>,
     /// Its token, if the ledger has it.
     pub(crate) token: Option<Hash256>,
-    /// For a person at a portal, all their roles. `rights` then has only the permission that the route needs.
+    /// Its session, if it signed in at the identity provider.
+    pub(crate) session: Option<Hash256>,
+    /// For a person with groups, all their roles. `rights` then says what they see; what they may do in a team is asked of
+    /// [`Caller::rights_in`] or [`Caller::rights_for`].
     pub(crate) grants: Option<Grants>,
 }
 
 impl Caller {
-    fn new(name: &str, rights: Rights) -> Self {
-        Self { name: name.to_owned(), rights, expires_at: None, token: None, grants: None }
+    pub(crate) fn new(name: &str, rights: Rights) -> Self {
+        Self { name: name.to_owned(), rights, expires_at: None, token: None, session: None, grants: None }
+    }
+
+    /// The person whose session this is at `now` (milliseconds since 1970), with the rights that the present rules give them.
+    pub(crate) fn of_session(
+        session: Hash256,
+        kind: SessionKind,
+        config: &Config,
+        state: &State,
+        now: u64,
+    ) -> Option<Self> {
+        let trust = &config.sign_in.as_ref()?.trust;
+        let person = state.access().people().get(&session)?;
+        let grants = Grants::of(&trust.groups, &person.groups);
+        let holds = person.kind == kind && person.issuer == trust.issuer && now < person.expires_at;
+        let caller = Self::new(&person.name, grants.combined());
+        let (expires_at, session) = (Some(person.expires_at), Some(session));
+        (holds && !grants.0.is_empty()).then_some(Self { expires_at, session, grants: Some(grants), ..caller })
+    }
+
+    /// The rights for those teams in which the caller has `permission`.
+    pub(crate) fn rights_for(&self, permission: Permission) -> Rights {
+        self.grants.as_ref().map_or_else(|| self.rights.clone(), |grants| grants.with(permission))
     }
 
     /// The caller on a route that needs `permission`.
     pub(crate) fn authorized(mut self, permission: Permission, what: &str) -> Result<Self, Problem> {
         self.check(permission, what)?;
-        if let Some(grants) = &self.grants {
-            self.rights = grants.with(permission);
+        if permission != Permission::Read {
+            self.rights = self.rights_for(permission);
         }
         Ok(self)
     }
@@ -64,7 +92,8 @@ impl Caller {
     pub(crate) fn check(&self, permission: Permission, what: &str) -> Result<(), Problem> {
         match &self.grants {
             None => self.rights.check(permission, what),
-            Some(grants) if grants.with(permission).has(permission) => Ok(()),
+            Some(grants) if grants.with(permission).check(permission, what).is_ok() => Ok(()),
+            Some(_) if permission == Permission::Administer => Err(self.lacks_group(permission, "all teams", what)),
             Some(_) => Err(self.lacks_group(permission, "any team", what)),
         }
     }
@@ -118,19 +147,25 @@ impl Tokens {
     pub(crate) fn caller(
         &self,
         headers: &HeaderMap,
-        portals: &[Portal],
+        config: &Config,
         state: &State,
         now: u64,
     ) -> Result<Caller, ApiError> {
         let token = bearer(headers)?;
         // A configured token may be any text, so tokens are tried first.
         let holder = self.holder(token, state, now);
+        if holder.is_err() && token.starts_with(SESSION_PREFIX) {
+            let person =
+                Caller::of_session(Hash256::of(token.as_bytes()), SessionKind::CommandLine, config, state, now);
+            let ended = || Problem::new(Code::Unauthorized, "the call", "its session has ended", "run `skein login`");
+            return Ok(person.ok_or_else(ended)?);
+        }
         if holder.is_ok() || !assertion::is_assertion(token) {
             return holder;
         }
-        let Person { name, grants, expires_at } = assertion::verify(token, portals, now)?;
+        let Person { name, grants, expires_at } = assertion::verify(token, &config.portals, now)?;
         let rights = grants.with(Permission::Read);
-        Ok(Caller { name, rights, expires_at: Some(expires_at), token: None, grants: Some(grants) })
+        Ok(Caller { name, rights, expires_at: Some(expires_at), token: None, session: None, grants: Some(grants) })
     }
 
     /// Whose token this is, at this time (milliseconds since 1970).
@@ -163,7 +198,7 @@ impl Tokens {
             return Err(refused(&format!("its token ({}) has expired", known.name)));
         }
         let (name, rights, expires_at) = (known.name.clone(), known.rights.clone(), known.expires_at);
-        Ok(Caller { name, rights, expires_at, token: Some(hash), grants: None })
+        Ok(Caller { name, rights, expires_at, token: Some(hash), session: None, grants: None })
     }
 }
 

@@ -43,8 +43,7 @@ pub(crate) struct Guard {
 pub(crate) async fn authorize(State(guard): State<Guard>, mut request: Request, next: Next) -> Response {
     let api = &guard.api;
     let now = api.core.env.clock.wall_millis();
-    let caller =
-        api.core.ledger.read(|state| api.tokens.caller(request.headers(), &api.core.config.portals, state, now));
+    let caller = api.core.ledger.read(|state| api.tokens.caller(request.headers(), &api.core.config, state, now));
     let allowed = caller.and_then(|caller| Ok(caller.authorized(guard.permission, guard.what)?));
     match allowed {
         Ok(caller) => {

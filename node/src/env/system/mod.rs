@@ -30,6 +30,7 @@ use outbound::SystemOutbound;
 pub use outbound::http_client;
 
 mod outbound;
+mod smtp;
 
 /// The file whose lock says that a node runs on the folder.
 const LOCK: &str = "lock";

@@ -2,22 +2,36 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use async_trait::async_trait;
 use reqwest::redirect::Policy;
 use reqwest::{Client, ClientBuilder, Url};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, RootCertStore};
 use skein_protocol::outgoing::is_meant;
 
-use crate::host::{MAX_OUTBOUND_ANSWER_BYTES, Outbound, OutboundAnswer, OutboundCall, OutboundError};
+use super::smtp;
+use crate::host::{
+    MAX_OUTBOUND_ANSWER_BYTES, Mail, MailServer, Outbound, OutboundAnswer, OutboundCall, OutboundError, OutboundMethod,
+};
 
 /// An HTTP client with the certificates that browsers trust. No redirects, no proxy, no cookies.
 pub fn http_client() -> ClientBuilder {
+    client_trusting(public_authorities())
+}
+
+fn public_authorities() -> RootCertStore {
+    RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() }
+}
+
+fn client_trusting(authorities: RootCertStore) -> ClientBuilder {
     let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
         .with_safe_default_protocol_versions()
         .expect("ring supports the default versions")
-        .with_root_certificates(RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() })
+        .with_root_certificates(authorities)
         .with_no_client_auth();
     Client::builder()
         .use_preconfigured_tls(tls)
@@ -32,31 +46,47 @@ pub(super) struct SystemOutbound;
 
 #[async_trait]
 impl Outbound for SystemOutbound {
-    async fn post(&self, call: OutboundCall) -> Result<OutboundAnswer, OutboundError> {
-        let answer = tokio::time::timeout(call.timeout, post(call)).await.context("no answer in time");
-        answer.flatten().map_err(|error| OutboundError(format!("{error:#}")))
+    async fn call(&self, call: OutboundCall) -> Result<OutboundAnswer, OutboundError> {
+        within(call.timeout, request(call)).await
+    }
+
+    async fn mail(&self, server: &MailServer, mail: Mail) -> Result<(), OutboundError> {
+        within(mail.timeout, smtp::send(server, mail)).await
     }
 }
 
-async fn post(call: OutboundCall) -> Result<OutboundAnswer> {
+async fn within<T>(time: Duration, work: impl Future<Output = Result<T>>) -> Result<T, OutboundError> {
+    let answer = tokio::time::timeout(time, work).await.context("no answer in time");
+    answer.flatten().map_err(|error| OutboundError(format!("{error:#}")))
+}
+
+async fn request(call: OutboundCall) -> Result<OutboundAnswer> {
     let url = Url::parse(&call.url)?;
     let (host, port) = url.host_str().zip(url.port_or_known_default()).context("the address has no host")?;
     let found = tokio::net::lookup_host(format!("{host}:{port}")).await?;
     let allowed: Vec<SocketAddr> = found.filter(|address| may_call(&url, address.ip())).collect();
     ensure!(!allowed.is_empty(), "{host} resolves to no address that this node may call");
-    let mut request = http_client().resolve_to_addrs(host, &allowed).build()?.post(url);
+    let mut authorities = public_authorities();
+    for certificate in CertificateDer::pem_slice_iter(call.authorities.unwrap_or_default().as_bytes()) {
+        authorities.add(certificate?)?;
+    }
+    let client = client_trusting(authorities).resolve_to_addrs(host, &allowed).build()?;
+    let mut request =
+        if call.method == OutboundMethod::Get { client.get(url) } else { client.post(url).body(call.body) };
     for (name, value) in &call.headers {
         request = request.header(name, value);
     }
     // The path of a webhook may be a secret.
-    let mut answer = request.body(call.body).send().await.map_err(reqwest::Error::without_url)?;
-    // The status decides. The body only explains a refusal, and its beginning is enough for that.
+    let mut answer = request.send().await.map_err(reqwest::Error::without_url)?;
     let (mut body, limit) = (Vec::new(), usize::try_from(MAX_OUTBOUND_ANSWER_BYTES)?);
-    while !answer.status().is_success()
-        && body.len() < limit
-        && let Ok(Some(chunk)) = answer.chunk().await
-    {
-        body.extend(chunk);
+    let is_delivery = call.method == OutboundMethod::Deliver;
+    while !(is_delivery && answer.status().is_success()) && body.len() < limit {
+        match answer.chunk().await {
+            Ok(Some(chunk)) => body.extend(chunk),
+            Err(error) if !is_delivery => return Err(error.without_url().into()),
+            // The status of a delivery decides, and the beginning of a refusal explains enough.
+            Ok(None) | Err(_) => break,
+        }
     }
     body.truncate(limit);
     Ok(OutboundAnswer { status: answer.status().as_u16(), body })

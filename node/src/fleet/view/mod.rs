@@ -70,6 +70,7 @@ fn rows(core: &Core, state: &State, raft: &RaftView, live: &BTreeMap<NodeId, Pee
         let (owned, unstarted) = work.get(&member.node).copied().unwrap_or_default();
         NodeRow {
             node: member.node,
+            name: member.name.clone(),
             address: member.seat.address.clone(),
             api: member.seat.api.clone(),
             zone: member.seat.zone.clone(),

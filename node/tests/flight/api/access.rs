@@ -19,7 +19,7 @@ impl Site {
     }
 
     /// Makes a call with a token.
-    pub(super) async fn call_as(
+    pub(crate) async fn call_as(
         &self,
         token: &str,
         method: Method,
@@ -31,7 +31,7 @@ impl Site {
         (status, serde_json::from_str(&text).unwrap_or(Value::String(text)))
     }
 
-    pub(super) async fn get_as(&self, token: &str, path: &str) -> (StatusCode, Value) {
+    pub(crate) async fn get_as(&self, token: &str, path: &str) -> (StatusCode, Value) {
         self.call_as(token, Method::GET, path, "").await
     }
 }

@@ -75,7 +75,7 @@ fn every_call_but_health_wants_a_token() {
         }
         let document = site.get("/v1/openapi.json").await;
         for (path, operations) in document["paths"].as_object().unwrap() {
-            let open = path == "/healthz" || path == "/readyz";
+            let open = path == "/healthz" || path == "/readyz" || path.starts_with("/v1/sign-in/");
             let wanted = |status: StatusCode| (status == StatusCode::UNAUTHORIZED) != open;
             for method in operations.as_object().unwrap().keys() {
                 let method = Method::from_bytes(method.to_uppercase().as_bytes()).unwrap();
@@ -456,7 +456,7 @@ fn the_openapi_document_covers_every_route_and_every_reference_leads_somewhere()
         assert_eq!(document["openapi"], "3.1.0");
         let mut ids = std::collections::BTreeSet::new();
         let paths = document["paths"].as_object().unwrap();
-        assert_eq!(paths.len(), 54);
+        assert_eq!(paths.len(), 60);
         for (path, operations) in paths {
             for (method, operation) in operations.as_object().unwrap() {
                 assert!(ids.insert(operation["operationId"].as_str().unwrap().to_owned()), "{path}");

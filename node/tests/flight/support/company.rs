@@ -39,6 +39,11 @@ fn at(number: usize) -> SocketAddr {
 impl Company {
     /// So many nodes; all of them vote.
     pub(crate) async fn of(many: usize) -> Self {
+        Self::with(many, |_, _| ()).await
+    }
+
+    /// The same, with a change to the configuration of each.
+    pub(crate) async fn with(many: usize, change: impl Fn(usize, &mut Config)) -> Self {
         let (fabric, world) = (MemoryFabric::new(1), World::new(1));
         let mut company = Self { world, hosts: Vec::new(), sites: Vec::new() };
         for number in 0..many {
@@ -50,7 +55,8 @@ impl Company {
                 stable_millis: SESSION_MILLIS,
                 ..FleetConfig::default()
             };
-            let config = Config { connections: connections(), fleet: Some(fleet), ..Config::for_tests() };
+            let mut config = Config { connections: connections(), fleet: Some(fleet), ..Config::for_tests() };
+            change(number, &mut config);
             let plane = Arc::new(ScriptedPlane::new(company.world.clone()));
             let wall = company.sites.first().map_or(DAWN, |site| site.clock.wall_millis());
             let env = Env { clock: Arc::new(VirtualClock::starting_at(wall)), ..host.env(plane) };

@@ -100,6 +100,9 @@ impl FleetView {
 pub struct NodeRow {
     /// The node.
     pub node: NodeId,
+    /// Its `node.name`, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
     /// Where other nodes reach it: address and port.
     pub address: String,
     /// Where its API listens: address and port.

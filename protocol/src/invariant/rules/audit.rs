@@ -64,6 +64,8 @@ fn is_change(entry: &Entry, answer: &Answer, new_generation: bool) -> bool {
         | Entry::DrainRequested { .. }
         | Entry::AccessTokenIssued { .. }
         | Entry::AccessTokenRevoked { .. }
+        | Entry::PersonSignedIn { .. }
+        | Entry::PersonSignedOut { .. }
         | Entry::SignedIn { .. }
         | Entry::SignedOut { .. } => *answer == Answer::Applied,
         _ => false,
@@ -73,6 +75,7 @@ fn is_change(entry: &Entry, answer: &Answer, new_generation: bool) -> bool {
 fn reason(entry: &Entry) -> &str {
     match entry {
         Entry::PolicyApplied { reason, .. }
+        | Entry::PersonSignedOut { reason, .. }
         | Entry::Approved { reason, .. }
         | Entry::Rejected { reason, .. }
         | Entry::Requested { reason, .. }

@@ -2,8 +2,9 @@
 
 use super::Stamp;
 use crate::access::Rights;
+use crate::access::identity::{self, FRESH_SECONDS};
 use crate::hash::Hash256;
-use crate::ledger::access::{AccessToken, Revoked, SignIn};
+use crate::ledger::access::{AccessToken, PersonSession, Revoked, SignIn};
 use crate::ledger::entry::Answer;
 use crate::ledger::state::State;
 use crate::problem::{Code, Problem};
@@ -105,6 +106,42 @@ pub(super) fn signed_out(state: &mut State, session: Hash256) -> Answer {
         Some(_) => Answer::Applied,
         None => Answer::Unchanged,
     }
+}
+
+/// Sessions of one person. Without a limit, one person could push everybody else's out.
+const SESSIONS_PER_PERSON: usize = 20;
+
+pub(super) fn person_signed_in(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    (session, attempt): (Hash256, Hash256),
+    person: &PersonSession,
+) -> Applied {
+    let access = &mut state.access;
+    if access.people.contains_key(&session) {
+        return Ok(Answer::Unchanged);
+    }
+    if access.attempts.contains_key(&attempt) {
+        return Err(identity::refused("it has opened a session already", "sign in again"));
+    }
+    // Twice the time for which a token is accepted, because clocks differ.
+    access.attempts.retain(|_, at| stamp.at_millis < *at + 2 * FRESH_SECONDS * 1000);
+    access.attempts.insert(attempt, stamp.at_millis);
+    access.people.retain(|_, known| stamp.at_millis < known.expires_at);
+    let own = |known: &PersonSession| known.account == person.account;
+    let has_many = access.people.values().filter(|known| own(known)).count() >= SESSIONS_PER_PERSON;
+    if has_many || access.people.len() >= SESSIONS_KEPT {
+        let candidates = access.people.iter().filter(|(_, known)| !has_many || own(known));
+        let first = candidates.min_by_key(|(_, known)| known.expires_at).map(|(hash, _)| *hash);
+        first.map(|first| access.people.remove(&first));
+    }
+    access.people.insert(session, person.clone());
+    Ok(Answer::Applied)
+}
+
+pub(super) fn person_signed_out(state: &mut State, sessions: &[Hash256]) -> Answer {
+    let ended = sessions.iter().filter_map(|session| state.access.people.remove(session)).count();
+    if ended > 0 { Answer::Applied } else { Answer::Unchanged }
 }
 
 #[cfg(test)]

@@ -17,6 +17,7 @@ use super::due::Place;
 use super::entry::{Answer, Entry, Fence};
 use super::fold::{Fold, Proposal};
 use super::migration::{HISTORY_LIMIT, HistoryItem, Migration, Phase, WorkState};
+use super::outbox;
 use super::state::{Claim, State};
 use super::tally::Part;
 use crate::defects::{self, Defect};
@@ -83,6 +84,13 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
             access::signed_in(state, stamp, *session, person)
         }
         Entry::SignedOut { session } => Ok(access::signed_out(state, *session)),
+        Entry::PersonSignedIn { session, attempt, person } => {
+            access::person_signed_in(state, stamp, (*session, *attempt), person)
+        }
+        Entry::PersonSignedOut { sessions, .. } => Ok(access::person_signed_out(state, sessions)),
+        Entry::NodeNamed { node, name } => members::named(state, *node, name.as_ref()),
+        Entry::MessagesQueued { incidents, messages } => outbox::queued(state, stamp.at_millis, incidents, messages),
+        Entry::MessageSent { message } => Ok(outbox::sent(state, *message)),
         Entry::ViewSaved { name, query, audience } => views::saved(state, stamp, name, query, audience),
         Entry::ViewDeleted { view } => Ok(views::deleted(state, *view)),
         Entry::AccessTokensUsed(tokens) => Ok(access::used(state, stamp, tokens)),

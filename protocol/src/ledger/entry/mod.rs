@@ -6,8 +6,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::access::PersonSession;
 use super::members::Seat;
 use super::members::pool::{PoolLimits, PoolTarget};
+use super::outbox::{QueuedMessage, Topic};
 use super::views::{Audience, ViewId};
 use crate::access::Rights;
 use crate::data_plane::{Class, StagedTable};
@@ -359,6 +361,43 @@ pub enum Entry {
     },
     /// The leader decided about the pool, or the fleet's size changed.
     Scaled(PoolTarget),
+    /// A node's configuration gives it another name.
+    NodeNamed {
+        /// The node.
+        node: NodeId,
+        /// The name.
+        name: Option<String>,
+    },
+    /// A person signed in at the identity provider.
+    PersonSignedIn {
+        /// SHA-256 of what their browser or terminal keeps.
+        session: Hash256,
+        /// SHA-256 of the attempt's secret. One attempt opens one session.
+        attempt: Hash256,
+        /// Who it is.
+        person: Box<PersonSession>,
+    },
+    /// Sessions of one person end.
+    PersonSignedOut {
+        /// The person.
+        name: String,
+        /// Which.
+        sessions: Vec<Hash256>,
+        /// Why.
+        reason: String,
+    },
+    /// People are going to be told of incidents.
+    MessagesQueued {
+        /// The incidents, each with its time.
+        incidents: Vec<(Topic, u64)>,
+        /// One message for each recipient whose rule asks for some of them.
+        messages: Vec<QueuedMessage>,
+    },
+    /// A receiver took a message.
+    MessageSent {
+        /// Which.
+        message: Hash256,
+    },
 }
 
 /// What the ledger says to an entry.

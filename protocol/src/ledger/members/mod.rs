@@ -13,6 +13,8 @@ use crate::hash::Hash256;
 use crate::ids::{NodeId, SessionNo};
 use crate::wire::Format;
 
+/// The first format in which nodes have names.
+pub const NAMES_FORMAT: Format = Format(5);
 /// Between the version of a program and the newest format that it reads.
 const READS: &str = "+format.";
 
@@ -116,6 +118,8 @@ pub struct Member {
     pub replaces: Option<NodeId>,
     /// It joined with a token for the pool, so scaling may remove it.
     pub pooled: bool,
+    /// What people call it.
+    pub name: Option<String>,
 }
 
 impl Member {

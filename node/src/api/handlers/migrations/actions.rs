@@ -41,7 +41,10 @@ type Asked = (MigrationId, Hash256, Option<Seen>);
 pub(crate) async fn act_on(api: &Api, caller: &Caller, request: ActionRequest) -> Result<ActionAnswer, ApiError> {
     let named = request.migrations.into_iter().map(|id| (id, Hash256::default(), None));
     let asked = named.chain(request.seen.into_iter().map(seen)).collect();
-    let (asked, refused) = choose(api, caller, asked, |_, _| Ok(())).await?;
+    let may = |record: &PolicyRecord, _: &Migration| {
+        caller.rights_in(&record.policy.owner, Permission::Operate, "the action").map(drop)
+    };
+    let (asked, refused) = choose(api, caller, asked, may).await?;
     let entry = Entry::Requested {
         migrations: asked.iter().map(|(id, ..)| *id).collect(),
         request: request.action.into(),

@@ -83,7 +83,7 @@ pub(crate) fn count(state: &LedgerState, caller: &Caller, most: usize) -> usize 
             let record = state.policies().get(&migration.policy)?;
             let rule = rule(record).ok()?;
             // Of most policies nobody but their own team decides: their migrations need not be looked at.
-            caller.rights.may_decide(&record.policy.owner, rule.by).then_some((record, rule))
+            check_decision(caller, record, rule, APPROVAL).is_ok().then_some((record, rule))
         });
         count += usize::from(known.is_some_and(|known| refusal(state, caller, known, migration).is_none()));
         if count >= most {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
-use skein_protocol::access::Rights;
+use skein_protocol::access::{Permission, Rights};
 use skein_protocol::api::{
     ActionAnswer, CauseRow, EvidenceBlob, FailedBatch, Page, QuarantineFilter, QuarantineRequest, QuarantineRow,
     RefusedAction, SHOWN_BATCHES, SHOWN_HISTORY,
@@ -116,7 +116,7 @@ pub(crate) async fn act_on(
     request: Request,
 ) -> Result<ActionAnswer, ApiError> {
     let reason = reason(&asked.reason)?;
-    let (chosen, mut refused) = choose(api, &caller.rights, asked)?;
+    let (chosen, mut refused) = choose(api, &caller.rights_for(Permission::Operate), asked)?;
     let mut done = 0;
     for part in chosen.chunks(MAX_ITEMS) {
         let entry = Entry::Requested { migrations: part.to_vec(), request, reason: reason.clone() };

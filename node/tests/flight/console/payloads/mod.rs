@@ -100,6 +100,9 @@ fn requests(site: &Site) -> Vec<(&'static str, Value)> {
         ("/v1/quarantine/discard", json!({ "migrations": [id], "filter": few, "reason": "x" })),
         ("/v1/tokens", json!({ "name": "ann", "roles": ["viewer"], "teams": ["team"], "reason": "x" })),
         ("/v1/connections/{name}/check", json!({ "table": "db.a", "target": "lake" })),
+        ("/v1/sign-in/device/poll", json!({ "deviceCode": "x" })),
+        ("/v1/sign-in/logout", json!({ "logout_token": "x" })),
+        ("/v1/messages/test", json!({ "receiver": "x" })),
         ("/v1/fleet/tokens", json!({ "reason": "x" })),
         ("/v1/nodes/{id}/drain", json!({ "cancel": true, "reason": "x" })),
     ]

@@ -9,6 +9,7 @@ use super::Stamp;
 use crate::audit::{Action, Record};
 use crate::hash::Hash256;
 use crate::ids::{MigrationId, PolicyName};
+use crate::ledger::access::SessionKind;
 use crate::ledger::audit::MOST;
 use crate::ledger::entry::{Answer, Entry, Request};
 use crate::ledger::fold::Proposal;
@@ -48,6 +49,7 @@ pub(super) fn has_room(state: &State, entry: &Entry) -> Result<(), Problem> {
             | Entry::Requested { .. }
             | Entry::AccessTokenIssued { .. }
             | Entry::SignedIn { .. }
+            | Entry::PersonSignedIn { .. }
     );
     if !waits || state.audit.recent().len() < MOST {
         return Ok(());
@@ -138,7 +140,16 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
             (Change::of(Action::SignedIn, subject), "")
         }
         Entry::SignedOut { .. } => (Change::of(Action::SignedOut, "console"), ""),
-        Entry::SessionOpened { .. }
+        Entry::PersonSignedIn { person, .. } => {
+            let place = if person.kind == SessionKind::Console { "console" } else { "command line" };
+            let (groups, end) = (person.groups.join(", "), shown::time(person.expires_at));
+            (Change::of(Action::SignedIn, format!("{place} (groups {groups}), until {end}")), "")
+        }
+        Entry::PersonSignedOut { name, reason, .. } => (Change::of(Action::SignedOut, name), reason.as_str()),
+        Entry::NodeNamed { .. }
+        | Entry::MessagesQueued { .. }
+        | Entry::MessageSent { .. }
+        | Entry::SessionOpened { .. }
         | Entry::SessionClosed { .. }
         | Entry::SessionsExpired { .. }
         | Entry::Transferred { .. }

@@ -231,6 +231,11 @@ pub(super) fn drain(state: &mut State, stamp: Stamp<'_>, node: NodeId, drain: bo
     Ok(Answer::Applied)
 }
 
+pub(super) fn named(state: &mut State, node: NodeId, name: Option<&String>) -> Applied {
+    known(state, node)?.name = name.cloned();
+    Ok(Answer::Applied)
+}
+
 pub(super) fn token_issued(
     state: &mut State,
     stamp: Stamp<'_>,
@@ -282,6 +287,7 @@ fn insert(state: &mut State, stamp: Stamp<'_>, node: NodeId, address: &str, note
         note,
         replaces: None,
         pooled: false,
+        name: None,
     };
     state.members.insert(node, member);
 }

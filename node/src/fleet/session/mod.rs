@@ -4,6 +4,8 @@
 //! answered last. A node stops by itself before others may take its place: time is looked at again at each effect, so
 //! that a process that was stopped for a minute finds out before it does anything. Not here: expiring others (`leader`).
 
+pub(super) mod naming;
+
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -1,5 +1,7 @@
 //! The one table of routes: the router and the OpenAPI document are both made of it.
 
+mod access;
+
 use std::sync::Arc;
 
 use axum::http::Method;
@@ -7,13 +9,13 @@ use axum::routing::{MethodRouter, delete, get, post};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{
-    AccessTokenRequest, AccessTokenRow, ActionAnswer, ActionRequest, ApplyAnswer, ApplyQuery, ApprovalFilter,
-    ApprovalRow, AuditFilter, AuditHeadQuery, AuditPage, CauseRow, ConnectionRow, DecisionRequest, DifferenceQuery,
-    Digest, DrainRequest, EventFilter, EventPage, Facets, Filter, FleetDemand, FleetHistory, FleetView, HistoryQuery,
-    IssuedAccessToken, JoinToken, LintAnswer, LogQuery, MigrationDetail, MigrationLog, MigrationRow, NodeDetail,
-    NodeRow, Page, PlanLine, PlannedDataset, PolicyDetail, PolicyFilter, PolicyRow, PortalRow, Preview, PreviewRequest,
-    QuarantineFilter, QuarantineRequest, QuarantineRow, RemoveQuery, Report, ReportQuery, RevokeQuery, RevokedToken,
-    SourceTable, Status, Summary, TableFilter, TokenRequest, TokenRow, ViewRequest, ViewRow, WhoAmI,
+    ActionAnswer, ActionRequest, ApplyAnswer, ApplyQuery, ApprovalFilter, ApprovalRow, AuditFilter, AuditHeadQuery,
+    AuditPage, CauseRow, ConnectionRow, DecisionRequest, DifferenceQuery, Digest, DrainRequest, EventFilter, EventPage,
+    Facets, Filter, FleetDemand, FleetHistory, FleetView, HistoryQuery, JoinToken, LintAnswer, LogQuery, MessageTest,
+    MessageTests, MigrationDetail, MigrationLog, MigrationRow, NodeDetail, NodeRow, Page, PlanLine, PlannedDataset,
+    PolicyDetail, PolicyFilter, PolicyRow, Preview, PreviewRequest, QuarantineFilter, QuarantineRequest, QuarantineRow,
+    RemoveQuery, Report, ReportQuery, RevokeQuery, RevokedToken, SourceTable, Status, Summary, TableFilter,
+    TokenRequest, TokenRow, ViewRequest, ViewRow,
 };
 use skein_protocol::audit::{Head, Record};
 use skein_protocol::connection::{CheckOptions, CheckStep};
@@ -23,7 +25,7 @@ use skein_protocol::policy::Policy;
 use super::console::bundle;
 use super::handlers::migrations::{self, actions, approvals, bulk, logs, quarantine};
 use super::handlers::overview::{self, StatusQuery};
-use super::handlers::{audit, connections, events, fleet, plans, policies, reports, tokens, views};
+use super::handlers::{audit, connections, events, fleet, messages, plans, policies, reports, views};
 use super::{Api, openapi};
 
 type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
@@ -37,6 +39,8 @@ pub(super) enum Media {
     Json(SchemaOf),
     /// A policy document, in YAML or JSON.
     Policy(SchemaOf),
+    /// A form, as browsers encode it.
+    Form(SchemaOf),
     /// Lines of JSON.
     Lines(SchemaOf),
     /// Text of this media type.
@@ -111,7 +115,8 @@ pub(super) fn all() -> Vec<Route> {
         of_views(),
         of_reports(),
         of_quarantine(),
-        of_access(),
+        access::of_access(),
+        access::of_sign_in(),
         of_audit(),
         of_fleet(),
         of_node(),
@@ -348,44 +353,6 @@ fn of_quarantine() -> Vec<Route> {
     ]
 }
 
-fn of_access() -> Vec<Route> {
-    vec![
-        Route::get(
-            "/v1/whoami",
-            "Who the caller is, and what its token allows",
-            json::<WhoAmI>(),
-            get(tokens::who_am_i),
-        ),
-        Route::get(
-            "/v1/portals",
-            "Portals, and the roles of their groups; empty unless the caller sees all teams",
-            json::<Vec<PortalRow>>(),
-            get(tokens::portals),
-        ),
-        Route::post(
-            "/v1/tokens",
-            "Make an access token; its text is in the answer and nowhere else",
-            (json::<AccessTokenRequest>(), json::<IssuedAccessToken>()),
-            post(tokens::issue),
-        )
-        .needs(Permission::Administer),
-        Route::get(
-            "/v1/tokens",
-            "List access tokens, by hashes of their texts",
-            json::<Vec<AccessTokenRow>>(),
-            get(tokens::list),
-        )
-        .needs(Permission::Administer),
-        Route::delete(
-            "/v1/tokens/{token}",
-            "Revoke an access token, by its name or the SHA-256 of its text",
-            json::<AccessTokenRow>(),
-            delete(tokens::revoke),
-        )
-        .query(of::<RevokeQuery>),
-    ]
-}
-
 fn of_audit() -> Vec<Route> {
     vec![
         Route::get(
@@ -481,6 +448,13 @@ fn of_node() -> Vec<Route> {
             Media::AnyJson,
             get(overview::policy_schema),
         ),
+        Route::post(
+            "/v1/messages/test",
+            "Send a test message from this node to one receiver, or to all",
+            (json::<MessageTest>(), json::<MessageTests>()),
+            post(messages::test),
+        )
+        .needs(Permission::Administer),
         Route::get("/healthz", "The process lives", text, get(overview::alive)).open(),
         Route::get("/readyz", "The node can record facts", text, get(overview::ready)).open(),
         Route::get("/metrics", "Prometheus metrics", text, get(overview::metrics)),

@@ -6,10 +6,10 @@ use std::fmt;
 
 use serde::Deserialize;
 use serde_yaml_ng::Value;
-use skein_protocol::outgoing::destination;
 
-use super::ConfigError;
-use super::decode::section;
+use super::service_host;
+use crate::config::ConfigError;
+use crate::config::decode::section;
 
 /// Shorter secrets can be found by trying.
 const MIN_SECRET_BYTES: usize = 16;
@@ -59,14 +59,14 @@ struct AlertSection {
 }
 
 /// Decodes the section. Errors never show the address or the secret.
-pub(super) fn alerts(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Option<AlertConfig> {
+pub(in crate::config) fn alerts(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Option<AlertConfig> {
     let AlertSection { url, secret, allow_hosts } = section(value, "alerts", errors)?;
     let before = errors.len();
     if secret.len() < MIN_SECRET_BYTES {
         let why = format!("it has less than {MIN_SECRET_BYTES} bytes");
         errors.push(ConfigError::new("alerts.secret", why, "make one with `openssl rand -hex 32`"));
     }
-    let host = match host(&url) {
+    let host = match service_host(&url) {
         Ok(host) => host,
         Err(why) => {
             errors.push(ConfigError::new("alerts.url", why, "write https://HOST/PATH"));
@@ -79,16 +79,6 @@ pub(super) fn alerts(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Opt
         errors.push(ConfigError::new("alerts.allowHosts", why, next));
     }
     (errors.len() == before).then_some(AlertConfig { url: Secret(url), host, secret: Secret(secret) })
-}
-
-/// The host of a webhook, with its port if it names one.
-fn host(url: &str) -> Result<String, String> {
-    let destination = destination(url, &["https", "http"]).map_err(|unfit| unfit.to_string())?;
-    // A relay on this very machine; everywhere else the message could be read on its way.
-    if destination.scheme == "http" && !destination.is_this_machine() {
-        return Err("it is not encrypted (http is for this machine alone)".to_owned());
-    }
-    Ok(destination.to_string())
 }
 
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! Access tokens in the HTTP API.
 
+pub(super) mod sign_in;
+
 use std::collections::BTreeSet;
 
 use schemars::JsonSchema;

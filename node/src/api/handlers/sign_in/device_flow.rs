@@ -1,0 +1,87 @@
+//! Signing in from a terminal: the device flow. The node talks to the provider, so the client's secret stays on the node.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::State;
+use axum::{Extension, Json};
+use serde::Deserialize;
+use serde_json::Value;
+use skein_protocol::api::{DeviceAnswer, DevicePoll, DeviceStart, DeviceState};
+use skein_protocol::ledger::access::SessionKind;
+
+use super::open_session;
+use super::provider::{Provider, Tokens};
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::request::attempts::address;
+use crate::api::request::extract::json;
+use crate::api::server::serve::Peer;
+
+const GRANT: &str = "urn:ietf:params:oauth:grant-type:device_code";
+/// RFC 8628's default.
+const INTERVAL_SECONDS: u64 = 5;
+
+#[derive(Deserialize)]
+struct Begun {
+    device_code: String,
+    user_code: String,
+    /// Google has its own name for it.
+    #[serde(alias = "verification_url")]
+    verification_uri: String,
+    verification_uri_complete: Option<String>,
+    expires_in: u64,
+    #[serde(default)]
+    interval: Value,
+}
+
+pub(crate) async fn start(
+    State(api): State<Arc<Api>>,
+    peer: Option<Extension<Peer>>,
+) -> Result<Json<DeviceStart>, ApiError> {
+    let provider = Provider::of(&api).await?;
+    let Some(url) = &provider.endpoints.device_authorization_endpoint else {
+        let next = "turn it on at the identity provider, or use a token";
+        return Err(ApiError::not_found("the identity provider's device flow", next));
+    };
+    // Anybody can call this, and each call is one to the provider.
+    api.provider_attempts.check(address(peer), api.core.now())?;
+    api.provider_attempts.count(address(peer), api.core.now());
+    let answer = provider.post::<Begun>(url, &[("scope", &provider.config.scopes)]).await?;
+    let begun = answer.map_err(|refusal| provider.refused(refusal))?;
+    Ok(Json(DeviceStart {
+        device_code: begun.device_code,
+        user_code: begun.user_code,
+        verification_uri: begun.verification_uri,
+        verification_uri_complete: begun.verification_uri_complete,
+        expires_in_seconds: begun.expires_in,
+        interval_seconds: begun.interval.as_u64().unwrap_or(INTERVAL_SECONDS),
+    }))
+}
+
+pub(crate) async fn poll(
+    State(api): State<Arc<Api>>,
+    peer: Option<Extension<Peer>>,
+    body: Body,
+) -> Result<Json<DeviceAnswer>, ApiError> {
+    let DevicePoll { device_code } = json(body).await?;
+    let waiting = |state| Ok(Json(DeviceAnswer { state, token: None, name: None, expires_at: None }));
+    if api.provider_attempts.check(address(peer), api.core.now()).is_err() {
+        return waiting(DeviceState::SlowDown);
+    }
+    let provider = Provider::of(&api).await?;
+    let fields = [("grant_type", GRANT), ("device_code", &device_code)];
+    let tokens = match provider.post::<Tokens>(&provider.endpoints.token_endpoint, &fields).await? {
+        Ok(tokens) => tokens,
+        Err(refusal) if refusal.error == "authorization_pending" => return waiting(DeviceState::Pending),
+        Err(refusal) if refusal.error == "slow_down" => return waiting(DeviceState::SlowDown),
+        Err(refusal) => {
+            api.provider_attempts.count(address(peer), api.core.now());
+            return Err(provider.refused(refusal).into());
+        }
+    };
+    let claims = provider.claims(&tokens, None).await?;
+    let session = open_session(&api, provider.config, &claims, &device_code, SessionKind::CommandLine).await?;
+    let (token, name, expires_at) = (Some(session.secret), Some(session.name), Some(session.expires_at));
+    Ok(Json(DeviceAnswer { state: DeviceState::SignedIn, token, name, expires_at }))
+}

@@ -1,0 +1,35 @@
+//! Rules that give roles to the members of groups, for portals and for the identity provider.
+
+use std::collections::BTreeSet;
+
+use serde::Deserialize;
+use skein_protocol::access::Rights;
+use skein_protocol::access::groups::{GroupRule, TEAM};
+
+use super::ConfigError;
+use super::tokens::rights;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct GroupSection {
+    group: String,
+    roles: Vec<String>,
+    teams: Option<BTreeSet<String>>,
+}
+
+/// The rules under the key `groups` of the section at `at`.
+pub(super) fn rules(groups: Vec<GroupSection>, at: &str, errors: &mut Vec<ConfigError>) -> Vec<GroupRule> {
+    groups.into_iter().enumerate().map(|(index, group)| rule(group, &format!("{at}.groups[{index}]"), errors)).collect()
+}
+
+fn rule(GroupSection { group, roles, teams }: GroupSection, at: &str, errors: &mut Vec<ConfigError>) -> GroupRule {
+    let Rights { roles, teams } = rights(&roles, teams, at, errors);
+    if group.replacen(TEAM, "", 1).contains(['{', '}', '*']) {
+        let why = format!("{group:?} is not a group's name");
+        errors.push(ConfigError::new(format!("{at}.group"), why, format!("the only placeholder is {TEAM}, once")));
+    }
+    if group.contains(TEAM) && teams.is_some() {
+        errors.push(ConfigError::new(at, format!("it has both {TEAM} and teams"), "remove one of them"));
+    }
+    GroupRule { group, roles, teams }
+}

@@ -1,0 +1,164 @@
+//! The section `messages`: chats and mailboxes that are told what needs a person.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lettre::Address;
+use lettre::message::Mailbox;
+use serde::Deserialize;
+use serde_yaml_ng::Value;
+use skein_protocol::access::groups::TEAM;
+use skein_protocol::messages::{DEFAULT_GATHER_MILLIS, Event, Rule};
+use skein_protocol::outgoing::destination;
+
+use super::{Lookup, authorities, needs_public_url, service_host};
+use crate::config::decode::{plain_name, section};
+use crate::config::tokens::check_teams;
+use crate::config::{ConfigError, Secret};
+use crate::host::{MailServer, MailTls};
+
+const MAX_GATHER_SECONDS: u64 = 3600;
+
+/// Who is told what, and how they are reached.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MessagesConfig {
+    /// One rule for each receiver.
+    pub rules: Vec<Rule>,
+    /// The webhooks of chats, by their receivers' names.
+    pub webhooks: BTreeMap<String, Secret>,
+    /// The server that takes e-mail.
+    pub smtp: Option<MailServer>,
+    /// Further certificate authorities of webhooks, as PEM.
+    pub authorities: Option<String>,
+    /// How long a cause must have had no new incident before its message is sent.
+    pub gather_millis: u64,
+    /// The console's origin, for links.
+    pub public_url: String,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct MessagesSection {
+    smtp: Option<Value>,
+    receivers: Vec<Value>,
+    gather_seconds: Option<u64>,
+    ca_file: Option<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct ReceiverSection {
+    name: String,
+    slack: Option<String>,
+    #[serde(default)]
+    email: Vec<String>,
+    teams: Option<BTreeSet<String>>,
+    events: Option<BTreeSet<Event>>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct SmtpSection {
+    host: String,
+    port: Option<u16>,
+    tls: Option<MailTls>,
+    user: Option<String>,
+    password: Option<String>,
+    from: String,
+}
+
+pub(in crate::config) fn messages(
+    value: Option<Value>,
+    public_url: Option<&str>,
+    lookup: Lookup<'_>,
+    errors: &mut Vec<ConfigError>,
+) -> Option<MessagesConfig> {
+    let given: MessagesSection = section(value, "messages", errors)?;
+    let seconds = given.gather_seconds.unwrap_or(DEFAULT_GATHER_MILLIS / 1000);
+    if seconds > MAX_GATHER_SECONDS {
+        let next = format!("write at most {MAX_GATHER_SECONDS}");
+        errors.push(ConfigError::new("messages.gatherSeconds", format!("{seconds} seconds are too long"), next));
+    }
+    let has_smtp = given.smtp.as_ref().is_some_and(|smtp| !smtp.is_null());
+    let authorities = authorities(given.ca_file, "messages.caFile", lookup, errors);
+    let mut config = MessagesConfig {
+        rules: Vec::new(),
+        webhooks: BTreeMap::new(),
+        smtp: section(given.smtp, "messages.smtp", errors).map(|given| smtp(given, authorities.clone(), errors)),
+        authorities,
+        gather_millis: seconds.saturating_mul(1000),
+        public_url: needs_public_url(public_url, "messages", errors),
+    };
+    for (index, item) in given.receivers.into_iter().enumerate() {
+        let at = format!("messages.receivers[{index}]");
+        let Some(given) = section::<ReceiverSection>(Some(item), &at, errors) else { continue };
+        if config.rules.iter().any(|rule| rule.receiver == given.name) {
+            let why = format!("{:?} is taken", given.name);
+            errors.push(ConfigError::new(format!("{at}.name"), why, "choose another name"));
+        }
+        if !given.email.is_empty() && !has_smtp {
+            let next = "write smtp: { host: HOST, from: ADDRESS }";
+            errors.push(ConfigError::new("messages.smtp", format!("it is missing, and {at} gets e-mail"), next));
+        }
+        config.rules.push(rule(&given, &at, errors));
+        config.webhooks.extend(given.slack.map(|url| (given.name, Secret::new(url))));
+    }
+    Some(config)
+}
+
+fn rule(given: &ReceiverSection, at: &str, errors: &mut Vec<ConfigError>) -> Rule {
+    let ReceiverSection { name, slack, email, teams, events } = given;
+    let mut wrong = |key: &str, why: String, next: &str| errors.push(ConfigError::new(format!("{at}{key}"), why, next));
+    if let Err(why) = plain_name(name) {
+        wrong(".name", why, "for example `playlists-chat`");
+    }
+    if slack.is_some() != email.is_empty() {
+        wrong("", "expected either slack or email".to_owned(), "write one receiver for each");
+    }
+    if let Some(why) = slack.as_deref().and_then(|url| service_host(url).err()) {
+        wrong(".slack", why, "write the incoming webhook's address: https://HOST/PATH");
+    }
+    for address in email {
+        let filled = address.replace(TEAM, "team");
+        if filled.parse::<Address>().is_err() || filled.contains(['{', '}']) {
+            let next = format!("write NAME@HOST; the only placeholder is {TEAM}");
+            wrong(".email", format!("{address:?} is not an e-mail address"), &next);
+        }
+    }
+    if events.as_ref().is_some_and(BTreeSet::is_empty) {
+        wrong(".events", "it names no event".to_owned(), "name some, or leave the key out");
+    }
+    check_teams(teams.as_ref(), at, errors);
+    // Nodes concern whoever runs the fleet, so a team hears of them only if it asks.
+    let usual = || Event::ALL.into_iter().filter(|event| teams.is_none() || *event != Event::NodeDown).collect();
+    let events = events.clone().unwrap_or_else(usual);
+    Rule { receiver: name.clone(), teams: teams.clone(), events, addresses: email.clone() }
+}
+
+fn smtp(given: SmtpSection, authorities: Option<String>, errors: &mut Vec<ConfigError>) -> MailServer {
+    let SmtpSection { host, port, tls, user, password, from } = given;
+    let mut wrong =
+        |key: &str, why: String, next: &str| errors.push(ConfigError::new(format!("messages.smtp.{key}"), why, next));
+    let tls = tls.unwrap_or(if port == Some(465) { MailTls::Implicit } else { MailTls::Starttls });
+    match destination(&format!("smtp://{host}"), &["smtp"]) {
+        Ok(server) if server.port.is_some() || host.contains('/') => {
+            wrong("host", "it is more than a host's name".to_owned(), "write the port under the key port");
+        }
+        Ok(server) if tls == MailTls::Off && !server.is_this_machine() => {
+            wrong("tls", "off is for this machine alone".to_owned(), "write starttls or implicit");
+        }
+        Ok(_) => {}
+        Err(unfit) => wrong("host", unfit.to_string(), "write the server's name: smtp.example.com"),
+    }
+    if from.parse::<Mailbox>().is_err() {
+        wrong("from", format!("{from:?} is not a sender"), "write `Skein <skein@example.com>`");
+    }
+    if user.is_some() != password.is_some() {
+        wrong("user", "expected both user and password, or neither".to_owned(), "add the missing one");
+    }
+    let usual_port = match tls {
+        MailTls::Starttls => 587,
+        MailTls::Implicit => 465,
+        MailTls::Off => 25,
+    };
+    MailServer { host, port: port.unwrap_or(usual_port), tls, login: user.zip(password), from, authorities }
+}

@@ -1,0 +1,56 @@
+//! The sections about services outside of the fleet, and the checks that they share.
+
+pub(super) mod alerts;
+pub(super) mod messages;
+pub(super) mod sign_in;
+
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use skein_protocol::outgoing::destination;
+
+use super::{ConfigError, Reference};
+
+/// Tells what a reference stands for.
+pub(super) type Lookup<'a> = &'a dyn Fn(&Reference) -> Result<String, String>;
+
+/// The host of a service, with its port if it names one. The error does not repeat the address, which may be a secret.
+pub(crate) fn service_host(url: &str) -> Result<String, String> {
+    let destination = destination(url, &["https", "http"]).map_err(|unfit| unfit.to_string())?;
+    // Between two machines the call could be read on its way.
+    if destination.scheme == "http" && !destination.is_this_machine() {
+        return Err("it is not encrypted (http is for this machine alone)".to_owned());
+    }
+    Ok(destination.to_string())
+}
+
+/// `node.publicUrl` without a slash at its end.
+pub(super) fn public_url(given: Option<String>, errors: &mut Vec<ConfigError>) -> Option<String> {
+    let url = given?.trim_end_matches('/').to_owned();
+    let has_path = url.split_once("://").is_some_and(|(_, rest)| rest.contains(['/', '?', '#']));
+    let why = service_host(&url).err().or(has_path.then(|| "it has a path".to_owned()));
+    errors.extend(why.map(|why| ConfigError::new("node.publicUrl", why, "write https://HOST or https://HOST:PORT")));
+    Some(url)
+}
+
+pub(super) fn needs_public_url(url: Option<&str>, section: &str, errors: &mut Vec<ConfigError>) -> String {
+    if url.is_none() {
+        let next = "write the address at which people open the console: https://skein.example.com";
+        errors.push(ConfigError::new("node.publicUrl", format!("it is missing, and {section} needs it"), next));
+    }
+    url.unwrap_or_default().to_owned()
+}
+
+/// The PEM text of a `caFile`.
+pub(super) fn authorities(
+    file: Option<String>,
+    at: &str,
+    lookup: Lookup<'_>,
+    errors: &mut Vec<ConfigError>,
+) -> Option<String> {
+    let checked = |pem: String| match CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>() {
+        Ok(all) if !all.is_empty() => Ok(pem),
+        _ => Err("it holds no certificates in PEM".to_owned()),
+    };
+    let read = lookup(&Reference::File(file?)).and_then(checked);
+    read.map_err(|why| errors.push(ConfigError::new(at, why, "name the PEM file of the service's authority"))).ok()
+}

@@ -1,0 +1,88 @@
+//! The section `signIn`: the OpenID Connect provider at which people sign in.
+
+use serde::Deserialize;
+use serde_yaml_ng::Value;
+use skein_protocol::access::identity::Trust;
+
+use super::{Lookup, authorities, needs_public_url, service_host};
+use crate::config::decode::section;
+use crate::config::groups::{GroupSection, rules};
+use crate::config::{ConfigError, Secret};
+
+/// A working day.
+const DEFAULT_SESSION_MINUTES: u64 = 12 * 60;
+/// A session does not notice that its person left a group, so it must not last long.
+const MAX_SESSION_MINUTES: u64 = 7 * 24 * 60;
+
+/// The identity provider.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SignInConfig {
+    /// What the sign-in button calls it.
+    pub label: String,
+    /// Whose tokens are accepted, and what they allow.
+    pub trust: Trust,
+    /// None for a public client.
+    pub client_secret: Option<Secret>,
+    /// The scopes to ask for, separated by spaces.
+    pub scopes: String,
+    /// Further certificate authorities, as PEM.
+    pub authorities: Option<String>,
+    /// How long a session lasts.
+    pub session_millis: u64,
+    /// The console's origin, to which the provider sends people back.
+    pub public_url: String,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct SignInSection {
+    label: Option<String>,
+    issuer: String,
+    client_id: String,
+    client_secret: Option<String>,
+    scopes: Option<Vec<String>>,
+    name_claim: Option<String>,
+    groups_claim: Option<String>,
+    groups: Vec<GroupSection>,
+    ca_file: Option<String>,
+    session_minutes: Option<u64>,
+}
+
+pub(in crate::config) fn sign_in(
+    value: Option<Value>,
+    public_url: Option<&str>,
+    lookup: Lookup<'_>,
+    errors: &mut Vec<ConfigError>,
+) -> Option<SignInConfig> {
+    let given: SignInSection = section(value, "signIn", errors)?;
+    if let Err(why) = service_host(&given.issuer) {
+        errors.push(ConfigError::new("signIn.issuer", why, "write the provider's issuer: https://HOST/PATH"));
+    }
+    if given.groups.is_empty() {
+        let next = "write for example [{ group: data-platform, roles: [admin] }]";
+        errors.push(ConfigError::new("signIn.groups", "it has no rule, so nobody could sign in", next));
+    }
+    let minutes = given.session_minutes.unwrap_or(DEFAULT_SESSION_MINUTES);
+    if !(1..=MAX_SESSION_MINUTES).contains(&minutes) {
+        let next = format!("write a number from 1 to {MAX_SESSION_MINUTES}");
+        errors.push(ConfigError::new("signIn.sessionMinutes", format!("{minutes} is out of range"), next));
+    }
+    let mut scopes = given.scopes.unwrap_or_else(|| vec!["email".to_owned(), "profile".to_owned()]);
+    scopes.retain(|scope| scope != "openid");
+    scopes.insert(0, "openid".to_owned());
+    Some(SignInConfig {
+        label: given.label.unwrap_or_else(|| "your company account".to_owned()),
+        trust: Trust {
+            issuer: given.issuer,
+            client_id: given.client_id,
+            name_claim: given.name_claim.unwrap_or_else(|| "email".to_owned()),
+            groups_claim: given.groups_claim.unwrap_or_else(|| "groups".to_owned()),
+            groups: rules(given.groups, "signIn", errors),
+        },
+        client_secret: given.client_secret.map(Secret::new),
+        scopes: scopes.join(" "),
+        authorities: authorities(given.ca_file, "signIn.caFile", lookup, errors),
+        session_millis: minutes.saturating_mul(60_000),
+        public_url: needs_public_url(public_url, "signIn", errors),
+    })
+}

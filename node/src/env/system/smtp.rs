@@ -1,0 +1,50 @@
+//! E-mail over SMTP.
+
+use std::time::{Duration, UNIX_EPOCH};
+
+use anyhow::Result;
+use lettre::message::header::{ContentType, HeaderName, HeaderValue};
+use lettre::message::{Mailbox, Message};
+use lettre::transport::smtp::authentication::Credentials;
+use lettre::transport::smtp::client::{Certificate, Tls, TlsParameters};
+use lettre::transport::smtp::extension::ClientId;
+use lettre::{AsyncSmtpTransport, AsyncTransport, Tokio1Executor};
+
+use crate::host::{Mail, MailServer, MailTls};
+
+pub(super) async fn send(server: &MailServer, mail: Mail) -> Result<()> {
+    let from: Mailbox = server.from.parse()?;
+    let domain = from.email.domain().to_owned();
+    // RFC 3834: mailboxes send no out-of-office reply to it.
+    let automatic = HeaderValue::new(HeaderName::new_from_ascii_str("Auto-Submitted"), "auto-generated".to_owned());
+    let message = Message::builder()
+        .from(from)
+        .to(Mailbox::new(None, mail.to.parse()?))
+        .subject(mail.subject)
+        .message_id(Some(format!("<{}@{domain}>", mail.id)))
+        .date(UNIX_EPOCH + Duration::from_millis(mail.at_millis))
+        .header(ContentType::TEXT_PLAIN)
+        .raw_header(automatic)
+        .body(mail.body)?;
+    let mut transport = AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous(&server.host)
+        .port(server.port)
+        .hello_name(ClientId::Domain(domain))
+        .tls(tls(server)?);
+    if let Some((user, password)) = &server.login {
+        transport = transport.credentials(Credentials::new(user.clone(), password.clone()));
+    }
+    transport.build::<Tokio1Executor>().send(message).await?;
+    Ok(())
+}
+
+fn tls(server: &MailServer) -> Result<Tls> {
+    let mut parameters = TlsParameters::builder(server.host.clone());
+    if let Some(pem) = &server.authorities {
+        parameters = parameters.add_root_certificate(Certificate::from_pem(pem.as_bytes())?);
+    }
+    Ok(match server.tls {
+        MailTls::Starttls => Tls::Required(parameters.build_rustls()?),
+        MailTls::Implicit => Tls::Wrapper(parameters.build_rustls()?),
+        MailTls::Off => Tls::None,
+    })
+}

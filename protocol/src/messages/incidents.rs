@@ -1,0 +1,129 @@
+//! Finds in the ledger's state what people should know, grouped by cause.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Event;
+use crate::ids::PolicyName;
+use crate::ledger::outbox::Topic;
+use crate::ledger::policies::PolicyRecord;
+use crate::ledger::{Migration, Phase, Standing, State};
+use crate::problem::Code;
+
+/// A fleet that turns messages on is not told of policies that were done longer ago.
+const DONE_NEWS_MILLIS: u64 = 24 * 60 * 60 * 1000;
+
+/// What the incidents of one message have in common.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Cause {
+    Approval(PolicyName),
+    Difference(Code),
+    Quarantined(Code),
+    NodeDown,
+    Done(PolicyName),
+}
+
+impl Cause {
+    pub(super) fn event(&self) -> Event {
+        match self {
+            Self::Approval(_) => Event::Approval,
+            Self::Difference(_) => Event::Difference,
+            Self::Quarantined(_) => Event::Quarantined,
+            Self::NodeDown => Event::NodeDown,
+            Self::Done(_) => Event::Done,
+        }
+    }
+}
+
+pub(super) struct Incident<'a> {
+    pub(super) topic: Topic,
+    /// Milliseconds since 1970. With the topic it identifies the incident.
+    pub(super) since: u64,
+    pub(super) team: Option<&'a str>,
+    pub(super) migration: Option<&'a Migration>,
+}
+
+/// The open incidents of one cause.
+#[derive(Default)]
+pub(super) struct Group<'a> {
+    pub(super) new: Vec<Incident<'a>>,
+    pub(super) told: Vec<Incident<'a>>,
+}
+
+pub(super) fn by_cause(state: &State, now: u64) -> BTreeMap<Cause, Group<'_>> {
+    let mut all: BTreeMap<Cause, Group<'_>> = BTreeMap::new();
+    for (cause, incident) in of_migrations(state).chain(of_nodes(state)).chain(of_policies(state, now)) {
+        let told = match (&cause, state.outbox().told(&incident.topic)) {
+            // A rollback makes an earlier commit the policy's last one. That is no news.
+            (Cause::Done(_), Some(told)) => told >= incident.since,
+            (_, told) => told == Some(incident.since),
+        };
+        let group = all.entry(cause).or_default();
+        if told { &mut group.told } else { &mut group.new }.push(incident);
+    }
+    all
+}
+
+fn of_migrations(state: &State) -> impl Iterator<Item = (Cause, Incident<'_>)> {
+    let stopped = [Phase::Approval, Phase::Paused, Phase::Quarantined].into_iter();
+    stopped.flat_map(|phase| state.in_phase(phase)).filter_map(|migration| {
+        let code = migration.problem.as_ref().map_or(Code::Internal, |problem| problem.code);
+        let cause = match migration.phase {
+            Phase::Approval => Cause::Approval(migration.policy.clone()),
+            Phase::Paused if code == Code::ByRequest => return None,
+            Phase::Paused => Cause::Difference(code),
+            _ => Cause::Quarantined(code),
+        };
+        let team = state.policies().get(&migration.policy).map(|record| record.policy.owner.as_str());
+        let (topic, since) = (Topic::Migration(migration.id), migration.changed_at);
+        Some((cause, Incident { topic, since, team, migration: Some(migration) }))
+    })
+}
+
+/// A node that said goodbye, or was drained first, is away on purpose.
+fn of_nodes(state: &State) -> impl Iterator<Item = (Cause, Incident<'_>)> {
+    let down = state.members().values().filter(|member| member.standing == Standing::Expired && !member.draining);
+    down.map(|member| {
+        let (topic, since) = (Topic::Node(member.node), member.changed_at);
+        (Cause::NodeDown, Incident { topic, since, team: None, migration: None })
+    })
+}
+
+fn of_policies(state: &State, now: u64) -> impl Iterator<Item = (Cause, Incident<'_>)> {
+    state.policies().iter().filter_map(move |(name, record)| {
+        let since = done_at(state, record).filter(|since| now < since.saturating_add(DONE_NEWS_MILLIS))?;
+        let (topic, team) = (Topic::Policy(name.clone()), Some(record.policy.owner.as_str()));
+        Some((Cause::Done(name.clone()), Incident { topic, since, team, migration: None }))
+    })
+}
+
+/// A policy is done when it has published a table and has nothing left to run or to decide.
+fn done_at(state: &State, record: &PolicyRecord) -> Option<u64> {
+    let (mut last, mut published) = (0, false);
+    for migration in current(state, record) {
+        match migration.phase {
+            Phase::Committed => (last, published) = (last.max(migration.committed_at?), true),
+            // Whoever cancels the last open migration ends the policy, too.
+            Phase::Cancelled => last = last.max(migration.changed_at),
+            Phase::RolledBack => {}
+            _ => return None,
+        }
+    }
+    published.then_some(last)
+}
+
+/// A policy's migrations without those that a later generation replaced.
+pub(super) fn current<'a>(state: &'a State, record: &'a PolicyRecord) -> impl Iterator<Item = &'a Migration> {
+    record.migrations.iter().filter_map(|id| state.migration(*id)).filter(|one| !state.is_superseded(one))
+}
+
+/// Whether the policies of a group have migrations under way that may meet the same cause.
+pub(super) fn may_grow(state: &State, cause: &Cause, group: &Group<'_>) -> bool {
+    let policies: BTreeSet<&PolicyName> =
+        group.new.iter().filter_map(|incident| Some(&incident.migration?.policy)).collect();
+    let comes = |phase: &Phase| match cause {
+        Cause::Approval(_) => matches!(phase, Phase::Queued | Phase::Preparation),
+        _ => phase.is_active(),
+    };
+    let mut under_way = Phase::ALL.into_iter().filter(comes).flat_map(|phase| state.in_phase(phase));
+    !policies.is_empty() && under_way.any(|migration| policies.contains(&migration.policy))
+}

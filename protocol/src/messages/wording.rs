@@ -1,0 +1,144 @@
+//! What messages say.
+
+use std::collections::BTreeMap;
+
+use super::incidents::{Cause, Incident, current};
+use crate::api::encoded;
+use crate::ids::PolicyName;
+use crate::ledger::outbox::{MessageText, Topic};
+use crate::ledger::{Migration, Phase, State};
+use crate::policy::Approver;
+use crate::problem::Code;
+use crate::shown::{self, number};
+
+/// Tables, policies or nodes that a message names. Further ones are counted.
+const NAMED: usize = 5;
+/// Characters of one table's reason.
+const REASON_CHARS: usize = 300;
+
+/// The message about some incidents of one cause. The recipient was told of `earlier` ones that are still open.
+pub(super) fn text(state: &State, cause: &Cause, incidents: &[&Incident<'_>], earlier: usize) -> MessageText {
+    let mut migrations: Vec<&Migration> = incidents.iter().filter_map(|incident| incident.migration).collect();
+    migrations.sort_by_key(|migration| &migration.dataset);
+    let mut text = match cause {
+        Cause::Approval(policy) => approval(state, policy, &migrations),
+        Cause::Difference(code) => stopped(Phase::Paused, *code, &migrations),
+        Cause::Quarantined(code) => stopped(Phase::Quarantined, *code, &migrations),
+        Cause::NodeDown => nodes_down(state, incidents),
+        Cause::Done(policy) => done(state, policy),
+    };
+    if earlier > 0 {
+        let all = number((earlier + incidents.len()) as u64);
+        text.details.push(format!("With those of earlier messages there are {all} now."));
+    }
+    let since = incidents.iter().map(|incident| incident.since).min().unwrap_or_default();
+    text.details.push(format!("Since {}", shown::time(since)));
+    text
+}
+
+fn approval(state: &State, policy: &PolicyName, migrations: &[&Migration]) -> MessageText {
+    let (title, page) = match migrations {
+        [one] => (format!("The plan for {} waits for approval", one.dataset), format!("/console/approvals/{}", one.id)),
+        many => (
+            format!("{} plans of {policy} wait for approval", number(many.len() as u64)),
+            format!("/console/approvals?policy={}", encoded(&policy.0)),
+        ),
+    };
+    let mut details = some(migrations.iter().map(|one| format!("{} to {}", one.dataset, one.target)));
+    if let Some(record) = state.policies().get(policy) {
+        details.push(format!("Policy {policy} of {}, submitted by {}", record.policy.owner, record.applied_by));
+        details.extend(record.approval().ok().map(|rule| {
+            let count = if rule.count == 1 { "1 approver".to_owned() } else { format!("{} approvers", rule.count) };
+            let team = if rule.by == Approver::Owner { format!(" of {}", record.policy.owner) } else { String::new() };
+            format!("Needs {count}{team}{}", if rule.not_by_submitter { ", other than the submitter" } else { "" })
+        }));
+    }
+    MessageText { title, details, next: "Read each plan, then approve or reject it.".to_owned(), page }
+}
+
+fn stopped(phase: Phase, code: Code, migrations: &[&Migration]) -> MessageText {
+    let what = if phase == Phase::Paused { "paused for a difference" } else { "quarantined" };
+    let (title, page) = match migrations {
+        [one] => (format!("{} is {what}: {code}", one.dataset), format!("/console/migrations/{}", one.id)),
+        many => (
+            format!("{} tables are {what}: {code}", number(many.len() as u64)),
+            format!("/console/migrations?phase={phase}&code={code}"),
+        ),
+    };
+    let reason = |one: &&Migration| {
+        let why = one.problem.as_ref().map_or("", |problem| &problem.why);
+        format!("{}: {}", one.dataset, shown::shortened(why, REASON_CHARS))
+    };
+    let mut details = some(migrations.iter().map(reason));
+    let mut policies: BTreeMap<&PolicyName, u64> = BTreeMap::new();
+    migrations.iter().for_each(|one| *policies.entry(&one.policy).or_default() += 1);
+    let counted = some(policies.iter().map(|(policy, count)| format!("{policy} ({})", number(*count))));
+    details.push(format!("{} {}", if policies.len() == 1 { "Policy" } else { "Policies" }, counted.join(", ")));
+    let next = migrations.iter().find_map(|one| one.problem.as_ref()).map_or("", |problem| &problem.next);
+    MessageText { title, details, next: shown::shortened(next, 2 * REASON_CHARS), page }
+}
+
+fn nodes_down(state: &State, incidents: &[&Incident<'_>]) -> MessageText {
+    let member = |incident: &&Incident<'_>| match incident.topic {
+        Topic::Node(node) => state.member(node),
+        _ => None,
+    };
+    let members: Vec<_> = incidents.iter().filter_map(member).collect();
+    let (title, page) = match members.as_slice() {
+        [one] => (format!("Node {} is down", state.node_label(one.node)), format!("/console/nodes/{}", one.node)),
+        many => (format!("{} nodes are down", many.len()), "/console".to_owned()),
+    };
+    let silent =
+        members.iter().map(|one| format!("{} at {} does not answer", state.node_label(one.node), one.seat.address));
+    let mut details = some(silent);
+    details.push(format!("Nodes that carry on its work: {}", state.active().count()));
+    let next = "Start it again, or remove it with `skein node remove`.".to_owned();
+    MessageText { title, details, next, page }
+}
+
+fn done(state: &State, policy: &PolicyName) -> MessageText {
+    let all: Vec<&Migration> = state.policies().get(policy).into_iter().flat_map(|one| current(state, one)).collect();
+    let count = |phase: Phase| all.iter().filter(|one| one.phase == phase).count() as u64;
+    let published = count(Phase::Committed);
+    let tables = if published == 1 { "1 table".to_owned() } else { format!("{} tables", number(published)) };
+    let mut targets: Vec<_> = all.iter().filter(|one| one.phase == Phase::Committed).map(|one| &one.target).collect();
+    targets.sort();
+    let mut details = some(targets.into_iter().map(ToString::to_string));
+    for (phase, what) in [(Phase::Cancelled, "Cancelled"), (Phase::RolledBack, "Rolled back")] {
+        details.extend((count(phase) > 0).then(|| format!("{what}: {}", number(count(phase)))));
+    }
+    MessageText {
+        title: format!("{policy} is done: {tables} published"),
+        details,
+        next: "Read the report, then point readers at the new tables.".to_owned(),
+        page: format!("/console/policies/{}", encoded(&policy.0)),
+    }
+}
+
+/// What a voter says when it sees no majority since this time (milliseconds since 1970).
+#[must_use]
+pub fn no_quorum(node: &str, since: u64) -> MessageText {
+    MessageText {
+        title: format!("The fleet has stopped: node {node} sees no majority of the voters"),
+        details: vec!["Nothing can be recorded there.".to_owned(), format!("Since {}", shown::time(since))],
+        next: "Run `skein fleet show`, then start the voters that are down, or repair the network.".to_owned(),
+        page: "/console".to_owned(),
+    }
+}
+
+/// The message that tries a receiver.
+#[must_use]
+pub fn test(receiver: &str, by: &str) -> MessageText {
+    MessageText {
+        title: format!("Test message for {receiver}"),
+        details: vec![format!("Sent by {by}")],
+        next: "Check that the link opens the console.".to_owned(),
+        page: "/console".to_owned(),
+    }
+}
+
+/// The first few, and a count of the others.
+fn some(all: impl ExactSizeIterator<Item = String>) -> Vec<String> {
+    let more = all.len().saturating_sub(NAMED) as u64;
+    all.take(NAMED).chain((more > 0).then(|| format!("and {} more", number(more)))).collect()
+}
