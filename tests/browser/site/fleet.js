@@ -44,9 +44,9 @@ export class Node {
 
   start(sections, joining) {
     const config = join(this.folder, 'node.yaml');
-    const node = { listen: this.listen, dataDir: join(this.folder, 'data'), slots: SLOTS };
+    const node = { listen: this.listen, dataDir: join(this.folder, 'data'), slots: SLOTS, ...sections.node };
     // JSON is YAML. Nodes of a test vote at once.
-    writeFileSync(config, JSON.stringify({ node, fleet: { listen: this.fleetListen, stableSeconds: 1 }, ...sections }));
+    writeFileSync(config, JSON.stringify({ fleet: { listen: this.fleetListen, stableSeconds: 1 }, ...sections, node }));
     const log = openSync(join(this.folder, 'node.log'), 'a');
     const join_ = joining ? ['--join', joining.member] : [];
     const environment = joining ? { SKEIN_JOIN_TOKEN: joining.token } : {};
@@ -72,6 +72,11 @@ export class Node {
     return readFileSync(join(this.folder, 'data', 'token'), 'utf8').trim();
   }
 
+  /** The fleet's own certificate authority. */
+  get authority() {
+    return readFileSync(join(this.folder, 'data', 'ca.pem'));
+  }
+
   /** As a machine that loses its power. */
   async kill() {
     if (this.#process.exitCode !== null || this.#process.signalCode !== null) return;
@@ -94,9 +99,7 @@ export class Node {
   ask(method, path, { body, headers = {} } = {}) {
     return new Promise((resolve, reject) => {
       const [host, port] = this.listen.split(':');
-      // The fleet's own authority.
-      const ca = readFileSync(join(this.folder, 'data', 'ca.pem'));
-      const asked = request({ host, port, method, path, headers, ca, agent: false }, (answer) => {
+      const asked = request({ host, port, method, path, headers, ca: this.authority, agent: false }, (answer) => {
         let text = '';
         answer.setEncoding('utf8').on('data', (part) => (text += part)).on('error', reject);
         answer.on('end', () => resolve({ status: answer.statusCode, headers: answer.headers, text }));
@@ -106,13 +109,14 @@ export class Node {
   }
 }
 
-/** Founds a fleet of three nodes below `folder`, with these sections in their configurations. */
-export async function found(folder, sections) {
+/** Founds a fleet below `folder`, a node for each of `names`, with these sections in their configurations. They may be a function of the nodes. */
+export async function found(folder, given, names = ['a', 'b', 'c']) {
   const nodes = [];
-  for (const name of ['a', 'b', 'c']) {
+  for (const name of names) {
     nodes.push(new Node(join(folder, name), await freeAddress('tcp'), await freeAddress('udp')));
   }
   const [first, ...others] = nodes;
+  const sections = typeof given === 'function' ? given(nodes) : given;
   const init = ['init', '--dir', first.folder, '--listen', first.listen, '--fleet-listen', first.fleetListen];
   execFileSync(PROGRAM, init, { stdio: ['ignore', 'ignore', 'inherit'] });
   first.start(sections);
@@ -123,7 +127,7 @@ export async function found(folder, sections) {
     node.start(sections, { member: first.fleetListen, token });
     await node.ready();
   }
-  await until('all three vote', async () => {
+  await until('all nodes vote', async () => {
     const { voters, quorum } = await first.call('GET', '/v1/fleet', { token: first.token });
     return quorum && voters.length === nodes.length;
   });
