@@ -33,9 +33,13 @@ impl Asset {
 pub(super) static STYLE: LazyLock<Asset> = LazyLock::new(|| {
     let content = concat!(
         include_str!("style/base.css"),
+        include_str!("style/frame.css"),
+        include_str!("style/forms.css"),
         include_str!("style/parts.css"),
+        include_str!("style/tables.css"),
         include_str!("style/charts.css"),
         include_str!("style/live.css"),
+        include_str!("style/fleet.css"),
         include_str!("style/list.css"),
         include_str!("style/detail.css"),
         include_str!("style/new.css")
@@ -48,7 +52,15 @@ pub(super) static SCRIPTS: LazyLock<[Asset; 3]> = LazyLock::new(|| {
     [
         Asset::new("htmx.js", kind, include_str!("vendor/htmx.min.js")),
         Asset::new("sse.js", kind, include_str!("vendor/hx-sse.min.js")),
-        Asset::new("live.js", kind, include_str!("script/live.js")),
+        Asset::new(
+            "console.js",
+            kind,
+            concat!(
+                include_str!("script/live.js"),
+                include_str!("script/times.js"),
+                include_str!("script/controls.js")
+            ),
+        ),
     ]
 });
 
@@ -75,7 +87,7 @@ mod tests {
     #[test]
     fn the_libraries_are_those_that_their_table_names() {
         let table = include_str!("vendor/README.md");
-        for asset in SCRIPTS.iter().filter(|asset| !asset.address.ends_with("-live.js")) {
+        for asset in SCRIPTS.iter().filter(|asset| !asset.address.ends_with("-console.js")) {
             let sum = Hash256::of(asset.content.as_bytes()).to_string();
             assert!(table.contains(&sum), "{}: {sum}", asset.address);
         }

@@ -25,14 +25,13 @@ use axum::http::{HeaderName, HeaderValue};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::Response;
 use maud::Markup;
-use skein_protocol::access::Permission;
+use skein_protocol::access::{Permission, Rights};
 
 use super::Api;
 use super::error::ApiError;
 use super::request::auth::Caller;
 use parts::page::ErrorPage;
 pub use place::{Needs, Place};
-pub(super) use session::SignIns;
 
 /// Nothing but the console's own files is loaded, run or called, forms go nowhere else, nobody frames it.
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self'; \
@@ -48,6 +47,29 @@ pub(super) struct Visitor {
     pub(super) seen: u64,
     /// What waits for the visitor.
     pub(super) waiting: Waiting,
+}
+
+impl Visitor {
+    /// Whether the visitor has a permission in some team. The fleet and its tokens belong to no team, so they need it for all.
+    fn may(&self, permission: Permission) -> bool {
+        let has = |rights: &Rights| match permission {
+            Permission::Administer => rights.has_for_all(permission),
+            _ => rights.has(permission),
+        };
+        self.caller.grants.as_ref().map_or_else(|| has(&self.caller.rights), |grants| grants.0.iter().any(has))
+    }
+
+    /// Whether the visitor has a permission for what belongs to `team`.
+    fn may_in(&self, team: &str, permission: Permission) -> bool {
+        self.caller.rights_in(team, permission, "").is_ok()
+    }
+
+    /// The visitor as the API's handlers expect the caller of a route that needs `permission`: with the teams for which it holds.
+    fn authorized(&self, permission: Permission, what: &str) -> Result<Self, ErrorPage> {
+        let caller = self.caller.clone().authorized(permission, what);
+        let caller = caller.map_err(|problem| ErrorPage::new(self, ApiError::from(problem)))?;
+        Ok(Self { caller, ..self.clone() })
+    }
 }
 
 /// What waits for a visitor, as the navigation counts it.
@@ -68,7 +90,9 @@ pub(super) fn router(api: &Arc<Api>) -> Router<Arc<Api>> {
     for (place, handler) in routes::all() {
         let handler = match place.needs {
             Needs::Nothing => handler,
-            Needs::SignedIn(_) => handler.layer(from_fn_with_state((api.clone(), place.clone()), session::visit)),
+            Needs::SignedIn(_) => handler
+                .layer(from_fn(parts::notice::deliver))
+                .layer(from_fn_with_state((api.clone(), place.clone()), session::visit)),
         };
         all = all.route(place.path, handler);
     }
@@ -102,5 +126,5 @@ pub(super) async fn guarded(request: Request, next: Next) -> Response {
 
 /// Refuses a page or form that the visitor's token does not allow.
 fn check(visitor: &Visitor, permission: Permission, what: &str) -> Result<(), ErrorPage> {
-    visitor.caller.rights.check(permission, what).map_err(|problem| ErrorPage::new(visitor, ApiError::from(problem)))
+    visitor.caller.check(permission, what).map_err(|problem| ErrorPage::new(visitor, ApiError::from(problem)))
 }

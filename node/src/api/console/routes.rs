@@ -15,7 +15,9 @@ use skein_protocol::access::Permission;
 use super::bundle::pages;
 use super::pages::fleet::{self, node};
 use super::pages::migrations::{self, filters};
-use super::pages::{act, activity, approvals, audit, bulk, errors, migration, new, policies, quarantine, reports};
+use super::pages::{
+    act, activity, approvals, audit, bulk, errors, migration, new, policies, quarantine, reports, tokens,
+};
 use super::parts::page::ErrorPage;
 use super::place::{Needs, Place};
 use super::{Visitor, assets, live, session};
@@ -61,6 +63,8 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         open(Method::GET, "/", "the way to the console", get(async || Redirect::to("/console"))),
         open(Method::GET, "/console/sign-in", "the way in", get(session::ask)),
         open(Method::POST, "/console/sign-in", "the way in", post(session::sign_in)),
+        open(Method::GET, "/console/sign-in/provider", "the identity provider", get(session::provider::start)),
+        open(Method::GET, "/console/sign-in/callback", "the provider's answer", get(session::provider::finish)),
         open(Method::GET, "/console/errors", "the codes of problems", get(errors::list)),
         open(Method::GET, "/console/errors/{code}", "a code of problems", get(errors::show)),
         open(Method::GET, "/console/assets/{name}", "a part of pages", get(assets::asset)),
@@ -106,6 +110,9 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         page("/console/reports.json", "the reports", get(reports::json)),
         page("/console/audit", "the audit log", get(audit::list)),
         page("/console/audit/export", "the audit log", get(audit::export)),
+        form_page("/console/tokens", "the access tokens", &[Administer], get(tokens::list)),
+        form("/console/tokens", "making an access token", &[Administer], post(tokens::create)),
+        form("/console/tokens/{token}/revoke", "revoking an access token", &[Administer], post(tokens::revoke)),
         page("/console/{*rest}", "a page that does not exist", get(nowhere)),
     ]
 }

@@ -14,13 +14,72 @@ fn the_first_page_says_what_needs_a_person_and_when_the_rest_is_through() {
     simulate(async {
         let site = Site::with_tables(&["a", "b"], 1, 1).await;
         let browser = Browser::signed_in(&site, &site.token).await;
-        assert!(browser.page("/console").await.contains("Nothing needs a person"));
         site.apply(&policy("  approval: { required: true }")).await;
         site.until("both wait", |state| state.count(Phase::Approval) == 2).await;
         let page = browser.page("/console").await;
         assert!(page.contains("2 plans wait for an approval") && !page.contains("Nothing needs a person"), "{page}");
         assert!(page.contains("nothing is running"), "{page}");
         assert_eq!(site.get("/v1/status").await["endsInSeconds"], json!(null));
+        site.approve("a").await;
+        site.approve("b").await;
+        site.until_committed().await;
+        assert!(browser.page("/console").await.contains("Nothing needs a person"));
+    });
+}
+
+#[test]
+fn who_sees_no_policy_yet_is_told_what_their_role_lets_them_do_first() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 1, 1).await;
+        let page = Browser::signed_in(&site, &site.token).await.page("/console").await;
+        assert!(page.contains("Make a token") && page.contains("Choose tables"), "{page}");
+        site.apply(&policy("")).await;
+        for (role, said) in
+            [("operator", "Choose tables"), ("approver", "will wait for you"), ("viewer", "the role operator")]
+        {
+            let page =
+                Browser::signed_in(&site, &token(&site, role, &[role], Some("new")).await).await.page("/console").await;
+            assert!(page.contains(said) && !page.contains("/console/tokens"), "{role}: {page}");
+        }
+        assert!(!Browser::signed_in(&site, &site.token).await.page("/console").await.contains("Get started"));
+    });
+}
+
+#[test]
+fn the_first_page_says_why_migrations_are_paused_and_only_of_those_that_one_sees() {
+    simulate(async {
+        let site = Site::with_tables(&["a", "b"], 1, 1).await;
+        site.apply(&policy("  approval: { required: true }")).await;
+        site.until("both wait", |state| state.count(Phase::Approval) == 2).await;
+        let browser = Browser::signed_in(&site, &site.token).await;
+        browser.act("pause", "a").await;
+        browser.act("pause", "b").await;
+        let page = browser.page("/console").await;
+        for part in ["2 migrations are paused", "phase=paused&amp;code=BY_REQUEST\"><b>2</b>", "a person asked for it"]
+        {
+            assert!(page.contains(part), "{part}: {page}");
+        }
+        let stranger = Browser::signed_in(&site, &token(&site, "s", &["viewer"], Some("others")).await).await;
+        assert!(!stranger.page("/console").await.contains("BY_REQUEST"));
+    });
+}
+
+#[test]
+fn a_policy_says_who_must_approve_its_plans() {
+    simulate(async {
+        for (approval, said) in [
+            ("{ required: true }", "by one approver of team (or an administrator)."),
+            (
+                "{ by: any, count: 2, notBySubmitter: true }",
+                "by 2 approvers of team or of all teams (or administrators), not counting admin.",
+            ),
+        ] {
+            let site = Site::with_tables(&["a"], 1, 1).await;
+            site.apply(&policy(&format!("  approval: {approval}"))).await;
+            site.until_phase("a", Phase::Approval).await;
+            let page = Browser::signed_in(&site, &site.token).await.page("/console/policies/p").await;
+            assert!(page.contains("1 plan waits") && page.contains(said), "{page}");
+        }
     });
 }
 
@@ -28,6 +87,8 @@ fn the_first_page_says_what_needs_a_person_and_when_the_rest_is_through() {
 fn what_nodes_were_busy_with_is_remembered_step_by_step() {
     simulate(async {
         let site = Site::with_tables(&["a"], 1, 1).await;
+        // Without a policy the first page has the first steps in the chart's place.
+        site.apply(&policy("  approval: { required: true }")).await;
         tokio::time::sleep(Duration::from_secs(62)).await;
         let past = site.get("/v1/fleet/history").await;
         let steps = past["at"].as_array().unwrap().len();

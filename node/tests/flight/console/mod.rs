@@ -1,9 +1,11 @@
 //! The console: who gets in, what forms may do, what pages show.
 
+mod back;
 mod fleet;
 mod migration_pages;
 mod payloads;
 mod places;
+mod tokens;
 mod wizard;
 
 use axum::http::{Method, StatusCode};

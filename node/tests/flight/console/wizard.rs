@@ -55,9 +55,26 @@ fn an_owner_gets_from_tables_to_a_submitted_policy_without_writing_yaml() {
         assert!(page.contains("Plan of db.b") && page.contains("note"), "{page}");
         let done = form.and("go", "submit").send(&olga, "/console/new").await;
         assert_eq!(done.status, StatusCode::SEE_OTHER, "{}", done.text);
-        assert_eq!(done.headers["location"], "/console/migrations?policy=db-to-iceberg");
+        assert_eq!(done.headers["location"], "/console/policies/db-to-iceberg");
         site.until_phase("a", Phase::Approval).await;
         assert_eq!(site.node.read(|state| state.migrations().len()), 2);
+        let page = olga.page("/console/policies/db-to-iceberg").await;
+        assert!(page.contains("What happens next") && page.contains("approved by one approver of team "), "{page}");
+    });
+}
+
+#[test]
+fn a_partition_column_that_the_page_has_hidden_again_does_not_count() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 1, 1).await;
+        let olga = owner(&site).await;
+        let mut form = form_of(&olga.page("/console/new").await);
+        let (_, mut form) = form.and("chosen", "db.a").and("go", "rules").next(&olga).await;
+        form.set("spec.target.partitioning[0].column", "plays");
+        for (mode, counts) in [("keep", false), ("none", false), ("fields", true)] {
+            let (_, form) = form.clone().set("spec.target.partitioning", mode).and("go", "yaml").next(&olga).await;
+            assert_eq!(form.get("document").contains("plays"), counts, "{mode}: {}", form.get("document"));
+        }
     });
 }
 

@@ -5,20 +5,22 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::State;
+use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use skein_protocol::api::{ActionAnswer, ActionRequest, BulkAction, DecisionRequest, PlanDecision};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::MigrationId;
-use skein_protocol::shown;
 
 use super::bulk::{Words, words};
 use super::migration::Subject;
 use crate::api::Api;
+use crate::api::console::Visitor;
+use crate::api::console::parts::back::{self, BACK};
 use crate::api::console::parts::confirm::{CONFIRMED, Question};
 use crate::api::console::parts::form::{Fields, invalid};
+use crate::api::console::parts::notice::{Done, empty_until};
 use crate::api::console::parts::page::{ErrorPage, explained, inside};
 use crate::api::console::session::check_form;
-use crate::api::console::{Page, Visitor, check};
 use crate::api::error::ApiError;
 use crate::api::handlers::migrations::actions;
 
@@ -28,6 +30,7 @@ struct Asked {
     csrf: String,
     verb: String,
     reason: String,
+    /// The page that the form was on.
     back: String,
     /// Ids, each perhaps with the plan that was seen.
     chosen: Vec<(MigrationId, Option<Hash256>)>,
@@ -35,7 +38,7 @@ struct Asked {
 
 impl Asked {
     fn read(fields: &Fields) -> Result<Self, ApiError> {
-        fields.only(&["csrf", "verb", "reason", "back", "chosen", CONFIRMED])?;
+        fields.only(&["csrf", "verb", "reason", BACK, "chosen", CONFIRMED])?;
         let chosen = |value: &str| {
             let (id, plan) = value.split_once(':').map_or((value, None), |(id, plan)| (id, Some(plan)));
             let id = id.parse().map_err(|_| invalid(format!("{id:?} is not a migration")))?;
@@ -47,14 +50,9 @@ impl Asked {
             csrf: text("csrf"),
             verb: text("verb"),
             reason: text("reason"),
-            back: text("back"),
+            back: back::address(fields).unwrap_or("/console/migrations").to_owned(),
             chosen: fields.all("chosen").map(chosen).collect::<Result<_, ApiError>>()?,
         })
-    }
-
-    /// The page that the form was on; never another site.
-    fn origin(&self) -> &str {
-        if self.back.starts_with("/console/") { &self.back } else { "/console/migrations" }
     }
 
     /// What it is about: a dataset by its name, if the visitor sees it.
@@ -67,7 +65,11 @@ impl Asked {
     }
 }
 
-pub(crate) async fn act(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>, body: Bytes) -> Page {
+pub(crate) async fn act(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    body: Bytes,
+) -> Result<Response, ErrorPage> {
     let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
     let asked = Asked::read(&fields).map_err(oops)?;
@@ -78,18 +80,19 @@ pub(crate) async fn act(State(api): State<Arc<Api>>, Extension(visitor): Extensi
         oops(ApiError::invalid("the form", format!("{:?} is not a known action", asked.verb), "press a button"))
     })?;
     let Words { button, does, ends } = words(verb);
-    check(&visitor, verb.permission(), button)?;
+    let acting = visitor.authorized(verb.permission(), button)?;
     // A pause takes nothing away and publishes nothing.
     if verb != BulkAction::Pause {
         let title = format!("{button} {}?", asked.subject(&api, &visitor));
         let (at, address) = ("/console/migrations", "/console/act");
-        let question = Question { at, address, title, does, button, ends, back: asked.origin() };
+        let question = Question { at, address, title, does, button, ends, back: &asked.back };
         if let Some(page) = question.page(&visitor, &fields) {
-            return Ok(page);
+            return Ok(page.into_response());
         }
     }
-    let answer = carry_out(&api, &visitor, verb, &asked).await.map_err(oops)?;
-    Ok(inside(&visitor, "", button, outcome(button, &asked, &answer)))
+    let answer = carry_out(&api, &acting, verb, &asked).await.map_err(oops)?;
+    let page = || inside(&visitor, "", button, outcome(button, &asked, &answer)).into_response();
+    Ok(back::after(&fields, Done::Action(verb), &answer).unwrap_or_else(page))
 }
 
 async fn carry_out(api: &Api, visitor: &Visitor, verb: BulkAction, asked: &Asked) -> Result<ActionAnswer, ApiError> {
@@ -113,9 +116,9 @@ async fn carry_out(api: &Api, visitor: &Visitor, verb: BulkAction, asked: &Asked
 fn outcome(name: &str, asked: &Asked, answer: &ActionAnswer) -> Markup {
     html! {
         p role="status" { (name) ": done for " (answer.done) " of " (asked.chosen.len()) "." }
-        @if let Some(until) = answer.empty_until { p { (shown::empty_until(until)) } }
+        @if let Some(until) = answer.empty_until { p { (empty_until(until)) } }
         @for refused in &answer.refused { (explained(&refused.problem)) }
-        p { a href=(asked.origin()) { "Back" } }
+        p { a.button href=(asked.back) { "Back" } }
     }
 }
 

@@ -89,7 +89,7 @@ pub(crate) async fn show(
 fn views(filter: &EventFilter) -> Markup {
     let present = filter.kind.as_deref().unwrap_or_default();
     html! {
-        nav.views aria-label="What is shown" { ul.chips { @for (name, kinds) in VIEWS {
+        nav aria-label="What is shown" { ul.tabs { @for (name, kinds) in VIEWS {
             @let kinds = kinds.iter().map(|kind| kind.as_str()).collect::<Vec<_>>().join(",");
             @let there = EventFilter { kind: Some(kinds.clone()), before: None, ..filter.clone() };
             li { a href=(address(&there)) aria-current=[(kinds == present).then_some("true")] { (name) } }

@@ -13,7 +13,7 @@ use skein_protocol::audit::{Action, Head, Record};
 use skein_protocol::shown;
 
 use crate::api::Api;
-use crate::api::console::parts::page::{ErrorPage, encoded, inside, time};
+use crate::api::console::parts::page::{ErrorPage, encoded, inside, local_time};
 use crate::api::console::{Page, Visitor};
 use crate::api::handlers::audit::{self, Wanted};
 use crate::api::request::extract::Params;
@@ -128,20 +128,20 @@ fn line(filter: &AuditFilter, record: &Record) -> Markup {
     let by = AuditFilter { actor: Some(record.actor.clone()), ..filter.clone() };
     html! {
         tr {
-            td { (time(record.at_millis)) }
+            td data-label="When" { (local_time(record.at_millis)) }
             th scope="row" { a href=(address(PLACE, &by, None)) { (record.actor) } }
-            td { (badge(record.action)) }
-            td.wrap {
+            td data-label="What" { (badge(record.action)) }
+            td.wrap data-label="Subject" {
                 @match &record.policy {
                     Some(policy) => { a href={ "/console/policies/" (encoded(&policy.0)) } { (record.subject) } }
                     None => { (record.subject) }
                 }
                 @if record.migrations > 0 {
-                    br; small { (shown::number(u64::from(record.migrations))) @if record.migrations == 1 { " migration" } @else { " migrations" } }
+                    " " small { (shown::number(u64::from(record.migrations))) @if record.migrations == 1 { " migration" } @else { " migrations" } }
                 }
             }
-            td.wrap { @if record.reason.is_empty() { "–" } @else { (record.reason) } }
-            td.number { (record.sequence) br; small { code { (record.hash.short()) } } }
+            td.wrap data-label="Why" { (record.reason) }
+            td.number data-label="Record" { (record.sequence) " " small { code { (record.hash.short()) } } }
         }
     }
 }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::State;
+use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use skein_protocol::api::{ActionAnswer, BulkAction, Preview, PreviewRequest, Refusals, RefusedAction, Seen};
 use skein_protocol::hash::Hash256;
@@ -18,7 +19,9 @@ use skein_protocol::problem::Problem;
 use skein_protocol::shown;
 
 use crate::api::Api;
+use crate::api::console::parts::back::{self, BACK};
 use crate::api::console::parts::form::{Fields, invalid, return_key_sends_nothing};
+use crate::api::console::parts::notice::{Done, empty_until};
 use crate::api::console::parts::page::{ErrorPage, badge, code, encoded, inside};
 use crate::api::console::session::check_form;
 use crate::api::console::{Page, Visitor};
@@ -75,19 +78,19 @@ pub(crate) fn words(action: BulkAction) -> Words {
 
 /// Whether the visitor can do anything with many migrations.
 pub(crate) fn may_choose(visitor: &Visitor) -> bool {
-    BulkAction::ALL.iter().any(|action| visitor.caller.rights.has(action.permission()))
+    BulkAction::ALL.iter().any(|action| visitor.may(action.permission()))
 }
 
-/// What can be done with those that are ticked, or with all that match. Stands in the list's form.
+/// What can be done with those that are ticked, or with all that match. Stands in the list's form, and is seen once something is ticked.
 pub(crate) fn bar(visitor: &Visitor, total: u64) -> Markup {
-    let may = |action: &BulkAction| visitor.caller.rights.has(action.permission());
+    let may = |action: &BulkAction| visitor.may(action.permission());
     html! {
-        fieldset.actions.bulk {
-            legend { "Do something with" }
-            label.choice for="which-ticked" { input #which-ticked type="radio" name="which" value="ticked" checked; "those ticked" }
+        fieldset.bulk.if-ticked {
+            legend.unseen { "Act on" }
+            label.choice for="which-ticked" { input #which-ticked type="radio" name="which" value="ticked" checked; span.ticked { "ticked" } }
             label.choice for="which-all" { input #which-all type="radio" name="which" value="all"; "all " (shown::number(total)) " that match" }
             span.buttons { @for action in BulkAction::ALL.into_iter().filter(may) {
-                button type="submit" name="action" value=(action.as_str()) { (words(action).button) "…" }
+                button.danger[words(action).ends] type="submit" name="action" value=(action.as_str()) { (words(action).button) "…" }
             } }
         }
     }
@@ -103,7 +106,7 @@ fn action(fields: &Fields) -> Result<BulkAction, ApiError> {
 pub(crate) async fn preview(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>, body: Bytes) -> Page {
     let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
-    fields.only(&["csrf", "query", "which", "chosen", "action"]).map_err(oops)?;
+    fields.only(&["csrf", "query", "which", "chosen", "action", BACK]).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
     let action = action(&fields).map_err(oops)?;
     let (filter, query) = views::understood(&visitor.caller, fields.one("query")).map_err(oops)?;
@@ -126,19 +129,20 @@ pub(crate) async fn preview(State(api): State<Arc<Api>>, Extension(visitor): Ext
         1 => format!("{} 1 migration?", words.button),
         _ => format!("{} {} migrations?", words.button, shown::number(count)),
     };
-    let back = format!("{AT}?{query}");
+    let back = origin(&fields, &query);
     let content = html! {
         @if count > 0 {
-            p { (words.does) @if preview.bytes > 0 { " Their sources have " (shown::bytes(preview.bytes)) "." } }
-            form.card method="post" action="/console/bulk/confirm" {
+            form.card.question method="post" action="/console/bulk/confirm" {
+                p { (words.does) @if preview.bytes > 0 { " Their sources have " (shown::bytes(preview.bytes)) "." } }
                 (return_key_sends_nothing())
+                (back::field(&back))
                 input type="hidden" name="csrf" value=(visitor.csrf);
                 input type="hidden" name="query" value=(query);
                 input type="hidden" name="action" value=(action.as_str());
                 input type="hidden" name="seen" value=(written(&preview.seen));
                 div { label for="reason" { "Reason, for the history" } input.wide #reason name="reason" maxlength="1000"; }
                 p.row {
-                    button.(if words.ends { "danger" } else { "primary" }) type="submit" { (words.button) " " (shown::number(count)) }
+                    button.(if words.ends { "danger primary" } else { "primary" }) type="submit" { (words.button) " " (shown::number(count)) }
                     a href=(back) { "Back, without doing anything" }
                 }
             }
@@ -150,6 +154,11 @@ pub(crate) async fn preview(State(api): State<Arc<Api>>, Extension(visitor): Ext
         (left_alone(&preview.refused))
     };
     Ok(inside(&visitor, AT, &title, content))
+}
+
+/// The page of the list that a form was on.
+fn origin(fields: &Fields, query: &str) -> String {
+    back::address(fields).map_or_else(|| format!("{AT}?{query}"), str::to_owned)
 }
 
 fn touched(preview: &Preview) -> Markup {
@@ -191,10 +200,10 @@ fn left_alone(refused: &[Refusals]) -> Markup {
             div.scrolls tabindex="0" role="region" aria-label="Left alone" { table {
                 thead { tr { th.number scope="col" { "Migrations" } th scope="col" { "Why" } th scope="col" { "What helps" } th scope="col" { "For example" } } }
                 tbody { @for refusals in refused { tr {
-                    td.number { (shown::number(refusals.count)) }
-                    td.wrap { (code(refusals.problem.code)) " " (refusals.problem.why) }
-                    td.wrap { (refusals.problem.next) }
-                    td.wrap { @for dataset in &refusals.datasets { (dataset) " " } }
+                    td.number data-label="Migrations" { (shown::number(refusals.count)) }
+                    td.wrap data-label="Why" { (code(refusals.problem.code)) " " (refusals.problem.why) }
+                    td.wrap data-label="What helps" { (refusals.problem.next) }
+                    td.wrap data-label="For example" { @for dataset in &refusals.datasets { (dataset) " " } }
                 } } }
             } }
         }
@@ -202,20 +211,27 @@ fn left_alone(refused: &[Refusals]) -> Markup {
 }
 
 /// Does what the page said.
-pub(crate) async fn confirm(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>, body: Bytes) -> Page {
+pub(crate) async fn confirm(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    body: Bytes,
+) -> Result<Response, ErrorPage> {
     let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
-    fields.only(&["csrf", "query", "action", "seen", "reason"]).map_err(oops)?;
+    fields.only(&["csrf", "query", "action", "seen", "reason", BACK]).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
     let action = action(&fields).map_err(oops)?;
-    crate::api::console::check(&visitor, action.permission(), words(action).button)?;
+    let caller = visitor.authorized(action.permission(), words(action).button)?.caller;
     let (_, query) = views::understood(&visitor.caller, fields.one("query")).map_err(oops)?;
     let seen = read(fields.one("seen")).ok_or_else(|| oops(invalid("it names no migrations".to_owned())))?;
-    let answer = bulk::carry_out(&api, &visitor.caller, action, &seen, fields.one("reason")).await.map_err(oops)?;
-    Ok(inside(&visitor, AT, words(action).button, outcome(&api, &answer, seen.len(), &query)))
+    let answer = bulk::carry_out(&api, &caller, action, &seen, fields.one("reason")).await.map_err(oops)?;
+    Ok(back::after(&fields, Done::Action(action), &answer).unwrap_or_else(|| {
+        let content = outcome(&api, &answer, seen.len(), &origin(&fields, &query));
+        inside(&visitor, AT, words(action).button, content).into_response()
+    }))
 }
 
-fn outcome(api: &Api, answer: &ActionAnswer, asked: usize, query: &str) -> Markup {
+fn outcome(api: &Api, answer: &ActionAnswer, asked: usize, back: &str) -> Markup {
     let kind = if answer.refused.is_empty() { "notice good" } else { "notice" };
     let mut reasons: BTreeMap<(&str, &str), (&Problem, Vec<&RefusedAction>)> = BTreeMap::new();
     for refused in &answer.refused {
@@ -229,8 +245,8 @@ fn outcome(api: &Api, answer: &ActionAnswer, asked: usize, query: &str) -> Marku
     };
     html! {
         p.(kind) role="status" { "Done for " (shown::number(u64::from(answer.done))) " of " (shown::number(asked as u64)) "." }
-        @if let Some(until) = answer.empty_until { p { (shown::empty_until(until)) } }
-        p { a href={ (AT) "?" (query) } { "Back to the list" } }
+        @if let Some(until) = answer.empty_until { p { (empty_until(until)) } }
+        p { a.button href=(back) { "Back to the list" } }
         @if !reasons.is_empty() { h2 { "Left alone" } }
         @for (problem, all) in reasons.values().take(MAX_REASONS) {
             section.card {

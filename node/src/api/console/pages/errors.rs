@@ -22,7 +22,7 @@ pub(crate) async fn list(State(api): State<Arc<Api>>, headers: HeaderMap) -> Mar
         p { "Every problem that Skein reports has a stable code. Each has a page that says why it happens and what to do." }
         div.scrolls tabindex="0" role="region" aria-label="Codes" { table {
             thead { tr { th scope="col" { "Code" } th scope="col" { "What it means" } } }
-            tbody { @for code in Code::ALL { tr { th scope="row" { (page::code(*code)) } td { (meaning(*code)) } } } }
+            tbody { @for code in Code::ALL { tr { th scope="row" { (page::code(*code)) } td.wrap { (meaning(*code)) } } } }
         } }
     };
     framed(&api, &headers, "Error codes", content)

@@ -13,3 +13,4 @@ pub(crate) mod new;
 pub(crate) mod policies;
 pub(crate) mod quarantine;
 pub(crate) mod reports;
+pub(crate) mod tokens;

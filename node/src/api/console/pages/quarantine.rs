@@ -5,6 +5,8 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::State;
+use axum::http::Uri;
+use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{
@@ -16,11 +18,14 @@ use skein_protocol::shown;
 
 use super::bulk::words;
 use crate::api::Api;
+use crate::api::console::parts::back::{self, BACK};
 use crate::api::console::parts::confirm::{CONFIRMED, Question};
 use crate::api::console::parts::form::{Fields, invalid, return_key_sends_nothing};
+use crate::api::console::parts::nodes::NodeNames;
+use crate::api::console::parts::notice::Done;
 use crate::api::console::parts::page::{ErrorPage, code, encoded, explained, inside, time};
 use crate::api::console::session::check_form;
-use crate::api::console::{Page, Visitor, check, place};
+use crate::api::console::{Page, Visitor, place};
 use crate::api::error::ApiError;
 use crate::api::handlers::migrations::quarantine;
 use crate::api::lists::in_phase::InPhase;
@@ -34,6 +39,8 @@ const SHOWN_TOGETHER: usize = 5;
 const ON_A_PAGE: u32 = 50;
 /// Causes that are shown: after the first dozens they are of one migration each.
 const SHOWN_CAUSES: usize = 100;
+/// Failures within this time are told as one moment.
+const AT_ONCE_MILLIS: u64 = 60 * 1000;
 /// Refusals that an outcome names.
 const SHOWN_REFUSALS: usize = 20;
 
@@ -41,6 +48,7 @@ pub(crate) async fn list(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Params(filter): Params<QuarantineFilter>,
+    uri: Uri,
 ) -> Page {
     let filter = filled(filter);
     let alone = filter.cause.is_some();
@@ -64,17 +72,21 @@ pub(crate) async fn list(
         Ok((number, count, shown.collect::<Vec<_>>()))
     });
     let (causes, count, with_rows) = found.map_err(|error: ApiError| ErrorPage::new(&visitor, error))?;
+    let (names, here) = (NodeNames::read(&api), uri.to_string());
     let content = html! {
         (search(&filter))
         p role="status" {
             (shown::number(count)) @if count == 1 { " migration" } @else { " migrations" } " failed permanently, of "
             (causes) @if causes == 1 { " cause" } @else { " causes" } "."
         }
-        @if count == 0 { div.card.empty { p { "Nothing is in quarantine. What keeps failing comes here, with everything that is known about it." } } }
+        @if count == 0 { p.card.empty {
+            @if alone || !conditions(&filter).is_empty() { "Nothing in quarantine matches. " a href=(AT) { "Show all of it" } }
+            @else { "Nothing is in quarantine. What keeps failing comes here, with everything that is known about it." }
+        } }
         @for (cause, page) in &with_rows {
             details.card.cause open[alone || causes == 1] {
                 summary { (headline(cause)) }
-                (opened(&visitor, &filter, cause, &page.items))
+                (opened(&visitor, &filter, cause, &page.items, &names, &here))
                 @if u64::from(cause.count) > page.items.len() as u64 {
                     nav.pages aria-label={ "Pages of cause " (cause.key) } {
                         @if alone {
@@ -123,47 +135,55 @@ fn headline(cause: &CauseRow) -> Markup {
     html! {
         strong.count { (shown::number(u64::from(cause.count))) span.unseen { " times " } }
         " " code { (cause.code) } " " (cause.why)
-        " " small { @if cause.first == cause.last { (time(cause.last)) } @else { "from " (time(cause.first)) " to " (time(cause.last)) } }
+        " " small { @if cause.last - cause.first >= AT_ONCE_MILLIS { "first " (time(cause.first)) ", last " } (time(cause.last)) }
     }
 }
 
-fn opened(visitor: &Visitor, filter: &QuarantineFilter, cause: &CauseRow, rows: &[QuarantineRow]) -> Markup {
-    let may = visitor.caller.rights.has(Permission::Operate);
+fn opened(
+    visitor: &Visitor,
+    filter: &QuarantineFilter,
+    cause: &CauseRow,
+    rows: &[QuarantineRow],
+    names: &NodeNames,
+    here: &str,
+) -> Markup {
+    let may = visitor.may(Permission::Operate);
     let policies = cause.policies.iter().map(|(policy, count)| format!("{policy} ({count})")).collect::<Vec<_>>();
     html! {
         p.next { strong { "What to do: " } (cause.example.next) ". " a href={ "/console/errors/" (cause.code) } { "About " (cause.code) } }
         p.hint { "Policies: " (policies.join(", ")) }
-        form method="post" action=(AT) {
+        form.ticks method="post" action=(AT) {
             (return_key_sends_nothing())
             input type="hidden" name="csrf" value=(visitor.csrf);
             input type="hidden" name="cause" value=(cause.key);
             input type="hidden" name="count" value=(cause.count);
+            (back::field(here))
             @for (name, value) in conditions(filter) { input type="hidden" name=(name) value=(value); }
             div.scrolls tabindex="0" role="region" aria-label={ "Migrations of cause " (cause.key) } { table {
                 thead { tr {
-                    @if may { th scope="col" { span.unseen { "Choose" } } }
-                    th scope="col" { "Dataset" } th scope="col" { "Failed in" } th scope="col" { "Why" } th scope="col" { "Batches that failed" } th scope="col" { "Since" }
+                    @if may { th.tick scope="col" { span.unseen { "Tick" } } }
+                    th scope="col" { "Dataset" } th scope="col" { "Failed in" } th scope="col" { "Why" } th scope="col" { "Batches that failed" } th scope="col" { "Failed" }
                 } }
-                tbody { @for row in rows { (line(row, may)) } }
+                tbody { @for row in rows { (line(row, names, may, cause.count == 1)) } }
             } }
             @if may { (buttons(cause)) }
         }
     }
 }
 
-fn line(row: &QuarantineRow, may: bool) -> Markup {
+fn line(row: &QuarantineRow, names: &NodeNames, may: bool, ticked: bool) -> Markup {
     let about = &row.row;
     html! { tr {
-        @if may { td { input type="checkbox" name="chosen" value=(about.id) aria-label={ "Choose " (about.dataset) }; } }
+        @if may { td.tick { input type="checkbox" name="chosen" value=(about.id) checked[ticked] aria-label={ "Tick " (about.dataset) }; } }
         th scope="row" { a href={ "/console/migrations/" (about.id) } { (about.dataset) } br; small { (about.policy) ", run " (about.run) } }
-        td { @if let Some(from) = about.from { (from.as_str().replace('_', " ")) } br; small { "node " (about.owner) } }
-        td.wrap { (row.problem.what) ": " (row.problem.why) }
-        td.wrap { @for batch in &row.batches { p {
+        td data-label="Failed in" { @if let Some(from) = about.from { (from.as_str().replace('_', " ")) } br; small { "node " (names.of(about.owner)) } }
+        td.wrap data-label="Why" { (row.problem.what) ": " (row.problem.why) }
+        td.wrap data-label="Batches that failed" { @for batch in &row.batches { p {
             (batch.id) ", " (batch.failures) " of " (row.attempts) " attempts"
             @if let Some(problem) = &batch.problem { ", " (code(problem.code)) }
             @if !batch.deaths.is_empty() { ", took down " (batch.deaths.len()) " nodes" }
         } } }
-        td { (time(row.since)) }
+        td data-label="Failed" { (time(row.since)) }
     } }
 }
 
@@ -173,11 +193,11 @@ fn buttons(cause: &CauseRow) -> Markup {
         p.hint { "A replay plans again and begins with the first batch. What is discarded ends as cancelled and can be retried later." }
         div.row.decide {
             div.grows { label for=(field) { "Reason, for the history" } input id=(field) name="reason" maxlength="1000"; }
-            button.primary type="submit" name="verb" value="replay" { "Replay chosen" }
-            button.danger type="submit" name="verb" value="discard" { "Discard chosen" }
+            button.primary.if-ticked type="submit" name="verb" value="replay" { "Replay " span.ticked { "ticked" } }
+            button.danger.if-ticked type="submit" name="verb" value="discard" { "Discard " span.ticked { "ticked" } }
             @if cause.count > 1 {
-                button type="submit" name="verb" value="replay-all" { "Replay all " (all) }
-                button.danger type="submit" name="verb" value="discard-all" { "Discard all " (all) }
+                button.unless-ticked type="submit" name="verb" value="replay-all" { "Replay all " (all) }
+                button.danger.unless-ticked type="submit" name="verb" value="discard-all" { "Discard all " (all) }
             }
         }
     }
@@ -202,7 +222,11 @@ fn address(filter: &QuarantineFilter, cause: &str, cursor: Option<&str>) -> Stri
     format!("{AT}?cause={}{}{cursor}", encoded(cause), rest.collect::<String>())
 }
 
-pub(crate) async fn act(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>, body: Bytes) -> Page {
+pub(crate) async fn act(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    body: Bytes,
+) -> Result<Response, ErrorPage> {
     let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
@@ -213,19 +237,21 @@ pub(crate) async fn act(State(api): State<Arc<Api>>, Extension(visitor): Extensi
         "discard-all" => (Request::Cancel, "Discarded", true),
         other => return Err(oops(invalid(format!("{other:?} is not a known action")))),
     };
-    check(&visitor, Permission::Operate, "work on the quarantine")?;
+    let acting = visitor.authorized(Permission::Operate, "work on the quarantine")?;
     let asked = asked(&fields, all).map_err(oops)?;
     if let (Request::Cancel, Some(filter)) = (request, &asked.filter) {
         still(&api, &visitor, filter, fields.one("count")).map_err(oops)?;
     }
     if let Some(page) = question(&fields, request, &asked).page(&visitor, &fields) {
-        return Ok(page);
+        return Ok(page.into_response());
     }
-    let answer = quarantine::act_on(&api, &visitor.caller, asked, request).await.map_err(oops)?;
-    Ok(inside(&visitor, AT, name, outcome(&answer)))
+    let answer = quarantine::act_on(&api, &acting.caller, asked, request).await.map_err(oops)?;
+    let done = if request == Request::Cancel { Done::Discarded } else { Done::Action(BulkAction::Replay) };
+    let page = || inside(&visitor, AT, name, outcome(&answer, back::address(&fields).unwrap_or(AT))).into_response();
+    Ok(back::after(&fields, done, &answer).unwrap_or_else(page))
 }
 
-fn question(fields: &Fields, request: Request, asked: &QuarantineRequest) -> Question<'static> {
+fn question<'a>(fields: &'a Fields, request: Request, asked: &QuarantineRequest) -> Question<'a> {
     let (button, action) = match request {
         Request::Cancel => ("Discard", BulkAction::Cancel),
         _ => ("Replay", BulkAction::Replay),
@@ -237,7 +263,8 @@ fn question(fields: &Fields, request: Request, asked: &QuarantineRequest) -> Que
         count => format!("{count} migrations"),
     };
     let title = format!("{button} {count}?");
-    Question { at: AT, address: AT, title, does: words.does, button, ends: words.ends, back: AT }
+    let back = back::address(fields).unwrap_or(AT);
+    Question { at: AT, address: AT, title, does: words.does, button, ends: words.ends, back }
 }
 
 /// Refuses to discard other migrations than the page counted.
@@ -254,7 +281,8 @@ fn still(api: &Api, visitor: &Visitor, filter: &QuarantineFilter, seen: &str) ->
 /// What a form is about: what is chosen, or all of a cause.
 fn asked(fields: &Fields, all: bool) -> Result<QuarantineRequest, ApiError> {
     let conditions = ["policy", "code", "label", "text"];
-    fields.only(&[&["csrf", "verb", "reason", "cause", "count", "chosen", CONFIRMED][..], &conditions].concat())?;
+    fields
+        .only(&[&["csrf", "verb", "reason", "cause", "count", "chosen", BACK, CONFIRMED][..], &conditions].concat())?;
     let reason = fields.one("reason").to_owned();
     if all {
         let given = |name| Some(fields.one(name).to_owned()).filter(|value: &String| !value.is_empty());
@@ -271,17 +299,17 @@ fn asked(fields: &Fields, all: bool) -> Result<QuarantineRequest, ApiError> {
     let id = |text: &str| text.parse().map_err(|_| invalid(format!("{text:?} is not a migration")));
     let migrations = fields.all("chosen").map(id).collect::<Result<Vec<MigrationId>, ApiError>>()?;
     if migrations.is_empty() {
-        return Err(ApiError::invalid("the request", "no migration is chosen", "go back and choose some"));
+        return Err(ApiError::invalid("the request", "no migration is ticked", "go back and tick some"));
     }
     Ok(QuarantineRequest { migrations, reason, ..QuarantineRequest::default() })
 }
 
-fn outcome(answer: &ActionAnswer) -> Markup {
+fn outcome(answer: &ActionAnswer, back: &str) -> Markup {
     let all = u64::from(answer.done) + answer.refused.len() as u64;
     html! {
         p role="status" { "Done for " (shown::number(u64::from(answer.done))) " of " (shown::number(all)) "." }
         @for refused in answer.refused.iter().take(SHOWN_REFUSALS) { (explained(&refused.problem)) }
         @if answer.refused.len() > SHOWN_REFUSALS { p { "And " (answer.refused.len() - SHOWN_REFUSALS) " more were refused." } }
-        p { a href=(AT) { "Back to the quarantine" } }
+        p { a.button href=(back) { "Back to the quarantine" } }
     }
 }

@@ -15,7 +15,7 @@ use skein_protocol::shown;
 
 use crate::api::Api;
 use crate::api::console::parts::chart::{self, Axes, Part};
-use crate::api::console::parts::page::{ErrorPage, badge, code, encoded, inside, time};
+use crate::api::console::parts::page::{ErrorPage, badge, code, encoded, inside, local_time};
 use crate::api::console::{Page, Visitor};
 use crate::api::handlers::reports;
 use crate::api::request::extract::Params;
@@ -184,7 +184,7 @@ fn tiles(totals: &Totals) -> Markup {
             div { dt { "Failed" } dd { (number(count(totals, Phase::Quarantined))) } }
             div { dt { "Differences found" } dd { (number(totals.differences)) small { "each stopped its migration" } } }
             div { dt { "Rows published" } dd { (number(totals.rows_written)) small { "of " (number(totals.rows_read)) " read" } } }
-            div { dt { "Rows removed by rules" } dd { (number(totals.rows_removed)) } }
+            div { dt { "Rows removed" } dd { (number(totals.rows_removed)) small { "by rules" } } }
             div { dt { "Written" } dd { (shown::bytes(totals.bytes_written)) small { "from " (shown::bytes(totals.bytes_read)) ", in " (number(totals.files)) " files" } } }
             div { dt { "Time of a table" } dd { (shown::seconds(took.median_seconds)) small { "median; longest " (shown::seconds(took.longest_seconds)) ", together " (shown::seconds(took.total_seconds)) } } }
         }
@@ -216,14 +216,11 @@ fn course(course: &OverTime) -> Markup {
         part("failed", sum(|step| step.failed), "bad"),
     ];
     let most = columns.iter().map(|parts| parts.iter().map(|part| part.value).sum::<u64>()).max().unwrap_or_default();
-    let end = |step: Option<&skein_protocol::api::Ends>| {
-        step.map_or_else(String::new, |step| shown::time(step.at).chars().take(16).collect())
-    };
     let step = shown::seconds(course.step_seconds);
     let axes = Axes {
         most: most as f64,
         top: shown::number(most),
-        ends: [end(course.steps.first()), end(course.steps.last())],
+        ends: [course.steps.first(), course.steps.last()].map(|step| step.map(|step| step.at)),
     };
     html! {
         (chart::columns(&format!("Ends of migrations in steps of {step}, at most {most} in one"), &axes, &columns))
@@ -272,16 +269,16 @@ fn proven(proofs: &Proofs) -> Markup {
             div.scrolls tabindex="0" role="region" aria-label="What was compared" { table.dense {
                 thead { tr { th scope="col" { "Compared, and found equal" } th.number scope="col" { "Tables" } } }
                 tbody { @for one in &proofs.checks { tr {
-                    td { (one.check) } td.number { (shown::number(one.tables)) @if one.tables < proofs.tables { " of " (shown::number(proofs.tables)) } }
+                    td { (one.check) } td.number data-label="Tables" { (shown::number(one.tables)) @if one.tables < proofs.tables { " of " (shown::number(proofs.tables)) } }
                 } } }
             } }
             @if !proofs.removed.is_empty() {
                 div.scrolls tabindex="0" role="region" aria-label="Rows removed by rules" { table.dense {
                     thead { tr { th scope="col" { "Rule" } th scope="col" { "Policy" } th.number scope="col" { "Tables" } th.number scope="col" { "Rows removed" } } }
                     tbody { @for one in &proofs.removed { tr {
-                        td { code { (one.rule) } @if let Some(what) = &one.what { br; small { (what) } } }
-                        td { (one.policy) br; small { "generation " (one.generation) } }
-                        td.number { (shown::number(one.tables)) } td.number { (shown::number(one.rows)) }
+                        td data-label="Rule" { code { (one.rule) } @if let Some(what) = &one.what { br; small { (what) } } }
+                        td data-label="Policy" { (one.policy) br; small { "generation " (one.generation) } }
+                        td.number data-label="Tables" { (shown::number(one.tables)) } td.number data-label="Rows removed" { (shown::number(one.rows)) }
                     } } }
                 } }
             }
@@ -301,11 +298,11 @@ fn policies(summary: &Summary, links: bool) -> Markup {
                 } }
                 tbody { @for one in &summary.policies { tr {
                     th scope="row" { @if links { a href={ (AT) "?policy=" (encoded(&one.policy.0)) } { (one.policy) } } @else { (one.policy) } }
-                    td { (one.team) }
-                    @for phase in [Phase::Committed, Phase::RolledBack, Phase::Quarantined] { td.number { (shown::number(count(&one.totals, phase))) } }
-                    td.number { (shown::number(one.totals.differences)) }
-                    td.number { (shown::number(one.totals.rows_written)) } td.number { (shown::number(one.totals.rows_removed)) }
-                    td.number { (shown::bytes(one.totals.bytes_written)) } td.number { (shown::seconds(one.totals.durations.median_seconds)) }
+                    td data-label="Team" { (one.team) }
+                    @for (phase, label) in [(Phase::Committed, "Published"), (Phase::RolledBack, "Rolled back"), (Phase::Quarantined, "Failed")] { td.number data-label=(label) { (shown::number(count(&one.totals, phase))) } }
+                    td.number data-label="Differences" { (shown::number(one.totals.differences)) }
+                    td.number data-label="Rows published" { (shown::number(one.totals.rows_written)) } td.number data-label="Removed" { (shown::number(one.totals.rows_removed)) }
+                    td.number data-label="Written" { (shown::bytes(one.totals.bytes_written)) } td.number data-label="Median time" { (shown::seconds(one.totals.durations.median_seconds)) }
                 } } }
             } }
         }
@@ -337,13 +334,13 @@ fn dataset(line: &DatasetLine, links: bool) -> Markup {
             @if links { a href={ "/console/migrations/" (line.migration) } { (line.dataset) } } @else { (line.dataset) }
             @if line.target != line.dataset { br; small { "to " (line.target) } }
         }
-        td { (badge(line.phase)) @if let Some(problem) = line.problem { " " (code(problem)) } }
-        td { (time(line.since)) }
-        td.number { (moved(|moved| shown::number(moved.rows_read))) }
-        td.number { (moved(|moved| shown::number(moved.rows_removed))) }
-        td.number { (moved(|moved| shown::number(moved.rows_written))) }
-        td.number { (moved(|moved| shown::bytes(moved.bytes_written))) }
-        td.number { @match line.seconds { Some(seconds) => { (shown::seconds(seconds)) } None => { "–" } } }
-        td { (line.approved_by.as_deref().unwrap_or("–")) }
+        td data-label="Came to" { (badge(line.phase)) @if let Some(problem) = line.problem { " " (code(problem)) } }
+        td data-label="At" { (local_time(line.since)) }
+        td.number data-label="Rows read" { (moved(|moved| shown::number(moved.rows_read))) }
+        td.number data-label="Removed" { (moved(|moved| shown::number(moved.rows_removed))) }
+        td.number data-label="Published" { (moved(|moved| shown::number(moved.rows_written))) }
+        td.number data-label="Written" { (moved(|moved| shown::bytes(moved.bytes_written))) }
+        td.number data-label="Time" { @match line.seconds { Some(seconds) => { (shown::seconds(seconds)) } None => { "–" } } }
+        td data-label="Approved by" { (line.approved_by.as_deref().unwrap_or("–")) }
     } }
 }

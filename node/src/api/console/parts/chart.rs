@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use skein_protocol::ledger::Phase;
 use skein_protocol::shown;
 
-use super::page::look;
+use super::page::{local_time, look};
 
 /// A part of a bar is never thinner than this share of it, however little it is: it must be seen.
 const LEAST_SHARE: f64 = 0.008;
@@ -101,8 +101,8 @@ pub(crate) struct Axes {
     pub(crate) most: f64,
     /// What stands beside the greatest value.
     pub(crate) top: String,
-    /// What stands below the first and the last value.
-    pub(crate) ends: [String; 2],
+    /// The times of the first and the last value, milliseconds since 1970.
+    pub(crate) ends: [Option<u64>; 2],
 }
 
 /// Lines over time. `said` tells what one sees in it.
@@ -117,7 +117,7 @@ pub(crate) fn lines(said: &str, axes: &Axes, lines: &[Line]) -> Markup {
                     path class={ "line " (line.kind) } d=(path(line, axes.most, false)) {}
                 }
             }
-            span.from { (axes.ends[0]) } span.to { (axes.ends[1]) }
+            (ends(axes))
         }
     }
 }
@@ -138,9 +138,15 @@ pub(crate) fn columns(said: &str, axes: &Axes, columns: &[Vec<Part>]) -> Markup 
                     }
                 }
             }
-            span.from { (axes.ends[0]) } span.to { (axes.ends[1]) }
+            (ends(axes))
         }
     }
+}
+
+fn ends(axes: &Axes) -> Markup {
+    html! { @for (class, end) in ["from", "to"].into_iter().zip(axes.ends) {
+        span.(class) { @if let Some(at) = end { (local_time(at)) } }
+    } }
 }
 
 /// Parts on top of each other, each with where it begins.

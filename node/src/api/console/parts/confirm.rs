@@ -37,14 +37,14 @@ impl Question<'_> {
         }
         let reason = fields.one("reason");
         let content = html! {
-            p { (self.does) }
-            @if !reason.is_empty() { p { "For the history: " q { (reason) } } }
-            form method="post" action=(self.address) {
+            form.card.question method="post" action=(self.address) {
+                p { (self.does) }
+                @if !reason.is_empty() { p { "For the history: " q { (reason) } } }
                 (return_key_sends_nothing())
                 @for (name, value) in fields.pairs() { input type="hidden" name=(name) value=(value); }
                 input type="hidden" name=(CONFIRMED) value="true";
                 p.row {
-                    button.(if self.ends { "danger" } else { "primary" }) type="submit" { (self.button) }
+                    button.(if self.ends { "danger primary" } else { "primary" }) type="submit" { (self.button) }
                     a href=(self.back) { "Back, without doing anything" }
                 }
             }

@@ -2,75 +2,40 @@
 
 use axum::response::{IntoResponse, Response};
 use maud::{DOCTYPE, Markup, html};
-use skein_protocol::access::Permission;
 pub(crate) use skein_protocol::api::encoded;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::shown;
 
-use crate::api::console::{Visitor, assets, place};
+use super::navigation;
+use super::notice::Notice;
+use crate::api::console::{Visitor, assets};
 use crate::api::error::ApiError;
-
-/// Places that every page leads to, and what one needs to be led there.
-const PLACES: &[(&str, &str, Permission)] = &[
-    ("/console", "Fleet", Permission::Read),
-    ("/console/migrations", "Migrations", Permission::Read),
-    ("/console/new", "New migration", Permission::Operate),
-    (place::APPROVALS, "Approvals", Permission::Read),
-    (place::QUARANTINE, "Quarantine", Permission::Read),
-    ("/console/policies", "Policies", Permission::Read),
-    ("/console/reports", "Reports", Permission::Read),
-    ("/console/activity", "Activity", Permission::Read),
-    ("/console/audit", "Audit", Permission::Read),
-];
 
 /// What waits for a visitor is counted up to this number: beyond it nobody asks how many more there are.
 pub(crate) const MOST_COUNTED: usize = 1000;
 
 /// A page for somebody who is signed in. `at` is the place in the navigation that it belongs to.
 pub(crate) fn inside(visitor: &Visitor, at: &str, title: &str, content: Markup) -> Markup {
-    let places = PLACES.iter().copied().filter(|(_, _, permission)| visitor.caller.rights.has(*permission));
     frame(
         title,
         html! { body.framed {
             a.skip href="#content" { "Skip to content" }
-            header {
-                a.name href="/console" { (logo()) "Skein" }
-                nav aria-label="Main" {
-                    ul { @for (place, name, _) in places {
-                        li { a href=(place) aria-current=[(place == at).then_some("page")] { (name) (waits(visitor, place)) } }
-                    } }
-                }
-                form.who method="post" action="/console/sign-out" {
-                    input type="hidden" name="csrf" value=(visitor.csrf);
-                    span { (visitor.caller.name) " · " (visitor.caller.rights) }
-                    button type="submit" { "Sign out" }
-                }
+            (navigation::header(visitor, at))
+            main #content tabindex="-1" {
+                (navigation::parent(at, title))
+                h1 { (title) }
+                @if let Some(notice) = Notice::pending() { (notice.shown()) }
+                (content)
             }
-            main #content tabindex="-1" { h1 { (title) } (content) }
         } },
     )
 }
 
-/// How many things wait at a place.
-fn waits(visitor: &Visitor, place: &str) -> Markup {
-    let count = match place {
-        place::APPROVALS => visitor.waiting.approvals,
-        place::QUARANTINE => visitor.waiting.quarantined,
-        _ => 0,
-    };
-    let more = if count >= MOST_COUNTED { "+" } else { "" };
-    html! { @if count > 0 { " " span.count { (count) (more) span.unseen { " waiting" } } } }
-}
-
 /// A page for anybody.
 pub(crate) fn outside(title: &str, content: Markup) -> Markup {
-    frame(title, html! { body { main #content { p { span.name { (logo()) "Skein" } } h1 { (title) } (content) } } })
-}
-
-/// Geese in flight.
-fn logo() -> Markup {
-    html! { svg viewBox="0 0 34 22" aria-hidden="true" { path d="M2 13l4 3 5-5M12 6l5 4 5-5M23 13l5 3 4-5" {} } }
+    let name = html! { p { a.name href="/console" { (navigation::logo()) "Skein" } } };
+    frame(title, html! { body.outside { main #content { (name) h1 { (title) } (content) } } })
 }
 
 fn frame(title: &str, body: Markup) -> Markup {
@@ -125,7 +90,7 @@ pub(crate) fn explained(problem: &Problem) -> Markup {
         div.problem role="alert" {
             p { strong { (code(problem.code)) } " " (problem.what) @if let Some(dataset) = &problem.dataset { " (" (dataset) ")" } }
             p { (problem.why) }
-            p.next { "What to do: " (problem.next) }
+            p.next { strong { "What to do: " } (problem.next) }
         }
     }
 }
@@ -160,10 +125,21 @@ pub(crate) fn progress(done: u64, all: u64, of: &str) -> Markup {
     }
 }
 
-/// A moment.
+/// A moment whose distance matters: "3 min ago". The node writes UTC, because only the browser knows the reader's zone (`script/times.js`).
 pub(crate) fn time(millis: u64) -> Markup {
     let text = shown::time(millis);
     html! { time datetime=(text.replace(' ', "T")) { (text) } }
+}
+
+/// A moment that is compared with others, as in a log: the reader's day and time.
+pub(crate) fn local_time(millis: u64) -> Markup {
+    let text = shown::time(millis);
+    html! { time.local datetime=(text.replace(' ', "T")) { (text) } }
+}
+
+/// A number with its noun.
+pub(crate) fn counted(count: u64, one: &str, many: &str) -> String {
+    format!("{} {}", shown::number(count), if count == 1 { one } else { many })
 }
 
 /// Names and values beside each other.

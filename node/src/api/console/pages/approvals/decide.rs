@@ -7,22 +7,25 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::State;
+use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{ActionAnswer, ApprovalFilter, BulkAction, DecisionRequest, PlanDecision};
 use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{MigrationId, PolicyName};
+use skein_protocol::ids::PolicyName;
 use skein_protocol::ledger::Migration;
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::shown;
 
 use super::AT;
+use crate::api::console::Visitor;
 use crate::api::console::pages::bulk::words;
+use crate::api::console::parts::back::{self, BACK};
 use crate::api::console::parts::confirm::{CONFIRMED, Question};
 use crate::api::console::parts::form::{Fields, invalid};
+use crate::api::console::parts::notice::Done;
 use crate::api::console::parts::page::{ErrorPage, explained, inside};
 use crate::api::console::session::check_form;
-use crate::api::console::{Page, Visitor, check};
 use crate::api::error::ApiError;
 use crate::api::handlers::migrations::actions;
 use crate::api::handlers::migrations::approvals::{Waiting, waiting};
@@ -43,7 +46,7 @@ struct Decision {
 
 impl Decision {
     fn read(fields: &Fields) -> Result<Self, ApiError> {
-        fields.only(&["csrf", "policy", "seen", "chosen", "reason", "verb", CONFIRMED])?;
+        fields.only(&["csrf", "policy", "seen", "chosen", "reason", "verb", BACK, CONFIRMED])?;
         let (approve, all) = match fields.one("verb") {
             "approve" => (true, false),
             "reject" => (false, false),
@@ -72,7 +75,7 @@ impl Decision {
     fn items(self, api: &Api, visitor: &Visitor) -> Result<Vec<PlanDecision>, ApiError> {
         let Some(seen) = self.all else {
             return match self.chosen.is_empty() {
-                true => Err(ApiError::invalid("the decision", "no plan is chosen", "go back and choose some")),
+                true => Err(ApiError::invalid("the decision", "no plan is ticked", "go back and tick some")),
                 false => Ok(self.chosen),
             };
         };
@@ -104,16 +107,21 @@ pub(super) fn hash_of(items: &[PlanDecision]) -> Hash256 {
     Hash256::of(lines.as_bytes())
 }
 
-pub(crate) async fn decide(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>, body: Bytes) -> Page {
+pub(crate) async fn decide(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    body: Bytes,
+) -> Result<Response, ErrorPage> {
     let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
     let decision = Decision::read(&fields).map_err(oops)?;
-    check(&visitor, Permission::Decide, "decisions about plans")?;
+    let caller = visitor.authorized(Permission::Decide, "decisions about plans")?.caller;
     let (approve, reason, policy) = (decision.approve, decision.reason.clone(), decision.policy.clone());
     let items = decision.items(&api, &visitor).map_err(oops)?;
     let asked = items.len();
-    let words = words(if approve { BulkAction::Approve } else { BulkAction::Reject });
+    let action = if approve { BulkAction::Approve } else { BulkAction::Reject };
+    let (words, back) = (words(action), back::address(&fields).unwrap_or(AT));
     let question = Question {
         at: AT,
         address: AT,
@@ -124,42 +132,46 @@ pub(crate) async fn decide(State(api): State<Arc<Api>>, Extension(visitor): Exte
         does: words.does,
         button: words.button,
         ends: words.ends,
-        back: AT,
+        back,
     };
     if let Some(page) = question.page(&visitor, &fields) {
-        return Ok(page);
+        return Ok(page.into_response());
     }
     let mut answer = ActionAnswer::default();
     for part in items.chunks(MAX_ITEMS) {
         let request = DecisionRequest { approve, items: part.to_vec(), seen: Vec::new(), reason: reason.clone() };
-        answer.add(actions::decide_on(&api, &visitor.caller, request).await.map_err(oops)?);
+        answer.add(actions::decide_on(&api, &caller, request).await.map_err(oops)?);
     }
-    let next = next(&api, &visitor, policy).map_err(oops)?;
-    Ok(inside(&visitor, AT, if approve { "Approved" } else { "Rejected" }, outcome(&answer, asked, next)))
+    if let Some(back) = back::after(&fields, Done::Action(action), &answer) {
+        return Ok(back);
+    }
+    let next = next_plan(&api, &visitor, policy).map_err(oops)?;
+    Ok(inside(&visitor, AT, if approve { "Approved" } else { "Rejected" }, outcome(&answer, asked, next, back))
+        .into_response())
 }
 
-/// What waits next: of the same policy, or of any.
-fn next(api: &Api, visitor: &Visitor, policy: PolicyName) -> Result<Option<(MigrationId, String)>, ApiError> {
+/// The way to what waits next: of the same policy, or of any.
+pub(super) fn next_plan(api: &Api, visitor: &Visitor, policy: PolicyName) -> Result<Markup, ApiError> {
     let of = |policy| ApprovalFilter { policy, mine: Some(true), ..ApprovalFilter::default() };
     api.core.ledger.read(|state| {
         for filter in [of(Some(policy)), of(None)] {
             let all = waiting(state, &visitor.caller, &filter)?;
             if let Some((migration, _)) = all.first().and_then(|waiting| waiting.plans.first()) {
-                return Ok(Some((migration.id, migration.dataset.to_string())));
+                return Ok(
+                    html! { p { a.button.primary href={ (AT) "/" (migration.id) } { "Next: " (migration.dataset) } } },
+                );
             }
         }
-        Ok(None)
+        Ok(html! { p { "No other plan waits for you." } })
     })
 }
 
-fn outcome(answer: &ActionAnswer, asked: usize, next: Option<(MigrationId, String)>) -> Markup {
+fn outcome(answer: &ActionAnswer, asked: usize, next: Markup, back: &str) -> Markup {
     html! {
         p role="status" { "Done for " (shown::number(u64::from(answer.done))) " of " (shown::number(asked as u64)) "." }
         @for refused in answer.refused.iter().take(SHOWN_REFUSALS) { (explained(&refused.problem)) }
         @if answer.refused.len() > SHOWN_REFUSALS { p { "And " (answer.refused.len() - SHOWN_REFUSALS) " more were refused." } }
-        ul.links {
-            @if let Some((id, dataset)) = next { li { a.button.primary href={ (AT) "/" (id) } { "Next: " (dataset) } } }
-            li { a href=(AT) { "What else waits" } }
-        }
+        (next)
+        p { a.button href=(back) { "Back" } }
     }
 }

@@ -8,25 +8,28 @@ use std::sync::Arc;
 
 use axum::Extension;
 use axum::extract::{Path, State};
+use axum::http::Uri;
 use maud::{Markup, html};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{ApprovalFilter, ApprovalRow};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::PolicyName;
 use skein_protocol::plan::Plan;
-use skein_protocol::policy::Approval;
+use skein_protocol::policy::{Approval, Approver};
 use skein_protocol::shown;
 
 use super::migration::{Subject, changes, whole};
 use crate::api::Api;
+use crate::api::console::parts::back;
 use crate::api::console::parts::form::return_key_sends_nothing;
+use crate::api::console::parts::notice::Notice;
 use crate::api::console::parts::page::{ErrorPage, encoded, inside, time};
 use crate::api::console::{Page, Visitor, place};
 use crate::api::error::ApiError;
 use crate::api::handlers::migrations::approvals::{self, waiting};
 use crate::api::request::extract::Params;
 pub(crate) use decide::decide;
-use decide::{hash_of, items};
+use decide::{hash_of, items, next_plan};
 
 /// Where the page stands in the navigation.
 pub(crate) const AT: &str = place::APPROVALS;
@@ -54,8 +57,9 @@ pub(crate) async fn list(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Params(filter): Params<ApprovalFilter>,
+    uri: Uri,
 ) -> Page {
-    let decides = visitor.caller.rights.has(Permission::Decide);
+    let decides = visitor.may(Permission::Decide);
     let mine = filter.mine.unwrap_or(decides);
     let policy = filter.policy.filter(|policy| !policy.0.is_empty());
     let most = if policy.is_some() { SHOWN_ALONE } else { SHOWN_TOGETHER };
@@ -98,7 +102,7 @@ pub(crate) async fn list(
             @if mine { "Nothing waits for you. A plan comes here when a policy wants an approval and you may give it." }
             @else { "No plan waits here." }
         } } }
-        @for group in &groups { (card(&visitor, group, mine)) }
+        @for group in &groups { (card(&visitor, group, mine, &uri.to_string())) }
     };
     Ok(inside(&visitor, AT, "Approvals", content))
 }
@@ -119,17 +123,28 @@ fn choice(filter: &ApprovalFilter, decides: bool, mine: bool) -> Markup {
     }
 }
 
-/// What a policy wants of approvals, in words.
-fn wants(rule: Approval) -> String {
-    let people = if rule.count > 1 {
-        format!("{} people to approve each plan", rule.count)
-    } else {
-        "one approval for each plan".to_owned()
+/// Who must approve the plans of a team's policy, in a sentence.
+pub(crate) fn who_approves(rule: Approval, team: &str, submitter: Option<&str>) -> String {
+    if !rule.required {
+        return "This policy needs no approval: each table is copied as soon as it is planned.".to_owned();
+    }
+    let (people, administrators) = match rule.count {
+        1 => ("one approver".to_owned(), "an administrator"),
+        count => (format!("{count} approvers"), "administrators"),
     };
-    if rule.not_by_submitter { format!("{people}, not counting the person who applied the policy") } else { people }
+    let whose = match rule.by {
+        Approver::Owner => format!("of {team}"),
+        Approver::Any => format!("of {team} or of all teams"),
+    };
+    let except = match submitter {
+        _ if !rule.not_by_submitter => String::new(),
+        Some(name) => format!(", not counting {name}"),
+        None => ", not counting you".to_owned(),
+    };
+    format!("Each plan must be approved by {people} {whose} (or {administrators}){except}.")
 }
 
-fn card(visitor: &Visitor, group: &Group, mine: bool) -> Markup {
+fn card(visitor: &Visitor, group: &Group, mine: bool, here: &str) -> Markup {
     let Group { policy, count, first, rows, .. } = group;
     let all = shown::number(*count as u64);
     let alone = format!("{AT}?mine={mine}&policy={}", encoded(&policy.0));
@@ -141,19 +156,20 @@ fn card(visitor: &Visitor, group: &Group, mine: bool) -> Markup {
                 @if *first == *count { "None of these datasets had a plan approved before." }
                 @else { (shown::number((count - first) as u64)) " had another plan approved before." }
             }
-            p.hint { "Team " (group.team) ", applied by " (group.submitted_by) ". It wants " (wants(group.rule)) "." }
-            form method="post" action=(AT) {
+            p.hint { "Submitted by " (group.submitted_by) ". " (who_approves(group.rule, &group.team, Some(&group.submitted_by))) }
+            form.ticks method="post" action=(AT) {
                 (return_key_sends_nothing())
                 input type="hidden" name="csrf" value=(visitor.csrf);
                 input type="hidden" name="policy" value=(policy);
                 input type="hidden" name="seen" value=(group.seen);
+                (back::field(here))
                 div.scrolls tabindex="0" role="region" aria-label={ "Plans of " (policy) } { table {
                     thead { tr {
-                        @if mine { th scope="col" { span.unseen { "Choose" } } }
+                        @if mine { th.tick scope="col" { span.unseen { "Tick" } } }
                         th scope="col" { "Dataset" } th scope="col" { "What is new" } th scope="col" { "Strategy" } th.number scope="col" { "Rows" }
                         th.number scope="col" { "Size" } th.number scope="col" { "Notes" } th scope="col" { "Approvals" }
                     } }
-                    tbody { @for row in rows { (line(row, mine)) } }
+                    tbody { @for row in rows { (line(row, mine, *count == 1)) } }
                 } }
                 @if rows.len() < *count { p { a href=(alone) { "More of these " (all) " plans" } } }
                 @if mine { (buttons(policy, &all, *count)) }
@@ -162,18 +178,18 @@ fn card(visitor: &Visitor, group: &Group, mine: bool) -> Markup {
     }
 }
 
-fn line(waiting: &ApprovalRow, mine: bool) -> Markup {
+fn line(waiting: &ApprovalRow, mine: bool, ticked: bool) -> Markup {
     let row = &waiting.row;
     let plan = row.plan.unwrap_or_default();
     html! { tr {
-        @if mine { td { input type="checkbox" name="chosen" value={ (row.id) ":" (plan) } aria-label={ "Choose " (row.dataset) }; } }
+        @if mine { td.tick { input type="checkbox" name="chosen" value={ (row.id) ":" (plan) } checked[ticked] aria-label={ "Tick " (row.dataset) }; } }
         th scope="row" { a href={ (AT) "/" (row.id) } { (row.dataset) } @if row.target != row.dataset { br; small { "to " (row.target) } } }
-        td { @if waiting.approved_before.is_some() { "changed since an approval" } @else { "the first plan" } }
-        td { @if let Some(strategy) = &row.strategy { (strategy) } }
-        td.number { @match row.rows_planned { Some(rows) => { (shown::number(rows)) } None => { "–" } } }
-        td.number { (shown::bytes(row.bytes)) }
-        td.number { (waiting.notes) }
-        td.wrap { (given(waiting)) @if let Some(refused) = &waiting.refused { p.hint { (refused.why) } } }
+        td data-label="What is new" { @if waiting.approved_before.is_some() { "changed since an approval" } @else { "the first plan" } }
+        td data-label="Strategy" { @if let Some(strategy) = &row.strategy { (strategy) } }
+        td.number data-label="Rows" { @match row.rows_planned { Some(rows) => { (shown::number(rows)) } None => { "–" } } }
+        td.number data-label="Size" { (shown::bytes(row.bytes)) }
+        td.number data-label="Notes" { (waiting.notes) }
+        td.wrap data-label="Approvals" { (given(waiting)) @if let Some(refused) = &waiting.refused { p.hint { (refused.why) } } }
     } }
 }
 
@@ -189,11 +205,11 @@ fn buttons(policy: &PolicyName, all: &str, count: usize) -> Markup {
     let field = format!("reason-{}", encoded(&policy.0));
     html! { div.row.decide {
         div.grows { label for=(field) { "Comment, for the history" } input id=(field) name="reason" maxlength="1000"; }
-        button.primary type="submit" name="verb" value="approve" { "Approve chosen" }
-        button.danger type="submit" name="verb" value="reject" { "Reject chosen" }
+        button.primary.if-ticked type="submit" name="verb" value="approve" { "Approve " span.ticked { "ticked" } }
+        button.danger.if-ticked type="submit" name="verb" value="reject" { "Reject " span.ticked { "ticked" } }
         @if count > 1 {
-            button type="submit" name="verb" value="approve-all" { "Approve all " (all) }
-            button.danger type="submit" name="verb" value="reject-all" { "Reject all " (all) }
+            button.unless-ticked type="submit" name="verb" value="approve-all" { "Approve all " (all) }
+            button.danger.unless-ticked type="submit" name="verb" value="reject-all" { "Reject all " (all) }
         }
     } }
 }
@@ -207,10 +223,14 @@ pub(crate) async fn review(
     let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let Subject { detail, waiting } = Subject::find(&api, &visitor, &name).map_err(oops)?;
     let row = &detail.row;
+    // Whoever has just decided about this plan goes on with the next one.
+    let next = Notice::pending().map(|_| next_plan(&api, &visitor, row.policy.clone())).transpose().map_err(oops)?;
+    let next = html! { @if let Some(next) = next { (next) } };
     let Some(waiting) = waiting else {
         let content = html! {
             p { "No plan of this dataset waits for an approval: it is in phase " (row.phase.as_str().replace('_', " ")) "." }
             p { a href={ "/console/migrations/" (row.id) } { "Look at the migration" } " or " a href=(AT) { "at what waits" } }
+            (next)
         };
         return Ok(inside(&visitor, AT, &row.dataset.to_string(), content));
     };
@@ -221,6 +241,7 @@ pub(crate) async fn review(
         None => None,
     };
     let content = html! {
+        (next)
         section.card aria-label="Decide" {
             p { "Plan " code { (present.short()) } " of policy " a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } ", applied by " (waiting.submitted_by) "." }
             p { "Approvals: " (given(&waiting)) }
@@ -245,6 +266,7 @@ fn decision(visitor: &Visitor, waiting: &ApprovalRow) -> Markup {
             (return_key_sends_nothing())
             input type="hidden" name="csrf" value=(visitor.csrf);
             input type="hidden" name="policy" value=(row.policy);
+            (back::field(&format!("{AT}/{}", row.id)))
             input type="hidden" name="chosen" value={ (row.id) ":" (row.plan.unwrap_or_default()) };
             div.row {
                 div.grows { label for="reason" { "Comment, for the history" } input #reason name="reason" maxlength="1000"; }

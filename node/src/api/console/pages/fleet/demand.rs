@@ -4,7 +4,6 @@ use maud::{Markup, html};
 use skein_protocol::api::{FleetDemand, HistorySpan};
 use skein_protocol::ledger::members::pool::SizePoint;
 
-use super::clock;
 use crate::api::console::parts::chart::{self, Axes, Line};
 
 pub(super) fn card(demand: &FleetDemand, span: HistorySpan, now: u64) -> Markup {
@@ -19,7 +18,7 @@ pub(super) fn card(demand: &FleetDemand, span: HistorySpan, now: u64) -> Markup 
     };
     let lines =
         [line("running", "runs", true, |point| point.nodes), line("wanted", "waits", false, |point| point.wanted)];
-    let ends = [points.first(), points.last()].map(|point| point.map(|point| clock(point.at, now)).unwrap_or_default());
+    let ends = [points.first(), points.last()].map(|point| point.map(|point| point.at));
     let summary = format!("{} running, {} wanted", demand.nodes, demand.wanted_nodes);
     html! {
         section.card.below aria-labelledby="demand" {

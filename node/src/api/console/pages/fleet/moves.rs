@@ -13,7 +13,8 @@ use skein_protocol::shown;
 
 use crate::api::Api;
 use crate::api::console::parts::chart::{self, Part};
-use crate::api::console::parts::page::time;
+use crate::api::console::parts::nodes::NodeNames;
+use crate::api::console::parts::page::local_time;
 use crate::api::error::ApiError;
 use crate::api::handlers::events;
 
@@ -26,7 +27,7 @@ const MAX_PAIRS: usize = 15;
 type Moved = BTreeMap<(NodeId, NodeId), u64>;
 
 /// What nodes took from each other, as far as the visitor sees the migrations; nothing where nobody took anything.
-pub(crate) fn moves(api: &Api, rights: &Rights) -> Result<Markup, ApiError> {
+pub(crate) fn moves(api: &Api, rights: &Rights, names: &NodeNames) -> Result<Markup, ApiError> {
     let selection = Selection { kinds: BTreeSet::from([EventKind::Transferred]), ..Selection::default() };
     let filter = EventFilter { limit: Some(MAX_PAGE), ..EventFilter::default() };
     let events = events::page(api, rights, &selection, &filter)?.events;
@@ -35,9 +36,9 @@ pub(crate) fn moves(api: &Api, rights: &Rights) -> Result<Markup, ApiError> {
         @if let Some(first) = events.first() {
             section.card.moves aria-labelledby="moves" {
                 h2 #moves { "Who took work from whom" }
-                @if !stolen.is_empty() { (table(&stolen)) }
+                @if !stolen.is_empty() { (table(&stolen, names)) }
                 p.hint {
-                    "Migrations that nodes without work took over since " (time(first.at_millis)) "."
+                    "Migrations that nodes without work took over since " (local_time(first.at_millis)) "."
                     @if !drained.is_empty() { " Nodes that were drained gave away " (shown::number(drained.values().sum())) " more." }
                 }
             }
@@ -55,11 +56,11 @@ fn sum(events: &[Event], cause: TransferCause) -> Moved {
     moved
 }
 
-fn table(moved: &Moved) -> Markup {
+fn table(moved: &Moved, names: &NodeNames) -> Markup {
     let nodes: BTreeSet<NodeId> = moved.keys().flat_map(|(from, to)| [*from, *to]).collect();
     if nodes.len() > MAX_IN_TABLE {
         let pair = |((from, to), count): (&(NodeId, NodeId), &u64)| Part {
-            name: format!("node {to} from node {from}"),
+            name: format!("node {} from node {}", names.of(*to), names.of(*from)),
             value: *count,
             kind: "runs",
         };
@@ -70,10 +71,10 @@ fn table(moved: &Moved) -> Markup {
     }
     html! {
         div.scrolls tabindex="0" role="region" aria-label="Who took work from whom" { table.dense {
-            thead { tr { th scope="col" { "Taken by" } @for from in &nodes { th.number scope="col" { "from " (from) } } } }
+            thead { tr { th scope="col" { "Taken by" } @for from in &nodes { th.number scope="col" { "from " (names.of(*from)) } } } }
             tbody { @for to in &nodes { tr {
-                th scope="row" { (to) }
-                @for from in &nodes { td.number { @match moved.get(&(*from, *to)) { Some(count) => b { (shown::number(*count)) } None => { "–" } } } }
+                th scope="row" { (names.of(*to)) }
+                @for from in &nodes { td.number data-label={ "from " (names.of(*from)) } { @match moved.get(&(*from, *to)) { Some(count) => b { (shown::number(*count)) } None => { "–" } } } }
             } } }
         } }
     }

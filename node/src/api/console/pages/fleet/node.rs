@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{DrainRequest, MigrationRow, NodeDetail, NodeRow};
@@ -14,12 +14,15 @@ use skein_protocol::shown;
 
 use crate::api::Api;
 use crate::api::console::live::{About, live};
+use crate::api::console::parts::back::{self, BACK};
 use crate::api::console::parts::chart;
 use crate::api::console::parts::confirm::{CONFIRMED, Question};
 use crate::api::console::parts::form::{Fields, return_key_sends_nothing};
+use crate::api::console::parts::nodes::NodeNames;
+use crate::api::console::parts::notice::Done;
 use crate::api::console::parts::page::{ErrorPage, badge, facts, inside, progress, time};
 use crate::api::console::session::check_form;
-use crate::api::console::{Page, Visitor, check};
+use crate::api::console::{Page, Visitor};
 use crate::api::handlers::fleet;
 
 /// Where a node stands, with a sign and a colour that mean the same.
@@ -36,14 +39,15 @@ pub(crate) fn standing(row: &NodeRow) -> Markup {
 }
 
 /// The button for an administrator: a node is drained, or takes work again.
-pub(crate) fn button(visitor: &Visitor, row: &NodeRow) -> Markup {
+pub(crate) fn button(visitor: &Visitor, row: &NodeRow, names: &NodeNames, here: &str) -> Markup {
     let (name, cancel) = if row.draining { ("Take work again", "true") } else { ("Drain", "false") };
     html! {
         @if !matches!(row.standing, Standing::Removed) {
             form method="post" action={ "/console/nodes/" (row.node) "/drain" } {
                 input type="hidden" name="csrf" value=(visitor.csrf);
                 input type="hidden" name="cancel" value=(cancel);
-                button type="submit" aria-label={ (name) ": node " (row.node) } { (name) }
+                (back::field(here))
+                button type="submit" aria-label={ (name) ": node " (names.of(row.node)) } { (name) }
             }
         }
     }
@@ -57,19 +61,19 @@ pub(crate) async fn show(
     let detail = fleet::detail(&api, &visitor.caller.rights, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
     let NodeDetail { row, phases, running } = &detail;
     let content = html! {
-        p { a href="/console" { "Back to the fleet" } }
-        (summary(row))
-        @if visitor.caller.rights.has_for_all(Permission::Administer) { (change(&visitor, row)) }
+        div.card { (summary(row)) }
+        @if visitor.may(Permission::Administer) { (change(&visitor, row)) }
         h2 { "What it owns" }
         @if phases.is_empty() { p { "No active migrations." } } @else {
             (chart::stacked("Its migrations by phase", &chart::of_phases(phases)))
-            ul.chips.below { @for (phase, count) in phases { li {
+            ul.phases.below { @for (phase, count) in phases { li {
                 a href={ "/console/migrations?owner=" (row.node) "&phase=" (phase.as_str()) } { (badge(*phase)) " " (shown::number(u64::from(*count))) }
             } } }
         }
         (working(running))
     };
-    Ok(inside(&visitor, "/console", &format!("Node {}", row.node), live(&visitor, About::Everything, content)))
+    let title = format!("Node {}", NodeNames::read(&api).of(row.node));
+    Ok(inside(&visitor, "/console", &title, live(&visitor, About::Everything, content)))
 }
 
 fn summary(row: &NodeRow) -> Markup {
@@ -94,6 +98,7 @@ fn summary(row: &NodeRow) -> Markup {
             html! { @match row.backlog_seconds { Some(backlog) => { (shown::seconds(backlog)) } None => { "–" } } },
         ),
         ("Heard", html! { (heard) }),
+        ("Number", html! { (row.node) }),
         ("API", html! { (said(&row.api)) }),
         ("For other nodes", html! { (said(&row.address)) }),
         ("Zone", html! { (said(&row.zone)) }),
@@ -108,8 +113,8 @@ fn change(visitor: &Visitor, row: &NodeRow) -> Markup {
             form method="post" action={ "/console/nodes/" (row.node) "/drain" } {
                 (return_key_sends_nothing())
                 input type="hidden" name="csrf" value=(visitor.csrf);
-                fieldset.actions {
-                    legend { "Before a long shutdown" }
+                h2 { "Before a long shutdown" }
+                div.row {
                     div { label for="reason" { "Reason" } input #reason name="reason" maxlength="1000"; }
                     @if row.draining {
                         button type="submit" name="cancel" value="true" { "Take work again" }
@@ -128,14 +133,14 @@ fn working(running: &[MigrationRow]) -> Markup {
             h2 { "What it works on" }
             div.scrolls tabindex="0" role="region" aria-label="Migrations under work" { table {
                 thead { tr {
-                    th scope="col" { "Dataset" } th scope="col" { "Phase" } th scope="col" { "Batches" } th.number scope="col" { "Rows read" } th scope="col" { "Since" }
+                    th scope="col" { "Dataset" } th scope="col" { "Phase" } th scope="col" { "Batches" } th.number scope="col" { "Rows read" } th scope="col" { "Changed" }
                 } }
                 tbody { @for row in running { tr {
                     th scope="row" { a href={ "/console/migrations/" (row.id) } { (row.dataset) } }
-                    td { (badge(row.phase)) }
-                    td { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) }
-                    td.number { (shown::number(row.rows_in)) }
-                    td { (time(row.changed_at)) }
+                    td data-label="Phase" { (badge(row.phase)) }
+                    td data-label="Batches" { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) }
+                    td.number data-label="Rows read" { (shown::number(row.rows_in)) }
+                    td data-label="Changed" { (time(row.changed_at)) }
                 } } }
             } }
         }
@@ -150,26 +155,28 @@ pub(crate) async fn drain(
 ) -> Result<Response, ErrorPage> {
     let oops = |error| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
-    fields.only(&["csrf", "cancel", "reason", CONFIRMED]).map_err(oops)?;
+    fields.only(&["csrf", "cancel", "reason", BACK, CONFIRMED]).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
-    check(&visitor, Permission::Administer, "draining a node")?;
+    let caller = visitor.authorized(Permission::Administer, "draining a node")?.caller;
     let request = DrainRequest { cancel: fields.one("cancel") == "true", reason: fields.one("reason").to_owned() };
+    let node = fleet::detail(&api, &visitor.caller.rights, &name).map_err(oops)?.row.node;
+    let own = format!("/console/nodes/{node}");
+    let back = back::address(&fields).unwrap_or(&own);
     if !request.cancel {
-        let (back, row) =
-            (format!("/console/nodes/{name}"), fleet::detail(&api, &visitor.caller.rights, &name).map_err(oops)?.row);
         let question = Question {
             at: "/console",
-            address: &format!("{back}/drain"),
-            title: format!("Drain node {}?", row.node),
+            address: &format!("{own}/drain"),
+            title: format!("Drain node {}?", NodeNames::read(&api).of(node)),
             does: "It hands over all its work to the other nodes, and takes no new work until draining is cancelled.",
             button: "Drain",
             ends: true,
-            back: &back,
+            back,
         };
         if let Some(page) = question.page(&visitor, &fields) {
             return Ok(page.into_response());
         }
     }
-    let row = fleet::drain_node(&api, &visitor.caller, &name, request).await.map_err(oops)?;
-    Ok(Redirect::to(&format!("/console/nodes/{}", row.node)).into_response())
+    let done = if request.cancel { Done::Restored } else { Done::Drained };
+    fleet::drain_node(&api, &caller, &name, request).await.map_err(oops)?;
+    Ok(done.once().at(back))
 }

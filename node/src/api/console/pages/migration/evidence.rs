@@ -162,8 +162,8 @@ fn compared(what: &str, mut all: Vec<Compared>) -> Markup {
             thead { tr { th scope="col" { "What is compared" } th scope="col" { "Expected" } th scope="col" { "Found" } th scope="col" { "Difference" } } }
             tbody { @for one in &all { tr.del[one.difference.is_some()] {
                 th.wrap scope="row" { (one.what) }
-                td { code { (one.expected) } } td { code { (one.found) } }
-                td { (verdict(one.difference.as_deref())) }
+                td data-label="Expected" { code { (one.expected) } } td data-label="Found" { code { (one.found) } }
+                td data-label="Difference" { (verdict(one.difference.as_deref())) }
             } } }
         } }
     }
@@ -219,10 +219,10 @@ fn columns(columns: &[ColumnEvidence]) -> Markup {
             } }
             tbody { @for (column, difference) in &sorted { tr.del[difference.is_some()] {
                 th scope="row" { (column.column) }
-                td.number { (shown::number(column.nulls_expected)) } td.number { (shown::number(column.nulls_found)) }
-                td { (pair(&column.min_expected, &column.min_found)) } td { (pair(&column.max_expected, &column.max_found)) }
-                @if misfits { td.wrap { (column.reading.misfits().unwrap_or_default()) } }
-                td { (verdict(difference.as_deref())) }
+                td.number data-label="Nulls expected" { (shown::number(column.nulls_expected)) } td.number data-label="Nulls found" { (shown::number(column.nulls_found)) }
+                td data-label="Least" { (pair(&column.min_expected, &column.min_found)) } td data-label="Greatest" { (pair(&column.max_expected, &column.max_found)) }
+                @if misfits { td.wrap data-label="Values that do not fit" { (column.reading.misfits().unwrap_or_default()) } }
+                td data-label="Difference" { (verdict(difference.as_deref())) }
             } } }
         } }
     } }
@@ -271,13 +271,13 @@ fn batches(report: &Report) -> Markup {
             } }
             tbody { @for (id, batch, differences) in &sorted { tr.del[!differences.is_empty()] {
                 th scope="row" { (id) }
-                td.number { (shown::number(batch.source.rows)) } td.number { (shown::number(batch.kept.rows)) }
-                td.number { (shown::number(batch.expected.rows)) } td.number { (shown::number(batch.found.rows)) }
-                td.wrap {
+                td.number data-label="Read" { (shown::number(batch.source.rows)) } td.number data-label="Kept" { (shown::number(batch.kept.rows)) }
+                td.number data-label="Expected" { (shown::number(batch.expected.rows)) } td.number data-label="Found" { (shown::number(batch.found.rows)) }
+                td.wrap data-label="Difference" {
                     @if differences.is_empty() { (verdict(None)) }
                     @for difference in differences { p { (verdict(Some(difference))) } }
                 }
-                td { @if let Some(blob) = known(id).and_then(|row| row.evidence).or(report.migration.difference.filter(|_| !differences.is_empty())) {
+                td data-label="Recorded" { @if let Some(blob) = known(id).and_then(|row| row.evidence).or(report.migration.difference.filter(|_| !differences.is_empty())) {
                     (raw(&format!("evidence of {id}"), blob))
                 } }
             } } }

@@ -8,13 +8,17 @@ use skein_protocol::shown;
 
 use super::Subject;
 use crate::api::console::Visitor;
+use crate::api::console::parts::back;
 use crate::api::console::parts::form::return_key_sends_nothing;
+use crate::api::console::parts::nodes::NodeNames;
+use crate::api::console::parts::notice::empty_until;
 use crate::api::console::parts::page::{badge, encoded, explained, facts, progress, time};
 
 /// Something that a visitor can do: what the form says, its name, the button's class.
 type Verb = (&'static str, &'static str, &'static str);
 
-pub(super) fn head(visitor: &Visitor, subject: &Subject) -> Markup {
+/// `tab` is what follows the migration's address: an action leads back there.
+pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
     let detail = &subject.detail;
     let row = &detail.row;
     html! {
@@ -24,7 +28,7 @@ pub(super) fn head(visitor: &Visitor, subject: &Subject) -> Markup {
                 p { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) " batches" (pace(detail)) }
             }
             @if let Some(problem) = &detail.problem { (explained(problem)) }
-            (actions(visitor, subject))
+            (actions(visitor, subject, tab))
         }
     }
 }
@@ -45,9 +49,9 @@ fn standing(detail: &MigrationDetail) -> Markup {
             (None, Phase::RollingBack) => { (row.target) " is being rolled back." }
             (None, _) => { "Continues automatically." }
         }
-        @if let Some(until) = detail.empty_until { " " (shown::empty_until(until)) }
+        @if let Some(until) = detail.empty_until { " " (empty_until(until)) }
         @if let Some(from) = row.from { " It was in phase " (from.as_str().replace('_', " ")) "." }
-        " " small { "Since " (time(row.changed_at)) }
+        " " small { "Changed " (time(row.changed_at)) }
     }
 }
 
@@ -60,12 +64,12 @@ fn pace(detail: &MigrationDetail) -> Markup {
 }
 
 /// The buttons that the migration's phase and the visitor's rights allow, the next step first.
-fn actions(visitor: &Visitor, subject: &Subject) -> Markup {
+fn actions(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
     let (row, verbs) = (&subject.detail.row, verbs(visitor, subject));
     let chosen = row.plan.map_or_else(|| row.id.to_string(), |plan| format!("{}:{plan}", row.id));
     let others = subject.waiting.as_ref().and_then(|waiting| waiting.refused.as_ref());
     html! {
-        @if let Some(refused) = others.filter(|_| visitor.caller.rights.has(Permission::Decide)) {
+        @if let Some(refused) = others.filter(|_| visitor.may(Permission::Decide)) {
             p.hint { "You cannot approve it: " (refused.why) "." }
         }
         @if subject.waiting.is_some() {
@@ -75,7 +79,7 @@ fn actions(visitor: &Visitor, subject: &Subject) -> Markup {
             form method="post" action="/console/act" {
                 (return_key_sends_nothing())
                 input type="hidden" name="csrf" value=(visitor.csrf);
-                input type="hidden" name="back" value={ (super::AT) "/" (row.id) };
+                (back::field(&format!("{}/{}{tab}", super::AT, row.id)))
                 input type="hidden" name="chosen" value=(chosen);
                 div.row {
                     div.grows { label for="reason" { "Comment, for the history" } input #reason name="reason" maxlength="1000"; }
@@ -87,7 +91,7 @@ fn actions(visitor: &Visitor, subject: &Subject) -> Markup {
 }
 
 fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
-    let (rights, mut verbs) = (&visitor.caller.rights, Vec::new());
+    let mut verbs = Vec::new();
     if let Some(waiting) = &subject.waiting {
         if waiting.refused.is_none() {
             verbs.push(("approve", "Approve", "primary"));
@@ -96,7 +100,7 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
             verbs.push(("reject", "Reject", "danger"));
         }
     }
-    if rights.has(Permission::Operate) {
+    if visitor.may_in(&subject.detail.row.team, Permission::Operate) {
         let ended = matches!(subject.detail.row.phase, Phase::Cancelled | Phase::RolledBack);
         verbs.extend(subject.detail.allowed.iter().map(|action| match action {
             Action::Pause => ("pause", "Pause", ""),
@@ -111,7 +115,7 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
 }
 
 /// What it is, beside where it is.
-pub(super) fn facts_of(detail: &MigrationDetail) -> Markup {
+pub(super) fn facts_of(detail: &MigrationDetail, names: &NodeNames) -> Markup {
     let row = &detail.row;
     let mut all = vec![
         ("Target", html! { (row.target) }),
@@ -123,7 +127,7 @@ pub(super) fn facts_of(detail: &MigrationDetail) -> Markup {
         ("Rows written", html! { (shown::number(row.rows_out)) }),
         ("Size of the source", html! { (shown::bytes(row.bytes)) }),
         ("Run", html! { (row.run) }),
-        ("Node", html! { (detail.owner) " (epoch " (detail.epoch) ")" }),
+        ("Node", html! { (names.link(detail.owner)) " (epoch " (detail.epoch) ")" }),
     ];
     if let Some(strategy) = &row.strategy {
         all.push(("Strategy", html! { (strategy) }));

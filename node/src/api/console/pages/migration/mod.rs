@@ -21,7 +21,8 @@ use skein_protocol::shown;
 
 use crate::api::Api;
 use crate::api::console::live::{About, live};
-use crate::api::console::parts::page::{ErrorPage, badge, code, inside, time};
+use crate::api::console::parts::nodes::NodeNames;
+use crate::api::console::parts::page::{ErrorPage, badge, code, inside, local_time};
 use crate::api::console::{Page, Visitor};
 use crate::api::error::ApiError;
 use crate::api::handlers::migrations::{self, approvals};
@@ -62,8 +63,8 @@ impl Subject {
         };
         // Plans and evidence are read as they were when the page was asked for; where the migration is, changes above them.
         let content = match tab {
-            "" => live(visitor, about, html! { (head::head(visitor, self)) (tabs) (content) }),
-            _ => html! { (live(visitor, about, head::head(visitor, self))) (tabs) (content) },
+            "" => live(visitor, about, html! { (head::head(visitor, self, tab)) (tabs) (content) }),
+            _ => html! { (live(visitor, about, head::head(visitor, self, tab))) (tabs) (content) },
         };
         inside(visitor, AT, &title, content)
     }
@@ -76,16 +77,17 @@ pub(crate) async fn show(
 ) -> Page {
     let subject = Subject::find(&api, &visitor, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
     let (detail, now) = (&subject.detail, api.core.env.clock.wall_millis());
+    let names = NodeNames::read(&api);
     let content = html! {
-        (head::facts_of(detail))
-        (timeline::timeline(detail, now))
-        (batches(&detail.batches, now))
+        div.card { (head::facts_of(detail, &names)) }
+        (timeline::timeline(detail, &names, now))
+        (batches(&detail.batches, &names, now))
         (history(&detail.history))
     };
     Ok(subject.page(&visitor, "", content))
 }
 
-fn batches(rows: &[BatchRow], now: u64) -> Markup {
+fn batches(rows: &[BatchRow], names: &NodeNames, now: u64) -> Markup {
     // What needs a person comes first, then what goes on.
     let mut sorted: Vec<&BatchRow> = rows.iter().collect();
     let rank = |row: &BatchRow| match (row.state.as_str(), row.failures > 0 || row.problem.is_some()) {
@@ -107,16 +109,16 @@ fn batches(rows: &[BatchRow], now: u64) -> Markup {
                 } }
                 tbody { @for row in sorted { tr id={ "batch-" (row.id) } {
                     th scope="row" { (row.id) }
-                    td { (state(row)) }
-                    td { @if let Some(node) = row.node { (node) } }
-                    td { @if let Some(began) = row.started_at { (time(began)) } }
-                    td.number { @if let Some(began) = row.started_at { (lasted(row, began, now)) } }
-                    td.number { (row.failures) }
-                    td.number { (shown::number(row.rows_in)) }
-                    td.number { (shown::number(row.rows_removed)) }
-                    td.number { (shown::number(row.rows_out)) }
-                    td.number { (shown::bytes(row.bytes_out)) }
-                    td.wrap { @if let Some(problem) = &row.problem { (code(problem.code)) " " (problem.why) } }
+                    td data-label="State" { (state(row)) }
+                    td data-label="Node" { @if let Some(node) = row.node { (names.of(node)) } }
+                    td data-label="Began" { @if let Some(began) = row.started_at { (local_time(began)) } }
+                    td.number data-label="Took" { @if let Some(began) = row.started_at { (lasted(row, began, now)) } }
+                    td.number data-label="Failures" { (row.failures) }
+                    td.number data-label="Rows read" { (shown::number(row.rows_in)) }
+                    td.number data-label="Removed" { (shown::number(row.rows_removed)) }
+                    td.number data-label="Written" { (shown::number(row.rows_out)) }
+                    td.number data-label="Size" { (shown::bytes(row.bytes_out)) }
+                    td.wrap data-label="Last failure" { @if let Some(problem) = &row.problem { (code(problem.code)) " " (problem.why) } }
                 } } }
             } }
         }
@@ -144,7 +146,7 @@ fn history(items: &[HistoryItem]) -> Markup {
     html! {
         h2 { "Who did what" }
         ol.history reversed { @for item in items.iter().rev() { li id={ "entry-" (item.index) } {
-            (time(item.at_millis)) " " (badge(item.phase)) " " (item.what) " " small { "run " (item.run) ", by " (item.actor) ", entry " (item.index) }
+            (local_time(item.at_millis)) " " (badge(item.phase)) " " span { (item.what) " " small { "run " (item.run) ", by " (item.actor) ", entry " (item.index) } }
         } } }
     }
 }

@@ -104,17 +104,17 @@ pub(crate) fn changes(difference: &PlanDifference) -> Markup {
 }
 
 fn changed(change: &PlanChange) -> Markup {
-    let cell = |value: &Option<String>, gone: &str, sign: &str, class| {
+    let cell = |value: &Option<String>, label: &str, gone: &str, sign: &str, class| {
         html! { @match value {
-            Some(value) => { td class={ "wrap " (class) } { span aria-hidden="true" { (sign) " " } (value) } }
-            None => { td { (gone) } }
+            Some(value) => { td data-label=(label) class={ "wrap " (class) } { span aria-hidden="true" { (sign) " " } (value) } }
+            None => { td data-label=(label) { (gone) } }
         } }
     };
     html! { tr {
-        td { (change.part.as_str()) }
+        td data-label="Part" { (change.part.as_str()) }
         th scope="row" { (change.name) }
-        (cell(&change.before, "was not there", "−", "del"))
-        (cell(&change.after, "is gone", "+", "add"))
+        (cell(&change.before, "Before", "was not there", "−", "del"))
+        (cell(&change.after, "Now", "is gone", "+", "add"))
     } }
 }
 
@@ -159,7 +159,7 @@ pub(crate) fn link(api: &Api, visitor: &Visitor, name: &str) -> Markup {
         state.migration(id).filter(|migration| !migration.is_settled()).map(|_| id)
     });
     html! {
-        @if let Some(id) = open.filter(|_| rights.has(Permission::Operate)) {
+        @if let Some(id) = open.filter(|_| visitor.may(Permission::Operate)) {
             p { a.button href={ "/console/migrations/" (id) "/mapping" } { "Edit the mapping" } }
         }
     }

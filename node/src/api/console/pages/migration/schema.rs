@@ -22,12 +22,12 @@ pub(super) fn mapping(plan: &Plan) -> Markup {
         div.scrolls tabindex="0" role="region" aria-label="Columns" { table.mapping {
             thead { tr {
                 th scope="col" { "What happens" } th scope="col" { "Source" } th scope="col" { "Type" }
-                th scope="col" { "Target" } th scope="col" { "Type" } th scope="col" { "What it is" }
+                th scope="col" { "Target" } th scope="col" { "New type" } th scope="col" { "What it is" }
             } }
             tbody {
                 @for column in &plan.target.columns { (mapped(plan, column)) }
                 @for source in dropped { tr.del {
-                    td { (sign(("−", "bad", "dropped"))) } td { (source.name) } td { code { (source.data_type) } } td { "–" } td {} td {}
+                    td data-label="What happens" { (sign(("−", "bad", "dropped"))) } td data-label="Source" { (source.name) } td data-label="Type" { code { (source.data_type) } } td data-label="Target" { "–" } td {} td {}
                 } }
             }
         } }
@@ -50,10 +50,10 @@ fn mapped(plan: &Plan, column: &TargetColumn) -> Markup {
         _ => Some("mod"),
     };
     html! { tr class=[class] {
-        td { (sign(fate)) }
-        td { (from) } td { code { (from_type) } }
-        th scope="row" { (column.name) } td { code { (column.data_type) } }
-        td.wrap { @if let Some(doc) = &column.doc { (doc) } }
+        td data-label="What happens" { (sign(fate)) }
+        td data-label="Source" { (from) } td data-label="Type" { code { (from_type) } }
+        th scope="row" { (column.name) } td data-label="New type" { code { (column.data_type) } }
+        td.wrap data-label="What it is" { @if let Some(doc) = &column.doc { (doc) } }
     } }
 }
 

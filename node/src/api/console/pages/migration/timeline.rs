@@ -13,13 +13,14 @@ use skein_protocol::ledger::migration::HistoryItem;
 use skein_protocol::shown;
 
 use crate::api::console::parts::chart::{self, Part, Stretch};
-use crate::api::console::parts::page::{badge, look, time};
+use crate::api::console::parts::nodes::NodeNames;
+use crate::api::console::parts::page::{badge, local_time, look};
 use crate::core::ACTOR;
 
 /// Room of the shortest phase, beside one that takes the whole width.
 const LEAST_ROOM: f64 = 0.015;
 
-pub(super) fn timeline(detail: &MigrationDetail, now: u64) -> Markup {
+pub(super) fn timeline(detail: &MigrationDetail, names: &NodeNames, now: u64) -> Markup {
     let mut runs: BTreeMap<Run, Vec<Span>> = BTreeMap::new();
     for span in &detail.spans {
         runs.entry(span.run).or_default().push(*span);
@@ -32,7 +33,7 @@ pub(super) fn timeline(detail: &MigrationDetail, now: u64) -> Markup {
                 details { summary { "Run " (run) ", " (ending(spans)) } (one_run(*run, spans, &detail.history, now)) }
             }
         }
-        (by_node(&detail.batches, now))
+        (by_node(&detail.batches, names, now))
     }
 }
 
@@ -64,9 +65,9 @@ fn one_run(run: Run, spans: &[Span], history: &[HistoryItem], now: u64) -> Marku
                 thead { tr { th scope="col" { "Phase" } th scope="col" { "From" } th.number scope="col" { "Took" } th scope="col" { "What people did in it" } } }
                 tbody { @for span in spans { tr id={ "span-" (run) "-" (span.from) "-" (span.phase) } {
                     th scope="row" { (badge(span.phase)) }
-                    td { (time(span.from)) }
-                    td.number { (lasted(span, now)) @if span.to.is_none() { " so far" } }
-                    td.wrap { @for item in people.iter().filter(|item| within(span, item.at_millis)) { p { (item.what) " " small { "by " (item.actor) } } } }
+                    td data-label="From" { (local_time(span.from)) }
+                    td.number data-label="Took" { (lasted(span, now)) @if span.to.is_none() { " so far" } }
+                    td.wrap data-label="What people did in it" { @for item in people.iter().filter(|item| within(span, item.at_millis)) { p { (item.what) " " small { "by " (item.actor) } } } }
                 } } }
             } }
         }
@@ -82,7 +83,7 @@ fn lasted(span: &Span, now: u64) -> String {
 }
 
 /// Which node ran which batches, and when.
-fn by_node(batches: &[BatchRow], now: u64) -> Markup {
+fn by_node(batches: &[BatchRow], names: &NodeNames, now: u64) -> Markup {
     let mut nodes: BTreeMap<NodeId, Vec<(&BatchRow, u64, u64)>> = BTreeMap::new();
     for batch in batches {
         let Some((node, from)) = batch.node.zip(batch.started_at) else { continue };
@@ -102,11 +103,11 @@ fn by_node(batches: &[BatchRow], now: u64) -> Markup {
     };
     html! { @if !nodes.is_empty() {
         h3 { "Batches by node" }
-        p.hint { "From " (time(start)) " to " (time(end)) ", each batch for as long as it took." }
+        p.hint { "From " (local_time(start)) " to " (local_time(end)) ", each batch for as long as it took." }
         ul.lanes { @for (node, batches) in &nodes { li id={ "node-" (node) } {
-            span { "Node " (node) }
+            span { "Node " (names.of(*node)) }
             div {
-                (chart::tracks(&format!("When node {node} ran its batches"), batches.iter().map(stretch).collect()))
+                (chart::tracks(&format!("When node {} ran its batches", names.of(*node)), batches.iter().map(stretch).collect()))
                 (chart::legend(&counts(batches.iter().map(|(batch, _, _)| *batch))))
             }
         } } }

@@ -1,4 +1,4 @@
-//! What stands beside the list of migrations: the search, what can be chosen with its counts, saved views.
+//! What stands above the list of migrations: the search, what can be chosen with its counts, saved views.
 //!
 //! Everything that is chosen is a link to the same list with one value more or less: no script, and an address that can be sent to others.
 
@@ -18,34 +18,21 @@ use super::address;
 use crate::api::Api;
 use crate::api::console::Visitor;
 use crate::api::console::parts::form::{Fields, invalid};
+use crate::api::console::parts::nodes::NodeNames;
 use crate::api::console::parts::page::ErrorPage;
 use crate::api::console::session::check_form;
 use crate::api::error::ApiError;
 use crate::api::handlers::views;
 
-/// Values of a facet that are seen at once; the others are one press away.
-const SEEN: usize = 8;
-/// Further values there: whoever looks for one of more than these types its name.
-const FURTHER: usize = 60;
+/// Values in a facet's menu: whoever looks for one of more than these types its name.
+const MAX_VALUES: usize = 60;
 
-/// What people call nodes: the addresses of their consoles.
-pub(crate) struct Names(BTreeMap<String, String>);
-
-impl Names {
-    pub(crate) fn read(api: &Api) -> Self {
-        let names = |state: &skein_protocol::ledger::State| {
-            let members = state.members().iter().filter(|(_, member)| !member.seat.api.is_empty());
-            members.map(|(id, member)| (id.to_string(), member.seat.api.clone())).collect()
-        };
-        Self(api.core.ledger.read(names))
-    }
-
-    fn of(&self, facet: FacetName, value: &str) -> String {
-        match facet {
-            FacetName::Owner => self.0.get(value).cloned().unwrap_or_else(|| value.to_owned()),
-            FacetName::Phase => value.replace('_', " "),
-            _ => value.to_owned(),
-        }
+/// What people call a value of a facet.
+fn named(names: &NodeNames, facet: FacetName, value: &str) -> String {
+    match facet {
+        FacetName::Owner => names.of_text(value),
+        FacetName::Phase => value.replace('_', " "),
+        _ => value.to_owned(),
     }
 }
 
@@ -63,16 +50,22 @@ fn title(facet: FacetName) -> &'static str {
     }
 }
 
-/// Search, facets and saved views.
-pub(crate) fn beside(visitor: &Visitor, filter: &Filter, facets: &Facets, names: &Names, saved: &[ViewRow]) -> Markup {
+/// The search, a menu for each facet, and the saved views.
+pub(crate) fn toolbar(
+    visitor: &Visitor,
+    filter: &Filter,
+    facets: &Facets,
+    names: &NodeNames,
+    saved: &[ViewRow],
+) -> Markup {
     // The tabs are the states.
-    let facets = facets.facets.iter().filter(|facet| facet.name != FacetName::State);
+    let facets = facets.facets.iter().filter(|facet| facet.name != FacetName::State && !facet.values.is_empty());
     html! {
-        div.narrow {
+        div.toolbar {
             (search(filter))
-            details.facets #facets {
-                summary { "Filters and saved views" }
-                @for facet in facets { (of_facet(filter, facet, names)) }
+            button.filters-button type="button" popovertarget="facets" { "Filters" }
+            div #facets popover {
+                @for facet in facets { (menu(filter, facet, names)) }
                 (saved_views(visitor, filter, saved))
             }
         }
@@ -84,51 +77,39 @@ fn search(filter: &Filter) -> Markup {
     html! {
         form.search method="get" action="/console/migrations" role="search" {
             @for (name, value) in &others { input type="hidden" name=(name) value=(value); }
-            label for="text" { "Names, labels, problems" }
-            div.row { input #text type="search" name="text" value=[filter.text.as_deref()]; button type="submit" { "Search" } }
+            input #text type="search" name="text" value=[filter.text.as_deref()] aria-label="Names, labels, problems" placeholder="Names, labels, problems";
+            button type="submit" { "Search" }
         }
     }
 }
 
-fn of_facet(filter: &Filter, facet: &Facet, names: &Names) -> Markup {
-    if facet.name == FacetName::Label {
-        return labels(filter, facet);
-    }
-    let values: Vec<(&FacetValue, String)> =
-        facet.values.iter().map(|value| (value, names.of(facet.name, &value.value))).collect();
-    group(filter, facet.name, title(facet.name), &values, facet.more)
-}
-
-/// Labels, key by key.
-fn labels(filter: &Filter, facet: &Facet) -> Markup {
-    let mut keys: BTreeMap<&str, Vec<(&FacetValue, String)>> = BTreeMap::new();
-    for value in &facet.values {
-        let (key, name) = value.value.split_once('=').unwrap_or((&value.value, ""));
-        let name = if name.is_empty() { "(empty)" } else { name };
-        keys.entry(key).or_default().push((value, name.to_owned()));
-    }
-    html! { @for (key, values) in &keys { (group(filter, FacetName::Label, &format!("Label {key}"), values, 0)) } }
-}
-
-fn group(filter: &Filter, facet: FacetName, title: &str, values: &[(&FacetValue, String)], more: u64) -> Markup {
-    let (seen, further) = values.split_at(values.len().min(SEEN));
-    let omitted = more + further.len().saturating_sub(FURTHER) as u64;
-    let list = |values: &[(&FacetValue, String)]| {
-        html! { ul { @for (value, name) in values { li { (choice(filter, facet, value, name)) } } } }
-    };
+fn menu(filter: &Filter, facet: &Facet, names: &NodeNames) -> Markup {
+    let values = &facet.values[..facet.values.len().min(MAX_VALUES)];
+    let omitted = facet.more + (facet.values.len() - values.len()) as u64;
     html! {
-        section.facet {
-            h2 { (title) }
-            (list(seen))
-            @if !further.is_empty() {
-                details {
-                    summary { (further.len() as u64 + more) " more" }
-                    (list(&further[..further.len().min(FURTHER)]))
-                    @if omitted > 0 { p.hint { (shown::number(omitted)) " others: search for their names." } }
+        details.menu.chosen[values.iter().any(|value| value.chosen)] id={ "facet-" (title(facet.name)) } name="facet" {
+            summary { (title(facet.name)) }
+            div.facet {
+                @if facet.name == FacetName::Label { (labels(filter, values)) } @else {
+                    ul { @for value in values { li { (choice(filter, facet.name, value, &named(names, facet.name, &value.value))) } } }
                 }
+                @if omitted > 0 { p.hint { (shown::number(omitted)) " others: search for their names." } }
             }
         }
     }
+}
+
+/// Labels, key by key.
+fn labels(filter: &Filter, values: &[FacetValue]) -> Markup {
+    let mut keys: BTreeMap<&str, Vec<(&FacetValue, &str)>> = BTreeMap::new();
+    for value in values {
+        let (key, name) = value.value.split_once('=').unwrap_or((&value.value, ""));
+        keys.entry(key).or_default().push((value, if name.is_empty() { "(empty)" } else { name }));
+    }
+    html! { @for (key, values) in &keys {
+        h2 { "Label " (key) }
+        ul { @for (value, name) in values { li { (choice(filter, FacetName::Label, value, name)) } } }
+    } }
 }
 
 fn choice(filter: &Filter, facet: FacetName, value: &FacetValue, name: &str) -> Markup {
@@ -141,12 +122,12 @@ fn choice(filter: &Filter, facet: FacetName, value: &FacetValue, name: &str) -> 
 }
 
 /// Everything that is asked for, each to be taken away.
-pub(crate) fn chosen(filter: &Filter, names: &Names) -> Markup {
+pub(crate) fn chosen(filter: &Filter, names: &NodeNames) -> Markup {
     let mut all: Vec<(String, String)> = Vec::new();
     for facet in FacetName::ALL.into_iter().filter(|facet| *facet != FacetName::State) {
         for value in filter.of(facet).map(split_values).unwrap_or_default() {
             let there = filter.toggled(facet, &value);
-            all.push((format!("{}: {}", title(facet), names.of(facet, &value)), address(&there, None)));
+            all.push((format!("{}: {}", title(facet), named(names, facet, &value)), address(&there, None)));
         }
     }
     if let Some(text) = filter.text.as_deref().filter(|text| !text.trim().is_empty()) {
@@ -157,7 +138,7 @@ pub(crate) fn chosen(filter: &Filter, names: &Names) -> Markup {
     }
     html! {
         @if !all.is_empty() {
-            ul.chips aria-label="Chosen filters" {
+            ul.chips.chosen aria-label="Chosen filters" {
                 @for (name, there) in &all {
                     li { a href=(there) { span.unseen { "Remove filter " } (name) span aria-hidden="true" { "×" } } }
                 }
@@ -171,8 +152,7 @@ fn saved_views(visitor: &Visitor, filter: &Filter, saved: &[ViewRow]) -> Markup 
     let query = filter.query();
     let teams = visitor.caller.rights.teams.iter().flatten();
     html! {
-        section.facet.views {
-            h2 { "Saved views" }
+        details #facet-views.menu name="facet" { summary { "Views" } div.facet {
             @if !saved.is_empty() { ul { @for view in saved {
                 li id={ "view-" (view.id) } {
                     a href={ "/console/migrations?" (view.query) } aria-current=[(view.query == query).then_some("true")] {
@@ -204,7 +184,7 @@ fn saved_views(visitor: &Visitor, filter: &Filter, saved: &[ViewRow]) -> Markup 
                     button type="submit" { "Save" }
                 }
             }
-        }
+        } }
     }
 }
 

@@ -1,6 +1,6 @@
 //! The list of migrations: what is shown and in what order is in its address.
 //!
-//! Not here: filters beside the list (`narrow`), what is done with those that are ticked (`bulk`).
+//! Not here: filters above the list (`filters`), what is done with those that are ticked (`bulk`).
 
 pub(crate) mod filters;
 
@@ -19,8 +19,10 @@ use skein_protocol::shown;
 use super::bulk;
 use crate::api::Api;
 use crate::api::console::live::{About, live};
+use crate::api::console::parts::back;
 use crate::api::console::parts::form::return_key_sends_nothing;
-use crate::api::console::parts::page::{ErrorPage, badge, code, encoded, inside, look, progress, time};
+use crate::api::console::parts::nodes::NodeNames;
+use crate::api::console::parts::page::{ErrorPage, badge, code, counted, encoded, inside, time};
 use crate::api::console::{Page, Visitor};
 use crate::api::handlers::views;
 use crate::api::lists::listing::Wanted;
@@ -48,7 +50,7 @@ pub(crate) async fn list(
     let filter = Filter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
     let wanted = Wanted::new(filter.clone(), &visitor.caller.rights).map_err(oops)?;
     let (rows, facets) = wanted.page_with_facets(&api, line).map_err(oops)?;
-    let names = filters::Names::read(&api);
+    let names = NodeNames::read(&api);
     // Where one policy is asked for, the others may change as they like.
     let policy = match split_values(filter.of(FacetName::Policy).unwrap_or_default()).as_slice() {
         [policy] => Some(PolicyName(policy.clone())),
@@ -59,13 +61,9 @@ pub(crate) async fn list(
         policy.as_ref().map_or(About::Everything, About::Policy),
         html! {
             (tabs(&filter, &facets))
-            div.narrowed {
-                (filters::beside(&visitor, &filter, &facets, &names, &views::of(&api, &visitor.caller)))
-                div.found {
-                    (filters::chosen(&filter, &names))
-                    (table(&visitor, &filter, &rows))
-                }
-            }
+            (filters::toolbar(&visitor, &filter, &facets, &names, &views::of(&api, &visitor.caller)))
+            (filters::chosen(&filter, &names))
+            (table(&visitor, &filter, &rows))
         },
     );
     Ok(inside(&visitor, "/console/migrations", "Migrations", content))
@@ -91,7 +89,7 @@ fn tabs(filter: &Filter, facets: &Facets) -> Markup {
     let states = ListState::ALL.map(|state| (state.as_str(), name(state)));
     let at = filter.of(FacetName::State).unwrap_or_default();
     html! {
-        nav aria-label="States" { ul.tabs { @for (state, name) in std::iter::once(("", "All")).chain(states) {
+        nav.states aria-label="States" { ul.tabs { @for (state, name) in std::iter::once(("", "All")).chain(states) {
             @let there = Filter { state: Some(state.to_owned()), phase: None, ..filter.clone() };
             li { a href=(address(&there, None)) aria-current=[(state == at).then_some("true")] {
                 (name) " " span.count { (shown::number(count(state))) }
@@ -105,20 +103,20 @@ fn table(visitor: &Visitor, filter: &Filter, rows: &Rows<Line>) -> Markup {
     let sort = filter.sort.as_deref().and_then(|sort| sort.parse().ok()).unwrap_or_default();
     let head = |name, key, most_first| column(filter, sort, name, key, most_first);
     html! {
-        p role="status" { (shown::number(rows.total)) @if rows.total == 1 { " migration" } @else { " migrations" } }
-        @if rows.items.is_empty() { p.empty { "No migrations match. " a href="/console/migrations" { "Show all migrations" } } } @else {
-            form #chosen method="post" action="/console/bulk" {
+        @if rows.items.is_empty() { p.card.empty { "No migrations match. " a href="/console/migrations" { "Show all migrations" } } } @else {
+            form #chosen.ticks method="post" action="/console/bulk" {
                 (return_key_sends_nothing())
                 input type="hidden" name="csrf" value=(visitor.csrf);
                 input type="hidden" name="query" value=(filter.query());
+                (back::field(&address(filter, filter.cursor.as_deref())))
                 div.scrolls tabindex="0" role="region" aria-label="Migrations" { table.migrations {
                     thead { tr {
-                        @if chooses { th scope="col" { span.unseen { "Tick" } } }
+                        @if chooses { th.tick scope="col" { span.unseen { "Tick" } input #tick-page.scripted type="checkbox" data-tick-all aria-label="Tick all on this page"; } }
                         (head("Dataset", SortKey::Dataset, false)) (head("Phase", SortKey::Phase, false))
                         (head("Problem", SortKey::Code, false)) (head("Batches", SortKey::Progress, true))
                         (head("Rows", SortKey::Rows, true)) (head("Size", SortKey::Size, true))
                         (head("Policy", SortKey::Policy, false))
-                        (head("Since", SortKey::Changed, true))
+                        (head("Changed", SortKey::Changed, true))
                     } }
                     tbody { @for line in &rows.items { (row(line, chooses)) } }
                 } }
@@ -126,6 +124,7 @@ fn table(visitor: &Visitor, filter: &Filter, rows: &Rows<Line>) -> Markup {
             }
         }
         nav.pages aria-label="Pages" {
+            p role="status" { (counted(rows.total, "migration", "migrations")) }
             @if filter.cursor.is_some() { a href=(address(filter, None)) { "First page" } }
             @if let Some(next) = &rows.next { a rel="next" href=(address(filter, Some(next))) { "Next page" } }
         }
@@ -146,20 +145,25 @@ fn column(filter: &Filter, sort: Sort, name: &str, key: SortKey, most_first: boo
     }
 }
 
+/// One line high, so that a laptop shows twenty. What has no room in it is in a cell's title, and on the migration's page.
 fn row(line: &Line, chooses: bool) -> Markup {
     let Line { row, why } = line;
-    let (kind, _) = look(row.phase);
+    let from = row.from.map(|from| format!("from {}", from.as_str().replace('_', " ")));
     html! {
-        tr.(kind) id={ "m-" (row.id) } {
-            @if chooses { td { input id={ "tick-" (row.id) } type="checkbox" name="chosen" value=(row.id) aria-label={ "Tick " (row.dataset) }; } }
-            th scope="row" { a href={ "/console/migrations/" (row.id) } { (row.dataset) } @if row.target != row.dataset { br; small { "to " (row.target) } } }
-            td { (badge(row.phase)) @if let Some(from) = row.from { br; small { "from " (from.as_str().replace('_', " ")) } } }
-            td.why { @if let Some(problem) = row.problem { (code(problem)) @if let Some(why) = why { br; small { (why) } } } }
-            td { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) }
-            td.number { @match row.rows_planned { Some(rows) => { (shown::number(rows)) } None => { "–" } } }
-            td.number { @if row.bytes > 0 { (shown::bytes(row.bytes)) } @else { "–" } }
-            td { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } br; small { (row.team) } }
-            td { (time(row.changed_at)) }
+        tr id={ "m-" (row.id) } {
+            @if chooses { td.tick { input id={ "tick-" (row.id) } type="checkbox" name="chosen" value=(row.id) aria-label={ "Tick " (row.dataset) }; } }
+            th scope="row" title={ (row.dataset) " to " (row.target) } {
+                a href={ "/console/migrations/" (row.id) } { (row.dataset) } @if row.target != row.dataset { " " small { "to " (row.target) } }
+            }
+            td.phase title=[from] { (badge(row.phase)) }
+            td.why title=[why] { @if let Some(problem) = row.problem { (code(problem)) @if let Some(why) = why { " " small { (why) } } } }
+            td.batches data-label="Batches" { @if row.batches > 0 {
+                progress value=(row.batches_done) max=(row.batches) aria-hidden="true" {} (row.batches_done) "/" (row.batches)
+            } }
+            td.number data-label="Rows" { @if let Some(rows) = row.rows_planned { (shown::number(rows)) } }
+            td.number data-label="Size" { @if row.bytes > 0 { (shown::bytes(row.bytes)) } }
+            td.policy data-label="Policy" title={ (row.policy) " of " (row.team) } { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } }
+            td.changed { (time(row.changed_at)) }
         }
     }
 }

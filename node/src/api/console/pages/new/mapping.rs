@@ -26,7 +26,7 @@ use crate::api::console::parts::form::{Fields, invalid};
 use crate::api::console::parts::highlight;
 use crate::api::console::parts::page::{ErrorPage, explained, inside};
 use crate::api::console::session::check_form;
-use crate::api::console::{Page, Visitor, check};
+use crate::api::console::{Page, Visitor};
 use crate::api::error::ApiError;
 use crate::api::handlers::plans::Planning;
 use crate::api::handlers::{migrations, policies};
@@ -157,7 +157,7 @@ pub(crate) async fn show(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    check(&visitor, Permission::Operate, "a change of a mapping")?;
+    let visitor = visitor.authorized(Permission::Operate, "a change of a mapping")?;
     let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| ErrorPage::new(&visitor, error))?;
     Ok(page(&visitor, &subject, &Form::of(&subject), html! {}))
 }
@@ -168,10 +168,10 @@ pub(crate) async fn change(
     Path(name): Path<String>,
     body: Bytes,
 ) -> Result<Response, ErrorPage> {
+    let visitor = visitor.authorized(Permission::Operate, "a change of a mapping")?;
     let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
-    check(&visitor, Permission::Operate, "a change of a mapping")?;
     let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
     let form = Form::read(&fields, &subject).map_err(oops)?;
     let sheet = Sheet::new(subject.changed(&form).map_err(oops)?);
@@ -241,17 +241,17 @@ fn columns(subject: &Subject, form: &Form) -> Markup {
             tbody {
                 @for (index, (column, wish)) in subject.inspection.columns.iter().zip(&form.wishes).enumerate() { tr {
                     th scope="row" { (column.name) @if column.partition { br; small { "partition" } } input type="hidden" name={ "column-" (index) } value=(column.name); }
-                    td { code { (column.data_type) } }
-                    td { input name={ "name-" (index) } value=(if wish.name.is_empty() { &column.name } else { &wish.name }) aria-label=(label("Name", &column.name)); }
-                    td { input name={ "type-" (index) } value=(wish.data_type) list="types" aria-label=(label("New type", &column.name)); }
-                    td { input name={ "doc-" (index) } value=(wish.doc.as_deref().unwrap_or(documented(&column.name))) aria-label=(label("Meaning", &column.name)); }
-                    td { input type="checkbox" name={ "dropped-" (index) } value="true" checked[wish.dropped] aria-label={ "Leave out " (column.name) }; }
+                    td data-label="Type" { code { (column.data_type) } }
+                    td data-label="Name in the new table" { input name={ "name-" (index) } value=(if wish.name.is_empty() { &column.name } else { &wish.name }) aria-label=(label("Name", &column.name)); }
+                    td data-label="Type, if it changes" { input name={ "type-" (index) } value=(wish.data_type) list="types" aria-label=(label("New type", &column.name)); }
+                    td data-label="What it is" { input name={ "doc-" (index) } value=(wish.doc.as_deref().unwrap_or(documented(&column.name))) aria-label=(label("Meaning", &column.name)); }
+                    td data-label="Leave out" { input type="checkbox" name={ "dropped-" (index) } value="true" checked[wish.dropped] aria-label={ "Leave out " (column.name) }; }
                 } }
                 @for (index, addition) in form.added.iter().enumerate() { tr {
                     th scope="row" { @if addition.was.is_empty() { "new column" } @else { "added" } input type="hidden" name={ "new-was-" (index) } value=(addition.was); }
                     td {}
-                    td { input name={ "new-" (index) } value=(addition.name) aria-label={ "Name of added column " (index + 1) }; }
-                    td { input name={ "new-type-" (index) } value=(addition.data_type) list="types" aria-label={ "Type of added column " (index + 1) }; }
+                    td data-label="Name in the new table" { input name={ "new-" (index) } value=(addition.name) aria-label={ "Name of added column " (index + 1) }; }
+                    td data-label="Type, if it changes" { input name={ "new-type-" (index) } value=(addition.data_type) list="types" aria-label={ "Type of added column " (index + 1) }; }
                     td { input name={ "new-value-" (index) } value=(addition.value) placeholder="value in all rows: null" aria-label={ "Value of added column " (index + 1) }; }
                     td { @if !addition.was.is_empty() { small { "clear its name" } } }
                 } }

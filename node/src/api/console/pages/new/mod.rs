@@ -18,7 +18,7 @@ use axum::Extension;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::HeaderMap;
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use skein_protocol::access::Permission;
@@ -30,9 +30,10 @@ use tokio::time::timeout;
 
 use crate::api::Api;
 use crate::api::console::parts::form::Fields;
+use crate::api::console::parts::notice::{Done, Notice};
 use crate::api::console::parts::page::{ErrorPage, encoded, explained, inside};
 use crate::api::console::session::check_form;
-use crate::api::console::{Page, Visitor, check};
+use crate::api::console::{Page, Visitor};
 use crate::api::error::ApiError;
 use crate::api::handlers::{connections, policies};
 use crate::api::request::extract::{Params, reason};
@@ -88,7 +89,7 @@ pub(crate) async fn open(
     Extension(visitor): Extension<Visitor>,
     Params(begin): Params<Begin>,
 ) -> Page {
-    check(&visitor, Permission::Operate, "a new migration")?;
+    let visitor = visitor.authorized(Permission::Operate, "a new migration")?;
     let sheet = match begin.policy {
         Some(name) => {
             Sheet::new(document(&api, &visitor, &PolicyName(name)).map_err(|error| ErrorPage::new(&visitor, error))?)
@@ -140,10 +141,10 @@ pub(crate) async fn turn(
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, ErrorPage> {
+    let visitor = visitor.authorized(Permission::Operate, "a new migration")?;
     let oops = |error: ApiError| ErrorPage::new(&visitor, error);
     let fields = Fields::read(&body).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
-    check(&visitor, Permission::Operate, "a new migration")?;
     let mut sheet = Sheet::read(&fields).map_err(oops)?;
     let step = WizardPage::read(fields.one("step")).unwrap_or(WizardPage::Tables);
     let turn = Turn { api: &api, visitor: &visitor, fields };
@@ -198,8 +199,9 @@ impl Turn<'_> {
         let why = reason(self.fields.one("reason")).map_err(|error| ErrorPage::new(self.visitor, error))?;
         match policies::apply_for(self.api, &self.visitor.caller, policy, None, why).await {
             Ok(answer) => {
-                let place = format!("/console/migrations?policy={}", encoded(&answer.policy.0));
-                Ok(Redirect::to(&place).into_response())
+                let done = if answer.changed { Done::Submitted } else { Done::Unchanged };
+                let notice = Notice { count: answer.created, ..done.once() };
+                Ok(notice.at(&format!("/console/policies/{}", encoded(&answer.policy.0))))
             }
             Err(error) => {
                 let problem = error.into_problem();
@@ -262,7 +264,13 @@ impl Turn<'_> {
                     div.stack {
                         (content)
                         @if let Some((_, name, title)) = next.and_then(named) {
-                            div.row { button.primary type="submit" name="go" value=(name) { "Next: " (title) } }
+                            div.row.onward {
+                                button.primary type="submit" name="go" value=(name) { "Next: " (title) }
+                                // The team is the one rule without a default.
+                                @if step == WizardPage::Tables && !sheet.shown("metadata.owner").is_empty() {
+                                    button type="submit" name="go" value="preview" { "Skip to the plan" }
+                                }
+                            }
                         }
                     }
                     aside #side.card aria-label="The policy's document" { (side::side(sheet, step == WizardPage::Yaml)) }
@@ -306,7 +314,7 @@ impl Turn<'_> {
                 } else {
                     html! {}
                 };
-                preview::step(&found, self.slots(), plan)
+                preview::step(&found, policy, self.slots(), plan)
             }
             Err(error) => explained(&error.into_problem()),
         }

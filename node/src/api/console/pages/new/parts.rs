@@ -38,16 +38,17 @@ pub(super) fn listed(list: &str) -> Look<'_> {
 pub(super) fn text(sheet: &Sheet, path: &str, label: &str, look: Look<'_>) -> Markup {
     let (id, value) = (id(path), sheet.shown(path));
     let (faulty, described) = (sheet.is_faulty(path).then_some("true"), format!("wrong-{id}"));
-    let example = Some(look.example).filter(|example| !example.is_empty());
+    // The stylesheet tells an empty field by its placeholder, so each has one.
+    let example = if look.example.is_empty() { " " } else { look.example };
     html! {
         div.field {
             label for=(id) { (label) }
             // A field of one line would drop the ends of others.
             @if look.lines.is_some() || value.contains('\n') {
-                textarea id=(id) name=(path) rows=(look.lines.unwrap_or(3)) placeholder=[example] spellcheck="false"
+                textarea id=(id) name=(path) rows=(look.lines.unwrap_or(3)) placeholder=(example) spellcheck="false"
                     aria-invalid=[faulty] aria-describedby=(described) { "\n" (value) }
             } @else {
-                input id=(id) name=(path) value=(value) list=[look.list] placeholder=[example] spellcheck="false"
+                input id=(id) name=(path) value=(value) list=[look.list] placeholder=(example) spellcheck="false"
                     aria-invalid=[faulty] aria-describedby=(described);
             }
             @if !look.hint.is_empty() { p.hint { (look.hint) } }
@@ -80,6 +81,11 @@ pub(super) fn tick(sheet: &Sheet, path: &str, label: &str, (on, off): (&str, &st
             (wrong(sheet, path))
         }
     }
+}
+
+/// Fields that are seen only once `condition` holds, a class of `style/new.css`, or when something is wrong with them.
+pub(super) fn only(condition: &str, fields: Markup) -> Markup {
+    html! { div.conditional.(condition) { (fields) } }
 }
 
 /// What happens with datasets that a rule does not fit.

@@ -19,6 +19,7 @@ use skein_protocol::shown;
 use super::sheet::Sheet;
 use crate::api::Api;
 use crate::api::console::Visitor;
+use crate::api::console::pages::approvals::who_approves;
 use crate::api::console::pages::migration;
 use crate::api::console::parts::form::Fields;
 use crate::api::console::parts::page::{explained, facts};
@@ -207,12 +208,12 @@ pub(super) fn progress(found: &Found, slots: u32) -> Markup {
 }
 
 /// The whole step.
-pub(super) fn step(found: &Found, slots: u32, plan: Markup) -> Markup {
+pub(super) fn step(found: &Found, policy: &Policy, slots: u32, plan: Markup) -> Markup {
     html! {
         section.card { h2 { "What would happen" } div #plans { (progress(found, slots)) } }
         section.card {
             h2 { "Submit" }
-            p { "Each table gets a plan of its own. Nothing is moved before its plan is approved, and the source is never changed." }
+            p { "Each table gets a plan of its own, and the source is never changed. " (who_approves(policy.spec.approval, &policy.metadata.owner, None)) }
             div.row {
                 div.grows { label for="reason" { "Reason, for the history" } input #reason name="reason" maxlength="1000"; }
                 button.primary type="submit" name="go" value="submit" { "Submit" }
@@ -224,10 +225,10 @@ pub(super) fn step(found: &Found, slots: u32, plan: Markup) -> Markup {
                 thead { tr { th scope="col" { "Table" } th scope="col" { "Plan" } th scope="col" { "Becomes" } th.number scope="col" { "Rows" } th.number scope="col" { "Size" } } }
                 tbody { @for line in &found.lines { tr {
                     th scope="row" { (line.dataset) }
-                    td { (opener(&line.dataset)) }
-                    td { @if let Some(target) = &line.target { (target) } }
+                    td data-label="Plan" { (opener(&line.dataset)) }
+                    td data-label="Becomes" { @if let Some(target) = &line.target { (target) } }
                     @match line.size {
-                        Some((rows, bytes)) => { td.number { (shown::number(rows)) } td.number { (shown::bytes(bytes)) } }
+                        Some((rows, bytes)) => { td.number data-label="Rows" { (shown::number(rows)) } td.number data-label="Size" { (shown::bytes(bytes)) } }
                         None => { td colspan="2" { "✕ refused" } }
                     }
                 } } }

@@ -8,7 +8,7 @@ use skein_protocol::ids::TableName;
 use skein_protocol::inspection::SourceColumn;
 use skein_protocol::policy::{Field, NameTemplate};
 
-use super::parts::{Look, MISSING, hint, id, listed, rule, select, text, tick, wrong};
+use super::parts::{Look, MISSING, hint, id, listed, only, rule, select, text, tick, wrong};
 use super::sheet::Sheet;
 use crate::api::console::parts::form::Fields;
 
@@ -115,7 +115,7 @@ fn target(sheet: &Sheet, known: &Known) -> Markup {
                 }
             }
             (select(sheet, list, "Partitioned", &fields))
-            div #rows-spec-target-partitioning { @for index in 0..=sheet.len(list) { (row(sheet, list, index)) } }
+            (only("if-partitioned", html! { div #rows-spec-target-partitioning { @for index in 0..=sheet.len(list) { (row(sheet, list, index)) } } }))
         }
     }
 }
@@ -190,8 +190,8 @@ fn checks(sheet: &Sheet) -> Markup {
         p.hint { "Counts and checksums are always compared. Add further checks that must pass before a table is published." }
         div #rows-spec-validate-checks { @for index in 0..=sheet.len(list) { (row(sheet, list, index)) } }
         div.columns {
-            (text(sheet, "spec.validate.tolerances.removedRowsPercent", "Maximum duplicates, % of the rows", hint("More than that stops the migration.")))
-            (text(sheet, "spec.validate.tolerances.filteredRowsPercent", "Maximum rows removed by the filter, %", hint("More than that stops the migration.")))
+            (only("if-deduplicated", text(sheet, "spec.validate.tolerances.removedRowsPercent", "Maximum duplicates, % of the rows", hint("More than that stops the migration."))))
+            (only("if-filtered", text(sheet, "spec.validate.tolerances.filteredRowsPercent", "Maximum rows removed by the filter, %", hint("More than that stops the migration."))))
             (text(sheet, "spec.validate.tolerances.onlyNulls", "Columns that may become empty", Look { hint: "Where no value fits the column's type, Hive shows nulls. One per line.", example: "music.plays.rating", lines: Some(2), list: None }))
         }
     };
@@ -202,11 +202,13 @@ fn approval(sheet: &Sheet) -> Markup {
     let who = [("owner", "the team's approvers"), ("any", "any approver")];
     let content = html! {
         (tick(sheet, "spec.approval.required", "People approve each plan before anything is moved", ("true", "false")))
-        div.columns {
-            (select(sheet, "spec.approval.by", "Who", &who))
-            (text(sheet, "spec.approval.count", "How many people", Look::default()))
-        }
-        (tick(sheet, "spec.approval.notBySubmitter", "The submitter may not approve", ("true", "false")))
+        (only("if-approved", html! {
+            div.columns {
+                (select(sheet, "spec.approval.by", "Who", &who))
+                (text(sheet, "spec.approval.count", "How many people", Look::default()))
+            }
+            (tick(sheet, "spec.approval.notBySubmitter", "The submitter may not approve", ("true", "false")))
+        }))
     };
     folded("Approval", "who approves the plans", sheet.says(&["spec.approval"]), content)
 }
@@ -236,30 +238,35 @@ pub(super) fn row(sheet: &Sheet, list: &str, index: usize) -> Markup {
     let field = |key: &str, label: &str, look: Look<'_>| text(sheet, &at(key), label, look);
     let missing = || select(sheet, &at("ifMissing"), "If the column is missing", &MISSING);
     let exists = || select(sheet, &at("ifExists"), "If the column already exists", &MISSING);
-    let fields = match list {
-        "spec.target.partitioning" => html! {
-            (field("column", "Column of the new table", listed("columns")))
-            (select(sheet, &at("transform"), "By", &TRANSFORMS))
-        },
-        "spec.schema.add" => html! {
-            (field("name", "Name", Look::default())) (field("type", "Type", listed("types")))
-            (field("default", "Value in all rows", Look { example: "null", ..Look::default() }))
-            (field("doc", "What it is", Look::default())) (exists())
-        },
-        "spec.schema.rename" => html! {
-            (field("from", "Name now", listed("columns"))) (field("to", "New name", Look::default())) (missing())
-        },
-        "spec.schema.cast" => html! {
-            (field("column", "Column", listed("columns"))) (field("type", "New type", listed("types"))) (missing())
-        },
-        "spec.schema.drop" => html! { (field("column", "Column", listed("columns"))) (missing()) },
-        "spec.validate.checks" => html! {
-            (field("name", "Name", Look { example: "every playlist has an id", ..Look::default() }))
-            (field("sql", "Must be true", Look { example: "count_if(playlist_id is null) = 0", ..Look::default() })) (missing())
-        },
+    let (first, others) = match list {
+        "spec.target.partitioning" => (
+            field("column", "Column of the new table", listed("columns")),
+            select(sheet, &at("transform"), "By", &TRANSFORMS),
+        ),
+        "spec.schema.add" => (
+            field("name", "Name", Look::default()),
+            html! {
+                (field("type", "Type", listed("types")))
+                (field("default", "Value in all rows", Look { example: "null", ..Look::default() }))
+                (field("doc", "What it is", Look::default())) (exists())
+            },
+        ),
+        "spec.schema.rename" => (
+            field("from", "Name now", listed("columns")),
+            html! { (field("to", "New name", Look::default())) (missing()) },
+        ),
+        "spec.schema.cast" => (
+            field("column", "Column", listed("columns")),
+            html! { (field("type", "New type", listed("types"))) (missing()) },
+        ),
+        "spec.schema.drop" => (field("column", "Column", listed("columns")), missing()),
+        "spec.validate.checks" => (
+            field("name", "Name", Look { example: "every playlist has an id", ..Look::default() }),
+            html! { (field("sql", "Must be true", Look { example: "count_if(playlist_id is null) = 0", ..Look::default() })) (missing()) },
+        ),
         _ => return duplicates(sheet, list, index),
     };
-    rule(sheet, list, index, html! { (fields) (wrong(sheet, &format!("{list}[{index}]"))) })
+    rule(sheet, list, index, html! { (first) (only("if-begun", others)) (wrong(sheet, &format!("{list}[{index}]"))) })
 }
 
 /// A rule about duplicates is one of two kinds; a new one can become either.
@@ -274,8 +281,10 @@ fn duplicates(sheet: &Sheet, list: &str, index: usize) -> Markup {
         }
         @if key || is_new {
             (text(sheet, &at("keepOne.key"), if is_new { "Or keep one row of each" } else { "Keep one row of each" }, lines("Columns, one per line.", "playlist_id")))
-            (text(sheet, &at("keepOne.orderBy"), "The first in this order", lines("One column on each line. Empty: any, but the same each time.", "updated_at desc")))
-            (select(sheet, &at("keepOne.ifMissing"), "Where a column is missing", &MISSING))
+            (only("if-begun", html! {
+                (text(sheet, &at("keepOne.orderBy"), "The first in this order", lines("One column on each line. Empty: any, but the same each time.", "updated_at desc")))
+                (select(sheet, &at("keepOne.ifMissing"), "Where a column is missing", &MISSING))
+            }))
         }
         (wrong(sheet, &format!("{list}[{index}]")))
     };

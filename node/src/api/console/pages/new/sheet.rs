@@ -61,6 +61,10 @@ impl Sheet {
         // Of several values of a name the last counts: a box that is not ticked is spoken for by a field before it.
         let mut said: BTreeMap<&str, &str> = BTreeMap::new();
         said.extend(fields.pairs().filter(|(name, _)| name.starts_with("metadata.") || name.starts_with("spec.")));
+        // The page hides partition columns unless they are asked for, and what nobody sees must not count.
+        if said.get("spec.target.partitioning").is_some_and(|mode| *mode != "fields") {
+            said.retain(|name, _| !name.starts_with("spec.target.partitioning["));
+        }
         let mut draft = shown.clone();
         let moved = draft.fill(said).map_err(|name| invalid(format!("it has a field {name:?}")))?;
         if let Some(item) =

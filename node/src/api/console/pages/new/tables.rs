@@ -113,7 +113,7 @@ pub(super) fn step(sheet: &Sheet, connections: &[ConnectionRow], tables: &Tables
     let present = sheet.shown("spec.source.connection");
     let sources = connections.iter().filter(|connection| connection.source);
     html! {
-        fieldset.card {
+        fieldset.card.sources {
             legend { "Where the tables are" }
             @for connection in sources {
                 label.choice {
@@ -175,11 +175,11 @@ pub(super) fn list(sheet: &Sheet, tables: &Tables) -> Markup {
         }
         @if shown.is_empty() { p.empty { "No table has such a name." } } @else {
             div.scrolls.tall tabindex="0" role="region" aria-label="Tables" { table {
-                thead { tr { th scope="col" { span.unseen { "Selected" } } th scope="col" { "Table" } th scope="col" { "Migrated by" } } }
+                thead { tr { th.tick scope="col" { span.unseen { "Selected" } } th scope="col" { "Table" } th scope="col" { "Migrated by" } } }
                 tbody { @for (name, is) in shown { tr {
-                    td { input type="checkbox" name="chosen" value=(name) checked[*is] aria-label={ "Select " (name) }; }
+                    td.tick { input type="checkbox" name="chosen" value=(name) checked[*is] aria-label={ "Select " (name) }; }
                     th scope="row" { (name) }
-                    td { @for policy in tables.migrated.get(name).into_iter().flatten() {
+                    td data-label="Migrated by" { @for policy in tables.migrated.get(name).into_iter().flatten() {
                         a href={ "/console/policies/" (encoded(&policy.0)) } { (policy) } " "
                     } }
                 } } }
@@ -230,11 +230,14 @@ pub(super) fn changed(sheet: &Sheet, tables: &Tables) -> Markup {
 fn patterns(sheet: &Sheet, counts: Option<(usize, usize)>) -> Markup {
     let look = |hint, example| Look { hint, example, lines: Some(3), ..Look::default() };
     html! {
-        h3 { "What that means as patterns" }
         @if let Some((chosen, all)) = counts { p #selected role="status" { (count(chosen, all)) } }
-        div.columns {
-            (text(sheet, "spec.source.include", "Included", look("One per line. * stands for any characters: music.* is the whole database, also with tables that come later.", "music.*")))
-            (text(sheet, "spec.source.exclude", "Exclude", look("One per line.", "*.tmp_*")))
+        // Without a list of tables, patterns are the only way to choose.
+        details #patterns open[counts.is_none() || sheet.is_faulty("spec.source.include") || sheet.is_faulty("spec.source.exclude")] {
+            summary { "Write patterns instead" }
+            div.columns {
+                (text(sheet, "spec.source.include", "Included", look("One per line. * stands for any characters: music.* is the whole database, also with tables that come later.", "music.*")))
+                (text(sheet, "spec.source.exclude", "Exclude", look("One per line.", "*.tmp_*")))
+            }
         }
     }
 }

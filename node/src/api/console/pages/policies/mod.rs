@@ -1,5 +1,7 @@
 //! Policies: the list with how far each is, and one with its generations and its document.
 
+mod next;
+
 use std::sync::Arc;
 
 use axum::Extension;
@@ -66,7 +68,7 @@ fn table(rows: &Rows<PolicyRow>) -> Markup {
     html! {
         p role="status" { (shown::number(rows.total)) @if rows.total == 1 { " policy" } @else { " policies" } }
         @if rows.items.is_empty() {
-            p.card.empty { "No policy is here that you can see. " code { "skein apply policy.yaml" } " hands one to the fleet." }
+            p.card.empty { "No policy is here that you can see. New migration makes one, and so does " code { "skein apply policy.yaml" } "." }
         } @else {
             div.scrolls tabindex="0" role="region" aria-label="Policies" { table.policies {
                 thead { tr {
@@ -75,11 +77,11 @@ fn table(rows: &Rows<PolicyRow>) -> Markup {
                 } }
                 tbody { @for row in &rows.items { tr id={ "p-" (row.name) } {
                     th scope="row" { a href={ (AT) "/" (encoded(&row.name.0)) } { (row.name) } br; small { "generation " (row.generation) } }
-                    td { (row.owner) }
-                    td.far { (far(row)) }
-                    td { @for (key, value) in &row.labels { code { (key) "=" (value) } " " } }
-                    td.number { (row.priority) }
-                    td { (time(row.applied_at)) br; small { "by " (row.applied_by) } }
+                    td data-label="Team" { (row.owner) }
+                    td.far data-label="Migrations" { (far(row)) }
+                    td data-label="Labels" { @for (key, value) in &row.labels { code { (key) "=" (value) } " " } }
+                    td.number data-label="Priority" { (row.priority) }
+                    td data-label="Applied" { (time(row.applied_at)) br; small { "by " (row.applied_by) } }
                 } } }
             } }
         }
@@ -97,14 +99,17 @@ fn far(row: &PolicyRow) -> Markup {
     }
 }
 
-/// What of a policy needs a person, in words.
-fn troubles(row: &PolicyRow) -> String {
-    let counted = |(phase, what): (Phase, &str)| {
-        let count = row.phases.get(&phase).filter(|count| **count > 0)?;
-        Some(format!(", {} {what}", shown::number(u64::from(*count))))
-    };
+/// What of a policy needs a person; each leads to a list that says why.
+fn troubles(row: &PolicyRow) -> Markup {
     let all = [(Phase::Approval, "to approve"), (Phase::Paused, "paused"), (Phase::Quarantined, "quarantined")];
-    all.into_iter().filter_map(counted).collect()
+    html! { @for (phase, what) in all { @if let Some(count) = row.phases.get(&phase).filter(|count| **count > 0) {
+        ", " a href=(listed(row, phase)) { (shown::number(u64::from(*count))) " " (what) }
+    } } }
+}
+
+/// The address of a policy's migrations in one phase.
+fn listed(row: &PolicyRow, phase: Phase) -> String {
+    format!("/console/migrations?policy={}&phase={}", encoded(&row.name.0), phase.as_str())
 }
 
 pub(crate) async fn show(
@@ -114,18 +119,25 @@ pub(crate) async fn show(
 ) -> Page {
     let detail = policies::detail(&api.core, &visitor.caller.rights, &PolicyName(name));
     let PolicyDetail { row, generations, document } = detail.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let next = next::card(&api, &visitor, &row).map_err(|problem| ErrorPage::new(&visitor, problem.into()))?;
     // What has no YAML form is shown as it is.
     let document = serde_yaml_ng::to_string(&document).unwrap_or_else(|_| document.to_string());
     let content = html! {
-        (summary(&row))
-        ul.links {
-            li { a href={ "/console/reports?policy=" (encoded(&row.name.0)) } { "Report" } }
-            li { a href={ (AT) "/" (encoded(&row.name.0)) "/bundle" } { "Evidence bundle (.tar.gz)" } }
+        (next)
+        div.columns {
+            section.card { (migrations(&row)) }
+            section.card {
+                h2 { "About" }
+                (summary(&row))
+                ul.links {
+                    li { a href={ "/console/reports?policy=" (encoded(&row.name.0)) } { "Report" } }
+                    li { a href={ (AT) "/" (encoded(&row.name.0)) "/bundle" } { "Evidence bundle (.tar.gz)" } }
+                }
+            }
         }
-        (migrations(&row))
         (history(&generations))
         h2 { "Document" }
-        @if visitor.caller.rights.has(Permission::Operate) { p { a.button href={ "/console/new?policy=" (encoded(&row.name.0)) } { "Change it" } } }
+        @if visitor.may_in(&row.owner, Permission::Operate) { p { a.button href={ "/console/new?policy=" (encoded(&row.name.0)) } { "Change it" } } }
         pre.script tabindex="0" { code { (highlight::yaml(&document)) } }
     };
     Ok(inside(&visitor, AT, &row.name.0, live(&visitor, About::Policy(&row.name), content)))
@@ -150,8 +162,8 @@ fn migrations(row: &PolicyRow) -> Markup {
         h2 { "Migrations" }
         @if parts.is_empty() { p { "It has none." } } @else {
             (chart::stacked("Migrations by phase", &parts))
-            ul.chips.below { @for (phase, count) in &row.phases {
-                li { a href={ (of) "&phase=" (phase.as_str()) } { (badge(*phase)) " " (shown::number(u64::from(*count))) } }
+            ul.phases.below { @for (phase, count) in &row.phases {
+                li { a href=(listed(row, *phase)) { (badge(*phase)) " " (shown::number(u64::from(*count))) } }
             } }
             p { a href=(of) { "All of them in a list" } }
         }
@@ -165,9 +177,9 @@ fn history(generations: &[GenerationRow]) -> Markup {
             thead { tr { th scope="col" { "Generation" } th scope="col" { "Applied" } th scope="col" { "By" } th.number scope="col" { "New migrations" } } }
             tbody { @for row in generations { tr {
                 th scope="row" { (row.generation) }
-                td { (time(row.applied_at)) }
-                td { (row.applied_by.as_deref().unwrap_or("not known any more")) }
-                td.number { (shown::number(u64::from(row.created))) }
+                td data-label="Applied" { (time(row.applied_at)) }
+                td data-label="By" { (row.applied_by.as_deref().unwrap_or("not known any more")) }
+                td.number data-label="New migrations" { (shown::number(u64::from(row.created))) }
             } } }
         } }
     }

@@ -1,0 +1,66 @@
+//! Where a person was before an action: forms carry that address, and the answer leads there.
+
+use axum::response::Response;
+use maud::{Markup, html};
+use skein_protocol::api::ActionAnswer;
+
+use super::form::Fields;
+use super::notice::{Done, Notice};
+
+/// The field with the address.
+pub(crate) const BACK: &str = "back";
+/// Longer addresses are not followed: proxies refuse such headers.
+const MAX_BYTES: usize = 2048;
+
+/// Lets a form lead back to `address`.
+pub(crate) fn field(address: &str) -> Markup {
+    html! { input type="hidden" name=(BACK) value=(address); }
+}
+
+/// The page that a form was on, if it names one of the console.
+pub(crate) fn address(fields: &Fields) -> Option<&str> {
+    Some(fields.one(BACK)).filter(|address| is_local(address))
+}
+
+/// The way back after an action on migrations. None where some were refused, because a notice has no room for the reasons.
+pub(crate) fn after(fields: &Fields, done: Done, answer: &ActionAnswer) -> Option<Response> {
+    let address = address(fields).filter(|_| answer.refused.is_empty())?;
+    Some(Notice { done, count: answer.done, empty_until: answer.empty_until }.at(address))
+}
+
+/// Browsers read `\` as `/`, drop tabs and line ends, and resolve `..` also where it is encoded.
+fn is_local(address: &str) -> bool {
+    let path = address.split(['?', '#']).next().unwrap_or_default();
+    let is_name = |part: &str| !matches!(part.to_ascii_lowercase().replace("%2e", ".").as_str(), "" | "." | "..");
+    address.len() <= MAX_BYTES
+        && address.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\')
+        && (path == "/console" || path.strip_prefix("/console/").is_some_and(|rest| rest.split('/').all(is_name)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_pages_of_the_console_are_led_back_to() {
+        for local in ["/console", "/console?span=days", "/console/migrations/db.a/plan", "/console/audit?text=a/../b"] {
+            assert!(is_local(local), "{local}");
+        }
+        for other in [
+            "",
+            "//example.com/console",
+            "https://example.com/console",
+            "/consoles",
+            "/v1/status",
+            "/console/../v1/status",
+            "/console/%2E%2e//example.com",
+            "/console//example.com",
+            "/console/\\example.com",
+            "/console/a\r\nset-cookie: a=b",
+            "/console/\u{e4}",
+            &format!("/console/{}", "a".repeat(MAX_BYTES)),
+        ] {
+            assert!(!is_local(other), "{other}");
+        }
+    }
+}
