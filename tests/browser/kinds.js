@@ -3,6 +3,14 @@
 /** Parts of addresses that are names: pages that differ in them alone are of one kind. */
 const NAMES = [/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, /(?<=\/policies\/)[^/]+/, /(?<=\/(nodes|errors)\/)[^/]+/];
 
+/** What the last walk of each person found: tests that need only the addresses do not walk again. */
+const walked = new Map();
+
+/** The same as `kinds`, from an earlier walk of this person where there was one. */
+export async function knownKinds(person, site) {
+  return walked.get(person.name) ?? kinds(person, site);
+}
+
 /**
  * One address of each kind of page that links lead to, and a migration in each phase; links that lead nowhere are faults. `look` is
  * called on each page.
@@ -34,5 +42,6 @@ export async function kinds(person, site, look = () => {}) {
       open.push(link);
     }
   }
+  walked.set(person.name, { found, faults });
   return { found, faults };
 }

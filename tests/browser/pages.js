@@ -3,13 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { Person, SCREENS } from './console/browser.js';
-import { kinds } from './kinds.js';
+import { knownKinds } from './kinds.js';
 
 export function pages(site) {
   for (const name of ['adam', 'vera']) {
     test(`every page is for everybody, signed in as ${name}`, async () => {
       const person = await Person.signedIn(site, name);
-      const { found, faults } = await kinds(person, site);
+      const { found, faults: deadLinks } = await knownKinds(person, site);
+      const faults = [...deadLinks];
       for (const [kind, address] of found) {
         const picture = `${name}${kind.replace(/\W+/g, '-')}`;
         faults.push(...(await look(person, address, picture)).map((fault) => `${address}: ${fault}`));
@@ -20,11 +21,11 @@ export function pages(site) {
   }
 }
 
-/** What is wrong with a page on a wide and a narrow screen, by day and by night. */
-async function look(person, address, name) {
+/** What is wrong with a page (without an address, the open one) on a wide and a narrow screen, by day and by night. */
+export async function look(person, address, name) {
   const { page } = person;
   const faults = [];
-  await page.goto(address);
+  if (address) await page.goto(address);
   for (const [screen, size] of Object.entries(SCREENS)) {
     await page.setViewportSize(size);
     for (const colorScheme of ['light', 'dark']) {
@@ -33,9 +34,11 @@ async function look(person, address, name) {
       // Colours are all that the scheme changes.
       const rules = colorScheme === 'dark' ? ['color-contrast'] : undefined;
       faults.push(...(await person.barriers(rules)).map((fault) => `${what}: ${fault}`));
-      await person.picture(`${name}-${screen}-${colorScheme}`);
+      // A viewer's pages are an administrator's with less on them.
+      if (person.name !== 'vera' || colorScheme === 'light') await person.picture(`${name}-${screen}-${colorScheme}`);
     }
     if (await person.scrollsSideways()) faults.push(`${screen}: it scrolls sideways`);
   }
+  faults.push(...(await person.unlikeCards()));
   return faults;
 }

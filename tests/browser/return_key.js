@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { Person } from './console/browser.js';
-import { kinds } from './kinds.js';
+import { knownKinds } from './kinds.js';
 
 const FIELDS = 'main input:is(:not([type]), [type=text], [type=search])';
 /** Forms that are shown again with what was typed: they change nothing before a button is pressed. */
@@ -18,16 +18,20 @@ export function returnKey(site) {
       const { pathname } = new URL(request.url());
       if (request.method() === 'POST' && !SHOWN_AGAIN.test(pathname)) sent.push(`${page.url()} sent a form to ${pathname}`);
     });
-    const { found } = await kinds(adam, site);
+    const { found } = await knownKinds(adam, site);
     const before = await latest(site);
     let pressed = 0;
     for (const address of found.values()) {
       await page.goto(address);
       const fields = await page.locator(FIELDS).count();
+      let left = false;
       for (let at = 0; at < fields; at += 1) {
-        await page.goto(address);
+        // Only a form that was sent leaves another page behind.
+        if (left) await page.goto(address);
+        left = false;
         const field = page.locator(FIELDS).nth(at);
         if (!(await field.isVisible())) continue;
+        left = await field.evaluate(({ form }) => !form.querySelector('button').disabled);
         await field.press('Enter');
         await page.waitForLoadState();
         pressed += 1;

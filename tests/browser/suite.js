@@ -8,7 +8,9 @@ import { pages } from './pages.js';
 import { returnKey } from './return_key.js';
 import { rights } from './rights.js';
 import { payloads } from './payloads.js';
-import { story } from './story.js';
+import { everyDay } from './stories/every_day.js';
+import { glance } from './stories/glance.js';
+import { roundTrip } from './stories/round_trip.js';
 
 describe('the console in a browser', () => {
   const site = new Site();
@@ -24,7 +26,10 @@ describe('the console in a browser', () => {
     console.log(`screenshots: ${process.env.SKEIN_TEST_SCREENSHOTS}`);
   });
   after(close);
-  story(site);
+  // The first: its owner has no policy yet.
+  everyDay(site);
+  glance(site);
+  roundTrip(site);
   rights(site);
   payloads(site);
   returnKey(site);

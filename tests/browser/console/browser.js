@@ -8,7 +8,7 @@ const SCREENSHOTS = process.env.SKEIN_TEST_SCREENSHOTS;
 /** Nothing in a browser of the tests is answered later than this; pages take a fraction of a second. */
 const PATIENCE_MILLIS = 30_000;
 /** Screens that pages are looked at on. */
-export const SCREENS = { wide: { width: 1280, height: 900 }, narrow: { width: 390, height: 844 } };
+export const SCREENS = { wide: { width: 1440, height: 900 }, narrow: { width: 390, height: 844 } };
 
 let browser;
 
@@ -36,8 +36,8 @@ export class Person {
   /** What the page said that no page should: errors, refused contents, dialogs. */
   faults = [];
 
-  /** Somebody who is not signed in; with `scripts: false` the browser runs none. */
-  static async at(node, { scripts = true } = {}) {
+  /** Somebody who is not signed in; with `scripts: false` the browser runs none. `settings` are those of Playwright's contexts. */
+  static async at(node, { scripts = true, ...settings } = {}) {
     const person = new Person();
     const context = await browser.newContext({
       baseURL: node.address,
@@ -45,6 +45,7 @@ export class Person {
       ignoreHTTPSErrors: true,
       javaScriptEnabled: scripts,
       viewport: SCREENS.wide,
+      ...settings,
     });
     context.setDefaultTimeout(PATIENCE_MILLIS);
     const page = await context.newPage();
@@ -60,10 +61,11 @@ export class Person {
   /** Somebody who has signed in as people do. */
   static async signedIn(site, name, options = {}) {
     const person = await Person.at(options.node ?? site.nodes[0], options);
+    person.name = name;
     await person.page.goto('/');
     await person.page.getByLabel('Access token').fill(site.tokens[name]);
-    await person.page.getByRole('button', { name: 'Sign in' }).click();
-    await person.page.getByRole('button', { name: 'Sign out' }).waitFor();
+    await person.page.getByRole('button', { name: 'Sign in', exact: true }).click();
+    await person.page.getByRole('heading', { name: 'Fleet' }).waitFor();
     return person;
   }
 
@@ -89,6 +91,21 @@ export class Person {
     return violations
       .filter(({ impact }) => impact === 'serious' || impact === 'critical')
       .flatMap(({ id, nodes }) => nodes.map(({ target, failureSummary }) => `${id}: ${target}: ${failureSummary}`));
+  }
+
+  /** What keeps the page's tables from being cards: a row that is wider than the screen, a cell that lost the head of its column. */
+  unlikeCards() {
+    return this.page.locator('.scrolls').evaluateAll((regions) =>
+      regions.flatMap((region) => {
+        const name = region.getAttribute('aria-label');
+        const heads = [...region.querySelectorAll('thead th')].map((head) => head.textContent.replace(/ [▲▼]$/, ''));
+        const labelled = [...region.querySelectorAll('td[data-label]')];
+        const wrong = labelled.filter((cell) => cell.dataset.label !== heads[cell.cellIndex]).map((cell) => `a cell is labelled ${cell.dataset.label}`);
+        if (heads.length > 2 && labelled.length === 0) wrong.push('no cell has a label');
+        if (region.scrollWidth > region.clientWidth) wrong.push('it scrolls sideways');
+        return [...new Set(wrong)].map((fault) => `${name}: ${fault}`);
+      }),
+    );
   }
 
   /** Whether one has to scroll sideways to see all of the page. */

@@ -4,7 +4,7 @@ import { createSocket } from 'node:dgram';
 import { mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { createServer } from 'node:net';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 
 import { until } from './until.js';
 
@@ -44,7 +44,7 @@ export class Node {
 
   start(sections, joining) {
     const config = join(this.folder, 'node.yaml');
-    const node = { listen: this.listen, dataDir: join(this.folder, 'data'), slots: SLOTS, ...sections.node };
+    const node = { name: `skein-${basename(this.folder)}`, listen: this.listen, dataDir: join(this.folder, 'data'), slots: SLOTS, ...sections.node };
     // JSON is YAML. Nodes of a test vote at once.
     writeFileSync(config, JSON.stringify({ fleet: { listen: this.fleetListen, stableSeconds: 1 }, ...sections, node }));
     const log = openSync(join(this.folder, 'node.log'), 'a');

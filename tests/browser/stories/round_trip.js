@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Person } from './console/browser.js';
-import { until } from './site/until.js';
+import { Person } from '../console/browser.js';
+import { until } from '../site/until.js';
 
-export function story(site) {
+export function roundTrip(site) {
   for (const [scripts, dataset] of [[true, 'podcasts.episodes'], [false, 'podcasts.shows']]) {
     const how = scripts ? 'and watches it' : 'without scripts';
     test(`an owner moves a dataset, sees the report and takes it back, ${how}`, async () => {
@@ -13,6 +13,7 @@ export function story(site) {
       const paul = await Person.signedIn(site, 'paul', { scripts, node: site.nodes[1] });
 
       await submit(olga, dataset);
+      await olga.page.getByRole('link', { name: 'All of them in a list' }).click();
       await olga.page.getByRole('link', { name: dataset }).click();
       await reaches(olga, 'approval', scripts);
       assert.equal(await olga.page.getByRole('button', { name: 'Approve' }).count(), 0, 'operators approve nothing');
@@ -22,7 +23,7 @@ export function story(site) {
       await paul.page.getByRole('heading', { name: 'The whole plan' }).waitFor();
       await paul.page.getByLabel('Comment').fill('the listeners wait for it');
       await confirmed(paul, 'Approve', 'Approve 1 plan?');
-      await paul.page.getByText('Done for 1 of 1.').waitFor();
+      await paul.page.getByText('Approved 1 plan.').waitFor();
 
       await reaches(olga, 'committed', scripts);
       await olga.page.getByRole('listitem').filter({ hasText: 'the listeners wait for it' }).waitFor();
@@ -31,7 +32,7 @@ export function story(site) {
       await olga.page.getByRole('link', { name: 'Overview' }).click();
       await olga.page.getByLabel('Comment').fill('a column was forgotten');
       await confirmed(olga, 'Roll back', `Roll back ${dataset}?`);
-      await olga.page.getByRole('link', { name: 'Back' }).click();
+      await olga.page.getByText('Started to roll back 1 migration.').waitFor();
       await reaches(olga, 'rolled back', scripts);
 
       for (const person of [olga, paul]) {
