@@ -18,7 +18,7 @@ pub const MAX_BACKOFF_MILLIS: u64 = 5 * 60 * 1000;
 /// The first wait's upper bound, milliseconds; it doubles with each failure.
 pub const FIRST_BACKOFF_MILLIS: u64 = 2000;
 /// Bytes of source that one slot moves in a second; for estimates alone.
-const ESTIMATED_BYTES_PER_SECOND: u64 = 40 << 20;
+pub(crate) const ESTIMATED_BYTES_PER_SECOND: u64 = 40 << 20;
 
 /// Full jitter: a uniformly random wait below `min(5 min, 2 s * 2^failures)`.
 /// Source: M. Brooker, "Exponential Backoff And Jitter", AWS Architecture Blog, 2015.
