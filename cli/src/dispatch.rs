@@ -3,10 +3,11 @@
 use anyhow::{Result, bail};
 
 use crate::args::{Arguments, Command, Format};
-use crate::client::Client;
+use crate::client::{Client, sessions};
+use crate::commands::fleet::{messages, node};
 use crate::commands::migrations::{act, approvals, decide, list, logs, quarantine, show, view, wait};
 use crate::commands::{
-    audit, bundle, connections, events, fleet, manual, node, plan, policy, report, reports, status, token,
+    audit, bundle, connections, events, fleet, login, manual, plan, policy, report, reports, status, token,
 };
 use crate::exit::Exit;
 use crate::{demo, watch};
@@ -15,7 +16,7 @@ use crate::{demo, watch};
 pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
     let format = arguments.output;
     let connection = &arguments.connection;
-    let client = || Client::new(connection);
+    let client = || Client::new(&sessions::resolve(connection)?);
     // Said before anything is done.
     let has_csv = matches!(&arguments.command, Command::Report(report) if report.migration.is_none());
     if format == Format::Csv && !has_csv {
@@ -70,7 +71,10 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
         Command::Node(command) => node::run(&client()?, &command, format),
         Command::Quarantine(command) => quarantine::run(&client()?, &command, format),
         Command::Token(command) => token::run(&client()?, &command, format),
-        Command::Audit(command) => audit::run(connection, arguments.names_nodes, &command, format),
+        Command::Audit(command) => audit::run(connection, &command, format),
+        Command::Messages(command) => messages::run(&client()?, command, format),
+        Command::Login => login::login(connection, format),
+        Command::Logout => login::logout(connection, format),
         Command::Whoami => token::who_am_i(&client()?, format),
         Command::Schema => manual::schema(format),
         Command::Demo(demo) => demo::run(&demo),

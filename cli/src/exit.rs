@@ -19,14 +19,16 @@ pub(crate) enum Exit {
     Usage,
 }
 
-/// The table for `--help`.
+/// The end of `--help`.
 pub(crate) const HELP: &str = "Exit codes:
   0   done; for `plan`: nothing to do
   1   it failed
   2   `plan`: there is something to do; `show --diff`: something changed
   3   `wait`, `apply --wait`: everything came to rest, and not all is committed
   4   `audit verify`: something was altered or left out
-  64  wrong arguments";
+  64  wrong arguments
+
+Text fits the terminal, or 100 columns; COLUMNS sets another width. Scripts read -o json.";
 
 impl From<Exit> for ExitCode {
     fn from(exit: Exit) -> Self {

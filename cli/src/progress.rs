@@ -3,6 +3,8 @@
 use std::io::{IsTerminal, Write};
 use std::time::{Duration, Instant};
 
+use crate::output;
+
 /// Where nobody watches, a changed line is written this often.
 const QUIET_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -27,10 +29,11 @@ impl Progress {
         }
         let mut out = std::io::stderr().lock();
         if self.terminal {
-            let _ = write!(out, "\r\u{1b}[K{line}");
+            // A line that wraps cannot be drawn over.
+            let _ = write!(out, "\r\u{1b}[K{}", output::shortened(line, output::width() - 1));
             let _ = out.flush();
         } else if self.written.is_none_or(|written| written.elapsed() >= QUIET_INTERVAL) {
-            let _ = writeln!(out, "{line}");
+            let _ = writeln!(out, "{}", output::fitted(line));
             self.written = Some(Instant::now());
         } else {
             return;
@@ -45,7 +48,7 @@ impl Progress {
             let _ = write!(out, "\r\u{1b}[K");
         }
         if !line.is_empty() {
-            let _ = writeln!(out, "{line}");
+            let _ = writeln!(out, "{}", output::fitted(line));
         }
         let _ = out.flush();
         self.last.clear();

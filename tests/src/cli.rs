@@ -50,9 +50,26 @@ impl Cli {
     }
 
     fn command(&self, arguments: &[&str]) -> Command {
-        // With cargo's variables it would build the node that it looks for.
         let mut command = Command::new(Program::CommandLine.path());
-        command.args(arguments).env("SKEIN_SERVER", &self.server).env("NO_COLOR", "1");
+        // Tests look for whole sentences.
+        command.args(arguments).env("COLUMNS", "10000");
+        self.with_environment(command)
+    }
+
+    /// A shell that runs `script` as a person would type it: `skein` and `skein-node` are installed, and text has its usual width.
+    pub fn shell(&self, script: &str) -> Command {
+        let programs = [Program::CommandLine, Program::Node].map(|program| program.path().with_file_name(""));
+        let others = std::env::var_os("PATH").unwrap_or_default();
+        let path = std::env::join_paths(programs.into_iter().chain(std::env::split_paths(&others)));
+        let mut command = Command::new("bash");
+        command.args(["-c", script]).env("PATH", path.expect("they are folders")).env_remove("COLUMNS");
+        self.with_environment(command)
+    }
+
+    fn with_environment(&self, mut command: Command) -> Command {
+        // The sessions of whoever runs the tests are none of their business.
+        command.env("SKEIN_SERVER", &self.server).env("NO_COLOR", "1").env("XDG_CONFIG_HOME", "/nonexistent");
+        // With cargo's variables it would build the node that it looks for.
         for name in ["SKEIN_TOKEN", "SKEIN_TOKEN_FILE", "SKEIN_CA_FILE", "CARGO", "CARGO_MANIFEST_DIR"] {
             command.env_remove(name);
         }

@@ -8,12 +8,12 @@ use skein_protocol::hash::Hash256;
 /// Shown below the help of `audit`.
 pub(crate) const AUDIT_EXAMPLES: &str = "Who did that?
   skein audit list --text playlists --since 2026-03-01
-Was anything altered? Every node named is compared with the others, and with the hash that was kept the last time:
+Was anything altered? Compare nodes with each other, and with the hash kept the last time:
   skein audit verify --server http://one:7400,http://two:7400 --head 5f1c…
 The same without a node, long after:
   skein audit export > audit.jsonl
   skein audit verify --file audit.jsonl
-`verify` ends with 0 when all records fit, with 4 when one does not, and with 1 when they cannot be read.";
+`verify` ends with 0 when all records fit, 4 when one does not, 1 when they cannot be read.";
 
 /// What to do with the audit log.
 #[derive(Debug, Subcommand)]

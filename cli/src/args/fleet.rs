@@ -9,11 +9,12 @@ pub(crate) const FLEET_EXAMPLES: &str = "A fleet of two machines:
   one$ skein fleet init --dir /var/lib/skein --fleet-listen 10.0.0.1:7401
   one$ skein-node --config /var/lib/skein/skein-node.yaml
   two$ skein-node --config node.yaml --join 10.0.0.1:7401 --token TOKEN
-All nodes need the same connections, and must find the same things there: folders must be shared ones.";
+All nodes need the same connections, and must find the same things there:
+folders must be shared ones.";
 
 /// Shown below the help of `node`.
 pub(crate) const NODE_EXAMPLES: &str = "Before a machine is away for long:
-  skein node drain 10.0.0.2:7401 --reason 'new disk'   its work goes to others, and it takes no more
+  skein node drain 10.0.0.2:7401 --reason 'new disk'   others take its work; it takes no more
   skein node drain 10.0.0.2:7401 --cancel              it is back
 A machine that will never be back:
   skein node remove 10.0.0.2:7401 --reason sold
@@ -104,12 +105,12 @@ pub(crate) enum NodeCommand {
     },
     /// Show one node, and what it works on.
     Show {
-        /// Its id, or one of its addresses.
+        /// Its name, its id, or one of its addresses.
         node: String,
     },
     /// Move a node's work to other nodes and give it no more; it still answers requests. Do this before a long shutdown.
     Drain {
-        /// Its id, or one of its addresses.
+        /// Its name, its id, or one of its addresses.
         node: String,
         /// End the draining: the node takes work again.
         #[arg(long)]
@@ -120,7 +121,7 @@ pub(crate) enum NodeCommand {
     },
     /// Remove a node for good: its certificate is refused from then on, and what it owned goes to others.
     Remove {
-        /// Its id, or one of its addresses.
+        /// Its name, its id, or one of its addresses.
         node: String,
         /// The reason, for the audit log.
         #[arg(long, default_value = "")]
@@ -128,6 +129,16 @@ pub(crate) enum NodeCommand {
         /// Do not ask for confirmation.
         #[arg(short, long)]
         yes: bool,
+    },
+}
+
+/// What to do with messages.
+#[derive(Debug, Subcommand)]
+pub(crate) enum MessagesCommand {
+    /// Send a test message, and show whether it was delivered. Exit code 1: one was not.
+    Test {
+        /// A receiver of the nodes' configuration. Default: all of them.
+        receiver: Option<String>,
     },
 }
 

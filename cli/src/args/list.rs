@@ -29,7 +29,7 @@ pub(crate) struct FilterArgs {
     /// Codes of problems.
     #[arg(long)]
     pub(crate) code: Option<String>,
-    /// The nodes that hold them, by their ids.
+    /// The nodes that hold them, by their names or ids.
     #[arg(long)]
     pub(crate) owner: Option<String>,
     /// Search words; each must occur in the dataset, target, policy, team, a label or the problem.

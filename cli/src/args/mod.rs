@@ -8,6 +8,7 @@ mod list;
 mod report;
 mod token;
 
+use std::ffi::OsStr;
 use std::path::PathBuf;
 
 use clap::parser::ValueSource;
@@ -18,27 +19,30 @@ pub(crate) use audit::{AuditCommand, AuditFilterArgs};
 pub(crate) use connections::ConnectionsArgs;
 pub(crate) use events::EventsArgs;
 pub(crate) use fleet::{
-    FleetCommand, FleetInit, NodeCommand, QuarantineAction, QuarantineCommand, QuarantineFilterArgs,
+    FleetCommand, FleetInit, MessagesCommand, NodeCommand, QuarantineAction, QuarantineCommand, QuarantineFilterArgs,
 };
 pub(crate) use list::{FilterArgs, ViewCommand};
 pub(crate) use report::{BundleArgs, PoliciesArgs, PoliciesCommand, ReportArgs};
 pub(crate) use token::{RoleArg, TokenCommand, TokenCreate};
 
+/// The heading in `--help` of the options that every command takes.
+const GLOBAL: &str = "Global options";
+
 /// Moves datasets from a legacy warehouse (Hive) to Apache Iceberg, and proves that nothing was lost.
 ///
 /// A policy says what is moved and how. `skein plan` shows what would be done, `skein apply` hands the policy to a node,
 /// `skein approve` lets its plans run, `skein status --watch` shows how it goes, `skein report` shows the evidence.
-/// To see all of it on this machine: `skein demo`.
+/// To see all of it on this machine: `skein demo`. To migrate a table of your own: `skein docs first-table`.
 #[derive(Debug, Parser)]
-#[command(name = "skein", version, after_help = exit::HELP, max_term_width = 110)]
+#[command(name = "skein", version, after_help = exit::HELP, max_term_width = 100)]
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) connection: Connection,
-    /// Somebody named the nodes: they are not the default.
+    /// The options of the connection that were typed, without the token.
     #[arg(skip)]
-    pub(crate) names_nodes: bool,
+    pub(crate) repeated: Vec<String>,
     /// Output format.
-    #[arg(short, long, global = true, value_enum, default_value_t = Format::Table)]
+    #[arg(short, long, global = true, help_heading = GLOBAL, value_enum, default_value_t = Format::Table)]
     pub(crate) output: Format,
     #[command(subcommand)]
     pub(crate) command: Command,
@@ -49,20 +53,26 @@ impl Arguments {
     pub(crate) fn read() -> Result<Self, clap::Error> {
         let matches = Self::command().try_get_matches()?;
         let mut arguments = Self::from_arg_matches(&matches)?;
-        arguments.names_nodes = matches.value_source("server") != Some(ValueSource::DefaultValue);
+        arguments.connection.names_nodes = matches.value_source("server") != Some(ValueSource::DefaultValue);
+        for (id, option) in [("server", "--server"), ("token_file", "--token-file"), ("ca_file", "--ca-file")] {
+            if matches.value_source(id) == Some(ValueSource::CommandLine) {
+                let values: Vec<_> = matches.get_raw(id).into_iter().flatten().map(OsStr::to_string_lossy).collect();
+                arguments.repeated.extend([option.to_owned(), values.join(",")]);
+            }
+        }
         Ok(arguments)
     }
 }
 
 /// Which node, and as whom.
-#[derive(Debug, Clone, Args)]
+#[derive(Debug, Clone, Default, Args)]
 pub(crate) struct Connection {
     /// Addresses of one or several nodes, comma-separated; any node takes any request. When one cannot be reached, the
-    /// next is asked.
+    /// next is asked. Without it and without a token: those of the last `skein login`.
     #[arg(
         long,
         visible_alias = "node",
-        global = true,
+        global = true, help_heading = GLOBAL,
         env = "SKEIN_SERVER",
         value_delimiter = ',',
         value_name = "URL",
@@ -70,15 +80,28 @@ pub(crate) struct Connection {
     )]
     pub(crate) server: Vec<String>,
     /// File that holds the token (the node writes one into its data folder).
-    #[arg(long, global = true, env = "SKEIN_TOKEN_FILE")]
+    #[arg(long, global = true, help_heading = GLOBAL, env = "SKEIN_TOKEN_FILE")]
     pub(crate) token_file: Option<PathBuf>,
     /// Certificates (PEM) of authorities to trust besides the system's: `ca.pem` of a node's data folder. One that lies beside the token
     /// file is found by itself.
-    #[arg(long, global = true, env = "SKEIN_CA_FILE", value_name = "FILE")]
+    #[arg(long, global = true, help_heading = GLOBAL, env = "SKEIN_CA_FILE", value_name = "FILE")]
     pub(crate) ca_file: Option<PathBuf>,
     /// The token itself. Prefer --token-file: other users can see command lines.
-    #[arg(long, global = true, env = "SKEIN_TOKEN", hide_env_values = true)]
+    #[arg(long, global = true, help_heading = GLOBAL, env = "SKEIN_TOKEN", hide_env_values = true)]
     pub(crate) token: Option<String>,
+    /// Somebody named the nodes: they are not the default.
+    #[arg(skip)]
+    pub(crate) names_nodes: bool,
+    /// The token is the one that `skein login` stored.
+    #[arg(skip)]
+    pub(crate) signed_in: bool,
+}
+
+impl Connection {
+    /// True when it has a token, or a file that holds one.
+    pub(crate) fn has_token(&self) -> bool {
+        self.token.is_some() || self.token_file.is_some()
+    }
 }
 
 /// Forms of output.
@@ -216,7 +239,7 @@ pub(crate) enum Command {
         /// The policy.
         policy: String,
     },
-    /// List or follow events, one per line.
+    /// List or follow events.
     Events(EventsArgs),
     /// Show the log lines of one migration from all nodes.
     Logs {
@@ -241,6 +264,16 @@ pub(crate) enum Command {
     /// List, export or verify the audit log.
     #[command(subcommand, after_help = audit::AUDIT_EXAMPLES)]
     Audit(AuditCommand),
+    /// Test the receivers of messages.
+    #[command(subcommand)]
+    Messages(MessagesCommand),
+    /// Sign in with your company's account.
+    ///
+    /// Prints an address to open in a browser, and a code. The session is kept in ~/.config/skein (XDG_CONFIG_HOME) and
+    /// used when no token is given, for the nodes in --server only. Later commands need no --server or --ca-file.
+    Login,
+    /// End the session of `skein login` on all nodes, and remove its token from this machine.
+    Logout,
     /// Show the name, roles and teams of your token.
     Whoami,
     /// Explain an error's code: what it means, why it happens, what to do. Needs no node.

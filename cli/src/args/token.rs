@@ -9,8 +9,9 @@ A dashboard sees everything and changes nothing:
   skein token create grafana --role viewer
 A token went astray:
   skein token revoke anna --reason 'laptop stolen'
-Roles: viewer sees; operator also applies policies and acts on migrations; approver also approves and rejects plans;
-admin does everything, fleet and tokens too. Teams are what policies name as metadata.owner.";
+Roles: viewer sees; operator also applies policies and acts on migrations; approver also approves
+and rejects plans; admin does everything, fleet and tokens too.
+Teams are what policies name as metadata.owner.";
 
 /// What to do with access tokens.
 #[derive(Debug, Subcommand)]

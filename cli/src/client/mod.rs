@@ -1,5 +1,6 @@
 //! The HTTP client: one request, one answer; problem documents become errors.
 
+pub(crate) mod sessions;
 mod stream;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -13,13 +14,14 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use skein_protocol::api::{AGE_HEADER, ProblemDocument, RefusedAction};
+use skein_protocol::api::{AGE_HEADER, ProblemDocument};
 use skein_protocol::problem::Code;
 use ureq::http::{Response, StatusCode};
 use ureq::{Agent, Body, RequestBuilder};
 
 use crate::args::Connection;
 pub(crate) use stream::Message;
+pub(crate) use trust::ca_file;
 
 /// A node that does not answer within this time is taken for unreachable. Plans stream and have no limit as a whole.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -47,13 +49,6 @@ impl std::fmt::Display for Refused {
 
 impl std::error::Error for Refused {}
 
-/// The same for one of many migrations.
-pub(crate) fn refusal_line(refused: &RefusedAction) -> String {
-    let problem = &refused.problem;
-    let name = problem.dataset.clone().unwrap_or_else(|| refused.migration.to_string());
-    format!("{name}: {}: {} [{}]; {}", problem.what, problem.why, problem.code, problem.next)
-}
-
 /// Speaks to the nodes that the arguments name: to one of them, until it cannot be reached.
 #[derive(Debug, Clone)]
 pub(crate) struct Client {
@@ -62,6 +57,8 @@ pub(crate) struct Client {
     /// Which of them is asked.
     present: Arc<AtomicUsize>,
     token: Option<String>,
+    /// What helps when the node does not take the token; its own advice is for programs.
+    sign_in_advice: Option<&'static str>,
 }
 
 /// A document and how current it is.
@@ -85,8 +82,21 @@ impl Client {
             }
             (None, None) => None,
         };
-        let servers: Arc<[String]> =
-            connection.server.iter().map(|server| address(server)).filter(|server| !server.is_empty()).collect();
+        let sign_in_advice = match token {
+            None => Some(
+                "run skein login, or name a token's file with --token-file or SKEIN_TOKEN_FILE: an administrator's is `token` in a node's data folder",
+            ),
+            Some(_) if connection.signed_in => Some("run skein login: your session has ended"),
+            Some(_) => Some(
+                "ask an administrator for another token, or unset SKEIN_TOKEN and SKEIN_TOKEN_FILE and use `skein login`",
+            ),
+        };
+        Ok(Self { token, sign_in_advice, ..Self::without_token(connection)? })
+    }
+
+    /// A client that sends no token, whatever the arguments name.
+    pub(crate) fn without_token(connection: &Connection) -> Result<Self> {
+        let servers: Arc<[String]> = addresses(&connection.server).into();
         if servers.is_empty() {
             bail!("no node is named\nnext: name one with --server or SKEIN_SERVER, for example https://127.0.0.1:7400");
         }
@@ -97,7 +107,7 @@ impl Client {
         if servers.iter().any(|server| server.starts_with("https://")) {
             config = config.tls_config(trust::config(connection)?);
         }
-        Ok(Self { agent: config.build().into(), servers, present: Arc::default(), token })
+        Ok(Self { agent: config.build().into(), servers, present: Arc::default(), token: None, sign_in_advice: None })
     }
 
     /// The address of the node that is asked.
@@ -162,6 +172,12 @@ impl Client {
     pub(crate) fn post<T: DeserializeOwned>(&self, path: &str, body: &impl Serialize) -> Result<T> {
         let body = serde_json::to_vec(body)?;
         understood(path, self.send(path, &[], ("application/json", &body), None)?)
+    }
+
+    /// Posts no document and gets one.
+    pub(crate) fn post_nothing<T: DeserializeOwned>(&self, path: &str) -> Result<T> {
+        let call = |server: &str| self.authorized(self.agent.post(format!("{server}{path}"))).send_empty();
+        understood(path, self.with_another(false, call)?)
     }
 
     /// Deletes something and gets a document.
@@ -267,7 +283,12 @@ impl Client {
         }
         let body = text(answer)?;
         match serde_json::from_str::<ProblemDocument>(&body) {
-            Ok(problem) => Err(Refused(problem).into()),
+            Ok(mut problem) => {
+                if let Some(advice) = self.sign_in_advice.filter(|_| problem.code == Code::Unauthorized) {
+                    advice.clone_into(&mut problem.next);
+                }
+                Err(Refused(problem).into())
+            }
             Err(_) if status == StatusCode::NOT_FOUND => bail!("{} does not have this part of the API", self.server()),
             Err(_) => bail!("{} answered {status}: {}", self.server(), body.chars().take(300).collect::<String>()),
         }
@@ -282,6 +303,11 @@ impl Client {
             "no node answers at {tried}: {error}\nnext: start one (skein-node --config FILE), or name others with --server or SKEIN_SERVER"
         )
     }
+}
+
+/// Addresses in the form in which they are called and compared.
+pub(crate) fn addresses(servers: &[String]) -> Vec<String> {
+    servers.iter().map(|server| address(server)).filter(|server| !server.is_empty()).collect()
 }
 
 /// An address as people write it: without a scheme it is HTTPS, as nodes speak unless they are told otherwise.

@@ -8,6 +8,7 @@ use skein_protocol::api::{EVENT_STREAM, GAP_EVENT, LAST_EVENT_ID};
 use skein_protocol::problem::Code;
 
 use super::{Client, Refused};
+use crate::output::note;
 
 /// A stream is asked for anew this often at least. Nobody says so when a machine vanishes from the network, and coming back with the
 /// last id costs one call and loses nothing.
@@ -54,7 +55,7 @@ impl Client {
                 Err(error) if !heard || is_final(&error) => return Err(error),
                 Err(error) => {
                     if !std::mem::replace(&mut waits, true) {
-                        eprintln!("{error:#}\nthe stream resumes as soon as a node answers");
+                        note!("{error:#}\nthe stream resumes as soon as a node answers");
                     }
                     std::thread::sleep(PATIENCE);
                 }

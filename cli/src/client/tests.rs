@@ -59,7 +59,7 @@ fn good() -> String {
 }
 
 fn client(servers: Vec<String>) -> Client {
-    Client::new(&Connection { server: servers, token_file: None, token: None, ca_file: None }).unwrap()
+    Client::new(&Connection { server: servers, ..Connection::default() }).unwrap()
 }
 
 #[test]
@@ -98,8 +98,5 @@ fn when_no_node_answers_all_of_them_are_named() {
     assert!(error.contains(&one) && error.contains(&two), "{error}");
     let error = client(vec![refusing(Code::NoSession)]).get::<Value>("/v1/x", &[]).unwrap_err().to_string();
     assert!(error.contains("NO_SESSION"), "{error}");
-    assert!(
-        Client::new(&Connection { server: vec![" ".to_owned()], token_file: None, token: None, ca_file: None })
-            .is_err()
-    );
+    assert!(Client::new(&Connection { server: vec![" ".to_owned()], ..Connection::default() }).is_err());
 }

@@ -20,14 +20,15 @@ pub(super) fn config(connection: &Connection) -> Result<TlsConfig> {
     let system = rustls_native_certs::load_native_certs().certs;
     let mut trusted: Vec<Certificate<'static>> =
         system.iter().map(|certificate| Certificate::from_der(certificate).to_owned()).collect();
-    match &connection.ca_file {
-        Some(file) => trusted.extend(read(file)?),
-        None => {
-            let beside = beside_token(connection).filter(|file| file.is_file());
-            trusted.extend(beside.map(|file| read(&file)).transpose()?.into_iter().flatten());
-        }
+    if let Some(file) = ca_file(connection) {
+        trusted.extend(read(&file)?);
     }
     Ok(TlsConfig::builder().root_certs(RootCerts::from(trusted)).build())
+}
+
+/// The file with further authorities: the one that was named, else the one beside the token.
+pub(crate) fn ca_file(connection: &Connection) -> Option<PathBuf> {
+    connection.ca_file.clone().or_else(|| beside_token(connection).filter(|file| file.is_file()))
 }
 
 fn beside_token(connection: &Connection) -> Option<PathBuf> {

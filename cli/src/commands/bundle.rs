@@ -9,7 +9,7 @@ use anyhow::{Context, Result, bail};
 use crate::args::BundleArgs;
 use crate::client::Client;
 use crate::exit::Exit;
-use crate::output;
+use crate::output::{self, note};
 
 /// Bytes that are copied at once.
 const BUFFER_BYTES: usize = 64 << 10;
@@ -32,7 +32,7 @@ pub(crate) fn run(client: &Client, arguments: &BundleArgs) -> Result<Exit> {
     let written = written.and_then(|bytes| fs::rename(&part, &file).map(|()| bytes).map_err(Into::into));
     match written {
         Ok(bytes) => {
-            eprintln!("{}: {}; README.md in it says how it is checked", file.display(), output::bytes(bytes));
+            note!("{}: {}; README.md in it says how it is checked", file.display(), output::bytes(bytes));
             Ok(Exit::Success)
         }
         Err(error) => {

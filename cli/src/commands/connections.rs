@@ -5,11 +5,11 @@ use skein_protocol::api::{ConnectionRow, Page, SourceTable};
 use skein_protocol::connection::{CheckOptions, CheckResult, CheckStep};
 use skein_protocol::ids::ConnectionName;
 
-use super::pages;
+use super::{end_of_page, pages};
 use crate::args::{ConnectionsArgs, Format};
 use crate::client::Client;
 use crate::exit::Exit;
-use crate::output::{self, Table};
+use crate::output::{self, Table, note};
 
 pub(crate) fn run(client: impl Fn() -> Result<Client>, arguments: ConnectionsArgs, format: Format) -> Result<Exit> {
     let ConnectionsArgs { connection, name, text, free, limit, table, target } = arguments;
@@ -20,7 +20,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, arguments: ConnectionsArg
             check(&client()?, &name, &CheckOptions { table, target: target.map(ConnectionName) }, format)
         }
         (Some(_), Some(extra)) => {
-            eprintln!(
+            note!(
                 "error: unexpected argument {extra:?}\nnext: write `skein connections NAME` or `skein connections check NAME`"
             );
             Ok(Exit::Usage)
@@ -34,7 +34,7 @@ fn check(client: &Client, name: &str, options: &CheckOptions, format: Format) ->
     if output::document(format, &steps)? {
         return Ok(exit);
     }
-    let mut table = Table::new(&["RESULT", "STEP", "CHECKED"]);
+    let mut table = Table::new(&["RESULT", "STEP", "~CHECKED"]);
     let mut problems = String::new();
     for CheckStep { step, subject, result, found, problem } in steps {
         let result = match result {
@@ -44,11 +44,16 @@ fn check(client: &Client, name: &str, options: &CheckOptions, format: Format) ->
             CheckResult::Failed => "FAILED",
         };
         table.row(vec![result.into(), step.into(), format!("{subject}: {found}").into()]);
-        problems.extend(
-            problem.map(|problem| format!("\n{}\n  why:  {}\n  next: {}\n", problem.what, problem.why, problem.next)),
-        );
+        if let Some(problem) = problem {
+            problems.push_str(&output::fitted(&format!("\n{}\n", problem.what)));
+            problems
+                .push_str(&(output::hanging("  why:  ", &problem.why) + &output::hanging("  next: ", &problem.next)));
+        }
     }
     output::print(&(table.render() + &problems))?;
+    if exit == Exit::Success {
+        output::next("list its tables", &["connections", name]);
+    }
     Ok(exit)
 }
 
@@ -57,13 +62,21 @@ fn list(client: &Client, format: Format) -> Result<Exit> {
     if output::document(format, &rows)? {
         return Ok(Exit::Success);
     }
-    let mut table = Table::new(&["CONNECTION", "KIND", "USE", "ABOUT"]);
+    let mut table = Table::new(&["CONNECTION", "KIND", "USE", "~ABOUT"]);
+    let source = rows.iter().filter(|row| row.source).min_by_key(|row| row.target).map(|row| row.name.0.clone());
+    if rows.is_empty() {
+        output::none("connections", false);
+        output::next("write some into the node's configuration", &["docs", "configuration"]);
+    }
     for row in rows {
         let uses = [(row.source, "source"), (row.target, "target")];
         let uses: Vec<&str> = uses.into_iter().filter(|(is, _)| *is).map(|(_, name)| name).collect();
         table.row(vec![row.name.0.into(), row.kind.into(), uses.join(", ").into(), row.about.into()]);
     }
     output::print(&table.render())?;
+    if let Some(source) = source {
+        output::next("list the tables of a source", &["connections", &source]);
+    }
     Ok(Exit::Success)
 }
 
@@ -82,14 +95,15 @@ fn tables(
     if output::document(format, &page)? {
         return Ok(Exit::Success);
     }
-    let mut table = Table::new(&["TABLE", "MIGRATED BY"]);
+    let mut table = Table::new(&["TABLE", "~MIGRATED BY"]);
     for row in &page.items {
         let policies: Vec<&str> = row.policies.iter().map(|policy| policy.0.as_str()).collect();
         table.row(vec![row.name.to_string().into(), policies.join(", ").into()]);
     }
     output::print(&table.render())?;
-    if (page.items.len() as u64) < page.total {
-        eprintln!("{} of {}; more with --limit", page.items.len(), page.total);
+    end_of_page(&page, "tables", !query.is_empty());
+    if page.items.iter().any(|row| row.policies.is_empty()) {
+        output::next("write a policy that selects tables", &["docs", "policy"]);
     }
     Ok(Exit::Success)
 }

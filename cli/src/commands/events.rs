@@ -7,7 +7,7 @@ use skein_protocol::api::{Event, EventPage, GAP_EVENT, Gap};
 use crate::args::{EventsArgs, Format};
 use crate::client::{Client, Message};
 use crate::exit::Exit;
-use crate::output;
+use crate::output::{self, note};
 
 /// Where events are.
 const PATH: &str = "/v1/events";
@@ -32,6 +32,9 @@ pub(crate) fn run(client: &Client, events: &EventsArgs, format: Format) -> Resul
             }
             page.events.iter().try_for_each(|event| show(event, format))?;
             if !follow {
+                if page.events.is_empty() {
+                    output::none("events", !filters.is_empty() || after.is_some());
+                }
                 return Ok(Exit::Success);
             }
             page.next
@@ -49,7 +52,8 @@ fn show(event: &Event, format: Format) -> Result<()> {
     match format {
         Format::Table | Format::Csv => {
             let Event { index, at_millis, actor, kind, what, .. } = event;
-            output::print(&format!("{index:>7}  {}  {kind:<20}  {what}  ({actor})\n", output::time(*at_millis)))
+            let head = format!("{index:>7}  {}  {kind:<20}  ", output::time(*at_millis));
+            output::print(&output::hanging(&head, &output::one_line(&format!("{what}  ({actor})"))))
         }
         Format::Json => output::line(event),
         Format::Yaml => {
@@ -63,7 +67,7 @@ fn show_gap(gap: Gap, format: Format) -> Result<()> {
     let Gap { from, to } = gap;
     match format {
         Format::Table | Format::Csv => {
-            eprintln!("the node no longer has the events from {from} to {to}; `skein list` shows the current state");
+            note!("the node no longer has the events from {from} to {to}; `skein list` shows the current state");
             Ok(())
         }
         _ => output::line(&json!({ GAP_EVENT: gap })),

@@ -13,8 +13,8 @@ use crate::output::{self, Table};
 
 /// The manual's pages by topic. They are in the program because an installed one has no checkout beside it.
 const PAGES: &[(&str, &str)] = &[
-    ("access", include_str!("../../../docs/access.md")),
-    ("audit", include_str!("../../../docs/audit.md")),
+    ("access", include_str!("../../../docs/access/README.md")),
+    ("audit", include_str!("../../../docs/monitoring/audit.md")),
     ("backstage", include_str!("../../../docs/backstage.md")),
     ("catalogs", include_str!("../../../docs/catalogs.md")),
     ("checksum", include_str!("../../../docs/checksum.md")),
@@ -23,17 +23,20 @@ const PAGES: &[(&str, &str)] = &[
     ("console", include_str!("../../../docs/console.md")),
     ("errors", include_str!("../../../docs/errors/README.md")),
     ("events", include_str!("../../../docs/monitoring/events.md")),
+    ("first-table", include_str!("../../../docs/first-table.md")),
     ("fleet", include_str!("../../../docs/fleet.md")),
     ("hadoop", include_str!("../../../docs/hadoop.md")),
     ("invariants", include_str!("../../../docs/internals/invariants.md")),
     ("kerberos", include_str!("../../../docs/sources/kerberos.md")),
     ("lists", include_str!("../../../docs/monitoring/lists.md")),
+    ("messages", include_str!("../../../docs/monitoring/messages.md")),
     ("metastore", include_str!("../../../docs/sources/metastore.md")),
     ("policy", include_str!("../../../docs/policy.md")),
     ("providers", include_str!("../../../docs/scaling/providers.md")),
     ("reports", include_str!("../../../docs/reports.md")),
     ("scaling", include_str!("../../../docs/scaling/README.md")),
     ("sequencefile-rcfile", include_str!("../../../docs/sources/sequencefile-rcfile.md")),
+    ("sign-in", include_str!("../../../docs/access/sign-in.md")),
     ("simulation", include_str!("../../../docs/internals/simulation.md")),
     ("table-description", include_str!("../../../docs/sources/table-description.md")),
     ("text-tables", include_str!("../../../docs/sources/text-tables.md")),
@@ -45,9 +48,9 @@ const PAGES: &[(&str, &str)] = &[
 /// Prints the page of `topic`, or lists the topics.
 pub(crate) fn docs(topic: Option<&str>) -> Result<Exit> {
     match topic {
-        Some(topic) => output::print(page(topic)?)?,
+        Some(topic) => output::print(&output::page(page(topic)?))?,
         None => {
-            let mut table = Table::new(&["topic", "title"]);
+            let mut table = Table::new(&["topic", "~title"]);
             for (topic, page) in PAGES {
                 let title = page.lines().next().unwrap_or_default().trim_start_matches("# ");
                 table.row(vec![(*topic).into(), title.into()]);
@@ -60,7 +63,10 @@ pub(crate) fn docs(topic: Option<&str>) -> Result<Exit> {
 
 /// The page of a topic, or the page that a link in another page names.
 fn page(topic: &str) -> Result<&'static str> {
-    let name = Path::new(topic).file_stem().unwrap_or_default();
+    let path = Path::new(topic);
+    // The first page of a folder has the folder's name.
+    let named = if path.ends_with("README.md") { path.parent().unwrap_or(path) } else { path };
+    let name = named.file_stem().unwrap_or_default();
     let codes = Code::ALL.iter().map(|code| (code.as_str(), code.page()));
     let found = PAGES.iter().copied().chain(codes).find(|(known, _)| name.eq_ignore_ascii_case(known));
     found
@@ -71,7 +77,7 @@ fn page(topic: &str) -> Result<&'static str> {
 pub(crate) fn explain(name: &str) -> Result<Exit> {
     let code = Code::ALL.iter().find(|code| code.as_str().eq_ignore_ascii_case(name));
     let code = code.with_context(|| format!("{name:?} is not an error code; `skein docs errors` lists them"))?;
-    output::print(code.page())?;
+    output::print(&output::page(code.page()))?;
     Ok(Exit::Success)
 }
 
@@ -102,7 +108,7 @@ mod tests {
 
     #[test]
     fn every_page_of_the_manual_is_found_by_its_path() {
-        for folder in ["", "sources", "monitoring", "internals"] {
+        for folder in ["", "access", "scaling", "sources", "monitoring", "internals"] {
             let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(folder);
             for path in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
                 if path.extension().is_some_and(|ending| ending == "md") {

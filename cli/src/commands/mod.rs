@@ -3,12 +3,11 @@
 pub(crate) mod audit;
 pub(crate) mod bundle;
 pub(crate) mod connections;
-pub(crate) mod demand;
 pub(crate) mod events;
 pub(crate) mod fleet;
+pub(crate) mod login;
 pub(crate) mod manual;
 pub(crate) mod migrations;
-pub(crate) mod node;
 pub(crate) mod plan;
 pub(crate) mod policy;
 pub(crate) mod report;
@@ -24,7 +23,7 @@ use skein_protocol::policy::MAX_DOCUMENT_BYTES as MAX_POLICY_BYTES;
 use skein_protocol::text;
 
 pub(crate) use migrations::decide::send as send_decisions;
-pub(crate) use migrations::list::{all, pages};
+pub(crate) use migrations::list::{all, end_of_page, pages};
 pub(crate) use plan::{planned as plan_table, summary as plan_summary, table as plan_lines, whole as plan_whole};
 pub(crate) use report::render as render_report;
 
@@ -58,15 +57,20 @@ pub(crate) fn read_policy(file: &Path) -> Result<String> {
     Ok(text)
 }
 
+/// A document's file in a suggested command: standard input cannot be read twice.
+fn again(file: &Path) -> String {
+    if file == Path::new("-") { "FILE".to_owned() } else { file.display().to_string() }
+}
+
 /// Asks a person on the terminal; without one the answer must be given beforehand.
 pub(crate) fn confirm(question: &str, yes: bool) -> Result<bool> {
     if yes {
         return Ok(true);
     }
     if !std::io::stdin().is_terminal() {
-        bail!("{question} Cannot ask for confirmation: standard input is not a terminal. Pass --yes to confirm");
+        bail!("{question} Cannot ask for confirmation: standard input is not a terminal\nnext: pass --yes to confirm");
     }
-    eprint!("{question} [y/N] ");
+    eprint!("{} ", crate::output::fitted(&format!("{question} [y/N]")));
     std::io::stderr().flush()?;
     let mut answer = String::new();
     std::io::stdin().read_line(&mut answer)?;

@@ -1,12 +1,13 @@
 //! `plan`: what a policy would do.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Result, bail};
 use skein_protocol::api::{PlanLine, PlanTotals, PlannedDataset};
 use skein_protocol::plan::{Plan, Planned, Refusal};
 
-use super::read_policy;
+use super::{again, read_policy};
 use crate::args::Format;
 use crate::client::Client;
 use crate::exit::Exit;
@@ -26,12 +27,20 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
         };
         if !output::document(format, one)? {
             output::print(&whole(one))?;
+            if matches!(one.planned, Planned::Ready(_)) {
+                output::next("submit the policy", &["apply", &again(file), "--wait"]);
+            }
         }
         return Ok(code);
     }
     if !output::document(format, &serde_json::json!({ "datasets": planned, "totals": totals }))? {
         output::print(&table(&planned))?;
-        output::print(&summary(&totals))?;
+        output::say(&summary(&totals))?;
+        if let Some(first) = planned.iter().find(|one| matches!(one.planned, Planned::Ready(_))) {
+            let file = again(file);
+            output::next("read a whole plan, with its notes and script", &["plan", &file, "--dataset", &name(first)]);
+            output::next("submit the policy", &["apply", &file, "--wait"]);
+        }
     }
     Ok(code)
 }
@@ -69,17 +78,54 @@ fn name(one: &PlannedDataset) -> String {
     }
 }
 
-/// One line for each dataset.
+/// One line for each dataset; below them each reason once.
 pub(crate) fn table(planned: &[PlannedDataset]) -> String {
-    let mut table =
-        Table::new(&["DATASET", "TARGET", "STRATEGY", ">FILES", ">ROWS", ">SIZE", ">BATCHES", "PLAN", "WHY"]);
+    let is_renamed = |one: &PlannedDataset| match &one.planned {
+        Planned::Ready(plan) => plan.target.name != plan.source.dataset,
+        Planned::Refused(refusal) => refusal.target.as_ref().is_some_and(|target| *target != refusal.dataset),
+    };
+    let target = if planned.iter().any(is_renamed) { "TARGET" } else { "????TARGET" };
+    let mut table = Table::new(&[
+        "DATASET",
+        target,
+        "STRATEGY",
+        "??>FILES",
+        "?>ROWS",
+        "?>SIZE",
+        "???>BATCHES",
+        "??>NOTES",
+        "???PLAN",
+    ]);
     for one in planned {
         table.row(match &one.planned {
             Planned::Ready(plan) => row(one, plan),
             Planned::Refused(refusal) => refused_row(refusal),
         });
     }
-    table.render()
+    if planned.is_empty() { String::new() } else { format!("{}\n{}", table.render(), reasons(planned)) }
+}
+
+fn reasons(planned: &[PlannedDataset]) -> String {
+    let mut strategies: BTreeMap<(String, &str), Vec<String>> = BTreeMap::new();
+    let mut problems = Vec::new();
+    for one in planned {
+        match &one.planned {
+            Planned::Ready(plan) => {
+                strategies.entry((strategy(plan), &plan.strategy.reason)).or_default().push(name(one))
+            }
+            Planned::Refused(refusal) => problems.extend(refusal.problems.first().map(|problem| (name(one), problem))),
+        }
+    }
+    let mut text = String::new();
+    for ((strategy, reason), names) in &strategies {
+        let which = if strategies.len() > 1 { format!(" ({})", output::some_of(names)) } else { String::new() };
+        text.push_str(&format!("{} by {strategy}: {reason}{which}\n", output::number(names.len() as u64)));
+    }
+    output::fitted(&text) + &output::by_cause("refused", problems)
+}
+
+fn strategy(plan: &Plan) -> String {
+    format!("{:?}", plan.strategy.kind).to_lowercase()
 }
 
 fn row(one: &PlannedDataset, plan: &Plan) -> Vec<Cell> {
@@ -87,32 +133,19 @@ fn row(one: &PlannedDataset, plan: &Plan) -> Vec<Cell> {
     vec![
         plan.source.dataset.to_string().into(),
         plan.target.name.to_string().into(),
-        format!("{:?}", plan.strategy.kind).to_lowercase().into(),
+        strategy(plan).into(),
         output::number(plan.source.files.len() as u64).into(),
         plan.source_rows().map_or_else(|| "?".to_owned(), output::number).into(),
         output::bytes(plan.source_bytes()).into(),
         output::number(batches as u64).into(),
+        output::number(plan.notes.len() as u64).into(),
         one.hash.map(|hash| hash.short()).unwrap_or_default().into(),
-        plan.strategy.reason.clone().into(),
     ]
 }
 
 fn refused_row(refusal: &Refusal) -> Vec<Cell> {
-    let first = refusal.problems.first();
-    let why = first.map(|problem| format!("{}: {}", problem.code, problem.why)).unwrap_or_default();
     let target = refusal.target.as_ref().map(ToString::to_string).unwrap_or_default();
-    let none = || Cell::from("");
-    vec![
-        refusal.dataset.to_string().into(),
-        target.into(),
-        "refused".into(),
-        none(),
-        none(),
-        none(),
-        none(),
-        none(),
-        why.into(),
-    ]
+    vec![refusal.dataset.to_string().into(), target.into(), "refused".into()]
 }
 
 /// The last line.
@@ -120,7 +153,7 @@ pub(crate) fn summary(totals: &PlanTotals) -> String {
     let PlanTotals { ready, refused, settled, unchanged, rows, bytes, seconds } = totals;
     let mut text = format!(
         "\n{} to migrate ({} rows, {}, about {} of one slot)",
-        output::bold(&format!("{ready} datasets")),
+        output::bold(&output::counted((*ready).into(), "dataset", "datasets")),
         output::number(*rows),
         output::bytes(*bytes),
         output::seconds(*seconds)
@@ -147,17 +180,18 @@ pub(crate) fn whole(one: &PlannedDataset) -> String {
             for problem in &refusal.problems {
                 text.push_str(&format!("  {}: {}: {}. {}\n", problem.code, problem.what, problem.why, problem.next));
             }
-            return text;
+            return output::fitted(&text);
         }
     };
-    let mut text = format!("{} -> {}\n", plan.source.dataset, plan.target.name);
-    text.push_str(&format!("plan      {}\n", plan.hash()));
-    text.push_str(&format!("strategy  {:?}: {}\n", plan.strategy.kind, plan.strategy.reason).to_lowercase());
-    text.push_str(&format!("source    {}\n", plan.source.location));
-    text.push_str(&format!("target    {}\n", plan.target.location));
+    let mut text = output::fitted(&format!("{} -> {}\n", plan.source.dataset, plan.target.name));
+    let mut line = |key: &str, value: &str| text.push_str(&output::field(key, 10, value));
+    line("plan", &plan.hash().to_string());
+    line("strategy", &format!("{}: {}", strategy(plan), plan.strategy.reason));
+    line("source", &plan.source.location.to_string());
+    line("target", &plan.target.location.to_string());
     for note in &plan.notes {
-        text.push_str(&format!("note      {note}\n"));
+        line("note", note);
     }
-    text.push_str(&format!("undo      {}\n\n{}", plan.undo, plan.script));
-    text
+    line("undo", &plan.undo);
+    format!("{text}\n{}", plan.script)
 }

@@ -9,11 +9,11 @@ use skein_protocol::api::{ApplyAnswer, LintAnswer, Page, PolicyDetail, PolicyRow
 use skein_protocol::ledger::Phase;
 
 use super::migrations::wait;
-use super::{pages, read_document, read_policy};
+use super::{again, end_of_page, pages, read_document, read_policy};
 use crate::args::{Format, PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
 use crate::client::Client;
 use crate::exit::Exit;
-use crate::output::{self, Cell, Table};
+use crate::output::{self, Cell, Table, note};
 
 /// Checks a document here; no node is needed for that.
 pub(crate) fn lint(file: &Path, format: Format) -> Result<Exit> {
@@ -25,10 +25,13 @@ pub(crate) fn lint(file: &Path, format: Format) -> Result<Exit> {
     if !output::document(format, &answer)? {
         let name = file.display();
         match &answer.policy {
-            Some(policy) => output::print(&format!("{name}: policy {policy} is valid\n"))?,
+            Some(policy) => {
+                output::say(&format!("{name}: policy {policy} is valid\n"))?;
+                output::next("see what it would do", &["plan", &again(file)]);
+            }
             None => {
                 for error in &answer.errors {
-                    output::print(&format!("{name}:{error}\n"))?;
+                    output::say(&format!("{name}:{error}\n"))?;
                 }
             }
         }
@@ -55,6 +58,9 @@ pub(crate) fn apply(client: &Client, file: &Path, options: &Options<'_>, format:
         return wait::run(client, &answer.policy.0, format);
     }
     show_applied(&answer, format)?;
+    if format == Format::Table {
+        output::next("follow it until it is done or needs a person", &["wait", &answer.policy.0]);
+    }
     Ok(Exit::Success)
 }
 
@@ -72,7 +78,8 @@ fn show_applied(answer: &ApplyAnswer, format: Format) -> Result<()> {
     }
     let ApplyAnswer { policy, generation, changed, created, superseded, kept } = answer;
     let text = if *changed {
-        let mut text = format!("policy {policy}, generation {generation}: {created} migrations created");
+        let created = output::counted((*created).into(), "migration", "migrations");
+        let mut text = format!("policy {policy}, generation {generation}: {created} created");
         if *superseded > 0 {
             text.push_str(&format!(", {superseded} superseded"));
         }
@@ -83,7 +90,7 @@ fn show_applied(answer: &ApplyAnswer, format: Format) -> Result<()> {
     } else {
         format!("policy {policy}, generation {generation}: nothing to do, it was applied before")
     };
-    eprintln!("{text}");
+    note!("{text}");
     Ok(())
 }
 
@@ -100,7 +107,8 @@ fn show(client: &Client, policy: &str, format: Format) -> Result<Exit> {
         return Ok(Exit::Success);
     }
     let PolicyDetail { row, generations, document } = &detail;
-    let mut text = format!("{} of {}, priority {}\n\n", output::bold(&row.name.0), row.owner, row.priority);
+    let head = format!("{} of {}, priority {}\n\n", output::bold(&row.name.0), row.owner, row.priority);
+    let mut text = output::fitted(&head);
     let mut phases = Table::new(&["PHASE", ">MIGRATIONS"]);
     for (phase, count) in &row.phases {
         phases.row(vec![Cell::phase(*phase), output::number(u64::from(*count)).into()]);
@@ -126,7 +134,7 @@ fn list(client: &Client, filter: &PolicyFilterArgs, limit: u32, format: Format) 
         return Ok(Exit::Success);
     }
     let mut table =
-        Table::new(&["POLICY", ">GENERATION", "OWNER", ">PRIORITY", ">MIGRATIONS", ">COMMITTED", "APPLIED"]);
+        Table::new(&["POLICY", "?>GENERATION", "OWNER", "??>PRIORITY", ">MIGRATIONS", ">COMMITTED", "?APPLIED"]);
     for row in &page.items {
         let all: u32 = row.phases.values().sum();
         let committed = row.phases.get(&Phase::Committed).copied().unwrap_or(0);
@@ -141,10 +149,17 @@ fn list(client: &Client, filter: &PolicyFilterArgs, limit: u32, format: Format) 
         ]);
     }
     output::print(&table.render())?;
-    if (page.items.len() as u64) < page.total {
-        eprintln!("{} of {}; more with --limit", page.items.len(), page.total);
+    let filtered = !query(filter).is_empty();
+    end_of_page(&page, "policies", filtered);
+    if page.total == 0 && !filtered {
+        suggest_first();
     }
     Ok(Exit::Success)
+}
+
+/// Leads somebody who has no policy yet to the first.
+pub(crate) fn suggest_first() {
+    output::next("migrate a first table", &["docs", "first-table"]);
 }
 
 fn query(filter: &PolicyFilterArgs) -> Vec<(&'static str, String)> {

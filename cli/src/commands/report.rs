@@ -9,12 +9,15 @@ use skein_protocol::witness::{Testimony, pairs};
 use crate::args::Format;
 use crate::client::Client;
 use crate::exit::Exit;
-use crate::output::{self, Table};
+use crate::output::{self, Table, field, fitted};
 
 pub(crate) fn run(client: &Client, migration: &str, batches: bool, format: Format) -> Result<Exit> {
     let report: Report = client.get(&format!("/v1/migrations/{migration}/report"), &[])?;
     if !output::document(format, &report)? {
         output::print(&render(&report, batches))?;
+        if report.table.is_some() {
+            output::next("keep the evidence as an archive", &["bundle", migration]);
+        }
     }
     Ok(Exit::Success)
 }
@@ -22,17 +25,18 @@ pub(crate) fn run(client: &Client, migration: &str, batches: bool, format: Forma
 /// A report for people.
 pub(crate) fn render(report: &Report, batches: bool) -> String {
     let row = &report.migration.row;
-    let mut text = format!("{} -> {}\n{}\n\n", output::bold(&row.dataset.to_string()), row.target, report.verdict);
-    text.push_str(&format!("strategy  {}\n", report.strategy));
+    let head = format!("{} -> {}\n{}\n\n", output::bold(&row.dataset.to_string()), row.target, report.verdict);
+    let mut text = fitted(&head);
+    text.push_str(&field("strategy", 10, &report.strategy));
     for note in &report.notes {
-        text.push_str(&format!("note      {note}\n"));
+        text.push_str(&field("note", 10, note));
     }
     if let Some(difference) = &report.difference {
-        text.push_str(&format!("\n{}\n  {difference}\n", output::bold("first difference")));
+        text.push_str(&fitted(&format!("\n{}\n  {difference}\n", output::bold("first difference"))));
     }
     if let Some(table) = &report.table {
         text.push_str(&format!("\n{}\n", output::bold("evidence")));
-        let mut sums = Table::new(&["ROWS", ">COUNT", "ROW128"]);
+        let mut sums = Table::new(&["~ROWS", ">COUNT", "ROW128"]);
         let mut line = |name: &str, sum: &RowSum| {
             sums.row(vec![name.into(), output::number(sum.rows).into(), sum.sum.to_string().into()]);
         };
@@ -44,34 +48,31 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         line("target as expected", &table.expected);
         line("target read back", &table.found);
         text.push_str(&sums.render());
-        text.push_str(&format!(
+        text.push_str(&fitted(&format!(
             "{} data files, {} compared byte for byte with the ledger's record; manifests say {} rows, the snapshot {}\n",
             table.files,
             table.files_compared,
             output::number(table.manifest_rows),
             output::number(table.summary_rows),
-        ));
+        )));
         let misfits: Vec<Option<String>> = table.columns.iter().map(|column| column.reading.misfits()).collect();
-        let heads = ["COLUMN", ">NULLS EXPECTED", ">NULLS FOUND", "VALUES THAT DO NOT FIT"];
-        let shown = if misfits.iter().any(Option::is_some) { heads.len() } else { heads.len() - 1 };
-        let mut columns = Table::new(&heads[..shown]);
+        let heads = ["COLUMN", ">NULLS EXPECTED", ">NULLS FOUND", "~VALUES THAT DO NOT FIT"];
+        let mut columns = Table::new(&heads);
         for (column, misfits) in table.columns.iter().zip(misfits) {
             let [expected, found] = [column.nulls_expected, column.nulls_found].map(output::number);
-            let mut cells =
-                vec![column.column.clone().into(), expected.into(), found.into(), misfits.unwrap_or_default().into()];
-            cells.truncate(shown);
-            columns.row(cells);
+            let misfits = misfits.unwrap_or_default();
+            columns.row(vec![column.column.clone().into(), expected.into(), found.into(), misfits.into()]);
         }
         text.push_str(&format!("\n{}", columns.render()));
         for check in table.partition_read.iter().chain(&table.checks) {
-            text.push_str(&check_line(check));
+            text.push_str(&fitted(&check_line(check)));
         }
         if let Some(witness) = &table.witness {
             text.push_str(&testimony(witness));
         }
     }
     if batches {
-        let mut table = Table::new(&["BATCH", ">READ", ">KEPT", ">WRITTEN", "ROW128 EXPECTED", "ROW128 FOUND"]);
+        let mut table = Table::new(&["BATCH", "?>READ", "?>KEPT", ">WRITTEN", "ROW128 EXPECTED", "ROW128 FOUND"]);
         for (id, batch) in &report.batches {
             table.row(vec![
                 id.clone().into(),
@@ -85,7 +86,7 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         text.push_str(&format!("\n{}", table.render()));
         for (id, batch) in &report.batches {
             for rule in &batch.rules {
-                text.push_str(&format!("{id}: {}", check_line(rule)));
+                text.push_str(&fitted(&format!("{id}: {}", check_line(rule))));
             }
         }
     }
@@ -96,13 +97,13 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
     for hint in &report.readers {
         text.push_str(&format!("\n{}\n{}\n", output::bold(&format!("to read it with {}", hint.reader)), hint.command));
     }
-    text.push_str(&format!("\nundo      {}\n", report.undo));
+    text.push_str(&format!("\n{}", field("undo", 10, &report.undo)));
     text
 }
 
 /// What the legacy engine said: in full where it differs.
 fn testimony(witness: &Testimony) -> String {
-    let mut text = format!("\n{}\n{}\n", output::bold("witness"), report::witness(witness));
+    let mut text = fitted(&format!("\n{}\n{}\n", output::bold("witness"), report::witness(witness)));
     if !witness.query.is_empty() {
         text.push_str(&witness.query);
         text.push('\n');
@@ -110,7 +111,7 @@ fn testimony(witness: &Testimony) -> String {
     if witness.queries > 1 {
         text.push_str(&format!("and {} more queries, about other partitions and columns\n", witness.queries - 1));
     }
-    let mut differing = Table::new(&["COLUMN", "", "LEGACY ENGINE", "SKEIN"]);
+    let mut differing = Table::new(&["COLUMN", "~", "~LEGACY ENGINE", "~SKEIN"]);
     let mut differs = false;
     for (expected, found) in witness.expected.columns.iter().zip(&witness.found.columns) {
         for pair in pairs(expected, found).into_iter().filter(|pair| pair.expected != pair.found) {

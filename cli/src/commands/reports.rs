@@ -23,7 +23,7 @@ pub(crate) fn run(client: &Client, arguments: &ReportArgs, format: Format) -> Re
     }
     let summary: Summary = client.get("/v1/reports", &query)?;
     if !output::document(format, &summary)? {
-        output::print(&text(&summary))?;
+        output::say(&text(&summary))?;
     }
     Ok(Exit::Success)
 }
@@ -37,11 +37,11 @@ fn text(summary: &Summary) -> String {
         ">PUBLISHED",
         ">ROLLED BACK",
         ">FAILED",
-        ">DIFFERENCES",
+        "?>DIFFERENCES",
         ">ROWS",
-        ">REMOVED",
-        ">WRITTEN",
-        ">MEDIAN TIME",
+        "?>REMOVED",
+        "?>WRITTEN",
+        "?>MEDIAN TIME",
     ]);
     let mut line = |name: &str, totals: &Totals| {
         let phase = |phase| output::number(totals.phases.get(&phase).copied().unwrap_or_default());

@@ -4,6 +4,8 @@ use anyhow::Result;
 use skein_protocol::api::Status;
 use skein_protocol::ledger::Phase;
 
+use super::fleet::{self, Names};
+use super::migrations::attention;
 use crate::args::Format;
 use crate::client::Client;
 use crate::exit::Exit;
@@ -11,10 +13,35 @@ use crate::output::{self, Cell, Table};
 
 pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Result<Exit> {
     let status = get(client, policy)?;
-    if !output::document(format, &status)? {
-        output::print(&text(&status))?;
+    if output::document(format, &status)? {
+        return Ok(Exit::Success);
+    }
+    output::say(&text(&status, &Names::get(client)))?;
+    if status.trouble.is_some() {
+        suggest_for_trouble(client, &status);
+    }
+    if attention::tell(client, &status, policy) || status.trouble.is_some() {
+        return Ok(Exit::Success);
+    }
+    if status.policies == 0 {
+        super::policy::suggest_first();
+    } else if status.phases.iter().any(|(phase, count)| phase.is_active() && *count > 0) {
+        output::next_within(policy, "follow the work", &["status", "--watch"]);
+    } else {
+        output::next_within(policy, "see what was migrated", &["report"]);
     }
     Ok(Exit::Success)
+}
+
+/// Leads from the first line to what it speaks of: a node, or batches that fail.
+fn suggest_for_trouble(client: &Client, status: &Status) {
+    match fleet::view(client) {
+        Ok(view) if fleet::suggest_silent(&view) => {}
+        Ok(view) if view.quorum && status.phases.contains_key(&Phase::Execution) => {
+            output::next("see the batches that failed", &["events", "--kind", "batch_failed"]);
+        }
+        _ => output::next("look at the fleet", &["fleet", "show"]),
+    }
 }
 
 /// The status of everything, or of one policy.
@@ -23,42 +50,45 @@ pub(crate) fn get(client: &Client, policy: Option<&str>) -> Result<Status> {
     client.get("/v1/status", &query)
 }
 
-/// A status in one line.
+/// A status in one line, the most important first: a terminal may not have room for its end.
 pub(crate) fn line(status: &Status) -> String {
     let all: u32 = status.phases.values().sum();
-    let ended: u32 = status.phases.iter().filter(|(phase, _)| phase.is_end()).map(|(_, count)| count).sum();
     let troubled: u32 = [Phase::Quarantined, Phase::Paused].iter().filter_map(|phase| status.phases.get(phase)).sum();
     let committed = status.phases.get(&Phase::Committed).copied().unwrap_or(0);
-    let mut line = format!(
-        "{committed} of {all} committed, {} of {} batches, {} rows read, {} written",
-        status.batches_done,
-        status.batches,
-        output::number(status.rows_in),
-        output::number(status.rows_out),
-    );
-    if ended > committed || troubled > 0 {
-        line.push_str(&format!(", {troubled} need attention"));
-    }
-    if let Some(trouble) = &status.trouble {
-        line = format!("{trouble}. {line}");
+    let mut line = format!("{committed} of {all} committed");
+    if troubled > 0 {
+        line.push_str(&format!(", {}", output::counted(troubled.into(), "needs attention", "need attention")));
     }
     if let Some(seconds) = status.ends_in_seconds {
         line.push_str(&format!(", about {} left", output::seconds(seconds)));
     }
-    line
+    line.push_str(&format!(
+        ", {} of {} batches, {} rows read, {} written",
+        status.batches_done,
+        status.batches,
+        output::number(status.rows_in),
+        output::number(status.rows_out),
+    ));
+    match &status.trouble {
+        Some(trouble) => format!("{trouble}. {line}"),
+        None => line,
+    }
 }
 
-fn text(status: &Status) -> String {
+fn text(status: &Status, names: &Names) -> String {
     let trouble = status.trouble.as_ref().map(|trouble| format!("{}\n\n", output::bold(trouble))).unwrap_or_default();
     let mut text = format!(
         "{trouble}node {} (version {}), up {}, {} of {} slots busy, entry {}\n\n",
-        status.node,
+        names.label(status.node),
         status.version,
         output::seconds(status.up_millis / 1000),
         status.slots_busy,
         status.slots,
         output::number(status.applied_index),
     );
+    if status.phases.is_empty() {
+        return text + "migrations: none yet\n";
+    }
     let mut table = Table::new(&["PHASE", ">MIGRATIONS"]);
     for (phase, count) in &status.phases {
         table.row(vec![Cell::phase(*phase), output::number(u64::from(*count)).into()]);

@@ -9,7 +9,7 @@ use skein_protocol::api::{AccessTokenRequest, AccessTokenRow, AccessTokenState, 
 use crate::args::{Format, RoleArg, TokenCommand, TokenCreate};
 use crate::client::Client;
 use crate::exit::Exit;
-use crate::output::{self, Table};
+use crate::output::{self, Table, note};
 
 pub(crate) fn run(client: &Client, command: &TokenCommand, format: Format) -> Result<Exit> {
     match command {
@@ -40,8 +40,8 @@ fn create(client: &Client, create: &TokenCreate, format: Format) -> Result<Exit>
     let until = issued
         .expires_at
         .map_or_else(|| "until it is revoked".to_owned(), |end| format!("until {}", output::time(end)));
-    eprintln!("a token for {}: {}; valid {until}", issued.name, rights(issued.roles, issued.teams));
-    eprintln!("it is shown this once; use it with --token-file or SKEIN_TOKEN_FILE");
+    note!("a token for {}: {}; valid {until}", issued.name, rights(issued.roles, issued.teams));
+    note!("it is shown this once; use it with --token-file or SKEIN_TOKEN_FILE");
     output::print(&format!("{}\n", issued.token))?;
     Ok(Exit::Success)
 }
@@ -58,12 +58,16 @@ fn list(client: &Client, all: bool, format: Format) -> Result<Exit> {
     if output::document(format, &rows)? {
         return Ok(Exit::Success);
     }
-    let mut table = Table::new(&["NAME", "ROLES", "TEAMS", "STATE", "VALID UNTIL", "LAST USED", "MADE BY"]);
+    let mut table = Table::new(&["NAME", "ROLES", "~TEAMS", "STATE", "VALID UNTIL", "?LAST USED", "?MADE BY"]);
+    if rows.is_empty() {
+        output::none("tokens", false);
+        output::next("make one", &["token", "create", "--help"]);
+    }
     for row in rows {
         let time = |time: Option<u64>, none: &str| time.map_or_else(|| none.to_owned(), output::time);
         let state = match (row.state, &row.revoked_by) {
             (AccessTokenState::Valid, _) => "valid".to_owned(),
-            (AccessTokenState::Configured, _) => "in the node's configuration".to_owned(),
+            (AccessTokenState::Configured, _) => "configured".to_owned(),
             (AccessTokenState::Expired, _) => "expired".to_owned(),
             (AccessTokenState::Revoked, by) => format!("revoked by {}", by.as_deref().unwrap_or("?")),
         };
@@ -73,7 +77,7 @@ fn list(client: &Client, all: bool, format: Format) -> Result<Exit> {
             joined(row.roles.iter().map(Role::to_string).collect()).into(),
             row.teams.map_or_else(|| "all".to_owned(), |teams| joined(teams.into_iter().collect())).into(),
             state.into(),
-            time(row.expires_at, "-").into(),
+            time(row.expires_at, "").into(),
             time(row.last_used, "never").into(),
             row.issued_by.unwrap_or_default().into(),
         ]);
@@ -85,7 +89,7 @@ fn list(client: &Client, all: bool, format: Format) -> Result<Exit> {
 fn revoke(client: &Client, named: &str, reason: &str, format: Format) -> Result<Exit> {
     let row: AccessTokenRow = client.delete(&format!("/v1/tokens/{named}"), &[("reason", reason.to_owned())])?;
     if !output::document(format, &row)? {
-        eprintln!("the token of {} is revoked", row.name);
+        note!("the token of {} is revoked", row.name);
     }
     Ok(Exit::Success)
 }
@@ -97,6 +101,6 @@ pub(crate) fn who_am_i(client: &Client, format: Format) -> Result<Exit> {
         return Ok(Exit::Success);
     }
     let until = who.expires_at.map(|end| format!(", until {}", output::time(end))).unwrap_or_default();
-    output::print(&format!("{}: {}{until}\n", who.name, rights(who.roles, who.teams)))?;
+    output::say(&format!("{}: {}{until}\n", who.name, rights(who.roles, who.teams)))?;
     Ok(Exit::Success)
 }

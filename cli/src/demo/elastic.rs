@@ -7,8 +7,9 @@ use anyhow::{Result, ensure};
 
 use crate::args::DemoArgs;
 use crate::client::Client;
+use crate::commands::fleet::demand;
 use crate::commands::migrations::wait;
-use crate::commands::{demand, status};
+use crate::commands::status;
 use crate::output;
 
 const ASK_INTERVAL: Duration = Duration::from_millis(200);
@@ -38,7 +39,7 @@ pub(super) fn follow(client: &Client, policy: &str) -> Result<()> {
         let demand = demand::get(client)?;
         let size = Some((demand.nodes, demand.wanted_nodes));
         if size != told {
-            output::print(&format!("{} running; the work needs {}\n", demand.nodes, demand.reason))?;
+            output::say(&format!("{} running; the work needs {}\n", demand.nodes, demand.reason))?;
             told = size;
         }
         std::thread::sleep(ASK_INTERVAL);

@@ -14,7 +14,7 @@ use crate::args::{Connection, DemoArgs, FleetInit};
 use crate::client::Client;
 use crate::commands::migrations::wait;
 use crate::commands::{self, fleet};
-use crate::output::{self, Table};
+use crate::output::{self, Table, note};
 
 /// Nodes that have joined are members within this time; an election may be under way.
 const JOIN_LIMIT: Duration = Duration::from_secs(60);
@@ -56,8 +56,7 @@ impl Fleet {
         }
         let server = nodes.iter().map(|node| node.client.server().to_owned()).collect();
         let token_file = Some(layout.data(1).join("token"));
-        let fleet =
-            Self { nodes, client: Client::new(&Connection { server, token_file, token: None, ca_file: None })? };
+        let fleet = Self { nodes, client: Client::new(&Connection { server, token_file, ..Connection::default() })? };
         fleet.gathered()?;
         Ok(fleet)
     }
@@ -102,7 +101,7 @@ impl Fleet {
             // An even number of voters survives no more deaths than the odd one below it.
             let voters = (self.nodes.len() - 1) / 2 * 2 + 1;
             if active >= self.nodes.len() && view.quorum && view.voters.len() >= voters.min(MOST_VOTERS) {
-                output::print(&format!("{}\n{}", fleet::head(&view), commands::node::table(&view.nodes, false)))?;
+                output::say(&format!("{}\n{}", fleet::head(&view), fleet::node::table(&view.nodes, false)))?;
                 return Ok(());
             }
             if began.elapsed() > JOIN_LIMIT {
@@ -151,7 +150,7 @@ impl Fleet {
         let mut node = self.nodes.remove(place);
         let at = now();
         node.kill()?;
-        eprintln!(
+        note!(
             "node {} (process {}, id {}) is killed while it holds {} unfinished migrations",
             node.number,
             node.pid,
@@ -164,7 +163,7 @@ impl Fleet {
     /// Shows who went on with what a killed node had begun.
     pub(super) fn show_adoption(&self, killed: &Killed) -> Result<()> {
         let mut table =
-            Table::new(&["DATASET", "WAS IN PHASE", "WENT TO NODE", ">AFTER", "IS NOW", "WHAT THE HISTORY SAYS"]);
+            Table::new(&["DATASET", "?WAS IN PHASE", "??WENT TO NODE", ">AFTER", "IS NOW", "~WHAT THE HISTORY SAYS"]);
         let (mut moved, mut last) = (0_usize, 0);
         for row in &killed.left {
             let detail: MigrationDetail = self.client.get(&format!("/v1/migrations/{}", row.id), &[])?;
@@ -189,7 +188,7 @@ impl Fleet {
         }
         output::print(&table.render())?;
         let finished = killed.left.len() - moved;
-        output::print(&format!(
+        output::say(&format!(
             "{moved} of {} migrations went on elsewhere, the last {}.{} s after the kill{}\n",
             killed.left.len(),
             last / 1000,
@@ -206,7 +205,7 @@ impl Fleet {
         for node in &mut self.nodes {
             node.stopped()?;
         }
-        eprintln!("\n{} nodes have stopped", self.nodes.len());
+        note!("\n{} nodes have stopped", self.nodes.len());
         Ok(())
     }
 }
@@ -241,7 +240,7 @@ fn begin(
                 valid: TOKEN_SECONDS,
             };
             let founded = fleet::init_node(binary, &init)?;
-            eprintln!("a fleet is founded: authority and first certificate are in {}", founded.data_dir);
+            note!("a fleet is founded: authority and first certificate are in {}", founded.data_dir);
             None
         }
         Some(first) => {
@@ -255,7 +254,7 @@ fn begin(
     layout.write_config(number, &listen, &fleet_listen, slots, scaling)?;
     let node = node::start(binary, layout, number, &listen, joining.as_ref())?;
     let how = if joining.is_some() { "joins with a token" } else { "is the first" };
-    eprintln!("node {number} {how}: process {}, http://{listen}, other nodes reach it at {fleet_listen}", node.pid);
+    note!("node {number} {how}: process {}, http://{listen}, other nodes reach it at {fleet_listen}", node.pid);
     Ok(node)
 }
 
@@ -266,6 +265,6 @@ fn again(binary: &Path, layout: &Layout, number: u32) -> Result<Node> {
     let listen =
         text.lines().find_map(|line| line.strip_prefix("  listen: ")).context("the configuration has no listen")?;
     let node = node::start(binary, layout, number, listen, None)?;
-    eprintln!("node {number} is started again: process {}, http://{listen}", node.pid);
+    note!("node {number} is started again: process {}, http://{listen}", node.pid);
     Ok(node)
 }

@@ -20,7 +20,7 @@ use crate::args::DemoArgs;
 use crate::client::Client;
 use crate::commands::migrations::wait;
 use crate::exit::Exit;
-use crate::output::{self, Table};
+use crate::output::{self, Table, note};
 use crate::{commands, node_program};
 use files::Layout;
 use fleet::Fleet;
@@ -80,7 +80,7 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
     let took = began.elapsed();
     let committed = status.phases.get(&Phase::Committed).copied().unwrap_or(0);
     let all: u32 = status.phases.values().sum();
-    output::print(&format!(
+    output::say(&format!(
         "{committed} of {all} datasets are committed after {}.{} s: {} rows read, {} exact duplicates removed, {} written\n",
         took.as_secs(),
         took.subsec_millis() / 100,
@@ -142,7 +142,7 @@ fn show_plan(client: &Client, policy: &str) -> Result<()> {
     if planned.len() > SHOWN_PLANS {
         output::print(&format!("… and {} more\n", planned.len() - SHOWN_PLANS))?;
     }
-    output::print(&commands::plan_summary(&totals))?;
+    output::say(&commands::plan_summary(&totals))?;
     if let Some(first) = planned.first() {
         step("One of the generated scripts");
         output::print(&commands::plan_whole(first))?;
@@ -160,7 +160,7 @@ fn approve(client: &Client, policy: &str) -> Result<()> {
     let answer = commands::send_decisions(client, true, &items, "the demonstration")?;
     output::print(&format!("{} plans approved\n", answer.done))?;
     if let Some(refused) = answer.refused.first() {
-        bail!("an approval was refused: {}", crate::client::refusal_line(refused));
+        bail!("an approval was refused: {}", refused.problem);
     }
     Ok(())
 }
@@ -197,7 +197,7 @@ fn go_on(fleet: &Fleet, layout: &Layout, arguments: &DemoArgs) {
     eprintln!("\n{}", output::bold("== Next steps"));
     for node in &fleet.nodes {
         let log = shell(&layout.log(node.number));
-        eprintln!(
+        note!(
             "Node {} runs as process {} and listens at {}; its log is {log}.",
             node.number,
             node.pid,
@@ -206,7 +206,8 @@ fn go_on(fleet: &Fleet, layout: &Layout, arguments: &DemoArgs) {
     }
     eprintln!(
         "
-  export SKEIN_SERVER={servers} SKEIN_TOKEN_FILE={token}
+  export SKEIN_SERVER={servers}
+  export SKEIN_TOKEN_FILE={token}
   {program} status --watch
   {program} fleet show
   {program} list --limit 20
@@ -215,7 +216,10 @@ fn go_on(fleet: &Fleet, layout: &Layout, arguments: &DemoArgs) {
   {program} rollback playlists.playlist_0001
   {program} lint {folder}/policy.yaml
 
-To stop them: kill {pids}. To start them again: {again}",
+To stop them:
+  kill {pids}
+To start them again:
+  {again}",
         servers = servers.join(","),
         token = shell(&layout.data(1).join("token")),
         pids = pids.join(" "),
@@ -237,9 +241,7 @@ fn program() -> String {
 
 /// A path as a shell reads it.
 fn shell(path: &Path) -> String {
-    let text = path.display().to_string();
-    let plain = text.chars().all(|c| c.is_ascii_alphanumeric() || "/._-+@:".contains(c));
-    if plain { text } else { format!("'{}'", text.replace('\'', "'\\''")) }
+    output::quoted(&path.display().to_string()).into_owned()
 }
 
 /// An absolute path, whether or not anything stands there.

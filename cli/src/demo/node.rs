@@ -115,7 +115,7 @@ fn note(layout: &Layout, number: u32) -> PathBuf {
 fn client(layout: &Layout, number: u32, server: &str) -> Result<Client> {
     let file = layout.data(number).join("token");
     let token_file = file.is_file().then_some(file);
-    Client::new(&Connection { server: vec![server.to_owned()], token_file, token: None, ca_file: None })
+    Client::new(&Connection { server: vec![server.to_owned()], token_file, ..Connection::default() })
 }
 
 /// An address that nobody listens at, for both kinds of sockets.

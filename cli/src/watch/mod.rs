@@ -35,9 +35,7 @@ const KEY_INTERVAL: Duration = Duration::from_millis(100);
 pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Result<Exit> {
     match format {
         Format::Table if std::io::stdout().is_terminal() && std::io::stdin().is_terminal() => live(client, policy),
-        Format::Table | Format::Csv => {
-            repeat(PLAIN_INTERVAL, || output::print(&Snapshot::take(client, policy)?.text()))
-        }
+        Format::Table | Format::Csv => repeat(PLAIN_INTERVAL, || output::say(&Snapshot::take(client, policy)?.text())),
         Format::Json => repeat(INTERVAL, || output::line(&Snapshot::take(client, policy)?)),
         Format::Yaml => repeat(INTERVAL, || {
             output::print("---\n")?;

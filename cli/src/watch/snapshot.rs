@@ -8,7 +8,8 @@ use skein_protocol::api::{FleetView, MigrationRow, PolicyDetail, PolicyRow, Stat
 use skein_protocol::ledger::Phase;
 
 use crate::client::Client;
-use crate::commands::{fleet, node, pages, status};
+use crate::commands::fleet::{self, node};
+use crate::commands::{pages, status};
 use crate::output::{self, Cell, Table};
 
 /// Policies that are looked at.

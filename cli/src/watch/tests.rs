@@ -17,6 +17,7 @@ use super::view;
 fn node(id: u64) -> NodeRow {
     NodeRow {
         node: NodeId(id),
+        name: (id == 3).then(|| "north".to_owned()),
         address: format!("10.0.0.{id}:7401"),
         api: format!("10.0.0.{id}:7400"),
         zone: "rack".to_owned(),

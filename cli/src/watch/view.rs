@@ -10,7 +10,8 @@ use skein_protocol::ledger::{Phase, Standing};
 
 use super::screen::{Part, Screen};
 use super::snapshot::Counts;
-use crate::commands::{node, status};
+use crate::commands::fleet::{Names, node};
+use crate::commands::status;
 use crate::output;
 
 /// Figures that are older than this are shown with their age: the answering node may be cut off.
@@ -52,14 +53,16 @@ pub(super) fn draw(frame: &mut Frame<'_>, screen: &mut Screen) {
 fn draw_head(frame: &mut Frame<'_>, area: Rect, screen: &Screen) {
     let snapshot = &screen.snapshot;
     let fleet = &snapshot.fleet;
-    let leader = fleet.leader.map_or_else(|| "no leader".to_owned(), |leader| format!("leader {leader}"));
+    let names = Names::of(&fleet.nodes);
+    let leader =
+        fleet.leader.map_or_else(|| "no leader".to_owned(), |leader| format!("leader {}", names.label(leader)));
     let quorum = if fleet.quorum { "quorum".green() } else { "NO QUORUM".red().bold() };
     let first = Line::from(vec![
         " Skein ".bold(),
         Span::raw(format!("fleet {} · {leader} · term {} · ", fleet.fleet, fleet.term)),
         quorum,
         Span::raw(format!(" · entry {}", output::number(snapshot.status.applied_index))),
-        Span::raw(format!(" · node {} · {}", fleet.answered_by, output::time(snapshot.at))).dim(),
+        Span::raw(format!(" · node {} · {}", names.label(fleet.answered_by), output::time(snapshot.at))).dim(),
     ]);
     let rate = format!(", {} rows a second", output::number(screen.rows_per_second));
     let old = snapshot.age_millis.filter(|age| *age >= OLD_MILLIS);
@@ -82,7 +85,7 @@ type NodeColumn = (&'static str, u16, fn(&NodeRow) -> Cell<'static>);
 
 /// In the order of importance: the last ones are left out where the terminal is narrow.
 const NODE_COLUMNS: [NodeColumn; 11] = [
-    ("NODE", 13, |row| Cell::from(row.node.to_string())),
+    ("NODE", 13, |row| Cell::from(label(row))),
     ("STANDING", 9, standing),
     ("ROLE", 7, role),
     ("SLOTS", 16, |row| Cell::from(slots(row))),
@@ -96,9 +99,12 @@ const NODE_COLUMNS: [NodeColumn; 11] = [
 ];
 
 fn draw_nodes(frame: &mut Frame<'_>, area: Rect, screen: &mut Screen) {
+    let labels = screen.snapshot.fleet.nodes.iter().filter(|row| !is_gone(row)).map(|row| label(row).chars().count());
+    let longest = u16::try_from(labels.max().unwrap_or(0)).unwrap_or(u16::MAX).min(area.width / 2);
     let mut left = area.width.saturating_sub(2);
     let columns: Vec<NodeColumn> = NODE_COLUMNS
         .into_iter()
+        .map(|(head, width, cell)| (head, if head == "NODE" { width.max(longest) } else { width }, cell))
         .take_while(|(_, width, _)| {
             let fits = left >= *width;
             left = left.saturating_sub(width + 1);
@@ -110,6 +116,10 @@ fn draw_nodes(frame: &mut Frame<'_>, area: Rect, screen: &mut Screen) {
     let nodes = screen.snapshot.fleet.nodes.iter().filter(|row| !is_gone(row));
     let rows: Vec<Row<'_>> = nodes.map(|row| Row::new(columns.iter().map(|(.., cell)| cell(row)))).collect();
     draw_table(frame, area, screen, Part::Nodes, "nodes", &heads, &widths, rows);
+}
+
+fn label(row: &NodeRow) -> String {
+    row.name.as_deref().map_or_else(|| row.node.to_string(), output::one_line)
 }
 
 /// Removed for good: of no more interest here.

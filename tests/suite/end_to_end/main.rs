@@ -6,6 +6,7 @@
 
 mod access;
 mod canary;
+mod daily;
 mod damage;
 mod damaged_files;
 mod demonstration;

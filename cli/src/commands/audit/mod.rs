@@ -13,24 +13,26 @@ use skein_protocol::audit::{Head, Record, follows};
 use skein_protocol::hash::Hash256;
 
 use crate::args::{AuditCommand, AuditFilterArgs, Connection, Format};
-use crate::client::Client;
+use crate::client::{Client, sessions};
 use crate::exit::Exit;
-use crate::output::{self, Table};
+use crate::output::{self, Table, note};
 use crate::progress::Progress;
 
 /// What takes longer shows how far it is.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// Longest subject and reason in a table.
-const SHOWN_CHARS: usize = 60;
 
-/// `names_nodes`: the nodes of the connection are not the default.
-pub(crate) fn run(connection: &Connection, names_nodes: bool, command: &AuditCommand, format: Format) -> Result<Exit> {
+pub(crate) fn run(connection: &Connection, command: &AuditCommand, format: Format) -> Result<Exit> {
     match command {
-        AuditCommand::List { filter, limit } => list(&Client::new(connection)?, filter, *limit, format),
-        AuditCommand::Export { filter } => export(&Client::new(connection)?, filter),
+        AuditCommand::List { filter, limit } => {
+            list(&Client::new(&sessions::resolve(connection)?)?, filter, *limit, format)
+        }
+        AuditCommand::Export { filter } => export(&Client::new(&sessions::resolve(connection)?)?, filter),
+        AuditCommand::Verify { file: Some(file), heads } if !connection.names_nodes => {
+            verify(connection, &[], Some(file), heads, format)
+        }
         AuditCommand::Verify { file, heads } => {
-            let named = if file.is_none() || names_nodes { connection.server.as_slice() } else { &[] };
-            verify(connection, named, file.as_deref(), heads, format)
+            let connection = sessions::resolve(connection)?;
+            verify(&connection, &connection.server, file.as_deref(), heads, format)
         }
     }
 }
@@ -58,21 +60,25 @@ fn list(client: &Client, filter: &AuditFilterArgs, limit: u32, format: Format) -
     if output::document(format, &gathered)? {
         return Ok(Exit::Success);
     }
-    let mut table = Table::new(&[">NUMBER", "WHEN", "WHO", "WHAT", "SUBJECT", ">MIGRATIONS", "WHY"]);
+    let mut table = Table::new(&["?>NUMBER", "WHEN", "WHO", "WHAT", "~SUBJECT AND REASON", "??>MIGRATIONS"]);
     for record in &gathered.items {
         table.row(vec![
             record.sequence.to_string().into(),
             output::time(record.at_millis).into(),
             record.actor.clone().into(),
             record.action.as_str().replace('_', " ").into(),
-            output::shortened(&record.subject, SHOWN_CHARS).into(),
+            match record.reason.as_str() {
+                "" => record.subject.clone().into(),
+                reason => format!("{} ({reason})", record.subject).into(),
+            },
             if record.migrations == 0 { "-".into() } else { output::number(u64::from(record.migrations)).into() },
-            output::shortened(&record.reason, SHOWN_CHARS).into(),
         ]);
     }
     output::print(&table.render())?;
-    if gathered.next.is_some() {
-        eprintln!("older records exist; raise --limit to see them");
+    if gathered.items.is_empty() {
+        output::none("records", !query(filter).is_empty());
+    } else if gathered.next.is_some() {
+        note!("older records exist; raise --limit to see them");
     }
     Ok(Exit::Success)
 }
@@ -251,8 +257,8 @@ fn tell(verdict: &Verdict, format: Format) -> Result<Exit> {
     }
     let Verdict { head, compared, misfit } = verdict;
     if let Some(misfit) = misfit {
-        output::print(&format!("{misfit}\n"))?;
-        eprintln!(
+        output::say(&format!("{misfit}\n"))?;
+        note!(
             "records 1 to {} fit; next: compare another node (--server) or an earlier export (--file)",
             head.sequence
         );
@@ -264,7 +270,7 @@ fn tell(verdict: &Verdict, format: Format) -> Result<Exit> {
         head.hash
     ))?;
     let with = if compared.is_empty() { "no node".to_owned() } else { compared.join(", ") };
-    eprintln!(
+    note!(
         "compared with {with}; keep the hash: `skein audit verify --head HASH` later checks that its record still exists"
     );
     Ok(exit)

@@ -25,7 +25,7 @@ impl Drop for Written {
 }
 
 fn connection(servers: &[String]) -> Connection {
-    Connection { server: servers.to_vec(), token_file: None, token: None, ca_file: None }
+    Connection { server: servers.to_vec(), ..Connection::default() }
 }
 
 fn verified(test: &str, lines: &str, servers: &[String], kept: &[Hash256]) -> Exit {

@@ -3,16 +3,17 @@
 use std::io::IsTerminal;
 
 use anyhow::{Result, bail};
-use skein_protocol::api::{Action, ActionAnswer, ActionRequest, Filter, MigrationDetail, MigrationRow};
+use skein_protocol::api::{Action, ActionAnswer, ActionRequest, Filter, MigrationDetail, MigrationRow, RefusedAction};
 use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::Phase;
 use skein_protocol::shown;
 
+use super::list;
 use crate::args::{ActionArgs, Choice, Format};
-use crate::client::{Client, refusal_line};
+use crate::client::Client;
 use crate::commands::{all, confirm};
 use crate::exit::Exit;
-use crate::output;
+use crate::output::{self, note};
 
 /// Migrations in one request: keeps an entry of the ledger under a megabyte.
 const MIGRATIONS_PER_REQUEST: usize = 5_000;
@@ -86,21 +87,51 @@ pub(crate) fn run(client: &Client, verb: Verb, arguments: &ActionArgs, format: F
         };
         whole.add(client.post("/v1/actions", &request)?);
     }
-    finish(&whole, verb.name, format)
+    let goes_on = matches!(verb.action, Action::Resume | Action::Retry);
+    finish(&whole, verb.name, if goes_on { Then::Wait } else { Then::List }, &chosen, format)
 }
 
-/// Shows what was done and what was refused.
-pub(crate) fn finish(answer: &ActionAnswer, verb: &str, format: Format) -> Result<Exit> {
+/// What a person does after an action.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Then {
+    /// The migrations go on.
+    Wait,
+    /// They stop or end.
+    List,
+}
+
+/// Shows what was done with the `chosen` and what was refused.
+pub(crate) fn finish(
+    answer: &ActionAnswer,
+    verb: &str,
+    then: Then,
+    chosen: &[MigrationRow],
+    format: Format,
+) -> Result<Exit> {
     if !output::document(format, answer)? {
-        eprintln!("{verb}: done for {} migrations", answer.done);
+        note!("{verb}: done for {}", output::counted(answer.done.into(), "migration", "migrations"));
         if let Some(until) = answer.empty_until {
-            eprintln!("{}", shown::empty_until(until));
+            note!("{}", shown::empty_until(until));
         }
-        for refused in &answer.refused {
-            eprintln!("refused: {}", refusal_line(refused));
+        eprint!("{}", refusals(&answer.refused));
+        // A preview holds only the first of those that a filter chose.
+        let all_known = chosen.len() >= answer.done as usize;
+        match (then, list::only_policy(chosen).filter(|_| all_known)) {
+            _ if answer.done == 0 => {}
+            (Then::Wait, Some(policy)) => {
+                output::next("follow it until it is done or needs a person", &["wait", policy])
+            }
+            (Then::List, Some(policy)) => output::next("see where they are", &["list", "--policy", policy]),
+            (_, None) => output::next("see how things stand", &["status"]),
         }
     }
     Ok(if answer.refused.is_empty() { Exit::Success } else { Exit::Failure })
+}
+
+/// Refusals with each cause once.
+pub(crate) fn refusals(refused: &[RefusedAction]) -> String {
+    let name = |one: &RefusedAction| one.problem.dataset.clone().unwrap_or_else(|| one.migration.to_string());
+    output::by_cause("refused", refused.iter().map(|one| (name(one), &one.problem)))
 }
 
 pub(crate) fn join(phases: &[Phase]) -> String {

@@ -6,7 +6,7 @@ use skein_protocol::plan::difference::PlanDifference;
 
 use crate::args::{ApprovalArgs, Format};
 use crate::client::Client;
-use crate::commands::pages;
+use crate::commands::{end_of_page, pages};
 use crate::exit::Exit;
 use crate::output::{self, Table};
 
@@ -21,27 +21,27 @@ pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Res
         return Ok(Exit::Success);
     }
     output::print(&table(&page.items))?;
-    let whose = if wanted.all { "" } else { " for you" };
-    eprintln!(
-        "{} of {} plans that wait{whose}; look at one: skein show MIGRATION --diff",
-        page.items.len(),
-        page.total
-    );
+    end_of_page(&page, if wanted.all { "plans that wait" } else { "plans that wait for you" }, false);
+    let refused = page.items.iter().filter_map(|it| Some((it.row.dataset.to_string(), it.refused.as_ref()?)));
+    output::print(&output::by_cause("not for you", refused))?;
+    let Some(first) = page.items.iter().find(|waiting| waiting.refused.is_none()) else {
+        if !wanted.all {
+            output::next_within(wanted.policy.as_deref(), "see those that wait for others", &["approvals", "--all"]);
+        }
+        return Ok(Exit::Success);
+    };
+    let (id, dataset) = (first.row.id.to_string(), output::one_line(&first.row.dataset.to_string()));
+    match first.approved_before {
+        Some(_) => output::next(&format!("see what changed for {dataset}"), &["show", &id, "--diff"]),
+        None => output::next(&format!("read the plan of {dataset}"), &["show", &id, "--plan"]),
+    }
+    output::next("approve the plans of its policy", &["approve", "--policy", &first.row.policy.0]);
     Ok(Exit::Success)
 }
 
 fn table(rows: &[ApprovalRow]) -> String {
-    let mut table = Table::new(&[
-        "DATASET",
-        "POLICY",
-        "TEAM",
-        ">ROWS",
-        ">SIZE",
-        ">NOTES",
-        "BEFORE",
-        "APPROVALS",
-        "NOT YOU, BECAUSE",
-    ]);
+    let mut table =
+        Table::new(&["DATASET", "?POLICY", "??TEAM", "?>ROWS", "??>SIZE", ">NOTES", "?BEFORE", "APPROVALS"]);
     for waiting in rows {
         let row = &waiting.row;
         let by: Vec<&str> = waiting.given.iter().map(|given| given.by.as_str()).collect();
@@ -54,7 +54,6 @@ fn table(rows: &[ApprovalRow]) -> String {
             waiting.notes.to_string().into(),
             waiting.approved_before.map_or_else(|| "first plan".to_owned(), |plan| plan.short()).into(),
             format!("{}/{} {}", waiting.given.len(), waiting.wanted, by.join(" ")).trim_end().to_owned().into(),
-            waiting.refused.as_ref().map(|problem| output::shortened(&problem.why, 60)).unwrap_or_default().into(),
         ]);
     }
     table.render()
@@ -77,7 +76,7 @@ fn text(difference: &PlanDifference) -> String {
         text.push_str(&format!("{} {}\n", change.part.as_str(), change.name));
         for (sign, value) in [('-', &change.before), ('+', &change.after)] {
             if let Some(value) = value {
-                text.push_str(&format!("  {sign} {value}\n"));
+                text.push_str(&output::hanging(&format!("  {sign} "), value));
             }
         }
     }

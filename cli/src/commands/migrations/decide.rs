@@ -5,7 +5,7 @@ use skein_protocol::api::{ActionAnswer, DecisionRequest, MigrationRow, PlanDecis
 use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::Phase;
 
-use super::act::{choose, finish};
+use super::act::{Then, choose, finish};
 use crate::args::{Choice, Format};
 use crate::client::Client;
 use crate::commands::confirm;
@@ -37,14 +37,16 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
         }
     }
     if items.is_empty() {
-        bail!("no plan waits for approval there");
+        bail!("no plan waits for approval there\nnext: `skein approvals --all` lists those that do");
     }
     let bytes: u64 = rows.iter().map(|row| row.bytes).sum();
-    let question = format!("{verb} {} plans ({})?", items.len(), output::bytes(bytes));
+    let question =
+        format!("{verb} {} ({})?", output::counted(items.len() as u64, "plan", "plans"), output::bytes(bytes));
     if options.plan.is_none() && !confirm(&question, options.yes)? {
         bail!("nothing was done");
     }
-    finish(&send(client, options.approve, &items, options.reason)?, verb, format)
+    let then = if options.approve { Then::Wait } else { Then::List };
+    finish(&send(client, options.approve, &items, options.reason)?, verb, then, &rows, format)
 }
 
 fn items(rows: &[MigrationRow]) -> Result<Vec<PlanDecision>> {

@@ -7,8 +7,10 @@ use skein_protocol::api::{Facets, Filter, MAX_PAGE, MigrationRow, Page};
 use super::view;
 use crate::args::{FilterArgs, Format};
 use crate::client::Client;
+use crate::commands::fleet::names;
+use crate::commands::policy;
 use crate::exit::Exit;
-use crate::output::{self, Cell, Table};
+use crate::output::{self, Cell, Table, note};
 
 /// What `list` is asked for.
 pub(crate) struct Wanted<'a> {
@@ -19,7 +21,7 @@ pub(crate) struct Wanted<'a> {
 }
 
 pub(crate) fn run(client: &Client, wanted: &Wanted<'_>, format: Format) -> Result<Exit> {
-    let query = filter(wanted.filter).parameters();
+    let query = filter(client, wanted.filter)?.parameters();
     // What is said here takes the place of what the view says of the same thing.
     let said = |part: &&str| !query.iter().any(|(name, _)| part.split('=').next() == Some(*name));
     let view = wanted.view.map(|name| view::find(client, name)).transpose()?;
@@ -37,19 +39,40 @@ pub(crate) fn run(client: &Client, wanted: &Wanted<'_>, format: Format) -> Resul
         return Ok(Exit::Success);
     }
     output::print(&table(&page.items))?;
-    if (page.items.len() as u64) < page.total {
-        eprintln!("{} of {}; more with --limit", page.items.len(), page.total);
+    let filtered = !kept.is_empty() || query.iter().any(|(name, _)| !matches!(*name, "sort" | "superseded"));
+    end_of_page(&page, "migrations", filtered);
+    if let Some(row) = page.items.iter().find(|row| row.problem.is_some()) {
+        let purpose = format!("see the problem of {}", output::one_line(&row.dataset.to_string()));
+        output::next(&purpose, &["show", &row.id.to_string()]);
+    } else if page.total == 0 && !filtered {
+        policy::suggest_first();
     }
     Ok(Exit::Success)
 }
 
+/// Says that a list is empty, or that it goes on.
+pub(crate) fn end_of_page<T>(page: &Page<T>, things: &str, filtered: bool) {
+    if page.total == 0 {
+        output::none(things, filtered);
+    } else if (page.items.len() as u64) < page.total {
+        note!("{} of {}; more with --limit", page.items.len(), page.total);
+    }
+}
+
+/// The policy of these migrations, if they have the same.
+pub(crate) fn only_policy(rows: &[MigrationRow]) -> Option<&str> {
+    let first = &rows.first()?.policy;
+    rows.iter().all(|row| row.policy == *first).then_some(&first.0)
+}
+
 /// The filter as the node takes it.
-pub(crate) fn filter(arguments: &FilterArgs) -> Filter {
+pub(crate) fn filter(client: &Client, arguments: &FilterArgs) -> Result<Filter> {
     let FilterArgs { state, phase, team, policy, strategy, connection, label, code, owner, text, superseded, sort } =
         arguments.clone();
     let superseded = superseded.then_some(true);
     let (limit, cursor) = (None, None);
-    Filter {
+    let owner = owner.map(|nodes| names::resolve_all(client, &nodes)).transpose()?;
+    Ok(Filter {
         state,
         phase,
         team,
@@ -64,12 +87,12 @@ pub(crate) fn filter(arguments: &FilterArgs) -> Filter {
         sort,
         limit,
         cursor,
-    }
+    })
 }
 
 /// One line for each value of each facet.
 fn counts(facets: &Facets) -> String {
-    let mut table = Table::new(&["BY", "VALUE", ">MIGRATIONS"]);
+    let mut table = Table::new(&["BY", "~VALUE", ">MIGRATIONS"]);
     for facet in &facets.facets {
         for value in &facet.values {
             let name = facet.name.as_str().to_owned();
@@ -116,8 +139,17 @@ pub(crate) fn pages<T: DeserializeOwned>(
 
 /// One line for each migration.
 pub(crate) fn table(rows: &[MigrationRow]) -> String {
-    let mut table =
-        Table::new(&["DATASET", "TARGET", "POLICY", ">RUN", "PHASE", ">BATCHES", ">ROWS OUT", "PROBLEM", "SINCE"]);
+    let mut table = Table::new(&[
+        "DATASET",
+        "??TARGET",
+        "?POLICY",
+        "???>RUN",
+        "PHASE",
+        "?>BATCHES",
+        "?>ROWS OUT",
+        "PROBLEM",
+        "??SINCE",
+    ]);
     for row in rows {
         table.row(vec![
             row.dataset.to_string().into(),

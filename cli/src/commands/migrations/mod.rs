@@ -2,6 +2,7 @@
 
 pub(crate) mod act;
 pub(crate) mod approvals;
+pub(crate) mod attention;
 pub(crate) mod decide;
 pub(crate) mod list;
 pub(crate) mod logs;

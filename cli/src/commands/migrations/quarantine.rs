@@ -3,13 +3,14 @@
 use anyhow::{Result, bail};
 use skein_protocol::api::{ActionAnswer, CauseRow, MAX_PAGE, Page, QuarantineFilter, QuarantineRequest, QuarantineRow};
 
-use super::act::finish;
+use super::act::{Then, finish};
 use super::show::history;
 use crate::args::{Format, QuarantineAction, QuarantineCommand, QuarantineFilterArgs};
 use crate::client::Client;
-use crate::commands::{confirm, pages};
+use crate::commands::fleet::Names;
+use crate::commands::{confirm, end_of_page, pages};
 use crate::exit::Exit;
-use crate::output::{self, Table};
+use crate::output::{self, Table, note};
 
 /// Migrations that the preview of a bulk action names.
 const PREVIEW: usize = 10;
@@ -21,7 +22,9 @@ pub(crate) fn run(client: &Client, command: &QuarantineCommand, format: Format) 
         QuarantineCommand::Show { migration } => {
             let row: QuarantineRow = client.get(&format!("/v1/quarantine/{migration}"), &[])?;
             if !output::document(format, &row)? {
-                output::print(&text(&row))?;
+                output::print(&text(&row, &Names::get(client)))?;
+                let purpose = "once the cause is gone, replay it (or discard it)";
+                output::next(purpose, &["quarantine", "replay", &row.row.id.to_string()]);
             }
             Ok(Exit::Success)
         }
@@ -36,11 +39,16 @@ fn list(client: &Client, filter: &QuarantineFilterArgs, limit: u32, format: Form
         return Ok(Exit::Success);
     }
     output::print(&table(&page.items))?;
-    if (page.items.len() as u64) < page.total {
-        eprintln!("{} of {}; more with --limit", page.items.len(), page.total);
-    } else if page.total == 0 {
-        eprintln!("nothing is in quarantine");
-    }
+    let query = query(filter);
+    end_of_page(&page, "quarantined migrations", !query.is_empty());
+    let Some(first) = page.items.first() else { return Ok(Exit::Success) };
+    let problems = page.items.iter().map(|row| (row.row.dataset.to_string(), &row.problem));
+    output::print(&format!("\n{}", output::by_cause("quarantined", problems)))?;
+    let purpose = format!("see the history of {}", output::one_line(&first.row.dataset.to_string()));
+    output::next(&purpose, &["quarantine", "show", &first.row.id.to_string()]);
+    let options = if query.is_empty() { vec!["--all".to_owned()] } else { options(query) };
+    let words: Vec<&str> = ["quarantine", "replay"].into_iter().chain(options.iter().map(String::as_str)).collect();
+    output::next("once the cause is gone, replay them (or discard them)", &words);
     Ok(Exit::Success)
 }
 
@@ -49,21 +57,25 @@ fn causes(client: &Client, filter: &QuarantineFilterArgs, format: Format) -> Res
     if output::document(format, &causes)? {
         return Ok(Exit::Success);
     }
-    let mut table = Table::new(&[">COUNT", "CAUSE", "PROBLEM", "WHY", "LAST"]);
+    let mut table = Table::new(&[">COUNT", "CAUSE", "PROBLEM", "~WHY", "?LAST"]);
     for cause in &causes {
         table.row(vec![
             cause.count.to_string().into(),
             cause.key.clone().into(),
             cause.code.to_string().into(),
-            output::shortened(&cause.why, 80).into(),
+            cause.why.clone().into(),
             output::time(cause.last).into(),
         ]);
     }
     output::print(&table.render())?;
-    if causes.is_empty() {
-        eprintln!("nothing is in quarantine");
-    } else {
-        eprintln!("next: skein quarantine list --cause CAUSE, then replay or discard with the same filter");
+    match causes.first() {
+        None => output::none("quarantined migrations", !query(filter).is_empty()),
+        Some(first) => {
+            let options = options(query(&QuarantineFilterArgs { cause: Some(first.key.clone()), ..filter.clone() }));
+            let words: Vec<&str> =
+                ["quarantine", "list"].into_iter().chain(options.iter().map(String::as_str)).collect();
+            output::next("see the tables with the most frequent cause", &words);
+        }
     }
     Ok(Exit::Success)
 }
@@ -74,6 +86,11 @@ fn query(filter: &QuarantineFilterArgs) -> Vec<(&'static str, String)> {
     all.into_iter().filter_map(|(key, value)| Some((key, value.clone()?))).collect()
 }
 
+/// A filter as it is typed: its options have the names of its parameters.
+fn options(query: Vec<(&'static str, String)>) -> Vec<String> {
+    query.into_iter().flat_map(|(name, value)| [format!("--{name}"), value]).collect()
+}
+
 fn act(client: &Client, verb: &str, action: &QuarantineAction, format: Format) -> Result<Exit> {
     let (chosen, total) = preview(client, action)?;
     if total == 0 {
@@ -82,11 +99,11 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction, format: Format) -
     if !action.yes {
         eprint!("{}", table(&chosen[..chosen.len().min(PREVIEW)]));
         if total > PREVIEW as u64 {
-            eprintln!("… and {} more", total - PREVIEW as u64);
+            note!("… and {} more", total - PREVIEW as u64);
         }
     }
     let what = if verb == "discard" { "They end as cancelled." } else { "Each restarts from the beginning." };
-    if !confirm(&format!("{verb} {total} migrations? {what}"), action.yes)? {
+    if !confirm(&format!("{verb} {}? {what}", output::counted(total, "migration", "migrations")), action.yes)? {
         bail!("nothing was done");
     }
     let named = !action.migrations.is_empty();
@@ -96,7 +113,8 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction, format: Format) -
         reason: action.reason.clone(),
     };
     let answer: ActionAnswer = client.post(&format!("/v1/quarantine/{verb}"), &request)?;
-    finish(&answer, verb, format)
+    let rows: Vec<_> = chosen.into_iter().map(|row| row.row).collect();
+    finish(&answer, verb, if verb == "replay" { Then::Wait } else { Then::List }, &rows, format)
 }
 
 /// What is chosen (of a filter the first page), and how many that are.
@@ -125,7 +143,7 @@ fn filter(arguments: &QuarantineFilterArgs) -> QuarantineFilter {
 }
 
 fn table(rows: &[QuarantineRow]) -> String {
-    let mut table = Table::new(&["DATASET", "POLICY", ">RUN", "FROM", "PROBLEM", "WHY", "SINCE"]);
+    let mut table = Table::new(&["DATASET", "?POLICY", "??>RUN", "??FROM", "PROBLEM", "?SINCE"]);
     for row in rows {
         table.row(vec![
             row.row.dataset.to_string().into(),
@@ -133,46 +151,44 @@ fn table(rows: &[QuarantineRow]) -> String {
             row.row.run.to_string().into(),
             row.row.from.map(|phase| phase.as_str()).unwrap_or_default().into(),
             row.problem.code.to_string().into(),
-            output::shortened(&row.problem.why, 60).into(),
             output::time(row.since).into(),
         ]);
     }
     table.render()
 }
 
-fn text(row: &QuarantineRow) -> String {
+fn text(row: &QuarantineRow, names: &Names) -> String {
     let about = &row.row;
-    let mut text = format!("{} -> {}\n", output::bold(&about.dataset.to_string()), about.target);
-    let mut line = |key: &str, value: &str| text.push_str(&format!("{key:<10}{value}\n"));
+    let mut text = output::fitted(&format!("{} -> {}\n", output::bold(&about.dataset.to_string()), about.target));
+    let mut line = |key: &str, value: &str| text.push_str(&output::field(key, 10, value));
     line("id", &about.id.to_string());
     line("policy", &format!("{}, generation {}", about.policy, about.generation));
     let from = about.from.map_or_else(|| "?".to_owned(), |phase| phase.to_string());
     line("failed in", &format!("{from}, run {}, at {}", about.run, output::time(row.since)));
-    line("node", &format!("{}, epoch {}", about.owner, row.epoch));
+    line("node", &format!("{}, epoch {}", names.label(about.owner), row.epoch));
     line("attempts", &format!("{} allowed", row.attempts));
     if row.work_failures > 0 {
         line("failures", &format!("{} in phase {from}", row.work_failures));
     }
     line("problem", &format!("{}: {}", row.problem.code, row.problem.what));
     line("  why", &row.problem.why);
-    line("  next", &row.problem.next);
+    line("  to do", &row.problem.next);
     for blob in &row.evidence {
         line(&blob.what, &format!("/v1/blobs/{}", blob.hash));
     }
     if !row.batches.is_empty() {
-        let mut batches = Table::new(&["BATCH", ">FAILURES", "DIED ON", "PROBLEM", "WHY"]);
+        let mut batches = Table::new(&["BATCH", ">FAILURES", "~DIED ON", "PROBLEM", "~WHY"]);
         for batch in &row.batches {
-            let deaths: Vec<String> = batch.deaths.iter().map(ToString::to_string).collect();
             let problem = batch.problem.as_ref();
             batches.row(vec![
                 batch.id.clone().into(),
                 batch.failures.to_string().into(),
-                deaths.join(" ").into(),
+                names.labels(&batch.deaths).into(),
                 problem.map(|problem| problem.code.to_string()).unwrap_or_default().into(),
-                problem.map(|problem| output::shortened(&problem.why, 60)).unwrap_or_default().into(),
+                problem.map(|problem| problem.why.clone()).unwrap_or_default().into(),
             ]);
         }
         text.push_str(&format!("\n{}", batches.render()));
     }
-    format!("{text}\n{}\nnext: skein quarantine replay {}, or discard it\n", history(&row.history), about.id)
+    format!("{text}\n{}", history(&row.history))
 }

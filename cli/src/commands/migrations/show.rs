@@ -1,12 +1,15 @@
 //! `show`: one migration.
 
 use anyhow::Result;
-use skein_protocol::api::{BatchRow, MigrationDetail, PlannedDataset};
+use skein_protocol::api::{Action, BatchRow, MigrationDetail, PlannedDataset};
+use skein_protocol::ledger::Phase;
 use skein_protocol::ledger::migration::HistoryItem;
+use skein_protocol::problem::Code;
 use skein_protocol::shown;
 
 use crate::args::Format;
 use crate::client::Client;
+use crate::commands::fleet::Names;
 use crate::commands::plan::whole;
 use crate::exit::Exit;
 use crate::output::{self, Table};
@@ -23,21 +26,51 @@ pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool, fo
         let planned: PlannedDataset = client.get(&format!("/v1/migrations/{migration}/plan"), &[])?;
         if !output::document(format, &planned)? {
             output::print(&whole(&planned))?;
+            let detail: MigrationDetail = client.get(&format!("/v1/migrations/{migration}"), &[])?;
+            if let Some(hash) = planned.hash.filter(|_| detail.row.phase == Phase::Approval) {
+                output::next("approve exactly this plan", &["approve", migration, "--plan", &hash.short()]);
+            }
         }
         return Ok(Exit::Success);
     }
     let detail: MigrationDetail = client.get(&format!("/v1/migrations/{migration}"), &[])?;
     if !output::document(format, &detail)? {
-        output::print(&text(&detail))?;
+        output::print(&text(&detail, &Names::get(client)))?;
+        suggest(&detail, migration);
     }
     Ok(Exit::Success)
 }
 
-/// A migration for people.
-fn text(detail: &MigrationDetail) -> String {
+/// What its phase asks for; `name` is how the caller named it.
+fn suggest(detail: &MigrationDetail, name: &str) {
     let row = &detail.row;
-    let mut text = format!("{} -> {}\n", output::bold(&row.dataset.to_string()), row.target);
-    let mut line = |key: &str, value: &str| text.push_str(&format!("{key:<10}{value}\n"));
+    match (row.phase, row.plan) {
+        (Phase::Approval, Some(plan)) => {
+            output::next("read its plan", &["show", name, "--plan"]);
+            output::next("approve exactly that plan", &["approve", name, "--plan", &plan.short()]);
+        }
+        (Phase::Paused, _) if row.problem == Some(Code::ByRequest) && detail.allowed.contains(&Action::Resume) => {
+            output::next("let it go on", &["resume", name]);
+        }
+        (Phase::Paused | Phase::Quarantined, _) => {
+            if detail.difference.is_some() {
+                output::next("see what differs", &["report", name]);
+            }
+            if detail.allowed.contains(&Action::Retry) {
+                output::next("once the cause is gone, begin anew", &["retry", name]);
+            }
+        }
+        (Phase::Committed, _) => output::next("see the evidence, and how to read the table", &["report", name]),
+        (phase, _) if phase.is_active() => output::next("follow its policy", &["wait", &row.policy.0]),
+        _ => {}
+    }
+}
+
+/// A migration for people.
+fn text(detail: &MigrationDetail, names: &Names) -> String {
+    let row = &detail.row;
+    let mut text = output::fitted(&format!("{} -> {}\n", output::bold(&row.dataset.to_string()), row.target));
+    let mut line = |key: &str, value: &str| text.push_str(&output::field(key, 10, value));
     line("id", &row.id.to_string());
     line("policy", &format!("{}, generation {}", row.policy, row.generation));
     let from = row.from.map(|from| format!(" (from {from})")).unwrap_or_default();
@@ -48,7 +81,7 @@ fn text(detail: &MigrationDetail) -> String {
     if let Some(waits_for) = &detail.waits_for {
         line("waits for", waits_for);
     }
-    line("run", &format!("{}, epoch {}, node {}", row.run, detail.epoch, detail.owner));
+    line("run", &format!("{}, epoch {}, node {}", row.run, detail.epoch, names.label(detail.owner)));
     if let Some(plan) = &row.plan {
         let strategy = row.strategy.as_deref().unwrap_or_default();
         line("plan", &format!("{} ({strategy})", plan.short()));
@@ -67,16 +100,27 @@ fn text(detail: &MigrationDetail) -> String {
     if let Some(problem) = &detail.problem {
         line("problem", &format!("{}: {}", problem.code, problem.what));
         line("  why", &problem.why);
-        line("  next", &problem.next);
+        line("  to do", &problem.next);
     }
-    let columns =
-        ["BATCH", "STATE", "NODE", "BEGAN", ">TOOK", ">FAILURES", ">READ", ">REMOVED", ">WRITTEN", ">SIZE", "PROBLEM"];
+    let columns = [
+        "BATCH",
+        "STATE",
+        "?NODE",
+        "???BEGAN",
+        "?>TOOK",
+        ">FAILURES",
+        ">READ",
+        "??>REMOVED",
+        ">WRITTEN",
+        "??>SIZE",
+        "PROBLEM",
+    ];
     let mut batches = Table::new(&columns);
     for batch in detail.batches.iter().take(SHOWN_BATCHES) {
         batches.row(vec![
             batch.id.clone().into(),
             batch.state.clone().into(),
-            batch.node.map(|node| node.to_string()).unwrap_or_default().into(),
+            batch.node.map(|node| names.label(node)).unwrap_or_default().into(),
             batch.started_at.map(output::time).unwrap_or_default().into(),
             took(batch).unwrap_or_default().into(),
             batch.failures.to_string().into(),
@@ -87,7 +131,8 @@ fn text(detail: &MigrationDetail) -> String {
             batch.problem.as_ref().map(|problem| problem.code.to_string()).unwrap_or_default().into(),
         ]);
     }
-    format!("{text}\n{}\n{}", batches.render(), history(&detail.history))
+    let parts = [text, batches.render(), history(&detail.history)];
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
 }
 
 /// How long a batch took that is done.
@@ -98,7 +143,7 @@ fn took(batch: &BatchRow) -> Option<String> {
 
 /// What happened to a migration, a line each.
 pub(crate) fn history(items: &[HistoryItem]) -> String {
-    let mut history = Table::new(&["TIME", "RUN", "PHASE", "WHO", "WHAT"]);
+    let mut history = Table::new(&["TIME", "?RUN", "PHASE", "WHO", "~WHAT"]);
     for item in items {
         history.row(vec![
             output::time(item.at_millis).into(),

@@ -19,13 +19,21 @@ pub(crate) fn run(client: &Client, command: &ViewCommand, format: Format) -> Res
                 None if *everybody => Audience::All,
                 None => Audience::Own,
             };
-            let query = list::filter(filter).query();
+            let query = list::filter(client, filter)?.query();
             vec![client.post("/v1/views", &ViewRequest { name: name.clone(), query, audience })?]
         }
         ViewCommand::Delete { id } => vec![client.delete(&format!("/v1/views/{id}"), &[])?],
     };
     if !output::document(format, &rows)? {
         output::print(&table(&rows))?;
+        match command {
+            ViewCommand::List if rows.is_empty() => {
+                output::none("views", false);
+                output::next("save one", &["view", "save", "--help"]);
+            }
+            ViewCommand::Save { name, .. } => output::next("show it", &["list", "--view", name]),
+            _ => {}
+        }
     }
     Ok(Exit::Success)
 }
@@ -42,7 +50,7 @@ pub(crate) fn find(client: &Client, name: &str) -> Result<ViewRow> {
 }
 
 fn table(rows: &[ViewRow]) -> String {
-    let mut table = Table::new(&[">NUMBER", "NAME", "FOR", "SAVED BY", "SHOWS"]);
+    let mut table = Table::new(&[">NUMBER", "NAME", "FOR", "SAVED BY", "~SHOWS"]);
     for row in rows {
         let audience = match &row.audience {
             Audience::Own => "yourself".to_owned(),

@@ -6,6 +6,7 @@ use anyhow::Result;
 use skein_protocol::api::Status;
 use skein_protocol::ledger::Phase;
 
+use super::attention;
 use crate::args::Format;
 use crate::client::Client;
 use crate::commands::status;
@@ -22,16 +23,13 @@ pub(crate) fn run(client: &Client, policy: &str, format: Format) -> Result<Exit>
     let all: u32 = status.phases.values().sum();
     let committed = status.phases.get(&Phase::Committed).copied().unwrap_or(0);
     if committed == all {
+        if format == Format::Table {
+            output::next("see what was migrated", &["report", "--policy", policy]);
+        }
         return Ok(Exit::Success);
     }
-    for (phase, next) in [
-        (Phase::Approval, "review and approve them: skein approve --policy"),
-        (Phase::Paused, "look at them: skein list --phase paused --policy"),
-        (Phase::Quarantined, "look at them: skein list --phase quarantined --policy"),
-    ] {
-        if let Some(count) = status.phases.get(&phase).filter(|count| **count > 0) {
-            eprintln!("{count} are in phase {phase}; {next} {policy}");
-        }
+    if !attention::tell(client, &status, Some(policy)) {
+        output::next("see those that were cancelled or rolled back", &["list", "--policy", policy]);
     }
     Ok(Exit::NotCommitted)
 }

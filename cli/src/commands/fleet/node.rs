@@ -1,37 +1,43 @@
 //! `node`: the nodes of the fleet.
 
 use anyhow::{Result, bail};
-use skein_protocol::api::{DrainRequest, NodeDetail, NodeRow};
+use skein_protocol::api::{DrainRequest, NodeDetail, NodeRow, encoded};
 use skein_protocol::ledger::Standing;
 
-use super::migrations::list;
-use super::{confirm, fleet};
+use super::names;
 use crate::args::{Format, NodeCommand};
 use crate::client::Client;
+use crate::commands::confirm;
+use crate::commands::migrations::list;
 use crate::exit::Exit;
-use crate::output::{self, Cell, Table};
+use crate::output::{self, Cell, Table, note};
 
 pub(crate) fn run(client: &Client, command: &NodeCommand, format: Format) -> Result<Exit> {
     match command {
         NodeCommand::List { all } => {
-            let mut rows = fleet::view(client)?.nodes;
+            let mut rows = super::view(client)?.nodes;
             rows.retain(|row| *all || row.standing != Standing::Removed);
             if !output::document(format, &rows)? {
                 output::print(&table(&rows, true))?;
             }
         }
         NodeCommand::Show { node } => {
-            let detail: NodeDetail = client.get(&format!("/v1/nodes/{node}"), &[])?;
+            let detail: NodeDetail = client.get(&path(client, node)?, &[])?;
             if !output::document(format, &detail)? {
                 output::print(&text(&detail))?;
+                if detail.row.is_silent() {
+                    let purpose = "start skein-node on its machine again; only if it will never be back, remove it";
+                    output::next(purpose, &["node", "remove", &detail.row.node.to_string()]);
+                }
             }
         }
         NodeCommand::Drain { node, cancel, reason } => {
             let request = DrainRequest { cancel: *cancel, reason: reason.clone() };
-            let row: NodeRow = client.post(&format!("/v1/nodes/{node}/drain"), &request)?;
+            let row: NodeRow = client.post(&format!("{}/drain", path(client, node)?), &request)?;
             if !output::document(format, &row)? {
-                let said = if *cancel { "takes work again" } else { "hands its work over; see `skein node show`" };
-                eprintln!("node {} {said}", row.node);
+                let said = if *cancel { "takes work again" } else { "hands its work over" };
+                note!("node {} {said}", title(&row));
+                output::next("see what it owns", &["node", "show", &row.node.to_string()]);
             }
         }
         NodeCommand::Remove { node, reason, yes } => return remove(client, node, reason, *yes, format),
@@ -39,13 +45,22 @@ pub(crate) fn run(client: &Client, command: &NodeCommand, format: Format) -> Res
     Ok(Exit::Success)
 }
 
+fn path(client: &Client, node: &str) -> Result<String> {
+    Ok(format!("/v1/nodes/{}", encoded(&names::resolve(client, node)?)))
+}
+
+/// Its name with its id, or its id alone.
+fn title(row: &NodeRow) -> String {
+    row.name.as_ref().map_or_else(|| row.node.to_string(), |name| format!("{} ({})", output::one_line(name), row.node))
+}
+
 fn remove(client: &Client, node: &str, reason: &str, yes: bool, format: Format) -> Result<Exit> {
-    let detail: NodeDetail = client.get(&format!("/v1/nodes/{node}"), &[])?;
+    let detail: NodeDetail = client.get(&path(client, node)?, &[])?;
     let row = &detail.row;
     eprint!("{}", table(std::slice::from_ref(row), true));
     let question = format!(
         "remove node {} for good? It is {} and owns {} migrations; it can only come back as a new node.",
-        row.node,
+        title(row),
         row.standing_word(),
         row.owned
     );
@@ -54,25 +69,24 @@ fn remove(client: &Client, node: &str, reason: &str, yes: bool, format: Format) 
     }
     let row: NodeRow = client.delete(&format!("/v1/nodes/{}", row.node), &[("reason", reason.to_owned())])?;
     if !output::document(format, &row)? {
-        eprintln!("node {} is removed", row.node);
+        note!("node {} is removed", title(&row));
     }
     Ok(Exit::Success)
 }
 
 /// One line for each node.
 pub(crate) fn table(rows: &[NodeRow], addresses: bool) -> String {
-    let mut heads =
-        vec!["NODE", "STANDING", "ROLE", ">SLOTS", ">BACKLOG", ">OWNED", ">UNSTARTED", "ZONE", "VERSION", ">HEARD"];
+    let mut heads = vec!["NODE", "NAME", "STANDING", "ROLE", ">SLOTS", "??>BACKLOG", "?>OWNED", "???>UNSTARTED"];
+    heads.extend(["??ZONE", "???VERSION", ">HEARD", "ADDRESS"]);
     if addresses {
-        heads.extend(["ADDRESS", "API"]);
-    } else {
-        heads.push("ADDRESS");
+        heads.push("??API");
     }
     let mut table = Table::new(&heads);
     // A fleet that scales has removed hundreds of these.
     for row in rows.iter().filter(|row| row.machine.is_none() || row.standing != Standing::Removed) {
         let mut cells: Vec<Cell> = vec![
             row.node.to_string().into(),
+            row.name.clone().unwrap_or_default().into(),
             Cell::standing(row),
             row.role.as_str().into(),
             slots(row).into(),
@@ -111,8 +125,8 @@ pub(crate) fn heard(row: &NodeRow) -> String {
 
 fn text(detail: &NodeDetail) -> String {
     let row = &detail.row;
-    let mut text = format!("node {}\n", output::bold(&row.node.to_string()));
-    let mut line = |key: &str, value: &str| text.push_str(&format!("{key:<11}{value}\n"));
+    let mut text = format!("node {}\n", output::bold(&title(row)));
+    let mut line = |key: &str, value: &str| text.push_str(&output::field(key, 11, value));
     line("standing", row.standing_word());
     line("role", row.role.as_str());
     line("session", &row.session.to_string());

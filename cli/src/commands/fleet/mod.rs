@@ -1,5 +1,10 @@
 //! `fleet`: found one, let nodes join, look at it.
 
+pub(crate) mod demand;
+pub(crate) mod messages;
+pub(crate) mod names;
+pub(crate) mod node;
+
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -11,12 +16,12 @@ use skein_protocol::ids::NodeId;
 use skein_protocol::ledger::members::pool::PoolLimits;
 use skein_protocol::rpc::peer::Secret;
 
-use super::{demand, node};
 use crate::args::{FleetCommand, FleetInit, Format};
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::node_program;
-use crate::output::{self, Table};
+use crate::output::{self, Table, note};
+pub(crate) use names::Names;
 
 /// What `skein-node init` says that it made.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -60,24 +65,30 @@ fn found(init: &FleetInit, format: Format) -> Result<Exit> {
         return Ok(Exit::Success);
     }
     let Founded { config, data_dir, ca_file, listen, fleet_address, token, expires_at, .. } = &founded;
+    let field = |key, value: String| output::field(key, 15, &value);
+    let files = [
+        field("authority", format!("{data_dir}/ca.key: whoever has it can let nodes in. Keep a copy where it is safe")),
+        field("certificate", format!("{ca_file}: callers trust the fleet by it; give it to everybody")),
+        field("configuration", format!("{config}: write connections into it before the first policy")),
+        field("join token", format!("valid until {}, for one node:", output::time(*expires_at))),
+    ];
+    let (server, token_file) = (format!("https://{listen}"), format!("{data_dir}/token"));
+    let [config, server, token_file, member] =
+        [config, &server, &token_file, fleet_address].map(|word| output::quoted(word));
     output::print(&format!(
         "a fleet is founded; nothing runs yet
 
-authority      {data_dir}/ca.key: whoever has it can let nodes in. Keep a copy where it is safe
-certificate    {ca_file}: callers trust the fleet by it; give it to everybody
-configuration  {config}: write connections into it before the first policy
-join token     valid until {}, for one node:
-
+{}
   {token}
 
 next: start the first node
   skein-node --config {config}
 look at it, on this machine
-  skein --server https://{listen} --token-file {data_dir}/token fleet show
-then, on each further machine, with a configuration of its own and a token of its own (skein fleet token)
-  skein-node --config FILE --join {fleet_address} --token TOKEN
+  skein --server {server} --token-file {token_file} fleet show
+then, on each further machine, with its own configuration and token (skein fleet token)
+  skein-node --config FILE --join {member} --token TOKEN
 ",
-        output::time(*expires_at)
+        files.concat()
     ))?;
     Ok(Exit::Success)
 }
@@ -108,10 +119,10 @@ fn token(client: &Client, valid: u64, pool: Option<PoolLimits>, reason: &str, fo
     if output::document(format, &token)? {
         return Ok(Exit::Success);
     }
-    eprintln!("valid until {}, for {admits}:", output::time(token.expires_at));
+    note!("valid until {}, for {admits}:", output::time(token.expires_at));
     output::print(&format!("{}\n", token.token))?;
-    eprintln!(
-        "use: skein-node --config FILE --join HOST:PORT --token TOKEN (HOST:PORT of any node, see `skein node list`)"
+    note!(
+        "next: start the new node, with the ADDRESS of any node in `skein node list`\n  skein-node --config FILE --join ADDRESS --token TOKEN"
     );
     Ok(Exit::Success)
 }
@@ -125,10 +136,16 @@ fn tokens(client: &Client, format: Format) -> Result<Exit> {
     if output::document(format, &rows)? {
         return Ok(Exit::Success);
     }
-    let mut table = Table::new(&["TOKEN", "VALID UNTIL", "MADE BY", "STATE"]);
+    if rows.is_empty() {
+        output::none("join tokens", false);
+        output::next("make one", &["fleet", "token"]);
+        return Ok(Exit::Success);
+    }
+    let names = Names::get(client);
+    let mut table = Table::new(&["TOKEN", "VALID UNTIL", "MADE BY", "~STATE"]);
     for row in &rows {
         let state = match (row.used_by, row.revoked) {
-            (Some(node), _) => format!("used by node {node}"),
+            (Some(node), _) => format!("used by node {}", names.label(node)),
             (None, true) => "revoked".to_owned(),
             (None, false) => {
                 row.pool.as_ref().map_or_else(|| "open".to_owned(), |pool| format!("open, for {}", bounds(pool)))
@@ -150,7 +167,7 @@ fn revoke(client: &Client, token: &str, reason: &str, format: Format) -> Result<
     let query = [("reason", reason.to_owned())];
     let revoked: RevokedToken = client.delete(&format!("/v1/fleet/tokens/{hash}"), &query)?;
     if !output::document(format, &revoked)? {
-        eprintln!("the token is revoked");
+        note!("the token is revoked");
     }
     Ok(Exit::Success)
 }
@@ -184,23 +201,34 @@ fn show(client: &Client, format: Format) -> Result<Exit> {
     }
     let trouble = view.trouble().map(|trouble| format!("{}\n\n", output::bold(&trouble))).unwrap_or_default();
     let upgrade = view.upgrade().map(|upgrade| format!("{upgrade}\n")).unwrap_or_default();
-    output::print(&format!("{trouble}{}\n{upgrade}\n{}", head(&view), node::table(&view.nodes, false)))?;
+    output::say(&format!("{trouble}{}\n{upgrade}\n", head(&view)))?;
+    output::print(&node::table(&view.nodes, false))?;
+    suggest_silent(&view);
     Ok(Exit::Success)
+}
+
+/// Leads to a node that does not answer; false if all do.
+pub(crate) fn suggest_silent(view: &FleetView) -> bool {
+    let Some(row) = view.nodes.iter().find(|row| row.is_silent()) else { return false };
+    let label = Names::of(&view.nodes).label(row.node);
+    output::next("see where the silent node runs and when it was heard", &["node", "show", &label]);
+    true
 }
 
 /// The fleet in a line.
 pub(crate) fn head(view: &FleetView) -> String {
+    let names = Names::of(&view.nodes);
     let leader = match view.leader {
-        Some(leader) => format!("led by node {leader} (term {})", view.term),
+        Some(leader) => format!("led by node {} (term {})", names.label(leader), view.term),
         None => "without a leader".to_owned(),
     };
     let quorum = if view.quorum { "quorum" } else { "NO QUORUM: nothing can be recorded" };
-    let voters: Vec<String> = view.voters.iter().map(ToString::to_string).collect();
     format!(
         "fleet {}, {leader}; {quorum}; voters {}; format {}; as node {} sees it",
-        view.fleet,
-        if voters.is_empty() { "none".to_owned() } else { voters.join(", ") },
+        // A node that founded no fleet has no authority to name it after.
+        if view.fleet.is_empty() { "of one node" } else { &view.fleet },
+        if view.voters.is_empty() { "none".to_owned() } else { names.labels(&view.voters) },
         view.format,
-        view.answered_by
+        names.label(view.answered_by)
     )
 }

@@ -4,6 +4,7 @@ use anyhow::Result;
 use skein_protocol::api::FleetDemand;
 use skein_protocol::shown;
 
+use super::Names;
 use crate::args::Format;
 use crate::client::Client;
 use crate::exit::Exit;
@@ -35,14 +36,14 @@ pub(crate) fn run(client: &Client, format: Format) -> Result<Exit> {
         lines.push(format!("blocked  {blocked} of work, until a person, another policy or a retry lets it run"));
     }
     if !demand.idle.is_empty() {
-        lines.push(format!("idle     {}", demand.idle.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")));
+        lines.push(format!("idle     {}", Names::get(client).labels(&demand.idle)));
     }
     let end = if demand.enabled {
         curve(&demand)
     } else {
         "this fleet does not scale; see `skein docs scaling`\n".to_owned()
     };
-    output::print(&format!("{}\n\n{end}", lines.join("\n")))?;
+    output::say(&format!("{}\n\n{end}", lines.join("\n")))?;
     Ok(Exit::Success)
 }
 

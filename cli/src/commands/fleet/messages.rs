@@ -1,0 +1,32 @@
+//! `messages test`: whether messages reach their receivers.
+
+use anyhow::Result;
+use skein_protocol::api::{MessageTest, MessageTests};
+
+use crate::args::{Format, MessagesCommand};
+use crate::client::Client;
+use crate::exit::Exit;
+use crate::output::{self, Table};
+
+pub(crate) fn run(client: &Client, command: MessagesCommand, format: Format) -> Result<Exit> {
+    let MessagesCommand::Test { receiver } = command;
+    let tests: MessageTests = client.post("/v1/messages/test", &MessageTest { receiver })?;
+    let failed = tests.receivers.iter().any(|test| !test.delivered);
+    let exit = if failed { Exit::Failure } else { Exit::Success };
+    if output::document(format, &tests)? {
+        return Ok(exit);
+    }
+    let mut table = Table::new(&["RESULT", "~RECEIVER", "~WHY"]);
+    for test in &tests.receivers {
+        let result = if test.delivered { "delivered" } else { "FAILED" };
+        table.row(vec![result.into(), test.receiver.clone().into(), test.why.clone().unwrap_or_default().into()]);
+    }
+    output::print(&table.render())?;
+    if tests.receivers.is_empty() {
+        output::none("receivers", false);
+    }
+    if failed || tests.receivers.is_empty() {
+        output::next("read how receivers are configured", &["docs", "messages"]);
+    }
+    Ok(exit)
+}

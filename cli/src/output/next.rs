@@ -1,0 +1,60 @@
+//! What to do next, on standard error: a sentence, and below it a command that can be pasted.
+
+use std::borrow::Cow;
+use std::sync::OnceLock;
+
+use super::{fitted, note};
+
+/// The options with which this call found its node: a suggested command needs them too.
+static CONNECTION: OnceLock<Vec<String>> = OnceLock::new();
+
+/// From now on these words end every suggested command.
+pub(crate) fn repeat_options(words: Vec<String>) {
+    CONNECTION.get_or_init(|| words);
+}
+
+/// Suggests `skein` with these arguments.
+pub(crate) fn next(purpose: &str, arguments: &[&str]) {
+    let connection = CONNECTION.get().into_iter().flatten().map(String::as_str);
+    let words: Vec<Cow<'_, str>> = arguments.iter().copied().chain(connection).map(quoted).collect();
+    eprintln!("{}\n  skein {}", fitted(&format!("next: {purpose}")), words.join(" "));
+}
+
+/// The same, limited to a policy if there is one.
+pub(crate) fn next_within(policy: Option<&str>, purpose: &str, arguments: &[&str]) {
+    let policy = policy.into_iter().flat_map(|policy| ["--policy", policy]);
+    next(purpose, &arguments.iter().copied().chain(policy).collect::<Vec<_>>());
+}
+
+/// Says that a list is empty: because of its filters, or because there is nothing.
+pub(crate) fn none(things: &str, filtered: bool) {
+    note!("{things}: {}", if filtered { "none match" } else { "none yet" });
+}
+
+/// A word as a shell reads it.
+pub(crate) fn quoted(word: &str) -> Cow<'_, str> {
+    let plain = !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "/._-+@:,".contains(c));
+    if word.contains(char::is_control) {
+        // A terminal would obey them; bash and zsh read them as escapes.
+        let escaped =
+            |byte: u8| if byte.is_ascii_alphanumeric() { char::from(byte).into() } else { format!("\\x{byte:02x}") };
+        return format!("$'{}'", word.bytes().map(escaped).collect::<String>()).into();
+    }
+    if plain { word.into() } else { format!("'{}'", word.replace('\'', "'\\''")).into() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shell_takes_every_name_as_one_word_and_runs_nothing_of_it() {
+        for name in ["music.songs", "", "a b", "it's", "$(echo x)", "a;b", "*", "`x`", "~", "a\u{1b}[2J'\n"] {
+            assert!(!quoted(name).contains(char::is_control));
+            let script = format!("printf '[%s]' {}", quoted(name));
+            let printed = std::process::Command::new("bash").args(["-c", &script]).output().unwrap().stdout;
+            assert_eq!(String::from_utf8_lossy(&printed), format!("[{name}]"));
+        }
+        assert_eq!(quoted("music.songs"), "music.songs");
+    }
+}

@@ -1,0 +1,67 @@
+//! Problems for people: those with one cause are told once.
+
+use std::collections::BTreeMap;
+
+use skein_protocol::problem::{Cause, Problem};
+
+use super::{field, fitted, number, one_line};
+
+/// Names that a group shows; of more the rest is counted.
+const SHOWN_NAMES: usize = 5;
+/// The width of the keys below a group's head.
+const KEYS: usize = 10;
+
+/// One block for each cause, the most frequent first. `fate` is what happened to the named things: "refused".
+pub(crate) fn by_cause<'a>(fate: &str, problems: impl IntoIterator<Item = (String, &'a Problem)>) -> String {
+    let mut groups: BTreeMap<Cause, (&Problem, Vec<String>)> = BTreeMap::new();
+    for (name, problem) in problems {
+        groups.entry(problem.cause()).or_insert_with(|| (problem, Vec::new())).1.push(name);
+    }
+    let mut groups: Vec<_> = groups.into_values().collect();
+    groups.sort_by_key(|(_, names)| std::cmp::Reverse(names.len()));
+    let block = |(example, names): &(&Problem, Vec<String>)| {
+        let head = format!("{} {fate} with {}: {}\n", number(names.len() as u64), example.code, some_of(names));
+        fitted(&head) + &explained(example, names.len() > 1)
+    };
+    groups.iter().map(block).collect()
+}
+
+/// Why a problem happened and what helps. The problems of a group differ in names and numbers, so this one is an example.
+pub(crate) fn explained(problem: &Problem, is_example: bool) -> String {
+    let whose = problem.dataset.as_deref().filter(|_| is_example).map(|dataset| format!(" ({dataset})"));
+    let why = format!("{}{}: {}", problem.what, whose.unwrap_or_default(), problem.why);
+    field("  why", KEYS, &one_line(&why)) + &field("  to do", KEYS, &one_line(&problem.next))
+}
+
+/// The first names, and how many more there are.
+pub(crate) fn some_of(names: &[String]) -> String {
+    let shown = one_line(&names[..names.len().min(SHOWN_NAMES)].join(", "));
+    match names.len().saturating_sub(SHOWN_NAMES) {
+        0 => shown,
+        more => format!("{shown} and {} more", number(more as u64)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_protocol::problem::Code;
+
+    use super::*;
+
+    #[test]
+    fn three_hundred_problems_of_one_cause_are_told_once_and_before_a_rare_one() {
+        let problem = |code, number: u32, why: &str| {
+            let name = format!("db.t{number}");
+            (name.clone(), Problem::new(code, "it", format!("/data/{number}: {why}"), "mend it").of(&name))
+        };
+        let mut all = vec![problem(Code::FileDamaged, 0, "no footer")];
+        all.extend((1..=300).map(|number| problem(Code::Io, number, "no space")));
+        let text = by_cause("refused", all.iter().map(|(name, problem)| (name.clone(), problem)));
+        let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert_eq!(
+            words,
+            "300 refused with IO: db.t1, db.t2, db.t3, db.t4, db.t5 and 295 more why it (db.t1): /data/1: no space \
+             to do mend it 1 refused with FILE_DAMAGED: db.t0 why it: /data/0: no footer to do mend it"
+        );
+    }
+}

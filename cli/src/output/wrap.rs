@@ -1,0 +1,141 @@
+//! Lines that fit the terminal. Breaks are made between words only, so that every name and hash can be pasted.
+
+use std::sync::OnceLock;
+
+/// Where no terminal says otherwise.
+const DEFAULT_WIDTH: usize = 100;
+/// Narrower than this, lines would hold a word each.
+const LEAST_WIDTH: usize = 40;
+
+/// The columns that there are: `COLUMNS`, else the terminal's, else 100.
+pub(crate) fn width() -> usize {
+    static WIDTH: OnceLock<usize> = OnceLock::new();
+    *WIDTH.get_or_init(|| {
+        let named = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
+        let terminal = || rustix::termios::tcgetwinsize(std::io::stdout()).ok().map(|size| usize::from(size.ws_col));
+        named.or_else(terminal).filter(|columns| *columns > 0).unwrap_or(DEFAULT_WIDTH).max(LEAST_WIDTH)
+    })
+}
+
+/// The columns that a text takes; colours take none.
+pub(super) fn columns(text: &str) -> usize {
+    let plain = |part: &str| ratatui::text::Span::raw(part).width();
+    let mut parts = text.split('\u{1b}');
+    let first = parts.next().map_or(0, plain);
+    first + parts.map(|part| plain(part.split_once('m').map_or(part, |(_, rest)| rest))).sum::<usize>()
+}
+
+/// The words of a text. What stands between backticks is a command or a name, and one word if it fits into `room`.
+pub(super) fn words(text: &str, room: usize) -> Vec<&str> {
+    let mut words = Vec::new();
+    let mut rest = text.trim_start();
+    while !rest.is_empty() {
+        let space = |from: usize| rest[from..].find(' ').map_or(rest.len(), |at| from + at);
+        let mut end = space(0);
+        if rest[..end].matches('`').count() % 2 == 1
+            && let Some(closing) = rest[end..].find('`')
+            && columns(&rest[..space(end + closing)]) <= room
+        {
+            end = space(end + closing);
+        }
+        words.push(&rest[..end]);
+        rest = rest[end..].trim_start();
+    }
+    words
+}
+
+/// One line as lines of at most `first` columns for the first and `room` for the others. A longer word is left whole.
+pub(super) fn lines(text: &str, first: usize, room: usize) -> Vec<String> {
+    if columns(text) <= first {
+        return vec![text.to_owned()];
+    }
+    let (mut lines, mut line) = (Vec::new(), String::new());
+    for word in words(text, room) {
+        let room = if lines.is_empty() { first } else { room };
+        if !line.is_empty() && columns(&line) + 1 + columns(word) > room {
+            lines.push(std::mem::take(&mut line));
+        }
+        if !line.is_empty() {
+            line.push(' ');
+        }
+        line.push_str(word);
+    }
+    lines.push(line);
+    lines
+}
+
+/// `text` behind `prefix`, its further lines below its first; with a line end.
+pub(crate) fn hanging(prefix: &str, text: &str) -> String {
+    hanging_within(prefix, text, width())
+}
+
+pub(super) fn hanging_within(prefix: &str, text: &str, width: usize) -> String {
+    let first = width.saturating_sub(columns(prefix));
+    // Below a long prefix there would be no room for paths and hashes.
+    let indent = if columns(prefix) <= width / 4 { columns(prefix) } else { 4 };
+    let room = width - indent;
+    let mut all = Vec::new();
+    for line in text.lines() {
+        all.extend(lines(line, if all.is_empty() { first } else { room }, room));
+    }
+    if all.first().is_some_and(|line| columns(line) > first && columns(line) <= room) {
+        all.insert(0, String::new());
+    }
+    let mut all = all.into_iter();
+    let head = format!("{prefix}{}", all.next().unwrap_or_default());
+    all.fold(format!("{}\n", head.trim_end()), |text, line| format!("{text}{:indent$}{line}\n", ""))
+}
+
+/// A value behind its key, in a column of keys that is `keys` wide.
+pub(crate) fn field(key: &str, keys: usize, value: &str) -> String {
+    hanging(&format!("{:<keys$}", format!("{key} ")), value)
+}
+
+/// A text whose long lines go on, indented, in the next.
+pub(crate) fn fitted(text: &str) -> String {
+    fitted_within(text, width())
+}
+
+fn fitted_within(text: &str, width: usize) -> String {
+    let fit = |line: &str| {
+        if columns(line) <= width {
+            return line.to_owned();
+        }
+        let indent = &line[..line.len() - line.trim_start_matches(' ').len()];
+        let room = width.saturating_sub(indent.len());
+        format!("{indent}{}", lines(line.trim_start(), room, room.saturating_sub(2)).join(&format!("\n{indent}  ")))
+    };
+    text.split('\n').map(fit).collect::<Vec<_>>().join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_line_goes_on_indented_and_a_short_one_stays_as_it_is() {
+        assert_eq!(fitted_within("a   b\none two three four\n", 10), "a   b\none two\n  three\n  four\n");
+    }
+
+    #[test]
+    fn names_and_commands_are_never_broken() {
+        assert_eq!(fitted_within("at /a/very/long/path now", 10), "at\n  /a/very/long/path\n  now");
+        assert_eq!(fitted_within("then run `skein a b`, ok", 16), "then run\n  `skein a b`,\n  ok");
+        assert_eq!(fitted_within("an open ` quote goes on", 12), "an open `\n  quote goes\n  on");
+    }
+
+    #[test]
+    fn a_value_goes_on_below_its_beginning() {
+        assert_eq!(
+            hanging_within("why  ", "one two three four\nfive", 20),
+            "why  one two three\n     four\n     five\n"
+        );
+        assert_eq!(hanging_within("zone ", "", 20), "zone\n");
+        assert_eq!(hanging_within("a long prefix ", "0123456789", 20), "a long prefix\n    0123456789\n");
+    }
+
+    #[test]
+    fn colours_take_no_columns_and_wide_letters_two() {
+        assert_eq!([columns("\u{1b}[31;1merror\u{1b}[0m"), columns("東京"), columns("Köln")], [5, 4, 4]);
+    }
+}

@@ -1,0 +1,32 @@
+//! `docs/first-table.md`, executed.
+
+use std::path::Path;
+
+use skein_tests::{Cli, free_address, run};
+
+use super::terminal::assert_fits;
+
+const PAGE: &str = include_str!("../../../../docs/first-table.md");
+
+#[test]
+fn the_commands_of_the_page_migrate_a_table_and_take_it_back() {
+    let blocks: Vec<&str> = PAGE.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
+    let (own, pasted) = blocks.split_first().expect("the page has commands");
+    assert!(own.starts_with("WAREHOUSE=") && own.contains("\nTABLE=") && own.lines().count() == 2, "{own}");
+    // The port is the one thing that tests cannot share.
+    let pasted = pasted.concat().replace("127.0.0.1:7400", &free_address());
+    let script = format!("exec 2>&1\nset -u\ntrap 'echo \"exit code $?\"' ERR\n{pasted}wait $NODE");
+    let folder = tempfile::tempdir().expect("a folder can be made");
+    let mut shell = Cli::alone().shell(&script);
+    let warehouse = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/legacy/warehouse");
+    shell.current_dir(folder.path()).env("WAREHOUSE", warehouse).env("TABLE", "radio.airings");
+    let screen = run(shell, "").ended_with(0).stdout;
+    let codes: Vec<&str> = screen.lines().filter_map(|line| line.strip_prefix("exit code ")).collect();
+    assert_eq!(codes, ["2", "3", "3"], "plan, apply, and the wait after the rollback:\n{screen}");
+    for promised in ["1 of 1 committed", "target as expected", "target read back", "DuckDB", "pyiceberg"] {
+        assert!(PAGE.contains(promised) && screen.contains(promised), "{promised}:\n{screen}");
+    }
+    assert!(screen.contains("rollback: done for 1 migration") && !screen.contains("error"), "{screen}");
+    assert_fits(&screen);
+    assert_eq!(std::fs::read_dir(folder.path()).expect("it can be listed").count(), 1, "all lies in one folder");
+}
