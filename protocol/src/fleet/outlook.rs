@@ -17,8 +17,8 @@ const LEAST_MILLIS: u64 = 2000;
 /// Planned seconds that a table costs whatever its size: entries, manifests, the catalog. The whole second that a plan adds for the
 /// scheduler would make a thousand small tables look like twenty times their work.
 const TABLE_SECONDS: f64 = 0.02;
-/// The share of a table's work that comes after its last batch: validation reads everything again.
-const FINAL_SHARE: f64 = 0.25;
+/// The share of a table's work that comes after its last batch: manifests, checks and publication. Batches verify their own rows.
+const FINAL_SHARE: f64 = 0.1;
 /// What runs longer than expected is taken to be this far.
 const ALMOST_DONE: f64 = 0.8;
 
@@ -235,10 +235,10 @@ mod tests {
         let started = scenario.start(id, 0);
         scenario.entries += 49;
         scenario.finish(id, started);
-        assert_ends_in(&scenario, 100, 149..=151);
+        assert_ends_in(&scenario, 100, 116..=118);
         scenario.start(id, 1);
         scenario.entries += 30;
-        assert_ends_in(&scenario, 100, 119..=121);
+        assert_ends_in(&scenario, 100, 86..=88);
     }
 
     #[test]
@@ -246,7 +246,7 @@ mod tests {
         let (mut scenario, small) = small_and_large();
         scenario.start(small, 0);
         scenario.entries += 60;
-        assert_ends_in(&scenario, 1, 300..=400);
+        assert_ends_in(&scenario, 1, 250..=300);
     }
 
     #[test]
