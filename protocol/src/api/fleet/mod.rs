@@ -56,11 +56,17 @@ impl FleetView {
         behind.map(|row| row.node).collect()
     }
 
+    /// Some nodes by their names, or by their numbers where they have none.
+    fn listed(&self, nodes: &[NodeId]) -> String {
+        let name = |node: &NodeId| self.nodes.iter().find(|row| row.node == *node)?.name.clone();
+        nodes.iter().map(|node| name(node).unwrap_or_else(|| node.to_string())).collect::<Vec<_>>().join(", ")
+    }
+
     /// Which nodes keep the fleet from the format that the others read, in one line; None when none does.
     #[must_use]
     pub fn upgrade(&self) -> Option<String> {
         let behind = self.behind();
-        let nodes = behind.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        let nodes = self.listed(&behind);
         let format = self.format;
         (!behind.is_empty()).then(|| {
             format!(
@@ -73,19 +79,18 @@ impl FleetView {
     /// What is wrong with the fleet and what helps, in one line; None when all is well.
     #[must_use]
     pub fn trouble(&self) -> Option<String> {
-        let listed = |nodes: &[NodeId]| nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let silent: Vec<NodeId> = self.nodes.iter().filter(|row| row.is_silent()).map(|row| row.node).collect();
         let who = match silent.as_slice() {
             [] => String::new(),
-            [one] => format!("node {one} does not answer"),
-            several => format!("nodes {} do not answer", listed(several)),
+            [_] => format!("node {} does not answer", self.listed(&silent)),
+            several => format!("nodes {} do not answer", self.listed(several)),
         };
         match (self.quorum, silent.is_empty()) {
             (true, true) => None,
             (true, false) => Some(format!("{who}: start again what is down, or remove it; others do its work")),
             (false, _) => {
                 let who = if who.is_empty() { who } else { format!(" ({who})") };
-                let voters = listed(&self.voters);
+                let voters = self.listed(&self.voters);
                 Some(format!(
                     "no quorum: nothing can be recorded, and no migration goes on{who}; start the missing voters again, of nodes {voters}"
                 ))
