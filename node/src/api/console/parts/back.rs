@@ -29,7 +29,7 @@ pub(crate) fn after(fields: &Fields, done: Done, answer: &ActionAnswer) -> Optio
 }
 
 /// Browsers read `\` as `/`, drop tabs and line ends, and resolve `..` also where it is encoded.
-fn is_local(address: &str) -> bool {
+pub(crate) fn is_local(address: &str) -> bool {
     let path = address.split(['?', '#']).next().unwrap_or_default();
     let is_name = |part: &str| !matches!(part.to_ascii_lowercase().replace("%2e", ".").as_str(), "" | "." | "..");
     address.len() <= MAX_BYTES

@@ -17,6 +17,7 @@ use super::cookie::SESSION;
 use super::{check_form, origin};
 use crate::api::Api;
 use crate::api::console::Visitor;
+use crate::api::console::parts::back::is_local;
 use crate::api::console::parts::page::{self, ErrorPage};
 use crate::api::error::ApiError;
 use crate::api::handlers::sign_in::end_own;
@@ -30,8 +31,6 @@ use crate::fleet::view::source;
 const SESSION_MILLIS: u64 = 12 * 60 * 60 * 1000;
 /// The page that a sign-in leads to, unless the person wanted another.
 pub(super) const HOME: &str = "/console";
-/// A longer address would not fit into a cookie.
-const MAX_NEXT_BYTES: usize = 2000;
 
 /// The page that the person wanted before they had to sign in.
 #[derive(Deserialize)]
@@ -56,9 +55,7 @@ pub(crate) struct Leaving {
 
 /// `next` if it is a page of the console; otherwise the first page.
 pub(super) fn local(next: &str) -> &str {
-    let plain = next.len() <= MAX_NEXT_BYTES && next.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\');
-    let inside = next.strip_prefix(HOME).is_some_and(|rest| rest.starts_with(['/', '?']));
-    if plain && inside && !next.contains("..") && !next.starts_with("/console/sign-") { next } else { HOME }
+    if is_local(next) && !next.starts_with("/console/sign-") { next } else { HOME }
 }
 
 /// A page that loads `next` at once. Unlike a redirect, it makes the request one of this site, so the session's cookie goes with it.
