@@ -1,6 +1,9 @@
-// All tests of the console in a browser, one after the other on one site.
+// All tests in a browser, one after the other.
 import { after, before, describe } from 'node:test';
 
+import { Company } from './company/company.js';
+import { messages } from './company/messages.js';
+import { signIn } from './company/sign_in.js';
 import { closeBrowser, openBrowser } from './console/browser.js';
 import { Site } from './site/site.js';
 import { failover } from './failover.js';
@@ -12,28 +15,26 @@ import { everyDay } from './stories/every_day.js';
 import { glance } from './stories/glance.js';
 import { roundTrip } from './stories/round_trip.js';
 
-describe('the console in a browser', () => {
-  const site = new Site();
-  const close = () => Promise.all([closeBrowser(), site.close()]);
-  before(async () => {
-    try {
-      await Promise.all([site.open(), openBrowser()]);
-    } catch (error) {
-      // `after` is not called then.
-      await close();
-      throw error;
-    }
-    console.log(`screenshots: ${process.env.SKEIN_TEST_SCREENSHOTS}`);
+/** Runs the tests of one fleet. `parts` each declare some of them. */
+function on(name, fleet, parts) {
+  describe(name, () => {
+    const close = () => Promise.all([closeBrowser(), fleet.close()]);
+    before(async () => {
+      try {
+        await openBrowser();
+        await fleet.open();
+      } catch (error) {
+        // `after` is not called then.
+        await close();
+        throw error;
+      }
+    });
+    after(close);
+    for (const part of parts) part(fleet);
   });
-  after(close);
-  // The first: its owner has no policy yet.
-  everyDay(site);
-  glance(site);
-  roundTrip(site);
-  rights(site);
-  payloads(site);
-  returnKey(site);
-  pages(site);
-  // The last: a node is missing then.
-  failover(site);
-});
+}
+
+console.log(`screenshots: ${process.env.SKEIN_TEST_SCREENSHOTS}`);
+// The owner of `everyDay` must have no policy yet, and `failover` leaves a node missing.
+on('the console in a browser', new Site(), [everyDay, glance, roundTrip, rights, payloads, returnKey, pages, failover]);
+on("Skein with a company's services", new Company(), [signIn, messages]);

@@ -14,7 +14,8 @@ let browser;
 
 /** Starts the browser. It calls nobody by itself. */
 export async function openBrowser() {
-  rmSync(SCREENSHOTS, { recursive: true, force: true });
+  // The pictures of an earlier fleet of this run stay.
+  if (!browser) rmSync(SCREENSHOTS, { recursive: true, force: true });
   mkdirSync(SCREENSHOTS, { recursive: true });
   browser = await chromium.launch({
     executablePath: process.env.SKEIN_TEST_CHROMIUM,
