@@ -35,7 +35,8 @@ pub(crate) fn of_orc(table: &TableDescription, version: HiveVersion, ordered: bo
         positional_levels: if forced { levels.unwrap_or(1) } else { 0 },
         case_sensitive: flag(properties, "orc.schema.evolution.case.sensitive").unwrap_or(!is_sparks(properties)),
         writer_time_zone: zone,
-        hive_version: Some(version),
+        // Spark has none of the calendars and conversions of Hive's single versions.
+        hive_version: Some(if is_sparks(properties) { HiveVersion::Any } else { version }),
     }
 }
 

@@ -247,6 +247,9 @@ impl Inspector<'_> {
         let names: Vec<&str> = columns.iter().map(|(name, _)| name.as_str()).collect();
         tails.find(&names, |tail| if format == SelfDescribing::Orc { reading.of_file(&tail.schema) } else { reading });
         columns::check(format, &columns, keys, &tails.known, &tails.paths(listing), reading, findings);
+        if format == SelfDescribing::Parquet && version == HiveVersion::V3 {
+            columns::note_hive_3(&tails.known, &columns, findings);
+        }
         seen.format = Some(planned);
         seen.files = tails.files(listing);
         metastore::compare_statistics(table, seen.files.iter().map(|file| file.rows), findings);
@@ -284,6 +287,9 @@ impl Inspector<'_> {
         if !findings.prevented() {
             let reading = Reading::of_avro(&format);
             columns::check(SelfDescribing::Avro, &columns, keys, &tails.known, &paths, reading, findings);
+            if self.source.hive_version() == HiveVersion::V3 {
+                columns::note_hive_3(&tails.known, &columns, findings);
+            }
         }
         seen.format = Some(SourceFormat::Avro(format));
         seen.files = tails.files(listing);

@@ -32,8 +32,34 @@ pub(crate) struct WriterCalendar {
     pub(crate) julian_timestamps: bool,
     /// INT96 timestamps before the reform are Julian.
     pub(crate) julian_int96: bool,
+    /// Whether the file says so itself; otherwise it is known of its writer.
+    pub(crate) is_named: bool,
     /// The zone whose wall clock was turned to UTC.
     pub(crate) zone: WriterZone,
+}
+
+/// In which calendar a table's old days are counted.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Calendar {
+    /// In that of each file's writer.
+    #[default]
+    Writers,
+    /// In the one that a file names, else in the Julian.
+    NamedOrJulian,
+    Julian,
+    Gregorian,
+}
+
+impl Calendar {
+    /// Whether days of a file are Julian, of which its `writer` `counted_julian` or not.
+    pub(crate) fn is_julian(self, writer: &WriterCalendar, counted_julian: bool) -> bool {
+        match self {
+            Self::Writers => counted_julian,
+            Self::NamedOrJulian => counted_julian || !writer.is_named,
+            Self::Julian => true,
+            Self::Gregorian => false,
+        }
+    }
 }
 
 /// What a file tells of its writer's zone.
@@ -59,16 +85,15 @@ impl WriterCalendar {
         let by_java = created_by.is_some_and(|created_by| created_by.starts_with("parquet-mr"));
         let silent = if by_java { WriterZone::Unsaid } else { WriterZone::Kept };
         let zone = WriterZone::of(key).unwrap_or(silent);
-        let all =
-            |julian| Self { julian_dates: julian, julian_timestamps: julian, julian_int96: julian, zone: zone.clone() };
+        let all = |julian, is_named| Self::all(julian, is_named, zone.clone());
         if let Some(version) = key("org.apache.spark.version").or_else(|| key("com.databricks.spark.version")) {
             let version = numbers(version);
             let dates = version < SPARK_PROLEPTIC || key("org.apache.spark.legacyDateTime").is_some();
             let int96 = version < SPARK_PROLEPTIC_INT96 || key("org.apache.spark.legacyINT96").is_some();
-            return Self { julian_dates: dates, julian_timestamps: dates, julian_int96: int96, zone };
+            return Self { julian_dates: dates, julian_timestamps: dates, julian_int96: int96, is_named: true, zone };
         }
         if let Some(proleptic) = key("writer.date.proleptic") {
-            return all(!proleptic.eq_ignore_ascii_case("true"));
+            return all(!proleptic.eq_ignore_ascii_case("true"), true);
         }
         // Trino, Impala and the Arrow family name themselves; a bare parquet-mr is Hive's own (or Pig, MapReduce).
         let created_by = created_by.unwrap_or_default().to_ascii_lowercase();
@@ -76,7 +101,7 @@ impl WriterCalendar {
             || (created_by.starts_with("parquet-mr")
                 && !created_by.contains("trino")
                 && !created_by.contains("presto"));
-        all(hive)
+        all(hive, false)
     }
 
     /// What an Avro file's header tells of its writer, by the same reasoning.
@@ -90,7 +115,12 @@ impl WriterCalendar {
             (None, None) => true,
         };
         let zone = WriterZone::of(key).unwrap_or(WriterZone::Unsaid);
-        Self { julian_dates: julian, julian_timestamps: julian, julian_int96: julian, zone }
+        Self::all(julian, key("org.apache.spark.version").or(key("writer.proleptic")).is_some(), zone)
+    }
+
+    /// One calendar for all types.
+    pub(crate) const fn all(julian: bool, is_named: bool, zone: WriterZone) -> Self {
+        Self { julian_dates: julian, julian_timestamps: julian, julian_int96: julian, is_named, zone }
     }
 
     /// Whether a column's times were turned to UTC: INT96 ones by most writers, instants by all.
@@ -141,11 +171,16 @@ pub(crate) fn is_julian_leap_day(year: i32, month: i32, day: i32) -> bool {
 
 /// The day that the hybrid calendar shows `later` days after a date, as its proleptic Gregorian number.
 pub(crate) fn hybrid_days_after(year: i64, month: i64, day: i64, later: i64) -> Option<i32> {
+    i32::try_from(hybrid_day(year, month, day, later)).ok().map(day_from_julian)
+}
+
+/// The number that the hybrid calendar gives that day.
+pub(crate) fn hybrid_day(year: i64, month: i64, day: i64, later: i64) -> i64 {
     let gregorian = days_of(year, month, day) + later;
     let is_julian = year < 1582 || (year == 1582 && gregorian < REFORM_DAY.into());
     let century = (year - i64::from(month <= 2)).div_euclid(100);
     let more_leap_days = if is_julian { century - century.div_euclid(4) - 2 } else { 0 };
-    i32::try_from(gregorian + more_leap_days).ok().map(day_from_julian)
+    gregorian + more_leap_days
 }
 
 /// The proleptic Gregorian number of the day that the hybrid calendar gives the number `day`.

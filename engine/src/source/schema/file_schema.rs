@@ -26,17 +26,19 @@ pub(crate) struct FileSchema {
     /// Whether the column's timestamps were turned to UTC from the writer's zone, by top-level column: INT96 values of
     /// Parquet, and all of Avro.
     pub(crate) has_int96: Vec<bool>,
+    /// The types of decimals that a Parquet file stores as `int32` or `int64`, at any depth.
+    pub(crate) integer_decimals: Vec<ArrowType>,
 }
 
 impl FileSchema {
     /// The columns of a file whose timestamps are wall clocks.
     pub(crate) fn new(fields: Fields) -> Self {
-        Self { has_int96: vec![false; fields.len()], fields }
+        Self { has_int96: vec![false; fields.len()], fields, integer_decimals: Vec::new() }
     }
 
     /// The columns of a file whose writer turned all timestamps to UTC from its own zone.
     pub(crate) fn in_writer_zone(fields: Fields) -> Self {
-        Self { has_int96: vec![true; fields.len()], fields }
+        Self { has_int96: vec![true; fields.len()], ..Self::new(fields) }
     }
 
     /// Whether the file's writer did not know the columns' names: they are `_col0`, `_col1` and so on.
@@ -67,7 +69,7 @@ impl FileSchema {
             let name = name.map_or_else(|| format!("{NOT_FOUND}{}", field.name()), |name| (*name).to_owned());
             Arc::new(Field::clone(field).with_name(name))
         });
-        Self { fields: renamed.collect(), has_int96: self.has_int96.clone() }
+        Self { fields: renamed.collect(), ..self.clone() }
     }
 
     /// Positions of the columns called `name` when case does not count.

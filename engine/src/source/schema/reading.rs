@@ -6,6 +6,7 @@ use skein_protocol::connection::HiveVersion;
 use skein_protocol::inspection::{AvroFormat, OrcFormat, ParquetFormat, SourceFormat};
 use skein_protocol::time::zone::Zone;
 
+use super::calendar::Calendar;
 use super::file_schema::FileSchema;
 
 /// What a plan says beside a file's own words.
@@ -19,6 +20,12 @@ pub(crate) struct Reading<'a> {
     pub(crate) writer_zone: Option<&'a Zone>,
     /// Whether a `float` becomes a `double` by way of its text.
     pub(crate) floats_by_text: bool,
+    /// Whether an `int` becomes a `double` by way of a `float`.
+    pub(crate) ints_by_float: bool,
+    /// Whether a text that fills its `char` column keeps the blanks behind it.
+    pub(crate) surplus_blanks: bool,
+    /// In which calendar old days are counted.
+    pub(crate) calendar: Calendar,
 }
 
 impl<'a> Reading<'a> {
@@ -35,7 +42,8 @@ impl<'a> Reading<'a> {
     /// For Parquet, which Hive reads by position at every level, or at none.
     pub(crate) fn of_parquet(format: &'a ParquetFormat) -> Self {
         let positional_levels = if format.by_position { u32::MAX } else { 0 };
-        Self { positional_levels, writer_zone: format.writer_time_zone.as_ref(), ..Self::default() }
+        let writer_zone = format.writer_time_zone.as_ref();
+        Self { positional_levels, writer_zone, ints_by_float: true, surplus_blanks: true, ..Self::default() }
     }
 
     /// For ORC.
@@ -46,12 +54,19 @@ impl<'a> Reading<'a> {
             case_sensitive: *case_sensitive,
             writer_zone: writer_time_zone.as_ref(),
             floats_by_text: matches!(hive_version, Some(HiveVersion::V2 | HiveVersion::V3)),
+            calendar: match hive_version {
+                Some(HiveVersion::V2) => Calendar::Julian,
+                Some(HiveVersion::V3) => Calendar::Gregorian,
+                Some(HiveVersion::V4) => Calendar::NamedOrJulian,
+                Some(HiveVersion::Any) | None => Calendar::Writers,
+            },
+            ..Self::default()
         }
     }
 
     /// For Avro, whose columns have been found when this matters.
     pub(crate) fn of_avro(format: &'a AvroFormat) -> Self {
-        Self { writer_zone: format.writer_time_zone.as_ref(), ..Self::default() }
+        Self { writer_zone: format.writer_time_zone.as_ref(), surplus_blanks: true, ..Self::default() }
     }
 
     /// The same for a file: by position where its writer did not know the columns' names.

@@ -9,6 +9,7 @@
 mod blocks;
 mod codec;
 mod defaults;
+mod eras;
 mod header;
 mod reader;
 mod resolve;

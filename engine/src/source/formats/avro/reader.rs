@@ -13,6 +13,7 @@ use skein_protocol::evidence::ColumnReading;
 use skein_protocol::inspection::{AvroFormat, SourceColumn};
 
 use super::blocks::{Block, Blocks, rows};
+use super::eras;
 use super::header::Header;
 use super::sink::Sink;
 use super::steps::{DecodeOp, Rest};
@@ -94,6 +95,8 @@ pub(crate) struct AvroReader {
     /// How many items its lists and maps may still have.
     items: u64,
     batch_rows: usize,
+    /// Whether Hive would read its days with Java's old calendar, which has eras.
+    has_eras: bool,
 }
 
 impl AvroReader {
@@ -142,6 +145,8 @@ impl AvroReader {
             at: 0,
             items: 0,
             batch_rows,
+            // Tables of Spark's, and those that nothing describes, have neither a schema nor names whose case counts.
+            has_eras: header.calendar.julian_dates && (format.case_sensitive || format.schema.is_some()),
         })
     }
 
@@ -192,7 +197,11 @@ impl AvroReader {
         let arrays: Vec<ArrayRef> = self.row.parts().iter_mut().map(Sink::finish).collect::<Result<_, _>>()?;
         let options = RecordBatchOptions::new().with_row_count(Some(rows));
         let batch = RecordBatch::try_new_with_options(Arc::clone(&self.schema), arrays, &options)?;
-        self.adapted.apply(&batch).map(Some)
+        let batch = self.adapted.apply(&batch)?;
+        if self.has_eras {
+            eras::refuse_earlier(&batch)?;
+        }
+        Ok(Some(batch))
     }
 }
 

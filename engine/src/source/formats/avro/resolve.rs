@@ -115,6 +115,18 @@ impl Resolver {
         if table.decimal().is_some() && file.decimal().is_some() && file.logical != table.logical {
             self.found.other_decimals.push(path.to_owned());
         }
+        if let Some((wanted, padded)) = table.length() {
+            return match (&file.kind, file.length()) {
+                (_, Some((length, _))) if length == wanted => Ok(DecodeOp::Bytes(None)),
+                (_, Some((length, _))) => Ok(DecodeOp::Text { length, padded }),
+                (Kind::String | Kind::Bytes | Kind::Enum { .. }, None) => Err(format!(
+                    "the file has {} without a maxLength, the table {}, and Hive fails at such values; a string column reads them",
+                    file.shown(),
+                    table.shown()
+                )),
+                _ => conflict(),
+            };
+        }
         Ok(match (&file.kind, &table.kind) {
             (Kind::Boolean, Kind::Boolean) => DecodeOp::Boolean,
             (Kind::Int | Kind::Long, Kind::Long) if table.unit().is_some() => {
@@ -129,6 +141,7 @@ impl Resolver {
             }
             (Kind::Float, Kind::Float | Kind::Double) => DecodeOp::Float,
             (Kind::Double, Kind::Double) => DecodeOp::Double,
+            (Kind::String, Kind::Bytes) if table.decimal().is_some() => return conflict(),
             (Kind::Bytes, Kind::Bytes) if table.decimal().is_some() => match file.decimal() {
                 Some(scale) => DecodeOp::Bytes(Some(scale)),
                 None => return conflict(),

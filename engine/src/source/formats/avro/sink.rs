@@ -157,10 +157,7 @@ impl Sink {
             (Self::Double(values), Raw::Float(value)) => values.append_value(value.into()),
             (Self::Double(values), Raw::Double(value)) => values.append_value(value),
             (Self::Timestamp(values), Raw::Time(value, unit)) => values.append_value(micros(value, unit)?),
-            (Self::Text(values), Raw::Bytes(bytes)) => {
-                let text = std::str::from_utf8(bytes);
-                values.append_value(text.map_err(|error| DecodeFailure::Value(format!("text is not UTF-8: {error}")))?);
-            }
+            (Self::Text(values), Raw::Bytes(bytes)) => values.append_value(utf8(bytes)?),
             (Self::Binary(values), Raw::Bytes(bytes)) => values.append_value(bytes),
             (Self::Decimal { values, precision, scale, lost }, Raw::Decimal(bytes, from)) => {
                 match fitted(whole(bytes)?, from, *precision, *scale) {
@@ -306,6 +303,10 @@ impl Sink {
             _ => ColumnReading::default(),
         }
     }
+}
+
+pub(super) fn utf8(bytes: &[u8]) -> Result<&str, DecodeFailure> {
+    std::str::from_utf8(bytes).map_err(|error| DecodeFailure::Value(format!("text is not UTF-8: {error}")))
 }
 
 /// A number in a type that may be too small for it.

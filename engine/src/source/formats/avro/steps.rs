@@ -3,8 +3,9 @@
 //! In: a block's plain bytes, [`DecodeOp`]s that were resolved before (`resolve`). Out: values in a [`Sink`].
 //! Lengths and numbers are believed only as far as there are bytes.
 
-use super::sink::{Raw, Sink};
+use super::sink::{Raw, Sink, utf8};
 use super::types::Unit;
+use crate::source::schema::char_length::{limit, pad};
 use crate::source::schema::decoding::DecodeFailure;
 
 /// What is done with the next value.
@@ -21,6 +22,11 @@ pub(super) enum DecodeOp {
     Double,
     /// Text or bytes of any length; a decimal, if a scale is there.
     Bytes(Option<u64>),
+    /// Text that gets the file's own length first, as in Hive; the column's comes later.
+    Text {
+        length: u32,
+        padded: bool,
+    },
     /// Bytes of this length; a decimal, if a scale is there.
     Fixed(usize, Option<u64>),
     /// A symbol by its number; none where the table has no such symbol.
@@ -130,6 +136,11 @@ impl DecodeOp {
             Self::Double => into.put(Raw::Double(f64::from_le_bytes(rest.array()?)))?,
             Self::Bytes(None) => into.put(Raw::Bytes(rest.bytes()?))?,
             Self::Bytes(Some(scale)) => into.put(Raw::Decimal(rest.bytes()?, *scale))?,
+            Self::Text { length, padded } => {
+                let text = utf8(rest.bytes()?)?;
+                let text = if *padded { pad(text, *length) } else { limit(text, *length).into() };
+                into.put(Raw::Bytes(text.as_bytes()))?;
+            }
             Self::Fixed(length, None) => into.put(Raw::Bytes(rest.take(*length)?))?,
             Self::Fixed(length, Some(scale)) => into.put(Raw::Decimal(rest.take(*length)?, *scale))?,
             Self::Symbol(symbols) => {

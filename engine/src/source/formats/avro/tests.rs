@@ -243,3 +243,42 @@ fn a_block_is_as_many_whole_rows_as_it_claims_or_refused() {
     let many = file_of(&nulls, &[0xfe, 0xff, 0xff, 0xff, 0x0f, 0], 1);
     assert!(counted_and_given(many).is_err(), "a claim of a thousand million nulls, which take no bytes");
 }
+
+/// The values of a file's only field in a column of one of Hive's tables.
+fn in_hive(of: &Value, values: &[Value], data_type: &str) -> Result<Vec<String>, DecodeFailure> {
+    let rows: Vec<Value> = values.iter().map(|value| json!({"a": value})).collect();
+    let format = AvroFormat { case_sensitive: true, ..AvroFormat::default() };
+    described(&record("r", &json!([{"name": "a", "type": of}])), &rows, &format!("a {data_type}"), &format)
+}
+
+#[test]
+fn a_char_or_varchar_column_needs_a_length_in_the_file() {
+    for data_type in ["char(3)", "varchar(3)"] {
+        let refused = in_hive(&json!("string"), &[json!("ab")], data_type);
+        assert!(matches!(refused, Err(DecodeFailure::Conflict(why)) if why.contains("maxLength")), "{data_type}");
+    }
+}
+
+#[test]
+fn text_gets_the_length_of_its_file_and_then_that_of_its_column() {
+    let of = json!({"type": "string", "logicalType": "varchar", "maxLength": 4});
+    let texts = [json!("a"), json!("ab"), json!("abcde")];
+    assert_eq!(in_hive(&of, &texts, "char(2)").unwrap(), ["a ", "ab  ", "ab"]);
+    assert_eq!(in_hive(&of, &texts, "varchar(9)").unwrap(), ["a", "ab", "abcd"]);
+}
+
+#[test]
+fn text_in_a_decimal_column_is_a_conflict_and_no_damage() {
+    assert!(matches!(in_hive(&json!("string"), &[json!("1")], "decimal(5,2)"), Err(DecodeFailure::Conflict(_))));
+}
+
+#[test]
+fn days_before_the_year_1_are_refused_unless_nothing_describes_the_table() {
+    let date = json!({"type": "int", "logicalType": "date"});
+    assert_eq!(in_hive(&date, &[json!(-719_164)], "date").unwrap(), ["0001-01-01"]);
+    let refused = in_hive(&json!({"type": "array", "items": date}), &[json!([0, -719_165])], "array<date>");
+    assert!(matches!(refused, Err(DecodeFailure::Value(why)) if why.contains("the year 0")));
+    assert!(in_hive(&json!("long"), &[json!(-70_000_000_000_000_i64)], "timestamp").is_err());
+    let own = record("r", &json!([{"name": "a", "type": date}]));
+    assert_eq!(described(&own, &[json!({"a": -719_165})], "a date", &AvroFormat::default()).unwrap(), ["0000-12-31"]);
+}

@@ -98,6 +98,15 @@ impl Type {
         text.parse().map_err(|_| text)
     }
 
+    /// The length of a `char` or `varchar`, and whether it is the former.
+    pub(super) fn length(&self) -> Option<(u32, bool)> {
+        match self.described(Meaning::Hive).ok().filter(|_| self.kind == Kind::String)? {
+            DataType::Char { length } => Some((length, true)),
+            DataType::Varchar { length } => Some((length, false)),
+            _ => None,
+        }
+    }
+
     /// How many of its units a second has, if its values are instants or local times.
     pub(super) fn unit(&self) -> Option<Unit> {
         let logical = self.logical.as_ref().filter(|_| self.kind == Kind::Long)?;
@@ -134,7 +143,11 @@ impl Type {
                 let (precision, scale) = (Some(u64::from(*precision)), Some(u64::from(*scale)));
                 (Kind::Bytes, logical("decimal").map(|logical| Logical { precision, scale, ..logical }))
             }
-            DataType::String | DataType::Char { .. } | DataType::Varchar { .. } => (Kind::String, None),
+            DataType::String => (Kind::String, None),
+            DataType::Char { length } | DataType::Varchar { length } => {
+                let name = if matches!(data_type, DataType::Char { .. }) { "char" } else { "varchar" };
+                (Kind::String, logical(name).map(|logical| Logical { max_length: Some((*length).into()), ..logical }))
+            }
             DataType::Binary => (Kind::Bytes, None),
             DataType::Date => (Kind::Int, logical("date")),
             DataType::Timestamp | DataType::TimestampTz => (Kind::Long, logical("timestamp-millis")),

@@ -106,7 +106,7 @@ impl OrcReader {
             batches,
             chunks: opened.chunks,
             writer_zone: format.writer_time_zone.clone(),
-            clock: Clock::default(),
+            clock: Clock::of(format.hive_version),
             watched,
             schema: Arc::new(Schema::new(schema)),
             paddings,

@@ -186,8 +186,7 @@ fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
         // Java's library used the old calendar before it said so; others never had it.
         _ => writer == JAVA,
     };
-    let zone = WriterZone::Kept;
-    let calendar = WriterCalendar { julian_dates: julian, julian_timestamps: julian, julian_int96: false, zone };
+    let calendar = WriterCalendar::all(julian, matches!(calendar, JULIAN | PROLEPTIC), WriterZone::Kept);
     // Java's own writer has no negative ones.
     let doubtful = if writer == JAVA { HashSet::new() } else { times };
     Ok(Looked { calendar, codec, stripes, doubtful, may_lack_zone: writer != JAVA || version == FIRST_VERSION })

@@ -45,7 +45,8 @@ pub(super) fn settled(array: &ArrayRef, data_type: &ArrowType, clock: &Clock) ->
             let micros: TimestampMicrosecondArray = decimals.try_unary(|nanos| {
                 let micros = nanos.div_euclid(NANOS_A_MICRO);
                 let within = i64::try_from(micros).ok().filter(|_| MICROS.contains(&micros));
-                let local = within.map(|micros| if zone.is_none() { clock.local(micros) } else { micros });
+                let beyond = (nanos - micros * NANOS_A_MICRO) as i64;
+                let local = within.map(|micros| if zone.is_none() { clock.local(micros, beyond) } else { micros });
                 local.ok_or_else(|| DecodeFailure::Value(format!("{nanos} nanoseconds from 1970 are no timestamp")))
             })?;
             Arc::new(micros.with_timezone_opt(zone.clone()))

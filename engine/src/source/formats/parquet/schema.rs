@@ -7,7 +7,7 @@ use std::sync::Arc;
 use arrow::datatypes::{DataType as ArrowType, Field, FieldRef, Schema, SchemaRef, TimeUnit};
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
 use parquet::arrow::parquet_to_arrow_schema;
-use parquet::basic::Type as PhysicalType;
+use parquet::basic::{ConvertedType, Type as PhysicalType};
 use parquet::errors::ParquetError;
 use parquet::file::metadata::ParquetMetaData;
 use parquet::schema::types::SchemaDescriptor;
@@ -27,7 +27,7 @@ impl FileSchema {
             field
         });
         let fields = fields.collect();
-        Ok(Self { fields, has_int96 })
+        Ok(Self { fields, has_int96, integer_decimals: integer_decimals(descriptor) })
     }
 
     /// Metadata for a reader that gives these columns.
@@ -35,6 +35,15 @@ impl FileSchema {
         let schema: SchemaRef = Arc::new(Schema::new(self.fields.clone()));
         ArrowReaderMetadata::try_new(metadata, ArrowReaderOptions::new().with_schema(schema))
     }
+}
+
+fn integer_decimals(descriptor: &SchemaDescriptor) -> Vec<ArrowType> {
+    let decimals = descriptor.columns().iter().filter(|column| {
+        column.converted_type() == ConvertedType::DECIMAL
+            && matches!(column.physical_type(), PhysicalType::INT32 | PhysicalType::INT64)
+    });
+    // Integers have room for 18 digits, and the schema's parser has checked that.
+    decimals.map(|column| ArrowType::Decimal128(column.type_precision() as u8, column.type_scale() as i8)).collect()
 }
 
 /// The same field with INT96 leaves in microseconds: as nanoseconds they overflow before 1677 and after 2262.

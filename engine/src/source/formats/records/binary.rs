@@ -6,7 +6,8 @@
 
 use std::borrow::Cow;
 
-use hashbrown::HashSet;
+use hashbrown::hash_map::Entry;
+use hashbrown::{HashMap, HashSet};
 use skein_protocol::evidence::ColumnReading;
 use skein_protocol::inspection::BinaryFormat;
 
@@ -178,15 +179,21 @@ fn map(
 ) -> Result<usize> {
     let count = rest.vint_length()?;
     let present = take(&mut rest, count.div_ceil(4))?;
-    let (mut known, mut kept) = (HashSet::new(), 0);
+    let (mut known, mut kept) = (HashMap::new(), 0);
     for index in 0..count {
         let key = part(&mut rest, present, 2 * index, keys)?;
         let value = part(&mut rest, present, 2 * index + 1, values)?;
         let counts = match key.map(|key| key_of(keys, key, format)).transpose()?.flatten() {
             None => false,
-            // For Hive no NaN equals another.
-            Some(Key::Floating(bits)) if f64::from_bits(bits).is_nan() => true,
-            Some(key) => known.insert(key.without_sign_of_zero()),
+            Some(key) if key.is_nan() => true,
+            Some(same) => match known.entry(same.without_sign_of_zero()) {
+                Entry::Vacant(place) => {
+                    place.insert(key);
+                    true
+                }
+                Entry::Occupied(first) if *first.get() != key && is_time(keys) => return Err(time_twice()),
+                Entry::Occupied(_) => false,
+            },
         };
         if counts {
             push(keys, key, format, tally)?;
@@ -197,7 +204,38 @@ fn map(
         }
     }
     expect_end(rest, "a map")?;
+    if matches!(keys.values, Values::Text(_, Length::Padded(_))) {
+        expect_distinct_chars(known.keys())?;
+    }
     Ok(kept)
+}
+
+fn is_time(column: &TextColumn) -> bool {
+    matches!(column.values, Values::Date(_) | Values::Timestamp(_))
+}
+
+fn time_twice() -> DecodeFailure {
+    let why = "a map has two dates or timestamps as keys that are one in Iceberg's calendar and microseconds: Hive shows both, and a map \
+               of Iceberg has each key once; correct one of them";
+    DecodeFailure::Value(why.to_owned())
+}
+
+/// Hive 4 takes NUL at the end of a `char` for padding, unless a row before has left it with another length.
+fn expect_distinct_chars<'a>(keys: impl Iterator<Item = &'a Key<'a>> + Clone) -> Result<()> {
+    let texts = keys.filter_map(|key| if let Key::Text(text) = key { Some(text.as_ref()) } else { None });
+    if !texts.clone().any(|text| text.ends_with(b"\0")) {
+        return Ok(());
+    }
+    let mut known = HashSet::new();
+    for text in texts {
+        let end = text.iter().rposition(|byte| !b" \0".contains(byte)).map_or(0, |last| last + 1);
+        if !known.insert(&text[..end]) {
+            let why = "a map has char keys that differ only in NUL characters at their end, and Hive 4 does not always tell them apart; \
+                       describe the keys as strings";
+            return Err(DecodeFailure::Conflict(why.to_owned()));
+        }
+    }
+    Ok(())
 }
 
 /// What makes a key the same as another in its column's type; `None` where it is null there.

@@ -125,7 +125,8 @@ impl RecordReader {
             Rows::TextCells(file, format) => {
                 let Some(length) = file.next_row()? else { return Ok(None) };
                 for (index, (name, column, tally)) in self.batch.columns().enumerate() {
-                    column.push(file.cell(index), 1, format, tally).map_err(|_| not_utf8(name))?;
+                    let pushed = column.push(file.cell(index), 1, format, tally);
+                    pushed.map_err(|unfit| without_line(TextError::of(unfit, self.row, name)))?;
                 }
                 Ok(Some(length))
             }
@@ -165,14 +166,10 @@ fn in_binary_column(name: &str, mut failure: DecodeFailure) -> DecodeFailure {
     at(&format!("column {name:?}"), failure)
 }
 
-fn not_utf8(column: &str) -> DecodeFailure {
-    DecodeFailure::Value(format!("column {column:?} is not UTF-8"))
-}
-
 /// These files have no lines; the caller names the row.
 fn without_line(error: TextError) -> DecodeFailure {
     match error {
-        TextError::NotUtf8 { column, .. } => not_utf8(&column),
+        TextError::NotUtf8 { column, .. } => DecodeFailure::Value(format!("column {column:?} is not UTF-8")),
         TextError::Invalid { why, .. } => DecodeFailure::Misfit(why),
         other => other.into(),
     }

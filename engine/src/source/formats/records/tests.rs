@@ -158,3 +158,21 @@ fn other_codecs_classes_versions_and_formats_are_refused_by_name() {
         assert!(matches!(&failure, DecodeFailure::Unsupported(why) if why.contains(name)), "{failure:?}");
     }
 }
+
+#[test]
+fn char_keys_that_differ_only_in_nul_at_their_end_are_refused() {
+    // A row whose map has the keys "" and one of a byte, without values.
+    let row = |key: u8| sequence(&[1, 0, 0, 0, 5, 2, 0b0101, 0, 1, key]);
+    let refused = read(SequenceFile, "map<char(2),int>", &row(0));
+    assert!(matches!(refused, Err(DecodeFailure::Conflict(why)) if why.contains("NUL")));
+    assert!(read(SequenceFile, "map<char(2),int>", &row(b'a')).is_ok());
+    assert!(read(SequenceFile, "map<string,int>", &row(0)).is_ok());
+}
+
+#[test]
+fn timestamp_keys_that_differ_only_in_nanoseconds_are_refused() {
+    // The second key is 1970 and a fraction whose digits are stored in reverse: 0.000000001.
+    let row = sequence(&[1, 0, 0, 0, 15, 2, 0b0101, 0, 0, 0, 0, 0x80, 0, 0, 0, 0x8c, 0x05, 0xf5, 0xe1, 0]);
+    let refused = read(SequenceFile, "map<timestamp,int>", &row);
+    assert!(matches!(&refused, Err(DecodeFailure::Value(why)) if why.contains("Hive shows both")), "{refused:?}");
+}

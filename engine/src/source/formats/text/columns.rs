@@ -14,7 +14,8 @@ use arrow::datatypes::{
     ArrowPrimitiveType, DataType as ArrowType, Date32Type, Float32Type, Float64Type, Int8Type, Int16Type, Int32Type,
     Int64Type, TimestampMicrosecondType,
 };
-use hashbrown::HashSet;
+use hashbrown::HashMap;
+use hashbrown::hash_map::Entry;
 use skein_protocol::evidence::ColumnReading;
 use skein_protocol::inspection::TextFormat;
 use skein_protocol::types::DataType;
@@ -25,9 +26,25 @@ use crate::source::schema::char_length::{limit, pad};
 use crate::source::schema::scalars::{self, Read};
 use crate::types::arrow_type;
 
-/// A string that is not UTF-8.
+/// A value that Hive shows and the new table cannot hold.
 #[derive(Debug)]
-pub(crate) struct NotUtf8;
+pub(crate) enum Unfit {
+    /// A string that is not UTF-8.
+    NotUtf8,
+    /// Anything else, and why. Boxed so that the results of all other values stay small.
+    Other(Box<str>),
+}
+
+impl Unfit {
+    pub(super) fn key_twice(one: &[u8], other: &[u8]) -> Self {
+        let (one, other) = (String::from_utf8_lossy(one), String::from_utf8_lossy(other));
+        let why = format!(
+            "a map has the keys {one:?} and {other:?}, which are one in the column's type: Hive shows both, and a map of Iceberg has each \
+             key once; describe the keys as strings"
+        );
+        Self::Other(why.into())
+    }
+}
 
 /// Collects the values of one column.
 pub(crate) struct TextColumn {
@@ -126,13 +143,14 @@ impl TextColumn {
     }
 
     /// Adds a field. `level` is the position of the separator within it, should it be nested.
+    #[inline]
     pub(crate) fn push(
         &mut self,
         field: Option<&[u8]>,
         level: usize,
         format: &TextFormat,
         tally: &mut ColumnReading,
-    ) -> Result<(), NotUtf8> {
+    ) -> Result<(), Unfit> {
         self.push_value(field.filter(|field| *field != format.null_text.as_bytes()), level, format, tally)
     }
 
@@ -143,7 +161,7 @@ impl TextColumn {
         level: usize,
         format: &TextFormat,
         tally: &mut ColumnReading,
-    ) -> Result<(), NotUtf8> {
+    ) -> Result<(), Unfit> {
         match &mut self.values {
             Values::Boolean(builder) => {
                 builder.append_option(scalar(field, tally, |text| whole(scalars::boolean(text))))
@@ -159,6 +177,10 @@ impl TextColumn {
                 builder.append_option(scalar(field, tally, |text| scalars::decimal(text, *precision, *scale, version)));
             }
             Values::Text(builder, length) => match field {
+                Some(field) if matches!((*length, format.escape), (Length::Any, None)) => {
+                    builder.append_value(std::str::from_utf8(field).map_err(|_| Unfit::NotUtf8)?);
+                    tally.fitting += 1;
+                }
                 Some(field) => builder.append_value(string(&unescape(field, format.escape), *length, tally)?),
                 None => builder.append_null(),
             },
@@ -167,10 +189,10 @@ impl TextColumn {
                 builder.append_option(field.map(|field| scalars::binary(field, format.version())));
             }
             Values::Date(builder) => {
-                builder.append_option(scalar(field, tally, |text| scalars::date(text, format.version())));
+                builder.append_option(time(field, tally, |text| scalars::date(text, format.version()))?);
             }
             Values::Timestamp(builder) => {
-                builder.append_option(scalar(field, tally, |text| scalars::timestamp(text, format.version())));
+                builder.append_option(time(field, tally, |text| scalars::timestamp(text, format.version()))?);
             }
             Values::List(parts, child) => list(parts, child, field, level, format, tally)?,
             Values::Map(parts, children) => map(parts, children, field, level, format, tally)?,
@@ -238,6 +260,32 @@ fn scalar<T>(field: Option<&[u8]>, tally: &mut ColumnReading, read: impl Fn(&[u8
     }
 }
 
+/// Reads a date or a timestamp.
+fn time<T>(
+    field: Option<&[u8]>,
+    tally: &mut ColumnReading,
+    read: impl Fn(&[u8]) -> Option<Read<T>>,
+) -> Result<Option<T>, Unfit> {
+    let value = scalar(field, tally, &read);
+    if let (None, Some(text)) = (&value, field) {
+        expect_near(text, read)?;
+    }
+    Ok(value)
+}
+
+/// Looks at a text that `read` makes nothing of.
+#[cold]
+fn expect_near<T>(text: &[u8], read: impl Fn(&[u8]) -> Option<T>) -> Result<(), Unfit> {
+    if !scalars::is_too_far(text, read) {
+        return Ok(());
+    }
+    let why = format!(
+        "{:?} is a time in Hive, and its year is beyond those of Iceberg's type; correct the value, or describe the column as a string",
+        String::from_utf8_lossy(text)
+    );
+    Err(Unfit::Other(why.into()))
+}
+
 fn integer<T: ArrowPrimitiveType<Native: TryFrom<i64>>>(
     builder: &mut PrimitiveBuilder<T>,
     field: Option<&[u8]>,
@@ -249,8 +297,8 @@ fn integer<T: ArrowPrimitiveType<Native: TryFrom<i64>>>(
     }));
 }
 
-pub(crate) fn string<'a>(bytes: &'a [u8], length: Length, tally: &mut ColumnReading) -> Result<Cow<'a, str>, NotUtf8> {
-    let text = std::str::from_utf8(bytes).map_err(|_| NotUtf8)?;
+pub(crate) fn string<'a>(bytes: &'a [u8], length: Length, tally: &mut ColumnReading) -> Result<Cow<'a, str>, Unfit> {
+    let text = std::str::from_utf8(bytes).map_err(|_| Unfit::NotUtf8)?;
     tally.fitting += 1;
     Ok(match length {
         Length::Any => Cow::Borrowed(text),
@@ -279,7 +327,7 @@ fn list(
     level: usize,
     format: &TextFormat,
     tally: &mut ColumnReading,
-) -> Result<(), NotUtf8> {
+) -> Result<(), Unfit> {
     parts.nulls.append(field.is_some());
     let mut items = 0;
     if let Some(field) = field.filter(|field| !field.is_empty()) {
@@ -300,30 +348,50 @@ fn map(
     level: usize,
     format: &TextFormat,
     tally: &mut ColumnReading,
-) -> Result<(), NotUtf8> {
+) -> Result<(), Unfit> {
     parts.nulls.append(field.is_some());
     let Some(field) = field.filter(|field| !field.is_empty()) else {
         parts.close(None);
         return Ok(());
     };
     split(field, separator(format, level), format.escape, usize::MAX, false, &mut parts.ranges);
-    let mut keys: HashSet<Key<'_>> = HashSet::new();
+    let (mut keys, mut kept): (HashMap<Key<'_>, &[u8]>, usize) = Default::default();
     for (start, end) in &parts.ranges {
         let entry = &field[*start..*end];
         let middle = fields::next(entry, 0, separator(format, level + 1), format.escape);
         let (text, value) = middle.map_or((entry, None), |at| (&entry[..at], Some(&entry[at + 1..])));
         // As in Hive, entries without a key do not count, and of equal keys the first does.
         let key = if text == format.null_text.as_bytes() { None } else { children[0].key(text, format) };
-        if !key.is_some_and(|key| keys.insert(key.without_sign_of_zero())) {
-            if !entry.is_empty() {
-                tally.add_nulled(text);
+        let counts = match key {
+            Some(key) if key.is_nan() => true,
+            Some(key) => match keys.entry(key.without_sign_of_zero()) {
+                Entry::Vacant(place) => {
+                    place.insert(text);
+                    true
+                }
+                Entry::Occupied(first) => {
+                    children[0].expect_same_key(first.get(), text, format)?;
+                    false
+                }
+            },
+            None => {
+                match children[0].values {
+                    Values::Date(_) => expect_near(text, |text| scalars::date(text, format.version()))?,
+                    Values::Timestamp(_) => expect_near(text, |text| scalars::timestamp(text, format.version()))?,
+                    _ => {}
+                }
+                false
             }
-            continue;
+        };
+        if counts {
+            children[0].push(Some(text), level + 2, format, tally)?;
+            children[1].push(value, level + 2, format, tally)?;
+            kept += 1;
+        } else if !entry.is_empty() {
+            tally.add_nulled(text);
         }
-        children[0].push(Some(text), level + 2, format, tally)?;
-        children[1].push(value, level + 2, format, tally)?;
     }
-    parts.close(Some(keys.len()));
+    parts.close(Some(kept));
     Ok(())
 }
 
@@ -334,7 +402,7 @@ fn structure(
     level: usize,
     format: &TextFormat,
     tally: &mut ColumnReading,
-) -> Result<(), NotUtf8> {
+) -> Result<(), Unfit> {
     parts.nulls.append(field.is_some());
     match field {
         Some(field) => {

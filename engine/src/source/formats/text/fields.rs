@@ -13,6 +13,9 @@ pub(crate) fn split(
     fields: &mut Vec<(usize, usize)>,
 ) {
     fields.clear();
+    if escape.is_none() && !last_takes_rest {
+        return split_unescaped(text, separator, most, fields);
+    }
     let mut start = 0;
     while fields.len() < most {
         if last_takes_rest && fields.len() + 1 == most {
@@ -30,6 +33,34 @@ pub(crate) fn split(
             }
         }
     }
+}
+
+/// [`split`] where every separator counts. Looks at eight bytes at once: most fields are too short to pay for a call of `memchr`.
+fn split_unescaped(text: &[u8], separator: u8, most: usize, fields: &mut Vec<(usize, usize)>) {
+    const LOW_BITS: u64 = 0x7F7F_7F7F_7F7F_7F7F;
+    let (words, rest) = text.as_chunks::<8>();
+    let mut start = 0;
+    for (number, word) in words.iter().enumerate() {
+        let differing = u64::from_le_bytes(*word) ^ u64::from_le_bytes([separator; 8]);
+        // The highest bit of each byte that is the separator.
+        let mut found = !((differing & LOW_BITS).wrapping_add(LOW_BITS) | differing | LOW_BITS);
+        while found != 0 {
+            if fields.len() == most {
+                return;
+            }
+            let end = number * 8 + found.trailing_zeros() as usize / 8;
+            fields.push((start, end));
+            (start, found) = (end + 1, found & (found - 1));
+        }
+    }
+    for (end, byte) in (words.len() * 8..).zip(rest) {
+        if *byte == separator {
+            fields.push((start, end));
+            start = end + 1;
+        }
+    }
+    fields.push((start, text.len()));
+    fields.truncate(most);
 }
 
 /// Where the next separator is at or after `from`.
@@ -90,6 +121,17 @@ mod tests {
         assert_eq!(fields(r"a,b\", Some(b'\\'), 9, false), ["a", r"b\"]);
         assert_eq!(fields("a,b,c", None, 2, false), ["a", "b"]);
         assert_eq!(fields("a,b,c", None, 2, true), ["a", "b,c"]);
+    }
+
+    #[test]
+    fn separators_are_found_at_every_place_of_a_word() {
+        for pattern in 0..1_u32 << 12 {
+            let line: String =
+                (0..19).map(|at| if pattern >> (at % 12) & 1 == 1 { ',' } else { ['-', '¬'][at % 2] }).collect();
+            for most in [0, 3, usize::MAX] {
+                assert_eq!(fields(&line, None, most, false), line.split(',').take(most).collect::<Vec<_>>());
+            }
+        }
     }
 
     #[test]

@@ -15,11 +15,12 @@ use skein_protocol::evidence::ColumnReading;
 use skein_protocol::inspection::TextFormat;
 use skein_protocol::types::DataType;
 
-use super::columns::{NotUtf8, TextColumn, Values};
+use super::columns::{Length, TextColumn, Unfit, Values};
 use super::json_numbers::{floating, whole};
 use super::json_tree::{Json, Members, distinct};
 use super::keys::Key;
 use crate::source::schema::java_numbers::java_text;
+use crate::source::schema::scalars::{is_other_decimal, plain_date, plain_integer};
 
 /// What is wrong with a value.
 type Misfit = String;
@@ -32,23 +33,24 @@ pub(super) struct Place<'a> {
     pub(super) position: usize,
 }
 
-/// The values in `members` that `place` may have, the last one first; case does not count. A key may be the position itself: `_col0`, for
-/// Hive 4 also `0`.
+impl Place<'_> {
+    /// Whether `key` names it; case does not count. A key may be the position itself: `_col0`, for Hive 4 also `0`.
+    pub(super) fn is_named_by(self, key: &str, version: HiveVersion) -> bool {
+        let bare = (version == HiveVersion::V4).then_some(key);
+        key.eq_ignore_ascii_case(self.name)
+            || (!key.is_ascii() && key.to_lowercase() == self.name.to_lowercase())
+            || key.strip_prefix("_col").or(bare).is_some_and(|number| number.parse() == Ok(self.position))
+    }
+}
+
+/// The values in `members` that `place` may have, the last one first.
 fn values_of<'a, 'b>(
     members: Option<&'b Members<'a>>,
     place: Place<'b>,
     version: HiveVersion,
 ) -> impl Iterator<Item = &'b Json<'a>> {
-    let Place { name, position } = place;
-    let same = move |key: &str| {
-        key.eq_ignore_ascii_case(name) || (!key.is_ascii() && key.to_lowercase() == name.to_lowercase())
-    };
-    let numbered = move |key: &str| {
-        let bare = (version == HiveVersion::V4).then_some(key);
-        key.strip_prefix("_col").or(bare).is_some_and(|number| number.parse() == Ok(position))
-    };
     let members = members.into_iter().flatten().rev();
-    members.filter(move |(key, _)| same(key) || numbered(key)).map(|(_, value)| value)
+    members.filter(move |(key, _)| place.is_named_by(key, version)).map(|(_, value)| value)
 }
 
 /// The type within `data_type` that JSON has no agreed form for, if there is one.
@@ -101,14 +103,18 @@ impl JsonRules {
     }
 
     /// Adds `value` to `column`, which is a `data_type`.
-    fn push(
+    pub(super) fn push(
         &self,
         column: &mut TextColumn,
         value: Option<&Json<'_>>,
         data_type: &DataType,
         tally: &mut ColumnReading,
     ) -> Result<(), Misfit> {
-        let value = value.filter(|value| **value != Json::Null);
+        if value.is_some_and(|value| push_ordinary(&mut column.values, value)) {
+            tally.fitting += 1;
+            return Ok(());
+        }
+        let value = value.filter(|value| !matches!(value, Json::Null));
         match (&mut column.values, data_type) {
             (Values::List(parts, child), DataType::Array(element)) => {
                 let items = nested(value, Json::items, data_type)?;
@@ -140,7 +146,7 @@ impl JsonRules {
                 parts.nulls.append(members.is_some());
             }
             _ => match value {
-                None => column.push_value(None, 0, &self.plain, tally).map_err(not_utf8)?,
+                None => column.push_value(None, 0, &self.plain, tally).map_err(unfit)?,
                 Some(value) => self.scalar(column, value, data_type, self.version, tally)?,
             },
         }
@@ -165,6 +171,11 @@ impl JsonRules {
         let wants_plain_integers = matches!(self.version, HiveVersion::V2 | HiveVersion::V3)
             && matches!(key_type, DataType::TinyInt | DataType::SmallInt | DataType::Int | DataType::BigInt);
         for (written, value) in members {
+            if self.version == HiveVersion::V3 && is_unsteady(written) {
+                return Err(format!(
+                    "the key {written:?} has a NUL that Hive 3.1 keeps or drops by the lines before; correct the key, or leave hiveVersion out"
+                ));
+            }
             let key = Json::Text(Cow::Borrowed(written));
             let (text, kept) = self.text(&key, key_type, self.of_keys())?;
             if wants_plain_integers && !(kept && written.parse::<i64>().is_ok()) {
@@ -173,7 +184,9 @@ impl JsonRules {
             let known = text.and_then(|text| Some(keys.key(text.as_bytes(), &self.plain)?.into_owned()));
             match seen.entry(known.ok_or_else(|| misfit(&key, key_type))?) {
                 Entry::Occupied(place) => {
-                    self.check(std::mem::replace(&mut entries[*place.get()].1, value), value_type)?
+                    let (first, earlier) = &mut entries[*place.get()];
+                    self.expect_same_key(keys, key_type, [first, &key])?;
+                    self.check(std::mem::replace(earlier, value), value_type)?
                 }
                 Entry::Vacant(place) => {
                     place.insert(entries.len());
@@ -182,6 +195,17 @@ impl JsonRules {
             }
         }
         Ok(entries)
+    }
+
+    /// Looks at two keys that are one in their column. Unlike other SerDes, this one tells decimals apart before it rounds them.
+    fn expect_same_key(&self, keys: &TextColumn, key_type: &DataType, both: [&Json<'_>; 2]) -> Result<(), Misfit> {
+        let [one, other] = both.map(|key| self.text(key, key_type, self.of_keys()));
+        let (one, other) = (one?.0.unwrap_or_default(), other?.0.unwrap_or_default());
+        let (one, other) = (one.as_bytes(), other.as_bytes());
+        if matches!(key_type, DataType::Decimal { .. }) && is_other_decimal(one, other, self.version) {
+            return Err(unfit(Unfit::key_twice(one, other)));
+        }
+        keys.expect_same_key(one, other, &self.plain).map_err(unfit)
     }
 
     /// All versions take texts for numbers where they are keys.
@@ -199,7 +223,7 @@ impl JsonRules {
     ) -> Result<(), Misfit> {
         let (text, kept) = self.text(value, data_type, version)?;
         let mut own = ColumnReading::default();
-        column.push_value(text.as_deref().map(str::as_bytes), 0, &self.plain, &mut own).map_err(not_utf8)?;
+        column.push_value(text.as_deref().map(str::as_bytes), 0, &self.plain, &mut own).map_err(unfit)?;
         // The readers of text take an empty field for a null without counting it.
         let nulled = own.nulled > 0 || (text.as_deref() == Some("") && !is_text(data_type));
         // All versions show decimals without room as null, and the last one times that it cannot read.
@@ -247,7 +271,9 @@ impl JsonRules {
                 let number = floating(value, version).ok_or_else(no)?;
                 #[expect(clippy::cast_possible_truncation, reason = "so Hive makes floats of doubles")]
                 let value = if *data_type == DataType::Float { f64::from(number.value as f32) } else { number.value };
-                Ok((Some(java_text(value).into()), number.kept))
+                // Any text that reads back will do, and Rust's is made faster.
+                let text = if value.is_finite() { format!("{value:?}") } else { java_text(value) };
+                Ok((Some(text.into()), number.kept))
             }
             (DataType::Boolean, _) => {
                 let (flag, kept) = boolean(value, version).ok_or_else(no)?;
@@ -258,12 +284,45 @@ impl JsonRules {
             (_, Json::Bool(flag)) => whole_text(if *flag { "true" } else { "false" }.into()),
             (_, Json::Number(digits)) => whole_text(if is_four { java_number(digits) } else { Cow::Borrowed(digits) }),
             (DataType::String, _) if is_four || version == HiveVersion::Any => {
-                let number = |digits: &str| if is_four { java_number(digits).into_owned() } else { digits.to_owned() };
+                let number = |digits: &str| match if is_four { java_number(digits) } else { digits.into() } {
+                    // JSON has no number for it.
+                    text if text.ends_with("Infinity") => format!("\"{text}\""),
+                    text => text.into_owned(),
+                };
                 whole_text(value.compact(&number).into())
             }
             (_, Json::Array(_) | Json::Object(_)) => Err(no()),
         }
     }
+}
+
+/// Adds `value` if it is written as its column's type is and all versions read it alike; false if nothing was added.
+#[inline]
+fn push_ordinary(values: &mut Values, value: &Json<'_>) -> bool {
+    let added = match (values, value) {
+        (Values::BigInt(builder), Json::Number(digits)) => {
+            plain_integer(digits.as_bytes()).map(|number| builder.append_value(number))
+        }
+        (Values::Int(builder), Json::Number(digits)) => {
+            let number = plain_integer(digits.as_bytes()).and_then(|number| i32::try_from(number).ok());
+            number.map(|number| builder.append_value(number))
+        }
+        (Values::Double(builder), Json::Number(digits)) if *digits != "-0" => {
+            digits.parse().ok().map(|number| builder.append_value(number))
+        }
+        (Values::Date(builder), Json::Text(text)) => plain_date(text.as_bytes()).map(|day| builder.append_value(day)),
+        (Values::Text(builder, Length::Any), Json::Text(text)) => {
+            builder.append_value(text);
+            Some(())
+        }
+        _ => None,
+    };
+    added.is_some()
+}
+
+/// The parser of Hive 3.1 remembers keys as numbers of four bytes each, and zeros at the beginning of the last make no other number.
+fn is_unsteady(key: &str) -> bool {
+    key.as_bytes().chunks(4).next_back().is_some_and(|last| last[0] == 0)
 }
 
 /// A quoted decimal as the reader of decimals takes it. Hive 2 and 3 allow blanks around it here, though not in delimited text.
@@ -319,8 +378,11 @@ fn misfit(value: &Json<'_>, data_type: &DataType) -> Misfit {
     format!("{} is not a valid {data_type}", shown(value))
 }
 
-fn not_utf8(_: NotUtf8) -> Misfit {
-    "it is not UTF-8".to_owned()
+fn unfit(unfit: Unfit) -> Misfit {
+    match unfit {
+        Unfit::NotUtf8 => "it is not UTF-8".to_owned(),
+        Unfit::Other(why) => why.into(),
+    }
 }
 
 fn is_text(data_type: &DataType) -> bool {

@@ -11,6 +11,8 @@ use serde_json::value::RawValue;
 
 /// Deepest nesting; a type's text may nest 24 levels.
 const MAX_DEPTH: usize = 64;
+/// Members that a line's object has room for before it grows.
+const FIRST_MEMBERS: usize = 16;
 
 /// Members of an object, in their order.
 pub(super) type Members<'a> = Vec<(Cow<'a, str>, Json<'a>)>;
@@ -31,8 +33,9 @@ pub(super) enum Json<'a> {
 /// The members of the object that `line` begins with; as in Hive, nothing counts that follows it. An error says what is wrong,
 /// and where.
 pub(super) fn parse(line: &[u8]) -> Result<Members<'_>, String> {
+    let has_escapes = memchr::memchr(b'\\', line).is_some();
     let line = std::str::from_utf8(line).map_err(|_| "it is not UTF-8".to_owned())?;
-    let parsed = serde_json::Deserializer::from_str(line).deserialize_any(Container { depth: 0 });
+    let parsed = serde_json::Deserializer::from_str(line).deserialize_any(Container { depth: 0, has_escapes });
     match parsed.map_err(|error| error.to_string().replace("at line 1 column", "at byte"))? {
         Json::Object(members) => Ok(members),
         _ => Err("it is JSON, and no object".to_owned()),
@@ -101,11 +104,12 @@ fn quoted(text: &str) -> String {
 }
 
 /// The tree of `raw`, whose syntax `serde_json` has checked.
-fn tree(raw: &RawValue, depth: usize) -> serde_json::Result<Json<'_>> {
+#[inline]
+fn tree(raw: &RawValue, within: Container) -> serde_json::Result<Json<'_>> {
     let text = raw.get();
     Ok(match text.as_bytes().first() {
-        Some(b'{' | b'[') => serde_json::Deserializer::from_str(text).deserialize_any(Container { depth })?,
-        Some(b'"') => Json::Text(string(raw)?),
+        Some(b'{' | b'[') => serde_json::Deserializer::from_str(text).deserialize_any(within)?,
+        Some(b'"') => Json::Text(string(raw, within.has_escapes)?),
         Some(b'n') => Json::Null,
         Some(b't') => Json::Bool(true),
         Some(b'f') => Json::Bool(false),
@@ -114,9 +118,10 @@ fn tree(raw: &RawValue, depth: usize) -> serde_json::Result<Json<'_>> {
 }
 
 /// The value of a string literal.
-fn string(raw: &RawValue) -> serde_json::Result<Cow<'_, str>> {
+#[inline]
+fn string(raw: &RawValue, may_have_escapes: bool) -> serde_json::Result<Cow<'_, str>> {
     let text = raw.get();
-    if text.as_bytes().contains(&b'\\') {
+    if may_have_escapes && text.as_bytes().contains(&b'\\') {
         serde_json::Deserializer::from_str(text).deserialize_bytes(JavaString).map(Cow::Owned)
     } else {
         Ok(Cow::Borrowed(&text[1..text.len() - 1]))
@@ -124,16 +129,19 @@ fn string(raw: &RawValue) -> serde_json::Result<Cow<'_, str>> {
 }
 
 /// Reads an object or an array.
+#[derive(Clone, Copy)]
 struct Container {
     depth: usize,
+    /// Whether the line has a backslash anywhere.
+    has_escapes: bool,
 }
 
 impl Container {
-    fn child<'a, E: Error>(&self, raw: &'a RawValue) -> Result<Json<'a>, E> {
+    fn child<'a, E: Error>(self, raw: &'a RawValue) -> Result<Json<'a>, E> {
         if self.depth >= MAX_DEPTH {
             return Err(E::custom(format_args!("it is nested more than {MAX_DEPTH} deep")));
         }
-        tree(raw, self.depth + 1).map_err(E::custom)
+        tree(raw, Self { depth: self.depth + 1, ..self }).map_err(E::custom)
     }
 }
 
@@ -145,9 +153,9 @@ impl<'a> Visitor<'a> for Container {
     }
 
     fn visit_map<A: MapAccess<'a>>(self, mut map: A) -> Result<Json<'a>, A::Error> {
-        let mut members = Vec::new();
+        let mut members = Vec::with_capacity(if self.depth == 0 { FIRST_MEMBERS } else { 0 });
         while let Some((key, value)) = map.next_entry()? {
-            members.push((string(key).map_err(Error::custom)?, self.child(value)?));
+            members.push((string(key, self.has_escapes).map_err(Error::custom)?, self.child(value)?));
         }
         Ok(Json::Object(members))
     }

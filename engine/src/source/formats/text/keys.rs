@@ -6,7 +6,7 @@ use std::borrow::Cow;
 
 use skein_protocol::inspection::TextFormat;
 
-use super::columns::{Length, TextColumn, Values};
+use super::columns::{Length, TextColumn, Unfit, Values};
 use super::unescape;
 use crate::source::schema::char_length::limit;
 use crate::source::schema::scalars;
@@ -26,6 +26,11 @@ impl Key<'_> {
     /// LazySimpleSerDe takes 0.0 and -0.0 for one key; JsonSerDe does not.
     pub(crate) fn without_sign_of_zero(self) -> Self {
         if self == Self::Floating((-0.0_f64).to_bits()) { Self::Floating(0) } else { self }
+    }
+
+    /// For all SerDes but JsonSerDe no NaN equals another, so each of them is a key.
+    pub(crate) fn is_nan(&self) -> bool {
+        matches!(self, Self::Floating(bits) if f64::from_bits(*bits).is_nan())
     }
 
     pub(super) fn into_owned(self) -> Key<'static> {
@@ -64,6 +69,16 @@ impl TextColumn {
             // Hive has no such keys.
             Values::List(..) | Values::Map(..) | Values::Struct(..) => return None,
         }))
+    }
+
+    /// Looks at two texts of the same [`Key`]. Where Hive tells them apart it shows the key twice, and no map of Iceberg can.
+    pub(super) fn expect_same_key(&self, one: &[u8], other: &[u8], format: &TextFormat) -> Result<(), Unfit> {
+        let differs = match &self.values {
+            Values::Date(_) => scalars::is_other_date(one, other, format.version()),
+            Values::Timestamp(_) => scalars::is_other_timestamp(one, other),
+            _ => false,
+        };
+        if differs { Err(Unfit::key_twice(one, other)) } else { Ok(()) }
     }
 }
 

@@ -10,6 +10,7 @@ mod batch;
 pub(super) mod columns;
 mod fields;
 mod json;
+mod json_keys;
 mod json_numbers;
 mod json_tree;
 pub(super) mod keys;
@@ -26,9 +27,11 @@ use skein_protocol::evidence::ColumnReading;
 use skein_protocol::inspection::{JsonLinesFormat, OpenCsvFormat, SourceColumn, TextEncoding, TextFormat};
 
 pub(super) use batch::BatchBuilder;
+use columns::Unfit;
 pub(crate) use fields::{split, unescape};
 use json::JsonRules;
 pub(crate) use json::unclear_type;
+use json_keys::ColumnKeys;
 pub(crate) use lines::Lines;
 pub(crate) use opencsv::CsvFields;
 pub(crate) use packed::open;
@@ -68,6 +71,16 @@ pub(crate) enum TextError {
         /// What is wrong.
         why: String,
     },
+}
+
+impl TextError {
+    /// A value of `column` in `line` that the new table cannot hold.
+    pub(crate) fn of(unfit: Unfit, line: u64, column: &str) -> Self {
+        match unfit {
+            Unfit::NotUtf8 => Self::NotUtf8 { line, column: column.to_owned() },
+            Unfit::Other(why) => Self::Invalid { line, why: format!("column {column:?}: {why}") },
+        }
+    }
 }
 
 /// How lines become fields.
@@ -136,6 +149,7 @@ pub(crate) struct LineParser {
     starts: Vec<(usize, usize)>,
     csv: CsvFields,
     json: JsonRules,
+    keys: ColumnKeys,
 }
 
 impl LineParser {
@@ -148,6 +162,7 @@ impl LineParser {
             starts: Vec::new(),
             csv: CsvFields::default(),
             json: JsonRules::new(json),
+            keys: ColumnKeys::new(columns, json),
         }
     }
 
@@ -157,7 +172,6 @@ impl LineParser {
 
     /// Adds the fields of `row`, which errors call line `number`, to `batch`.
     pub(crate) fn push(&mut self, number: u64, row: &[u8], batch: &mut BatchBuilder) -> Result<(), TextError> {
-        let not_utf8 = |column: &str| TextError::NotUtf8 { line: number, column: column.to_owned() };
         let columns = batch.columns().enumerate();
         match &self.record {
             Record::Delimited(format) => {
@@ -165,14 +179,16 @@ impl LineParser {
                 split(row, format.separators[0], format.escape, most, rest, &mut self.starts);
                 for (index, (name, column, tally)) in columns {
                     let field = self.starts.get(index).map(|(start, end)| &row[*start..*end]);
-                    column.push(field, 1, format, tally).map_err(|_| not_utf8(name))?;
+                    column.push(field, 1, format, tally).map_err(|unfit| TextError::of(unfit, number, name))?;
                 }
             }
             Record::OpenCsv(format) => {
                 self.csv.cut(row, format);
                 for (index, (name, column, tally)) in columns {
                     tally.nulled += u64::from(self.csv.left_open() == Some(index));
-                    column.push_value(self.csv.get(index), 1, &self.plain, tally).map_err(|_| not_utf8(name))?;
+                    column
+                        .push_value(self.csv.get(index), 1, &self.plain, tally)
+                        .map_err(|unfit| TextError::of(unfit, number, name))?;
                 }
             }
             Record::JsonLines(format) => {
@@ -181,12 +197,19 @@ impl LineParser {
                     [] if format.null_empty_lines => Vec::new(),
                     row => json_tree::parse(row).map_err(invalid)?,
                 };
+                let positions = self.keys.members_of_columns(&members);
                 for (index, (name, column, tally)) in columns {
-                    let described = &self.described[index];
-                    let place = json::Place { name, position: index };
-                    self.json
-                        .push_member(column, Some(&members), place, &described.data_type, tally)
-                        .map_err(|why| invalid(format!("column {name:?}: {why}")))?;
+                    let data_type = &self.described[index].data_type;
+                    let pushed = match positions {
+                        Some(positions) => {
+                            self.json.push(column, positions[index].map(|at| &members[at].1), data_type, tally)
+                        }
+                        None => {
+                            let place = json::Place { name, position: index };
+                            self.json.push_member(column, Some(&members), place, data_type, tally)
+                        }
+                    };
+                    pushed.map_err(|why| invalid(format!("column {name:?}: {why}")))?;
                 }
             }
         }

@@ -55,6 +55,8 @@ impl CsvFields {
         let (mut quoted, mut in_field) = (false, false);
         // Characters before the current byte, as Java counts them.
         let mut characters = 0;
+        let is_ordinary =
+            |byte: u8| byte.is_ascii() && byte != format.separator && byte != format.quote && byte != format.escape;
         let mut at = 0;
         while at < line.len() {
             let byte = line[at];
@@ -95,6 +97,13 @@ impl CsvFields {
                 let is_stray = java_characters(byte) == 0 && at > 1 && line[at - 2].is_ascii();
                 self.text.push(if is_stray { NEVER_UTF8 } else { byte });
                 in_field = true;
+                // The ordinary characters that follow change nothing but the text.
+                let from = at;
+                while at < line.len() && is_ordinary(line[at]) {
+                    at += 1;
+                }
+                self.text.extend_from_slice(&line[from..at]);
+                characters += at - from;
             }
         }
         self.open = quoted;

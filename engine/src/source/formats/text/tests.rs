@@ -284,3 +284,58 @@ fn odd_keys_and_quoted_decimals_of_json_are_read_as_each_version_reads_them() {
         }
     }
 }
+
+fn delimited(text: &str, data_type: &str, version: HiveVersion) -> Result<String, String> {
+    let format = TextFormat { hive_version: Some(version), separators: b",;=".to_vec(), ..TextFormat::default() };
+    let batch = reader(text.as_bytes(), &[data_type], &format).next_batch(1).map_err(|error| error.to_string())?;
+    Ok(shown(&batch.unwrap()).concat().concat())
+}
+
+#[test]
+fn keys_that_hive_tells_apart_and_their_column_does_not_are_refused() {
+    for (text, data_type) in [
+        ("0000-01-01=1;0001-01-01=2", "map<date,int>"),
+        ("1500-02-29=1;1500-03-01=2", "map<date,int>"),
+        ("2024-01-01 00:00:00=1;2024-01-01 00:00:00.0000001=2", "map<timestamp,int>"),
+    ] {
+        assert!(delimited(text, data_type, HiveVersion::V2).unwrap_err().contains("Hive shows both"), "{text}");
+    }
+    assert_eq!(delimited("2023-02-29=1;2023-3-1=2", "map<date,int>", HiveVersion::V2).unwrap(), "{2023-03-01: 1}");
+    assert_eq!(delimited("1.01=1;1.02=2", "map<decimal(2,1),int>", HiveVersion::V2).unwrap(), "{1.0: 1}");
+    let decimals = |keys: &str| json(&format!("{{\"c0\": {keys}}}"), &["map<decimal(2,1),int>"], HiveVersion::V3);
+    assert!(decimals(r#"{"1.01": 1, "1.02": 2}"#).unwrap_err().contains("Hive shows both"));
+    assert_eq!(decimals(r#"{"1.01": 1, "1.010": 2}"#).unwrap().0, [["{1.0: 2}"]]);
+}
+
+#[test]
+fn a_year_that_hive_shows_and_iceberg_has_no_room_for_is_refused() {
+    for (text, data_type) in
+        [("20240101-01-01", "date"), ("-1000000-01-01 10:00:00", "timestamp"), ("20240101-01-01=1", "map<date,int>")]
+    {
+        assert!(delimited(text, data_type, HiveVersion::V3).unwrap_err().contains("its year is beyond"), "{text}");
+        assert!(delimited(text, data_type, HiveVersion::V2).is_ok(), "{text}");
+    }
+    assert_eq!(delimited("20240101", "date", HiveVersion::V3).unwrap(), "null");
+    assert_eq!(delimited("1704103200-01-01", "date", HiveVersion::V3).unwrap(), "null");
+}
+
+#[test]
+fn every_key_of_delimited_text_that_is_nan_stays() {
+    assert_eq!(delimited("NaN=1;-NaN=2", "map<double,int>", HiveVersion::V3).unwrap(), "{NaN: 1, NaN: 2}");
+}
+
+#[test]
+fn hive_4_quotes_an_infinite_number_within_the_text_of_a_list() {
+    let (rows, _) = json(r#"{"c0": [-1e400, 1e3], "c1": 1e400}"#, &["string", "string"], HiveVersion::V4).unwrap();
+    assert_eq!(rows, [[r#"["-Infinity",1000.0]"#], ["Infinity"]]);
+}
+
+#[test]
+fn keys_of_json_whose_nul_hive_3_may_drop_are_refused() {
+    let read = |key: &str, version| json(&format!(r#"{{"c0": {{"{key}": 1}}}}"#), &["map<string,int>"], version);
+    for key in [r"\u0000a", r"abcd\u0000e"] {
+        assert!(read(key, HiveVersion::V3).unwrap_err().contains("NUL"), "{key}");
+        assert!(read(key, HiveVersion::V4).is_ok(), "{key}");
+    }
+    assert!(read(r"a\u0000", HiveVersion::V3).is_ok());
+}

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use arrow::datatypes::DataType as ArrowType;
 use skein_protocol::inspection::SourceColumn;
-use skein_protocol::problem::Code;
+use skein_protocol::problem::{Code, Problem};
 use skein_protocol::types::DataType;
 
 use crate::source::description::DescribedColumn;
@@ -20,6 +20,7 @@ use crate::source::formats::tail::Tail;
 use crate::source::schema::adapter::{Adapter, RowsContext, found};
 use crate::source::schema::file_schema::{FileSchema, plain_name, type_in_file};
 use crate::source::schema::reading::Reading;
+pub(super) use writers::note_hive_3;
 
 /// Types that Hive has and we do not.
 const UNSUPPORTED_TYPES: [&str; 8] = [
@@ -172,7 +173,18 @@ fn check_column(
             if adapter.rescales() {
                 findings.note(other_decimals(name, first));
             }
+            if adapter.rounds_integers() {
+                findings.note(format!(
+                    "Column {name:?} has int values in {first:?} and files like it, where the table has double: they are rounded to the \
+                     digits of a float, as Hive shows them (16777217 becomes 16777216). The report counts them."
+                ));
+            }
             differences.inside(name, field.data_type(), data_type, reading, &(first, group.files.len()));
+            for (path, from, to) in differences.other_scales.drain(..) {
+                if group.schema().integer_decimals.contains(&from) {
+                    findings.add(moved_point(&path, &from, &to, first));
+                }
+            }
         }
         Err(why) => findings.problem(
             Code::SchemaConflict,
@@ -184,6 +196,19 @@ fn check_column(
             "Correct the column's type in the table description, or rewrite the files",
         ),
     }
+}
+
+/// Hive does not look at the scale of a decimal that Parquet stores as an integer.
+fn moved_point(path: &str, from: &ArrowType, to: &DataType, first: &str) -> Problem {
+    let from = type_in_file(from).map_or_else(|name| name, |data_type| data_type.to_string());
+    Problem::new(
+        Code::SchemaConflict,
+        format!("Column {path:?} of {first:?} and files like it has another scale than the table"),
+        format!(
+            "the file has {from} stored as an integer, the table {to}: Hive 2 and 3 fail at such values, and Hive 4 moves their point"
+        ),
+        "Give the column the files' scale in the table description, or rewrite the files with the table's",
+    )
 }
 
 /// The note on a column whose decimals have another precision or scale in files like `first`.
@@ -287,6 +312,8 @@ impl Seen {
 struct Differences {
     missing: BTreeMap<String, Seen>,
     extra: BTreeMap<String, Seen>,
+    /// Decimals of the column that was looked at last, with their types in the file and in the table.
+    other_scales: Vec<(String, ArrowType, DataType)>,
 }
 
 impl Differences {
@@ -320,6 +347,9 @@ impl Differences {
                 for (_, from) in fields.iter().enumerate().filter(|(position, _)| !known.contains(position)) {
                     self.extra.entry(format!("{path}.{}", from.name())).or_default().add(seen.0, seen.1);
                 }
+            }
+            (ArrowType::Decimal128(_, stored), DataType::Decimal { scale, .. }) if *stored != scale.cast_signed() => {
+                self.other_scales.push((path.to_owned(), from.clone(), to.clone()));
             }
             _ => {}
         }

@@ -5,10 +5,9 @@ use std::sync::Arc;
 use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::SchemaDescriptor;
 use skein_protocol::ids::TableName;
-use skein_protocol::problem::Problem;
 
 use super::*;
-use crate::source::schema::calendar::WriterCalendar;
+use crate::source::schema::calendar::{Calendar, WriterCalendar};
 
 fn footer(fields: &str) -> Tail {
     let message = parse_message_type(&format!("message m {{ {fields} }}")).unwrap();
@@ -25,12 +24,16 @@ fn described(text: &str) -> Vec<(String, DataType)> {
 }
 
 fn against(columns: &str, files: &[&str]) -> (Vec<Problem>, Vec<String>) {
+    read_against(columns, files, Reading::default())
+}
+
+fn read_against(columns: &str, files: &[&str], reading: Reading<'_>) -> (Vec<Problem>, Vec<String>) {
     let footers: Vec<Tail> = files.iter().map(|fields| footer(fields)).collect();
     let paths: Vec<String> = (0..files.len()).map(|index| format!("f{index}")).collect();
     let paths: Vec<&str> = paths.iter().map(String::as_str).collect();
     let mut findings = Findings::new(&TableName::new("d", "t"));
     let keys = ["dt".to_owned()];
-    check(SelfDescribing::Parquet, &described(columns), &keys, &footers, &paths, Reading::default(), &mut findings);
+    check(SelfDescribing::Parquet, &described(columns), &keys, &footers, &paths, reading, &mut findings);
     findings.finish()
 }
 
@@ -65,7 +68,7 @@ fn types_that_lose_and_names_that_clash_are_refused() {
 
 #[test]
 fn decimals_that_may_not_fit_are_noted() {
-    let file = ["optional int64 d (DECIMAL(10,2));"];
+    let file = ["optional fixed_len_byte_array(5) d (DECIMAL(10,2));"];
     let (problems, notes) = against("d decimal(10,3)", &file);
     assert!(problems.is_empty() && notes[0].contains("null where they do not fit"), "{problems:?} {notes:?}");
     assert!(against("d decimal(12,2)", &file).1.is_empty() && against("d decimal(11,3)", &file).1.is_empty());
@@ -139,4 +142,37 @@ fn what_is_assumed_of_writers_is_said_and_a_zone_that_nobody_named_first() {
     let said = notes(hive, Some("Europe/Rome"), Some(vec![named]));
     assert!(said.iter().any(|note| note.contains("Asia/Tokyo")) && !said.join(" ").contains("Rome"), "{said:?}");
     assert!(!notes("impala version 3.4", None, None).join(" ").contains("zone"), "wall clocks need no zone");
+}
+
+#[test]
+fn a_decimal_that_is_stored_as_an_integer_must_have_the_tables_scale() {
+    let file = "optional group s { optional int32 m (DECIMAL(5,2)); }";
+    assert_eq!(against("s struct<m:decimal(12,2)>", &[file]).0, []);
+    let (problems, _) = against("s struct<m:decimal(12,4)>", &[file]);
+    assert_eq!(problems[0].code, Code::SchemaConflict);
+    assert!(problems[0].what.contains("s.m") && problems[0].why.contains("decimal(5,2)"), "{problems:?}");
+    assert_eq!(against("m decimal(12,4)", &["optional fixed_len_byte_array(3) m (DECIMAL(5,2));"]).0, []);
+}
+
+#[test]
+fn the_plan_names_a_column_whose_integers_are_rounded() {
+    let (problems, notes) = read_against("n double", &["optional int32 n;"], Reading::of_parquet(&Default::default()));
+    assert!(problems.is_empty() && notes[0].starts_with("Column \"n\" has int values"), "{notes:?}");
+}
+
+#[test]
+fn the_plan_says_where_hive_counts_old_days_in_another_calendar_than_their_writer() {
+    let notes =
+        |calendar| read_against("d date", &["optional int32 d (DATE);"], Reading { calendar, ..Reading::default() }).1;
+    assert!(notes(Calendar::Julian)[0].contains("0001-01-01 becomes 0001-01-03 (d)"));
+    assert!(notes(Calendar::Gregorian).is_empty() && notes(Calendar::Writers).is_empty());
+}
+
+#[test]
+fn the_plan_says_that_hive_3_shows_other_old_days_of_julian_files() {
+    let julian =
+        Tail { calendar: WriterCalendar::of(None, None), ..footer("optional int32 d (DATE); optional int32 i;") };
+    let mut findings = Findings::new(&TableName::new("d", "t"));
+    note_hive_3(&[julian], &described("d date|i int"), &mut findings);
+    assert!(findings.finish().1[0].ends_with("check it with a witness (d)."));
 }

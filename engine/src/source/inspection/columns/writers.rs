@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use arrow::datatypes::{DataType as ArrowType, TimeUnit};
 use skein_protocol::types::DataType;
 
-use super::Alike;
+use super::{Alike, alike};
 use crate::source::findings::Findings;
 use crate::source::formats::kind::SelfDescribing;
+use crate::source::formats::tail::Tail;
 use crate::source::schema::calendar::WriterZone;
 use crate::source::schema::reading::Reading;
 
@@ -33,6 +34,10 @@ impl Column<'_> {
         self.holds(&|leaf| matches!(leaf, ArrowType::Timestamp(_, zone) if calendar.turned(self.int96, zone.is_some())))
     }
 
+    fn has_days(&self) -> bool {
+        self.holds(&|leaf| is_time(leaf) || *leaf == ArrowType::Date32)
+    }
+
     fn is_julian(&self) -> bool {
         let calendar = &self.group.tail.calendar;
         let times = if self.int96 { calendar.julian_int96 } else { calendar.julian_timestamps };
@@ -49,8 +54,7 @@ pub(crate) fn note(
     reading: Reading<'_>,
     findings: &mut Findings,
 ) {
-    let of_group = |group| columns.iter().filter_map(move |(name, _)| column(name, group));
-    let all: Vec<Column<'_>> = groups.iter().flat_map(of_group).collect();
+    let all = found(groups, columns);
     zones(format, &all, reading, findings);
     let in_nanos = |column: &Column<'_>| match format {
         SelfDescribing::Parquet if column.int96 => true,
@@ -60,11 +64,51 @@ pub(crate) fn note(
     if let Some(names) = named(&all, in_nanos) {
         findings.note(format!("Timestamps are kept to the microsecond; the files could hold nanoseconds ({names})."));
     }
-    if let Some(names) = named(&all, |column| column.is_julian()) {
+    calendars(&all, reading, findings);
+}
+
+/// In which calendar old days are counted.
+fn calendars(all: &[Column<'_>], reading: Reading<'_>, findings: &mut Findings) {
+    let are = |written: bool, read: bool| {
+        named(all, |column| {
+            let julian = column.is_julian();
+            column.has_days()
+                && (julian, reading.calendar.is_julian(&column.group.tail.calendar, julian)) == (written, read)
+        })
+    };
+    if let Some(names) = are(true, true) {
         findings.note(format!(
             "By their footers the files' writers counted days before 1582-10-15 in the Julian calendar; such days keep their labels ({names})."
         ));
     }
+    if let Some(names) = are(true, false) {
+        findings.note(format!(
+            "Days before 1582-10-15 are counted in the Gregorian calendar, as Apache Hive 3.1 shows them. Those that Hive 2, Hive 4 or \
+             Spark wrote get other labels by that (0001-01-01 becomes 0000-12-30); if your Hive keeps their labels, leave hiveVersion of \
+             the connection out and plan again ({names})."
+        ));
+    }
+    if let Some(names) = are(false, true) {
+        findings.note(format!(
+            "Days before 1582-10-15 are counted in the Julian calendar, as the connection's version of Hive shows them, although the \
+             files' writers did not count so: 0001-01-01 becomes 0001-01-03 ({names})."
+        ));
+    }
+}
+
+/// Parquet and Avro are read in the calendar of their footers, which Hive 3.1 does not look at.
+pub(crate) fn note_hive_3(tails: &[Tail], columns: &[(String, DataType)], findings: &mut Findings) {
+    let groups = alike(tails);
+    if let Some(names) = named(&found(&groups, columns), |column| column.is_julian()) {
+        findings.note(format!(
+            "Apache Hive 3.1 shows days before 1582-10-15 otherwise than the new table will: its 0001-01-01 is 0001-01-03 there. If the \
+             table has such days, check it with a witness ({names})."
+        ));
+    }
+}
+
+fn found<'a>(groups: &'a [Alike<'a>], columns: &'a [(String, DataType)]) -> Vec<Column<'a>> {
+    groups.iter().flat_map(|group| columns.iter().filter_map(move |(name, _)| column(name, group))).collect()
 }
 
 fn column<'a>(name: &'a str, group: &'a Alike<'a>) -> Option<Column<'a>> {

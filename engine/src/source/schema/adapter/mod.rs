@@ -12,7 +12,7 @@ use arrow::array::{
 };
 use arrow::compute::{CastOptions, cast_with_options, min};
 use arrow::datatypes::{
-    DataType as ArrowType, Fields, Float32Type, Float64Type, TimeUnit, TimestampMicrosecondType,
+    DataType as ArrowType, Fields, Float32Type, Float64Type, Int32Type, TimeUnit, TimestampMicrosecondType,
     TimestampMillisecondType, TimestampNanosecondType,
 };
 use arrow::error::ArrowError;
@@ -37,12 +37,14 @@ pub(crate) enum Adapter {
     Cast(ArrowType),
     /// Floats as the doubles that their texts mean.
     DoubleByText,
+    /// Integers as doubles, with the 24 bits of a float.
+    DoubleByFloat,
     /// More digits before the point.
     Digits(u8, i8),
     /// Another scale: values are rounded, and null where they do not fit.
     Rescaled { precision: u8, scale: u8, from: u64 },
     /// Strings with a length.
-    Length { cast: bool, length: u32, padded: bool },
+    Length { cast: bool, length: u32, blanks: Blanks },
     /// Dates of the Julian calendar.
     JulianDate,
     /// Timestamps in another unit, zone or calendar.
@@ -55,6 +57,17 @@ pub(crate) enum Adapter {
     List(ArrowType, Box<Adapter>),
     /// Keys and values.
     Map(ArrowType, Box<[Adapter; 2]>),
+}
+
+/// What becomes of the blanks at the end of a string with a length.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Blanks {
+    /// They are characters like all others: `varchar`.
+    Count,
+    /// They fill the string up to its length: `char`.
+    Fill,
+    /// The same, but a string that has its length without them keeps all that it has.
+    FillOrStay,
 }
 
 /// What the adapters of one file need to know of its writer, and of the column.
@@ -73,6 +86,10 @@ impl RowsContext<'_> {
     fn within(&self) -> Self {
         Self { reading: self.reading.within(), ..self.clone() }
     }
+
+    fn is_julian(&self, counted_julian: bool) -> bool {
+        self.reading.calendar.is_julian(self.calendar, counted_julian)
+    }
 }
 
 /// Microseconds of a second.
@@ -88,13 +105,16 @@ impl Adapter {
         let conflict = || Err(format!("the file has {}, which cannot be read as {to} without loss", shown(from)));
         Ok(match (from, to) {
             (ArrowType::Utf8 | ArrowType::Binary, DataType::Char { length }) => {
-                Self::Length { cast: *from != ArrowType::Utf8, length: *length, padded: true }
+                let cast = *from != ArrowType::Utf8;
+                let blanks = if context.reading.surplus_blanks && !cast { Blanks::FillOrStay } else { Blanks::Fill };
+                Self::Length { cast, length: *length, blanks }
             }
             (ArrowType::Utf8 | ArrowType::Binary, DataType::Varchar { length }) => {
-                Self::Length { cast: *from != ArrowType::Utf8, length: *length, padded: false }
+                Self::Length { cast: *from != ArrowType::Utf8, length: *length, blanks: Blanks::Count }
             }
             (ArrowType::Float32, DataType::Double) if context.reading.floats_by_text => Self::DoubleByText,
-            (ArrowType::Date32, DataType::Date) if context.calendar.julian_dates => Self::JulianDate,
+            (ArrowType::Int32, DataType::Double) if context.reading.ints_by_float => Self::DoubleByFloat,
+            (ArrowType::Date32, DataType::Date) if context.is_julian(context.calendar.julian_dates) => Self::JulianDate,
             (ArrowType::Timestamp(TimeUnit::Second, _), DataType::Timestamp) => return conflict(),
             (ArrowType::Timestamp(unit, zone), DataType::Timestamp) => timestamp(*unit, zone.is_some(), context)?,
             (ArrowType::Timestamp(unit, _), DataType::TimestampTz) if *unit != TimeUnit::Second => Self::Instant(*unit),
@@ -157,12 +177,20 @@ impl Adapter {
 
     /// Whether there are decimals that may not fit.
     pub(crate) fn rescales(&self) -> bool {
+        self.has(|leaf| matches!(leaf, Self::Rescaled { .. }))
+    }
+
+    /// Whether there are integers that may lose digits.
+    pub(crate) fn rounds_integers(&self) -> bool {
+        self.has(|leaf| matches!(leaf, Self::DoubleByFloat))
+    }
+
+    fn has(&self, wanted: fn(&Self) -> bool) -> bool {
         match self {
-            Self::Rescaled { .. } => true,
-            Self::List(_, child) => child.rescales(),
-            Self::Map(_, children) => children.iter().any(Self::rescales),
-            Self::Struct(_, children) => children.iter().flatten().any(|(_, child)| child.rescales()),
-            _ => false,
+            Self::List(_, child) => child.has(wanted),
+            Self::Map(_, children) => children.iter().any(|child| child.has(wanted)),
+            Self::Struct(_, children) => children.iter().flatten().any(|(_, child)| child.has(wanted)),
+            leaf => wanted(leaf),
         }
     }
 
@@ -185,6 +213,12 @@ impl Adapter {
             Self::Same => Arc::clone(array),
             Self::Cast(target) => cast_with_options(array, target, &STRICT)?,
             Self::DoubleByText => Arc::new(array.as_primitive::<Float32Type>().unary::<_, Float64Type>(double_by_text)),
+            Self::DoubleByFloat => {
+                let (integers, by_float) = (array.as_primitive::<Int32Type>(), |value: i32| f64::from(value as f32));
+                let rounded = integers.iter().flatten().filter(|value| by_float(*value) != f64::from(*value));
+                lost.shortened += rounded.count() as u64;
+                Arc::new(integers.unary::<_, Float64Type>(by_float))
+            }
             Self::Digits(precision, scale) => {
                 let decimals: &Decimal128Array = array.as_primitive();
                 Arc::new(decimals.clone().with_precision_and_scale(*precision, *scale)?)
@@ -205,9 +239,9 @@ impl Adapter {
                 let values: Decimal128Array = decimals.iter().map(|value| value.and_then(&mut fit)).collect();
                 Arc::new(values.with_precision_and_scale(*precision, scale.cast_signed())?)
             }
-            Self::Length { cast, length, padded } => {
+            Self::Length { cast, length, blanks } => {
                 let text = if *cast { cast_with_options(array, &ArrowType::Utf8, &STRICT)? } else { Arc::clone(array) };
-                lengths(text, *length, *padded, &mut lost.shortened)
+                lengths(text, *length, *blanks, &mut lost.shortened)
             }
             Self::JulianDate => {
                 let dates: &Date32Array = array.as_primitive();
@@ -262,6 +296,7 @@ pub(crate) fn found(fields: &Fields, name: &str, number: usize, reading: Reading
 /// `instants` are marked as such in the file's schema.
 fn timestamp(unit: TimeUnit, instants: bool, context: &RowsContext<'_>) -> Result<Adapter, String> {
     let julian = if context.int96 { context.calendar.julian_int96 } else { context.calendar.julian_timestamps };
+    let julian = context.is_julian(julian);
     let turned = context.calendar.turned(context.int96, instants);
     let clock = if turned { context.calendar.clock(context.reading.writer_zone)? } else { None };
     Ok(Adapter::Timestamp { unit, julian, clock })
@@ -288,7 +323,8 @@ fn shown(arrow: &ArrowType) -> String {
     super::file_schema::type_in_file(arrow).map_or_else(|name| name, |data_type| data_type.to_string())
 }
 
-fn lengths(array: ArrayRef, length: u32, padded: bool, shortened: &mut u64) -> ArrayRef {
+fn lengths(array: ArrayRef, length: u32, blanks: Blanks, shortened: &mut u64) -> ArrayRef {
+    let padded = blanks != Blanks::Count;
     let strings = array.as_string::<i32>();
     let fits = |text: &str| {
         let characters = text.chars().count();
@@ -302,7 +338,11 @@ fn lengths(array: ArrayRef, length: u32, padded: bool, shortened: &mut u64) -> A
         builder.append_option(text.map(|text| {
             let significant = if padded { text.trim_end_matches(' ') } else { text };
             *shortened += u64::from(limit(significant, length).len() < significant.len());
-            if padded { pad(text, length) } else { Cow::Borrowed(limit(text, length)) }
+            match blanks {
+                Blanks::Count => Cow::Borrowed(limit(text, length)),
+                Blanks::FillOrStay if significant.chars().count() == length as usize => Cow::Borrowed(text),
+                Blanks::Fill | Blanks::FillOrStay => pad(text, length),
+            }
         }));
     }
     Arc::new(builder.finish())

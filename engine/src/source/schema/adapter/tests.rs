@@ -6,8 +6,7 @@ use arrow::datatypes::{Field, Int32Type};
 use super::*;
 use crate::source::schema::calendar::{WriterZone, days_from_civil};
 
-const PROLEPTIC: WriterCalendar =
-    WriterCalendar { julian_dates: false, julian_timestamps: false, julian_int96: false, zone: WriterZone::Kept };
+const PROLEPTIC: WriterCalendar = WriterCalendar::all(false, true, WriterZone::Kept);
 
 fn context(calendar: &WriterCalendar, int96: bool) -> RowsContext<'_> {
     RowsContext { calendar, int96, reading: Reading::default() }
@@ -179,4 +178,55 @@ fn nested_fields_are_found_by_name_and_missing_ones_are_null() {
     let list = ListArray::from_iter_primitive::<Int32Type, _, _>([Some(vec![Some(1), None]), None]);
     let read = plain(list, "array<bigint>").unwrap();
     assert_eq!((read.len(), read.null_count()), (2, 1));
+}
+
+fn read_as(array: impl Array + 'static, to: &str, reading: Reading<'_>) -> (ArrayRef, ColumnReading) {
+    let context = RowsContext { calendar: &PROLEPTIC, int96: false, reading };
+    let adapter = Adapter::plan(array.data_type(), &to.parse().unwrap(), &context).unwrap();
+    let mut lost = ColumnReading::default();
+    (adapter.apply(&(Arc::new(array) as ArrayRef), &mut lost).unwrap(), lost)
+}
+
+#[test]
+fn an_int_of_parquet_in_a_double_column_has_the_digits_of_a_float() {
+    let (parquet, orc) = Default::default();
+    let integers = || Int32Array::from(vec![Some(200_670_856), None, Some(1 << 24)]);
+    let read = |reading| {
+        let (doubles, lost) = read_as(integers(), "double", reading);
+        (doubles.as_primitive::<Float64Type>().value(0), lost.shortened)
+    };
+    assert_eq!(read(Reading::of_parquet(&parquet)), (200_670_848.0, 1));
+    assert_eq!(read(Reading::of_orc(&orc)), (200_670_856.0, 0));
+}
+
+#[test]
+fn a_text_of_parquet_that_fills_its_char_column_keeps_the_blanks_behind_it() {
+    let texts = StringArray::from(vec!["ab  ", "a   ", "abc "]);
+    let (chars, _) = read_as(texts, "char(2)", Reading::of_parquet(&Default::default()));
+    assert_eq!(chars.as_string::<i32>(), &StringArray::from(vec!["ab  ", "a ", "ab"]));
+}
+
+#[test]
+fn old_days_of_orc_are_julian_in_hive_2_gregorian_in_hive_3_and_as_named_in_hive_4() {
+    use skein_protocol::connection::HiveVersion;
+    use skein_protocol::inspection::OrcFormat;
+    let stored = days_from_civil(1, 1, 1);
+    let julian = WriterCalendar { julian_dates: true, ..PROLEPTIC };
+    let unnamed = WriterCalendar { is_named: false, ..PROLEPTIC };
+    for (version, later) in [
+        (HiveVersion::V2, [2, 2, 2]),
+        (HiveVersion::V3, [0, 0, 0]),
+        (HiveVersion::V4, [0, 2, 2]),
+        (HiveVersion::Any, [0, 2, 0]),
+    ] {
+        let format = OrcFormat { hive_version: Some(version), ..OrcFormat::default() };
+        let read = [&PROLEPTIC, &julian, &unnamed].map(|calendar| {
+            let context = RowsContext { calendar, int96: false, reading: Reading::of_orc(&format) };
+            let adapter = Adapter::plan(&ArrowType::Date32, &DataType::Date, &context).unwrap();
+            let dates: ArrayRef = Arc::new(Date32Array::from(vec![stored]));
+            let dates = adapter.apply(&dates, &mut ColumnReading::default()).unwrap();
+            dates.as_primitive::<arrow::datatypes::Date32Type>().value(0) - stored
+        });
+        assert_eq!(read, later, "{version}");
+    }
 }

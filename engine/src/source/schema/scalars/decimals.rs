@@ -12,6 +12,33 @@ const EXPONENT_DIGITS: usize = 2;
 /// A decimal's digits as a whole number scaled by `scale`; rounds half away from zero as Hive does.
 /// `None` if it is no number or has more digits before the point than the type has room for.
 pub(crate) fn decimal(text: &[u8], precision: u8, scale: u8, version: HiveVersion) -> Option<Read<i128>> {
+    let (negative, mut number) = unscaled(text, version)?;
+    number.round_to(i64::from(scale));
+    if number.digits != 0 && number.whole_digits() > i64::from(precision) - i64::from(scale) {
+        return None;
+    }
+    let value = match number.digits {
+        0 => 0,
+        digits => digits * 10_i128.pow(u32::try_from(i64::from(scale) - number.places).ok()?),
+    };
+    Some(Read { value: if negative { -value } else { value }, shortened: number.shortened })
+}
+
+/// Whether two texts are different decimals before a column's scale counts.
+pub(crate) fn is_other_decimal(one: &[u8], other: &[u8], version: HiveVersion) -> bool {
+    let value = |text| {
+        let (negative, Number { mut digits, mut places, .. }) = unscaled(text, version)?;
+        while digits != 0 && digits % 10 == 0 {
+            (digits, places) = (digits / 10, places - 1);
+        }
+        (digits != 0).then_some((negative, digits, places))
+    };
+    value(one) != value(other)
+}
+
+/// Whether the number is negative, and its digits as Hive's decimal holds them.
+#[inline]
+fn unscaled(text: &[u8], version: HiveVersion) -> Option<(bool, Number)> {
     let newer = matches!(version, HiveVersion::V4 | HiveVersion::Any);
     let ends_in_blank = newer && text.last().is_some_and(is_blank);
     let text = if newer { without_blanks(text) } else { text };
@@ -39,24 +66,10 @@ pub(crate) fn decimal(text: &[u8], precision: u8, scale: u8, version: HiveVersio
         _ => return None,
     };
     let mut number = Number::of(whole, fraction)?;
-    if number.digits == 0 {
-        return Some(Read { value: 0, shortened: number.shortened });
-    }
     number.places -= exponent;
     // What is beyond the decimal's own places is rounded before the column's scale counts.
     number.round_to(MOST_DIGITS);
-    if number.digits != 0 && number.whole_digits() > MOST_DIGITS {
-        return None;
-    }
-    number.round_to(i64::from(scale));
-    if number.digits != 0 && number.whole_digits() > i64::from(precision) - i64::from(scale) {
-        return None;
-    }
-    let value = match number.digits {
-        0 => 0,
-        digits => digits * 10_i128.pow(u32::try_from(i64::from(scale) - number.places).ok()?),
-    };
-    Some(Read { value: if negative { -value } else { value }, shortened: number.shortened })
+    (number.digits == 0 || number.whole_digits() <= MOST_DIGITS).then_some((negative, number))
 }
 
 /// Hive 4 trims these, and no others.

@@ -9,9 +9,11 @@ mod numbers;
 mod times;
 
 pub(crate) use binary::binary;
-pub(crate) use decimals::decimal;
-pub(crate) use numbers::{boolean, double, float, integer};
-pub(crate) use times::{date, partition_date, partition_timestamp, timestamp};
+pub(crate) use decimals::{decimal, is_other_decimal};
+pub(crate) use numbers::{boolean, double, float, integer, plain_integer};
+pub(crate) use times::{
+    date, is_other_date, is_other_timestamp, is_too_far, partition_date, partition_timestamp, plain_date, timestamp,
+};
 
 /// Microseconds of a day.
 pub(crate) const DAY_MICROS: i64 = 86_400_000_000;

@@ -14,7 +14,36 @@ fn may_be_number(text: &[u8]) -> bool {
 }
 
 /// An integer. As in Hive, a fraction is allowed and cut off.
+#[inline]
 pub(crate) fn integer(text: &[u8]) -> Option<Read<i64>> {
+    match plain_integer(text) {
+        Some(value) => Some(Read { value, shortened: false }),
+        None => any_integer(text),
+    }
+}
+
+/// An integer as programs write it: a minus at most, and too few digits to overflow.
+#[inline]
+pub(crate) fn plain_integer(text: &[u8]) -> Option<i64> {
+    let (negative, digits) = match text {
+        [b'-', digits @ ..] => (true, digits),
+        digits => (false, digits),
+    };
+    if !(1..=18).contains(&digits.len()) {
+        return None;
+    }
+    let mut value = 0_i64;
+    for byte in digits {
+        let digit = byte.wrapping_sub(b'0');
+        if digit > 9 {
+            return None;
+        }
+        value = value.wrapping_mul(10).wrapping_add(digit.into());
+    }
+    Some(if negative { value.wrapping_neg() } else { value })
+}
+
+fn any_integer(text: &[u8]) -> Option<Read<i64>> {
     if !may_be_number(text) {
         return None;
     }
@@ -52,6 +81,12 @@ pub(crate) fn boolean(text: &[u8]) -> Option<bool> {
 
 /// A `double`.
 pub(crate) fn double(text: &[u8]) -> Option<f64> {
+    // Between two digits, Rust's parser takes nothing that Java's does not.
+    if let [b'0'..=b'9', .., b'0'..=b'9'] | [b'-', b'0'..=b'9', .., b'0'..=b'9'] = text
+        && let Some(value) = std::str::from_utf8(text).ok().and_then(|text| text.parse().ok())
+    {
+        return Some(value);
+    }
     match java_number(text)? {
         JavaNumber::Decimal(text) => text.parse().ok(),
         JavaNumber::Hexadecimal(text) => hexadecimal(text, f64::MANTISSA_DIGITS, f64::MIN_EXP),

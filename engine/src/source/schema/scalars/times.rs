@@ -7,7 +7,7 @@ use skein_protocol::connection::HiveVersion;
 use skein_protocol::time::civil::{date_parts, days_of};
 
 use super::{DAY_MICROS, Read, all_digits, trimmed};
-use crate::source::schema::calendar::{days_from_civil, hybrid_days_after, is_julian_leap_day};
+use crate::source::schema::calendar::{days_from_civil, hybrid_day, hybrid_days_after, is_julian_leap_day};
 
 /// Shorter texts are not looked at.
 const SHORTEST: usize = 8;
@@ -16,7 +16,31 @@ const SECOND: i64 = 1_000_000;
 const DAY_SECONDS: i64 = DAY_MICROS / SECOND;
 
 /// A date, days since 1970 in the proleptic Gregorian calendar.
+#[inline]
 pub(crate) fn date(text: &[u8], version: HiveVersion) -> Option<Read<i32>> {
+    match plain_date(text) {
+        Some(value) => Some(Read { value, shortened: false }),
+        None => any_date(text, version),
+    }
+}
+
+/// `2024-01-31`, of a day that exists and is later than the calendar's reform: all versions read it alike.
+#[inline]
+pub(crate) fn plain_date(text: &[u8]) -> Option<i32> {
+    let &[y0, y1, y2, y3, b'-', m0, m1, b'-', d0, d1] = text else { return None };
+    let digits = [y0, y1, y2, y3, m0, m1, d0, d1];
+    // A byte is a digit if its upper half is 3, also after 6 was added.
+    let (word, upper) = (u64::from_le_bytes(digits), 0xF0F0_F0F0_F0F0_F0F0);
+    if word & upper != 0x3030_3030_3030_3030 || (word + 0x0606_0606_0606_0606) & upper != word & upper {
+        return None;
+    }
+    let pair = |tens: u8, ones: u8| i64::from(tens & 0xF) * 10 + i64::from(ones & 0xF);
+    let (year, month, day) = (pair(y0, y1) * 100 + pair(y2, y3), pair(m0, m1), pair(d0, d1));
+    let exists = (1..=12).contains(&month) && (1..=length_of(year, month).into()).contains(&day);
+    if exists && year > 1582 { i32::try_from(days_of(year, month, day)).ok() } else { None }
+}
+
+fn any_date(text: &[u8], version: HiveVersion) -> Option<Read<i32>> {
     if text.len() < SHORTEST {
         return None;
     }
@@ -43,6 +67,29 @@ pub(crate) fn timestamp(text: &[u8], version: HiveVersion) -> Option<Read<i64>> 
         HiveVersion::Any => new_timestamp(text, Days::Exist)
             .or_else(|| old::timestamp(text).filter(|time| new_timestamp(text, Days::RunOver) == Some(*time))),
     }
+}
+
+/// Whether `text`, which `read` makes nothing of, is a time in Hive whose year is too far away for the column's type.
+pub(crate) fn is_too_far<T>(text: &[u8], read: impl Fn(&[u8]) -> Option<T>) -> bool {
+    /// Years of Java's new classes that Iceberg may have no room for.
+    const FAR: std::ops::RangeInclusive<i64> = 200_000..=999_999_999;
+    let text = trimmed(text);
+    let (sign, rest) = text.split_at(usize::from(matches!(text.first(), Some(b'+' | b'-'))));
+    let mut rest = Text(rest);
+    let Some(year) = rest.digits(1, 10).filter(|year| FAR.contains(year)) else { return false };
+    // The calendar repeats after 400 years.
+    read(&[sign, (FAR.start() + year % 400).to_string().as_bytes(), rest.0].concat()).is_some()
+}
+
+/// Whether two texts of the same [`date`] are different days in Hive: its version 2 has days that share their label.
+pub(crate) fn is_other_date(one: &[u8], other: &[u8], version: HiveVersion) -> bool {
+    version == HiveVersion::V2 && old::day(one) != old::day(other)
+}
+
+/// Whether two texts of the same [`timestamp`] differ in their nanoseconds.
+pub(crate) fn is_other_timestamp(one: &[u8], other: &[u8]) -> bool {
+    let nanos = |text: &[u8]| memchr::memrchr(b'.', text).and_then(|point| Text(&text[point + 1..]).nanos(1));
+    nanos(one).unwrap_or(0) != nanos(other).unwrap_or(0)
 }
 
 /// A partition's date: a time behind it may be there, and counts for nothing. No day runs over.
@@ -227,6 +274,11 @@ mod old {
     /// `2024-1-1`, without anything around it.
     pub(super) fn date(text: &[u8]) -> Option<Read<i64>> {
         date_fields(text).map(|(year, month, day)| label(year, month, day))
+    }
+
+    /// The number that Hive holds for such a date.
+    pub(super) fn day(text: &[u8]) -> Option<i64> {
+        date_fields(text).map(|(year, month, day)| hybrid_day(year.into(), month.into(), day.into(), 0))
     }
 
     fn date_fields(text: &[u8]) -> Option<(i32, i32, i32)> {

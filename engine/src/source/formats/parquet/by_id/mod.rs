@@ -33,8 +33,7 @@ enum By {
 
 /// Dates and times of Iceberg's files are those of the proleptic calendar in UTC, whoever wrote them.
 pub(crate) fn calendar() -> WriterCalendar {
-    let zone = WriterZone::Kept;
-    WriterCalendar { julian_dates: false, julian_timestamps: false, julian_int96: false, zone }
+    WriterCalendar::all(false, true, WriterZone::Kept)
 }
 
 /// What stands in a file for the columns that it lacks: the partition's values, then the fields' defaults. Null for all others.
@@ -65,7 +64,7 @@ pub(crate) fn matched(columns: &[SourceColumn], fields: &[IcebergField], file: &
         finding.int96 = file.has_int96[next];
         next += 1;
     })?;
-    let schema = FileSchema { fields: renamed, has_int96: file.has_int96.clone() };
+    let schema = FileSchema { fields: renamed, ..file.clone() };
     Ok(Matched { schema, missing: finding.missing })
 }
 
