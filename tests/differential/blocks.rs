@@ -11,57 +11,80 @@ use crate::generators::files::{Made, Writer};
 use crate::lines::fewer;
 use crate::site::{Site, everybody, other_types};
 use crate::skein::Read;
-use crate::table::Table;
+use crate::table::{AVRO, PARQUET, Table};
 
 /// Most attempts at making one input smaller.
 const ATTEMPTS: usize = 300;
 const FILE: &str = "f";
+/// Words of the refusal of keys that Hive 4 tells apart or not, by the rows before.
+const UNSTEADY_KEYS: &str = "char keys that differ only in NUL";
 
-/// How the two disagree, in words that are the same for files that are alike. Skein reads Parquet, ORC and Avro by one set of rules, whatever
-/// version of Hive a connection names: where the versions disagree, it must show what one of them shows. SequenceFile and RCFile
-/// it must read as the judge does, and it may refuse none that the judge reads.
-fn disagreement(site: &mut Site, arrow: &mut ArrowWriter, made: &Made) -> Result<Option<String>, String> {
+/// What came of a file.
+#[derive(Debug, PartialEq, Eq)]
+enum Outcome {
+    Same,
+    /// The judge fails, and Skein shows what another version shows.
+    JudgeFails,
+    /// The judge shows other values, and Skein what another version shows.
+    AsAnotherVersion,
+    Refused(String),
+    /// How the two disagree, in words that are the same for files that are alike.
+    Differs(String),
+}
+
+/// Skein reads Parquet and Avro by one set of rules, whatever version of Hive a connection names: where the versions disagree, it must
+/// show what one of them shows. All other formats it must read as the judge does. Of SequenceFile and RCFile it may refuse only what
+/// Hive shows in one way or another by the rows before.
+fn outcome(site: &mut Site, arrow: &mut ArrowWriter, made: &Made) -> Result<Outcome, String> {
     lay(site, arrow, made)?;
     let shown = site.shown(&made.table, false).remove(0);
     let row_type = shown.row_type.clone().unwrap_or_default();
     let hive: Result<Vec<_>, _> = shown.row_type.and_then(|_| shown.rows.into_iter().collect());
-    let strict = made.table.classes.is_container();
+    let is_strict = std::env::var("SKEIN_DIFFERENTIAL_STRICT")
+        .is_ok_and(|versions| versions.split(',').any(|version| version == site.hives[site.judge].version));
+    let has_one_rule = [PARQUET, AVRO].contains(&made.table.classes) && !is_strict;
+    let may_refuse = |why: &str| !made.table.classes.is_container() || why.contains(UNSTEADY_KEYS);
     Ok(match (hive, site.read(&made.table)) {
-        (_, Read::Panicked) => Some("Skein panics".to_owned()),
-        (Ok(_), Read::Refused(why)) if strict => Some(format!("Skein refuses: {}", general(&why))),
-        (_, Read::Refused(_)) => None,
-        (Ok(_), Read::Rows { types, .. }) if other_types(&row_type, &types).is_some() => other_types(&row_type, &types),
-        (Err(_), Read::Rows { rows, .. }) if site.is_shown_by_any(&made.table, &rows) => None,
-        (Err(why), Read::Rows { .. }) => Some(format!("Hive fails: {}", general(&why))),
-        (Ok(hive), Read::Rows { rows, .. }) if !strict && hive != rows && site.is_shown_by_any(&made.table, &rows) => {
-            None
+        (_, Read::Panicked) => Outcome::Differs("Skein panics".to_owned()),
+        (Ok(_), Read::Refused(why)) if !may_refuse(&why) => {
+            Outcome::Differs(format!("Skein refuses: {}", general(&why)))
         }
-        (Ok(hive), Read::Rows { rows, .. }) if hive.len() != rows.len() => Some("another number of rows".to_owned()),
+        (_, Read::Refused(why)) => Outcome::Refused(why),
+        (Err(_), Read::Rows { rows, .. }) if site.is_shown_by_any(&made.table, &rows) => Outcome::JudgeFails,
+        (Err(why), Read::Rows { .. }) => Outcome::Differs(format!("Hive fails: {}", general(&why))),
         (Ok(hive), Read::Rows { types, rows }) => {
-            let differing = hive.iter().zip(&rows).find(|(theirs, own)| theirs != own);
-            differing.map(|(theirs, own)| kind(&types, theirs, own))
+            match (other_types(&row_type, &types), hive.iter().zip(&rows).find(|(theirs, own)| theirs != own)) {
+                (Some(other), _) => Outcome::Differs(other),
+                _ if hive == rows => Outcome::Same,
+                _ if has_one_rule && site.is_shown_by_any(&made.table, &rows) => Outcome::AsAnotherVersion,
+                (_, Some((theirs, own))) if hive.len() == rows.len() => Outcome::Differs(kind(&types, theirs, own)),
+                _ => Outcome::Differs("another number of rows".to_owned()),
+            }
         }
     })
 }
 
 /// Reads `made` with both.
 pub(crate) fn compare(findings: &mut Findings, site: &mut Site, arrow: &mut ArrowWriter, made: &Made) {
-    let found = match disagreement(site, arrow, made) {
+    let judge = site.hives[site.judge].version;
+    match outcome(site, arrow, made) {
         // Otherwise a codec that Java lacks would go unjudged.
         Err(why) if made.table.classes.is_container() => {
             return findings.differs(format!("the writer fails: {}", general(&why)), || made.table.told());
         }
-        Err(why) => return findings.refuses_table(&format!("(the writer itself) {why}")),
-        Ok(found) => found,
-    };
-    let Some(found) = found else {
-        return match site.read(&made.table) {
-            Read::Refused(why) => findings.refuses_table(&why),
-            _ => findings.rows += made.rows.len() as u64,
-        };
-    };
+        Err(why) => return findings.remark(format!("were not written: {}", general(&why))),
+        Ok(Outcome::Refused(why)) => return findings.refuses_table(&why, made.rows.len()),
+        Ok(Outcome::Same) => {}
+        Ok(Outcome::JudgeFails) => findings.remark(format!("fail in {judge}, and show what another version shows")),
+        Ok(Outcome::AsAnotherVersion) => {
+            findings.remark(format!("have other values in {judge}, and show what another version shows"));
+        }
+        Ok(Outcome::Differs(found)) => {
+            let kind = format!("{} {found}", made.table.serde_name());
+            findings.differs(kind, || smallest(site, arrow, made.clone(), &Outcome::Differs(found)));
+        }
+    }
     findings.rows += made.rows.len() as u64;
-    findings.differs(format!("{} {found}", made.table.serde_name()), || smallest(site, arrow, made.clone(), &found));
 }
 
 /// Writes the table's only file.
@@ -105,10 +128,10 @@ fn lay(site: &mut Site, arrow: &mut ArrowWriter, made: &Made) -> Result<(), Stri
 }
 
 /// Makes a file small as long as the two disagree in the same way, and tells the result.
-fn smallest(site: &mut Site, arrow: &mut ArrowWriter, mut made: Made, wanted: &str) -> String {
+fn smallest(site: &mut Site, arrow: &mut ArrowWriter, mut made: Made, wanted: &Outcome) -> String {
     let limit = site.asked + ATTEMPTS;
     let mut still = |site: &mut Site, made: &Made| {
-        site.asked < limit && disagreement(site, arrow, made).is_ok_and(|found| found.as_deref() == Some(wanted))
+        site.asked < limit && outcome(site, arrow, made).is_ok_and(|found| found == *wanted)
     };
     let mut rows = made.rows.clone();
     fewer(&mut rows, |rows| still(site, &Made { rows: rows.to_vec(), ..made.clone() }));

@@ -23,6 +23,10 @@ pub(crate) struct Findings {
     refused_rows: BTreeMap<String, u64>,
     /// Tables that Skein refuses.
     refused_tables: BTreeMap<String, u64>,
+    /// Their rows.
+    rows_of_refused_tables: u64,
+    /// Tables of which something else is worth knowing.
+    remarks: BTreeMap<String, u64>,
     /// Differing rows by kind.
     kinds: BTreeMap<String, Kind>,
 }
@@ -41,9 +45,15 @@ impl Findings {
         *self.refused_rows.entry(general(why)).or_default() += 1;
     }
 
-    /// A table is refused.
-    pub(crate) fn refuses_table(&mut self, why: &str) {
+    /// A table of so many rows is refused.
+    pub(crate) fn refuses_table(&mut self, why: &str, rows: usize) {
         *self.refused_tables.entry(general(why)).or_default() += 1;
+        self.rows_of_refused_tables += rows as u64;
+    }
+
+    /// Counts a table under `remark`, which continues "3 tables".
+    pub(crate) fn remark(&mut self, remark: String) {
+        *self.remarks.entry(remark).or_default() += 1;
     }
 
     /// A row differs; `example` makes its input small and tells it, and is called for the first ones of a kind.
@@ -66,13 +76,16 @@ impl Findings {
 
     /// Everything, for people.
     pub(crate) fn report(&self) -> String {
-        let refused: u64 = self.refused_rows.values().sum();
+        let refused = self.refused_rows.values().sum::<u64>() + self.rows_of_refused_tables;
         let share = 100.0 * refused as f64 / (self.rows + refused).max(1) as f64;
         let mut text = format!("{} rows compared, {refused} more refused ({share:.2} %)\n", self.rows);
         for (what, reasons) in [("rows", &self.refused_rows), ("tables", &self.refused_tables)] {
             for (why, count) in reasons {
                 let _ = writeln!(text, "  {count} {what} refused: {why}");
             }
+        }
+        for (remark, count) in &self.remarks {
+            let _ = writeln!(text, "  {count} tables {remark}");
         }
         for (kind, found) in &self.kinds {
             let _ = writeln!(text, "\n== {kind}: {} rows", found.rows);

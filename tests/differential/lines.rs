@@ -62,7 +62,7 @@ pub(crate) fn compare(findings: &mut Findings, site: &mut Site, text: &Text) {
                 left.remove(line - 1);
             }
             None => {
-                findings.refuses_table(&why);
+                findings.refuses_table(&why, left.len());
                 break;
             }
         }

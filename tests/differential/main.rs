@@ -43,8 +43,8 @@ fn site_in(zone: &str) -> Mutex<Site> {
     Mutex::new(Site::new(VERSIONS.into_iter().map(|version| Hive::start(version, zone)).collect()))
 }
 
-/// Compares the tables that `one` makes and reads, until there were enough rows. It tells how many it tried. Hive's versions take turns
-/// as the judge.
+/// Compares the tables that `one` makes and reads, until enough rows were compared. It tells how many it tried. Hive's versions take
+/// turns as the judge.
 fn compare(
     site: &Mutex<Site>,
     seed: u64,
@@ -58,7 +58,7 @@ fn compare(
     for number in 0.. {
         site.judge = number % VERSIONS.len();
         tried += one(&mut findings, &mut site, &mut Random((seed << 32) | number as u64)) as u64;
-        if tried >= rows {
+        if findings.rows >= rows || tried >= 3 * rows {
             break;
         }
     }

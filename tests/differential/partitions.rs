@@ -91,7 +91,7 @@ pub(crate) fn compare(findings: &mut Findings, site: &mut Site, parted: Parted) 
     site.judge = 0;
     let count = parted.lines.iter().map(Vec::len).sum();
     match disagreement(site, &parted) {
-        Err(why) => findings.refuses_table(&why),
+        Err(why) => findings.refuses_table(&why, count),
         Ok(None) => findings.rows += count as u64,
         Ok(Some(found)) => {
             findings.rows += count as u64;

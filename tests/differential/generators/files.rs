@@ -94,7 +94,8 @@ pub(super) fn rows(random: &mut Random, columns: &[Written], writer: &Writer) ->
         Writer::Hive(_) => FIRST_DAY,
         // It writes fractions of a second before 1970 as no version of Hive reads them: few files have such.
         Writer::Arrow { format: "orc", .. } if !random.one_in(8) => 0,
-        // Hive's versions do not agree on older days in files of other programs.
+        Writer::Arrow { format: "orc", .. } => FIRST_DAY,
+        // Hive's versions do not agree on older days in files of other programs, and only ORC is read by the rules of one.
         Writer::Arrow { .. } | Writer::Avro { .. } => NEW_CALENDAR_DAY,
     };
     let value =

@@ -57,7 +57,9 @@ public class Oracle {
         Logger.getLogger("").setLevel(Level.OFF);
         PARQUET.setLevel(Level.OFF);
         PARQUET.addHandler(new StreamHandler());
+        PARQUET.setUseParentHandlers(false);
         CONF.setBoolean("mapreduce.input.fileinputformat.input.dir.recursive", true);
+        CONF.set("fs.file.impl", Disk.class.getName());
         Timer timer = new Timer(true);
         while (true) {
             String order;
