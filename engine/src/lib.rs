@@ -5,6 +5,7 @@
 pub mod batch;
 mod blocking;
 pub mod checksum;
+mod dictionaries;
 pub mod encode;
 pub mod engine;
 mod expression;

@@ -8,8 +8,9 @@ use skein_protocol::evidence::ColumnReading;
 use skein_protocol::plan::BatchInput;
 
 use super::work::{Counters, Work};
+use crate::dictionaries::TextForm;
 use crate::failure::internal;
-use crate::source::{InputReader, read_input};
+use crate::source::{InputReader, read_input_as};
 
 /// How values were read, by column of the source.
 pub(crate) type Readings = BTreeMap<String, ColumnReading>;
@@ -26,6 +27,7 @@ pub(crate) struct Place {
 /// The record batches of a batch's inputs, those of one partition together.
 pub(crate) struct Sources<'a> {
     work: &'a Work<'a>,
+    texts: TextForm,
     inputs: std::vec::IntoIter<BatchInput>,
     reader: Option<(InputReader, Place)>,
     /// Rows that the footers promise; absent once a file has none.
@@ -35,7 +37,7 @@ pub(crate) struct Sources<'a> {
 }
 
 impl<'a> Sources<'a> {
-    pub(super) fn new(work: &'a Work<'a>) -> Result<Self, Failure> {
+    pub(super) fn new(work: &'a Work<'a>, texts: TextForm) -> Result<Self, Failure> {
         let files = &work.plan().source.files;
         let partition = |input: &BatchInput| files.get(input.file as usize).map(|file| file.partition.as_slice());
         let mut inputs = work.batch()?.inputs.clone();
@@ -45,7 +47,14 @@ impl<'a> Sources<'a> {
                 .then(one.file.cmp(&other.file))
                 .then(one.row_groups.cmp(&other.row_groups))
         });
-        Ok(Self { work, inputs: inputs.into_iter(), reader: None, footer_rows: Some(0), readings: Readings::new() })
+        Ok(Self {
+            work,
+            texts,
+            inputs: inputs.into_iter(),
+            reader: None,
+            footer_rows: Some(0),
+            readings: Readings::new(),
+        })
     }
 
     /// The next record batch that has rows.
@@ -75,7 +84,7 @@ impl<'a> Sources<'a> {
         if let Some(file) = plan.source.files.get(input.file as usize) {
             self.work.progress.reading(0, &file.path);
         }
-        let reader = read_input(self.work.files, plan, &input, self.work.batch_rows)?;
+        let reader = read_input_as(self.work.files, plan, &input, self.work.batch_rows, self.texts)?;
         self.footer_rows = self.footer_rows.zip(reader.footer_rows()).map(|(sum, rows)| sum + rows);
         let file = plan
             .source

@@ -1,6 +1,6 @@
 //! Whether two rows are equal, value by value: the same meaning of "equal" as `row128`, without its hash.
 //!
-//! In: two batches of one schema. Out: the first row in which they differ. Not here: which rows are worth comparing.
+//! In: two batches of one schema. Out: the first pair of rows that differ. Not here: which rows are worth comparing.
 
 use arrow::array::RecordBatch;
 use arrow::datatypes::Schema;
@@ -27,20 +27,22 @@ impl RowComparer {
         Ok(Self { selection: Selection::new(schema, columns)?, one: Vec::new(), other: Vec::new() })
     }
 
-    /// The first row in which `one` and `other` differ, if there is one. Both have the same number of rows.
+    /// The first of `pairs` (a row of `one`, a row of `other`) whose rows differ, if there is one.
     ///
     /// # Errors
     /// A value has no exact logical form, or a batch has another shape.
-    pub fn first_unequal(&mut self, one: &RecordBatch, other: &RecordBatch) -> Result<Option<usize>, ChecksumError> {
-        if one.num_rows() != other.num_rows() {
-            return Err(ChecksumError::Shape { what: "rows", expected: one.num_rows(), found: other.num_rows() });
-        }
+    pub fn first_unequal(
+        &mut self,
+        one: &RecordBatch,
+        other: &RecordBatch,
+        pairs: impl IntoIterator<Item = (usize, usize)>,
+    ) -> Result<Option<(usize, usize)>, ChecksumError> {
         let ones = self.selection.values(&self.selection.arrays(one)?, one.num_rows())?;
         let others = self.selection.values(&self.selection.arrays(other)?, other.num_rows())?;
-        for row in 0..one.num_rows() {
+        for pair in pairs {
             for (one, other) in ones.iter().zip(&others) {
-                if encode(one, row, &mut self.one) != encode(other, row, &mut self.other) {
-                    return Ok(Some(row));
+                if encode(one, pair.0, &mut self.one) != encode(other, pair.1, &mut self.other) {
+                    return Ok(Some(pair));
                 }
             }
         }

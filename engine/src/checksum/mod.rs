@@ -15,6 +15,7 @@ mod hive_text;
 mod row128;
 mod row_bytes;
 mod selection;
+mod slots;
 mod spark64;
 mod spark_order;
 mod values;

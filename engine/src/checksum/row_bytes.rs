@@ -143,6 +143,7 @@ impl Values {
             Data::Bytes(bytes) => match &bytes.store {
                 Store::Small { offsets, .. } => offsets[to].as_usize() - offsets[from].as_usize(),
                 Store::Large { offsets, .. } => offsets[to].as_usize() - offsets[from].as_usize(),
+                Store::Keyed(keyed) => keyed.spans(from).take(to - from).map(|(from, to)| to - from).sum(),
                 Store::Fixed(array) => array.value_length().as_usize() * (to - from),
                 Store::View(array) => {
                     let valid = |i: &usize| !self.is_null(*i);

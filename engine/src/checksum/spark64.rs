@@ -8,15 +8,15 @@
 
 use std::hint::select_unpredictable;
 
-use arrow::array::{ArrayRef, OffsetSizeTrait, RecordBatch};
-use arrow::buffer::{NullBuffer, OffsetBuffer};
+use arrow::array::{ArrayRef, RecordBatch};
+use arrow::buffer::NullBuffer;
 use arrow::datatypes::Schema;
 use skein_protocol::evidence::SparkSum;
 
 use super::error::ChecksumError;
 use super::selection::Selection;
 use super::spark_order::entries_in_order;
-use super::values::{Bytes, Data, Store, Values};
+use super::values::{Bytes, Data, Store, Values, spans};
 use super::xxh64;
 
 /// The seed that Spark's `xxhash64` begins with.
@@ -175,10 +175,14 @@ impl Values {
                 }
             }
             Data::Bytes(Bytes { store: Store::Small { offsets, data }, .. }) => {
-                chain_bytes(offsets, data, nulls, hashes);
+                chain_bytes(spans(offsets, 0), data, nulls, hashes);
             }
             Data::Bytes(Bytes { store: Store::Large { offsets, data }, .. }) => {
-                chain_bytes(offsets, data, nulls, hashes);
+                chain_bytes(spans(offsets, 0), data, nulls, hashes);
+            }
+            Data::Bytes(Bytes { store: Store::Keyed(keyed), .. }) => {
+                self.prefetch();
+                chain_bytes(keyed.spans(0), &keyed.data, nulls, hashes);
             }
             Data::Null | Data::Bool(_) | Data::Bytes(_) | Data::List { .. } | Data::Map { .. } | Data::Struct(_) => {
                 for (row, hash) in hashes.iter_mut().enumerate() {
@@ -243,15 +247,13 @@ fn chain_all<T: Copy>(values: &[T], nulls: Option<&NullBuffer>, hashes: &mut [u6
     }
 }
 
-fn chain_bytes<O: OffsetSizeTrait>(
-    offsets: &OffsetBuffer<O>,
+fn chain_bytes(
+    spans: impl Iterator<Item = (usize, usize)>,
     data: &[u8],
     nulls: Option<&NullBuffer>,
     hashes: &mut [u64],
 ) {
-    let offsets = &offsets[..=hashes.len()];
-    for (row, hash) in hashes.iter_mut().enumerate() {
-        let (from, to) = (offsets[row].as_usize(), offsets[row + 1].as_usize());
+    for (row, (hash, (from, to))) in hashes.iter_mut().zip(spans).enumerate() {
         let valid = nulls.is_none_or(|nulls| nulls.is_valid(row));
         let hashed = match data[from..].first_chunk() {
             Some(window) if to - from < xxh64::WINDOW => xxh64::of_words(xxh64::words(window), to - from, *hash),

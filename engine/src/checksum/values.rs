@@ -1,7 +1,9 @@
 //! Logical values: Arrow arrays with everything removed that is mere representation.
 //!
-//! In: any array of a supported type. Out: [`Values`]: dictionaries unpacked, times in microseconds,
+//! In: any array of a supported type. Out: [`Values`]: dictionaries (but those of texts) unpacked, times in microseconds,
 //! dates in days, decimals in 128 bits, lists of one kind. What is left is what both sums hash.
+
+use std::hint::black_box;
 
 use arrow::array::{
     Array, ArrayRef, AsArray, BinaryViewArray, Date32Array, FixedSizeBinaryArray, GenericByteArray,
@@ -14,10 +16,18 @@ use arrow::datatypes::{
     Float32Type, Float64Type, Int8Type, Int16Type, Int32Type, Int64Type, TimeUnit, TimestampMicrosecondType,
     TimestampMillisecondType, TimestampNanosecondType, TimestampSecondType, UInt8Type, UInt16Type, UInt32Type,
 };
+use arrow::util::bit_chunk_iterator::BitChunks;
 
 use super::error::ChecksumError;
+use crate::dictionaries;
 
 const MILLIS_A_DAY: i64 = 86_400_000;
+/// Dictionaries of up to so many bytes are copied with [`PADDING`] behind them.
+const PADDED_DICTIONARY_BYTES: usize = 4096;
+/// The hashers' quick loops read this many bytes of a text, whatever its length. In a small dictionary most texts are nearer to the end.
+const PADDING: usize = 32;
+/// Bytes that a processor fetches at once.
+const CACHE_LINE: usize = 64;
 
 /// The values of one column, or of one part of a nested column.
 pub(super) struct Values {
@@ -56,8 +66,46 @@ pub(super) struct Bytes {
 pub(super) enum Store {
     Small { offsets: OffsetBuffer<i32>, data: Buffer },
     Large { offsets: OffsetBuffer<i64>, data: Buffer },
+    Keyed(Keyed),
     View(BinaryViewArray),
     Fixed(FixedSizeBinaryArray),
+}
+
+/// Texts by their keys in a dictionary that is not empty.
+pub(super) struct Keyed {
+    pub(super) keys: ScalarBuffer<i32>,
+    offsets: OffsetBuffer<i32>,
+    pub(super) data: Buffer,
+}
+
+impl Keyed {
+    fn of(array: &ArrayRef) -> Option<Self> {
+        let (keys, texts) = dictionaries::parts(array).filter(|(_, texts)| !texts.is_empty())?;
+        let mut data = texts.values().clone();
+        if data.len() <= PADDED_DICTIONARY_BYTES {
+            data = Buffer::from_vec([data.as_slice(), &[0; PADDING]].concat());
+        }
+        Some(Self { keys: keys.values().clone(), offsets: texts.offsets().clone(), data })
+    }
+
+    /// Where the text of each row from `first` on begins and ends in `data`; that of a null is any text.
+    #[inline(always)]
+    pub(super) fn spans(&self, first: usize) -> impl Iterator<Item = (usize, usize)> {
+        let offsets: &[i32] = &self.offsets;
+        self.keys[first..].iter().map(move |key| {
+            let key = (key.cast_unsigned() as usize).min(offsets.len().wrapping_sub(2));
+            (offsets[key].cast_unsigned() as usize, offsets[key + 1].cast_unsigned() as usize)
+        })
+    }
+}
+
+/// Where each text from `first` on begins and ends.
+#[inline(always)]
+pub(super) fn spans<O: ArrowNativeType>(
+    offsets: &OffsetBuffer<O>,
+    first: usize,
+) -> impl Iterator<Item = (usize, usize)> {
+    offsets[first..].iter().zip(&offsets[first + 1..]).map(|(from, to)| (from.as_usize(), to.as_usize()))
 }
 
 /// Where each list begins and ends in its items.
@@ -97,6 +145,7 @@ impl Bytes {
         match &self.store {
             Store::Small { offsets, data } => &data[offsets[i].as_usize()..offsets[i + 1].as_usize()],
             Store::Large { offsets, data } => &data[offsets[i].as_usize()..offsets[i + 1].as_usize()],
+            Store::Keyed(keyed) => keyed.spans(i).next().map_or(&[], |(from, to)| &keyed.data[from..to]),
             Store::View(array) => array.value(i),
             Store::Fixed(array) => array.value(i),
         }
@@ -115,6 +164,10 @@ impl Values {
                 return Ok(Self { nulls: Some(NullBuffer::new_null(array.len())), data: Data::Null });
             }
             DataType::Dictionary(..) => {
+                if let Some(keyed) = Keyed::of(array) {
+                    let data = Data::Bytes(Bytes { text: true, store: Store::Keyed(keyed) });
+                    return Ok(Self { nulls: nulls_of(array), data });
+                }
                 let dictionary = array.as_any_dictionary();
                 let plain = take(dictionary.values(), dictionary.keys(), None)
                     .map_err(|source| ChecksumError::Arrow { column: column.to_owned(), source })?;
@@ -195,6 +248,27 @@ impl Values {
             other => return Err(unsupported(column, other)),
         };
         Ok(Self { nulls: nulls_of(array), data })
+    }
+
+    /// Reads a dictionary from end to end, if its rows will touch most of it: that is quicker than a cache miss for each row.
+    pub(super) fn prefetch(&self) {
+        let Data::Bytes(Bytes { store: Store::Keyed(keyed), .. }) = &self.data else { return };
+        if keyed.data.len() > keyed.keys.len() * CACHE_LINE {
+            return;
+        }
+        for bytes in [keyed.offsets.inner().inner(), &keyed.data] {
+            for line in bytes.as_chunks::<CACHE_LINE>().0 {
+                black_box(line[0]);
+            }
+        }
+    }
+
+    /// A bit for each of the 64 rows from `first` on, lowest first; it is set unless the row is null.
+    #[inline]
+    pub(super) fn validity(&self, first: usize) -> u64 {
+        let Some(nulls) = &self.nulls else { return u64::MAX };
+        let bits = BitChunks::new(nulls.validity(), nulls.offset() + first, (nulls.len() - first).min(64));
+        bits.iter().next().unwrap_or_else(|| bits.remainder_bits())
     }
 
     /// Whether value `i` is null.

@@ -53,7 +53,7 @@ pub(super) fn words(window: &[u8; WINDOW]) -> [u64; WINDOW / 8] {
 #[inline(always)]
 pub(super) fn of_words<const N: usize>(words: [u64; N], length: usize, seed: u64) -> u64 {
     const { assert!(N <= WINDOW / 8, "longer inputs are hashed in lanes") };
-    debug_assert!(length < 8 * N, "the length lies within the words");
+    assert!(length < 8 * N, "the length lies within the words");
     let mut hash = seed.wrapping_add(PRIME_5).wrapping_add(length as u64);
     let mut rest = words[0];
     for i in 0..N - 1 {

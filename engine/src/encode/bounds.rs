@@ -21,11 +21,12 @@ impl<T> Default for Range<T> {
 }
 
 impl<T: Copy + PartialOrd> Range<T> {
-    /// Takes `values` in; for floats without NaN only.
+    /// Takes `values` in. NaN is neither less nor greater than a bound, so it only has to be kept from being the first.
     #[inline]
     pub(super) fn add(&mut self, values: impl Iterator<Item = T>) {
         let mut values = values;
-        let Some((mut least, mut greatest)) = self.0.or_else(|| values.next().map(|value| (value, value))) else {
+        let first = || values.find(|value| value.partial_cmp(value).is_some()).map(|value| (value, value));
+        let Some((mut least, mut greatest)) = self.0.or_else(first) else {
             return;
         };
         for value in values {

@@ -22,9 +22,12 @@ use super::dictionary::expected_distinct;
 use super::page::OpenPage;
 use super::values::{self, Dictionary, Physical};
 use super::{Codec, DICTIONARY_BYTES, PAGE_BYTES, PAGE_VALUES, hybrid};
+use crate::dictionaries;
 
 /// Values after which a dictionary is judged: fewer tell nothing about a chunk, more are lost if it is given up.
 const JUDGED_AFTER: usize = 16 * 1024;
+/// A chunk that ends before that is judged at its end, if it has this many values.
+const JUDGED_AT_END: usize = 2 * 1024;
 /// A dictionary stays if it makes values smaller than this part of their plain form, in percent; zstd finds some
 /// repetition without it.
 const WORTH_PERCENT: usize = 75;
@@ -77,8 +80,9 @@ impl Chunk {
         })
     }
 
-    /// Whether the chunk began with a dictionary and gave it up: the next one had better not try.
-    pub(super) fn gave_up(&self) -> bool {
+    /// At the chunk's end: whether it began with a dictionary and gave it up. The next one had better not try.
+    pub(super) fn gives_up(&mut self) -> bool {
+        self.judge(JUDGED_AT_END);
         self.gave_up
     }
 
@@ -106,7 +110,7 @@ impl Chunk {
                 )));
             }
             from += part.len();
-            self.judge();
+            self.judge(JUDGED_AFTER);
             if self.page_is_full() {
                 self.end_page(codec)?;
             }
@@ -122,7 +126,18 @@ impl Chunk {
     /// How many values from `from` on may be appended before the page is looked at again.
     fn fitting(&self, array: &ArrayRef, from: usize) -> usize {
         let mut count = (array.len() - from).min(JUDGED_AFTER);
-        if self.physical == Physical::Bytes {
+        if let Some((keys, texts)) = dictionaries::parts(array) {
+            let offsets = texts.value_offsets();
+            let length = |key: &i32| {
+                offsets
+                    .get(key.cast_unsigned() as usize..)
+                    .and_then(<[i32]>::first_chunk)
+                    .map_or(0, |[from, to]| (to - from).as_usize())
+            };
+            while count > 1 && keys.values()[from..from + count].iter().map(length).sum::<usize>() > PAGE_BYTES {
+                count /= 2;
+            }
+        } else if self.physical == Physical::Bytes {
             let data = array.to_data();
             let offsets = data.buffer::<i32>(0);
             while count > 1 && offsets[from + count].as_usize() - offsets[from].as_usize() > PAGE_BYTES {
@@ -137,10 +152,10 @@ impl Chunk {
         self.page.plain_bytes() >= PAGE_BYTES || (indexed && self.page.rows >= PAGE_VALUES)
     }
 
-    /// Looks once, early, whether the dictionary will pay. If not, the page is made plain as if there had been none.
-    fn judge(&mut self) {
+    /// Looks once, after `least` values, whether the dictionary will pay. If not, the page is made plain as if there had been none.
+    fn judge(&mut self, least: usize) {
         let seen = self.page.indexes.len();
-        if self.judged || seen < JUDGED_AFTER || self.dictionary_pages > 0 {
+        if self.judged || seen < least || self.dictionary_pages > 0 {
             return;
         }
         let Some(dictionary) = &self.dictionary else { return };

@@ -5,16 +5,23 @@
 //!
 //! These tables are for speed only and never for judgement: a wrong index would show in the read-back.
 
+use arrow::array::{Array, StringArray};
 use xxhash_rust::xxh3::xxh3_128;
 
-/// Slots of a new table; tables double when they are half full.
+use crate::dictionaries;
+
+/// Slots of a new table.
 const FIRST_SLOTS: usize = 1024;
+/// Tables below this many slots are an eighth full at most, so that few lookups meet another key. Larger ones are up to half full.
+const SPARSE_SLOTS: usize = 16 * 1024;
 /// An odd number without pattern (2^64 divided by the golden ratio): spreads keys that count up.
 const SPREAD: u64 = 0x9E37_79B9_7F4A_7C15;
 /// Bytes of a value that its key holds.
 const KEY_BYTES: usize = 16;
 /// No entry.
 const EMPTY: u32 = u32::MAX;
+/// A key whose text is about to be looked up.
+const PENDING: u32 = EMPTY - 1;
 /// Values that are looked up together. Their slots are fetched before any of them is compared: a comparison that is
 /// guessed wrong would throw away fetches that others have begun, and large tables do not lie in the nearest cache.
 const TOGETHER: usize = 32;
@@ -22,6 +29,15 @@ const TOGETHER: usize = 32;
 /// The slot of a key in a table of `1 << (64 - shift)` slots, for the key's `hash`.
 fn slot_of(hash: u64, shift: u32) -> usize {
     (hash.wrapping_mul(SPREAD) >> shift) as usize
+}
+
+/// The slots of the table that replaces one of `slots` slots with `entries` entries, if that is too full.
+fn grown(entries: usize, slots: usize) -> Option<usize> {
+    if slots < SPARSE_SLOTS {
+        (entries * 8 > slots).then_some(slots * 4)
+    } else {
+        (entries * 2 > slots).then_some(slots * 2)
+    }
 }
 
 fn fold(word: u64) -> u64 {
@@ -92,10 +108,10 @@ impl Words {
         let index = u32::try_from(self.words.len()).expect("dictionaries are given up long before");
         self.slots[slot] = index;
         self.words.push(word);
-        if self.words.len() * 2 > self.slots.len() {
-            self.shift -= 1;
+        if let Some(slots) = grown(self.words.len(), self.slots.len()) {
+            self.shift = 64 - slots.ilog2();
             let words = &self.words;
-            self.slots = rehashed(self.slots.len() * 2, words.iter().map(|word| slot_of(fold(*word), self.shift)));
+            self.slots = rehashed(slots, words.iter().map(|word| slot_of(fold(*word), self.shift)));
         }
         index
     }
@@ -109,6 +125,8 @@ pub(super) struct Texts {
     keys: Vec<Key>,
     /// The dictionary page: each value behind its length.
     page: Vec<u8>,
+    /// The dictionary that values came with last, and the index here of each of its keys that was met.
+    source: Option<(StringArray, Vec<u32>)>,
 }
 
 /// Equal for equal values; for values of up to [`KEY_BYTES`], for these only.
@@ -155,7 +173,7 @@ impl Key {
 impl Texts {
     pub(super) fn new() -> Self {
         let shift = 64 - FIRST_SLOTS.ilog2();
-        Self { slots: vec![EMPTY; FIRST_SLOTS], shift, keys: Vec::new(), page: Vec::new() }
+        Self { slots: vec![EMPTY; FIRST_SLOTS], shift, keys: Vec::new(), page: Vec::new(), source: None }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -176,11 +194,30 @@ impl Texts {
         &self.page[key.start as usize..][..key.length as usize]
     }
 
-    /// Appends the indexes of the values between `offsets` of `data` to `out`.
-    pub(super) fn extend(&mut self, offsets: &[i32], data: &[u8], out: &mut Vec<u32>) {
-        let rows = offsets.len().saturating_sub(1);
+    /// Appends the indexes of the texts of `keys` in `source` to `out`. Each text is looked up once, and only if a key names it.
+    pub(super) fn extend_by_keys(&mut self, keys: &[i32], source: &StringArray, out: &mut Vec<u32>) {
+        let known = self.source.take().filter(|(known, _)| dictionaries::is_same(known, source));
+        let mut indexes = known.map_or_else(|| vec![EMPTY; source.len()], |(_, indexes)| indexes);
+        // Without a branch: whether a key is new is chance.
+        let (mut new, mut count) = (vec![0; keys.len()], 0);
+        for key in keys {
+            let index = &mut indexes[*key as usize];
+            new[count] = *key;
+            count += usize::from(*index == EMPTY);
+            *index = PENDING.min(*index);
+        }
+        let mut found = Vec::new();
+        self.extend(count, |at| source.value(new[at] as usize).as_bytes(), &mut found);
+        for (key, index) in new.iter().zip(found) {
+            indexes[*key as usize] = index;
+        }
+        out.extend(keys.iter().map(|key| indexes[*key as usize]));
+        self.source = Some((source.clone(), indexes));
+    }
+
+    /// Appends the indexes of `rows` values to `out`.
+    pub(super) fn extend<'a>(&mut self, rows: usize, value: impl Fn(usize) -> &'a [u8], out: &mut Vec<u32>) {
         out.reserve(rows);
-        let value = |row: usize| &data[offsets[row] as usize..offsets[row + 1] as usize];
         let mut keys = [Key::default(); TOGETHER];
         let mut found = [EMPTY; TOGETHER];
         let mut hits = [false; TOGETHER];
@@ -226,10 +263,10 @@ impl Texts {
         self.page.extend_from_slice(value);
         self.slots[slot] = index;
         self.keys.push(Key { start, ..key });
-        if self.keys.len() * 2 > self.slots.len() {
-            self.shift -= 1;
+        if let Some(slots) = grown(self.keys.len(), self.slots.len()) {
+            self.shift = 64 - slots.ilog2();
             let keys = &self.keys;
-            self.slots = rehashed(self.slots.len() * 2, keys.iter().map(|key| slot_of(key.hash(), self.shift)));
+            self.slots = rehashed(slots, keys.iter().map(|key| slot_of(key.hash(), self.shift)));
         }
         index
     }

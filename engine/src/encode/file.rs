@@ -208,8 +208,8 @@ impl<W: Write + Send> FileEncoder<W> {
         let mut group = self.file.next_row_group()?;
         for (at, column) in std::mem::take(&mut self.group).into_iter().enumerate() {
             match column {
-                Column::Here(chunk) => {
-                    if chunk.gave_up() {
+                Column::Here(mut chunk) => {
+                    if chunk.gives_up() {
                         format.dictionaries[at] = false;
                     }
                     let (bytes, close) = chunk.finish(codec)?;

@@ -1,8 +1,8 @@
 use std::sync::Arc;
 
 use arrow::array::{
-    ArrayRef, BinaryArray, BooleanArray, Date32Array, Decimal128Array, Float32Array, Float64Array, Int32Array,
-    Int64Array, RecordBatch, StringArray, TimestampMicrosecondArray,
+    ArrayRef, BinaryArray, BooleanArray, Date32Array, Decimal128Array, DictionaryArray, Float32Array, Float64Array,
+    Int32Array, Int64Array, RecordBatch, StringArray, TimestampMicrosecondArray,
 };
 use arrow::compute::concat_batches;
 use arrow::datatypes::SchemaRef;
@@ -146,6 +146,35 @@ fn a_dictionary_that_grows_too_large_is_given_up_in_the_middle_of_a_chunk() {
     assert_eq!(chunk.num_values(), rows);
     let Some(Statistics::Int64(bounds)) = chunk.statistics() else { panic!("bounds") };
     assert_eq!((bounds.min_opt(), bounds.max_opt()), (Some(&0), Some(&((rows - 1) * 7919))));
+}
+
+#[test]
+fn texts_with_a_dictionary_become_the_same_bytes_as_plain_ones() {
+    let mut random = Random(5);
+    // The second kind outgrows the chunk's dictionary, the third is judged not to pay.
+    for (distinct, width) in [(50, 3), (9_000, 120), (60_000, 6)] {
+        let (mut keyed, mut plain) = (Vec::new(), Vec::new());
+        for first in [0, 20] {
+            let texts = (first..first + distinct).map(|n| format!("{n:0width$}")).chain(["no row has it".to_owned()]);
+            let texts: ArrayRef = Arc::new(StringArray::from_iter_values(texts));
+            for _ in 0..3 {
+                let keys: Int32Array =
+                    (0..8_000).map(|_| random.maybe(9, |random| random.below(distinct) as i32)).collect();
+                let array: ArrayRef = Arc::new(DictionaryArray::new(keys, Arc::clone(&texts)));
+                plain.push(column("text", crate::dictionaries::unpack(&array).unwrap()));
+                keyed.push(column("text", array));
+            }
+        }
+        // The first batch gives the file its schema.
+        keyed.insert(0, plain[0].slice(0, 0));
+        assert!(encode(&keyed, 48_000) == encode(&plain, 48_000), "{distinct} texts");
+    }
+}
+
+#[test]
+fn a_short_chunk_of_different_values_has_no_dictionary() {
+    let ids = column("id", Arc::new(Int64Array::from_iter_values(0..3_000)));
+    assert_eq!(survives(&[ids], 3_000).row_group(0).column(0).dictionary_page_offset(), None);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //!
 //! In: arrays. Out: a page's values. Holds: what each type is in a file. Not here: pages and chunks.
 
-use arrow::array::{Array, ArrayRef, AsArray};
+use arrow::array::{Array, ArrayRef, AsArray, StringArray};
 use arrow::datatypes::{ArrowNativeType, DataType as ArrowType};
 use parquet::basic::Type;
 use parquet::schema::types::ColumnDescriptor;
@@ -10,6 +10,7 @@ use parquet::schema::types::ColumnDescriptor;
 use super::bounds::{Bounds, BytesRange, Range};
 use super::dictionary::{Texts, Words};
 use super::page::{OpenPage, Runs};
+use crate::dictionaries;
 
 /// What a column's values are in the file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -141,6 +142,11 @@ pub(super) fn append(
     bounds: &mut Bounds,
 ) -> bool {
     let runs = Runs { nulls: array.nulls().filter(|nulls| nulls.null_count() > 0), length: array.len() };
+    if array.as_any_dictionary_opt().is_some() {
+        let (Some((keys, texts)), Bounds::Bytes(range, _)) = (dictionaries::parts(array), bounds) else { return false };
+        append_by_keys(&runs, keys.values(), texts, page, dictionary, range);
+        return true;
+    }
     let data = array.to_data();
     let bytes = |width: usize| &data.buffers()[0].as_slice()[data.offset() * width..];
     match (physical, bounds) {
@@ -160,7 +166,7 @@ pub(super) fn append(
         (Physical::Word32, Bounds::Float(range)) => {
             let words = data.buffer::<u32>(0);
             let values = |word: &u32| f32::from_bits(*word);
-            runs.each(|from, to| range.add(words[from..to].iter().map(values).filter(|value| !value.is_nan())));
+            runs.each(|from, to| range.add(words[from..to].iter().map(values)));
             append_words(&runs, words, bytes(4), 4, page, dictionary);
         }
         (Physical::Word64, Bounds::Int64(range)) => {
@@ -171,7 +177,7 @@ pub(super) fn append(
         (Physical::Word64, Bounds::Double(range)) => {
             let words = data.buffer::<u64>(0);
             let values = |word: &u64| f64::from_bits(*word);
-            runs.each(|from, to| range.add(words[from..to].iter().map(values).filter(|value| !value.is_nan())));
+            runs.each(|from, to| range.add(words[from..to].iter().map(values)));
             append_words(&runs, words, bytes(8), 8, page, dictionary);
         }
         (Physical::Decimal32, Bounds::Int32(range)) => {
@@ -225,6 +231,28 @@ fn put_decimals<const W: usize>(runs: &Runs<'_>, values: &[i128], plain: &mut Ve
     runs.each(|from, to| values[from..to].iter().for_each(|value| plain.extend_from_slice(&code(*value))));
 }
 
+fn append_by_keys(
+    runs: &Runs<'_>,
+    keys: &[i32],
+    texts: &StringArray,
+    page: &mut OpenPage,
+    dictionary: Option<&mut Dictionary>,
+    range: &mut BytesRange,
+) {
+    let mut valid = Vec::with_capacity(keys.len());
+    runs.each(|from, to| valid.extend_from_slice(&keys[from..to]));
+    if let Some(Dictionary::Texts(dictionary)) = dictionary {
+        dictionary.extend_by_keys(&valid, texts, &mut page.indexes);
+        return;
+    }
+    let plain = page.plain();
+    for key in valid {
+        let value = texts.value(key as usize).as_bytes();
+        range.add(value);
+        put_bytes(plain, value);
+    }
+}
+
 fn append_bytes(
     runs: &Runs<'_>,
     offsets: &[i32],
@@ -236,7 +264,7 @@ fn append_bytes(
     let value = |row: usize| &data[offsets[row].as_usize()..offsets[row + 1].as_usize()];
     if let Some(Dictionary::Texts(dictionary)) = dictionary {
         let indexes = &mut page.indexes;
-        runs.each(|from, to| dictionary.extend(&offsets[from..=to], data, indexes));
+        runs.each(|from, to| dictionary.extend(to - from, |row| value(from + row), indexes));
         return;
     }
     let plain = page.plain();

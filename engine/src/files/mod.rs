@@ -26,6 +26,7 @@ mod opened;
 mod stat;
 #[cfg(test)]
 mod tests;
+mod unsynced;
 mod vended;
 mod writer;
 
@@ -33,6 +34,7 @@ pub(crate) use hdfs::{Hdfs, unfinished_name};
 pub use objects::ObjectStores;
 pub use opened::{Cursor, Opened};
 pub use stat::Stat;
+pub use unsynced::Unsynced;
 pub(crate) use vended::{Vended, Vendor};
 pub use writer::StagedWriter;
 
@@ -299,14 +301,6 @@ impl Files {
             }
         }
         folders.iter().try_for_each(|folder| self.sync_folder(folder))
-    }
-
-    /// Forces the entries of the folder that `location` lies in to the disk. Stores keep theirs by themselves.
-    ///
-    /// # Errors
-    /// As [`Files::sync_folder`].
-    pub fn sync_folder_of(&self, location: &str) -> io::Result<()> {
-        if is_object(location) { Ok(()) } else { self.sync_folder(folder_of(&local(location)?)?) }
     }
 
     /// Makes a folder and those that are missing above it; durable when it returns.

@@ -20,8 +20,8 @@ const BLOCK_BYTES: u64 = 2 * 1024 * 1024;
 const MAX_BLOCKS: usize = 24;
 /// Requests for more than this do not go through the blocks.
 const DIRECT_BYTES: u64 = 4 * 1024 * 1024;
-/// Buffer of sequential reading.
-const READ_BUFFER_BYTES: usize = 64 * 1024;
+/// Bytes read at once for the header of a Parquet page. The page itself is read apart.
+const HEADER_BYTES: usize = 1024;
 
 /// Something that is read at any position. Clones share what was fetched.
 #[derive(Debug, Clone)]
@@ -213,7 +213,7 @@ impl ChunkReader for Opened {
     type T = BufReader<Cursor>;
 
     fn get_read(&self, start: u64) -> ParquetResult<Self::T> {
-        Ok(BufReader::with_capacity(READ_BUFFER_BYTES, self.from(start)))
+        Ok(BufReader::with_capacity(HEADER_BYTES, self.from(start)))
     }
 
     fn get_bytes(&self, start: u64, length: usize) -> ParquetResult<Bytes> {

@@ -82,6 +82,22 @@ fn known_folders_are_not_forced_to_the_disk_again() {
 }
 
 #[test]
+fn files_that_wait_are_each_forced_to_the_disk_and_their_folder_once() {
+    let folder = tempfile::tempdir().unwrap();
+    let all = files();
+    all.make_folder(folder.path()).unwrap();
+    let (before, mut unsynced) = (all.fsyncs(), Unsynced::new(&all));
+    for number in 0..50 {
+        let mut writer = all.create_new(text(&folder.path().join(number.to_string()))).unwrap();
+        writer.write_all(b"rows").unwrap();
+        writer.finish_into(&mut unsynced).unwrap();
+    }
+    let (read, synced) = unsynced.sync_during(|| fs::read(folder.path().join("49")).unwrap());
+    synced.unwrap();
+    assert_eq!((read.as_slice(), all.fsyncs() - before), (&b"rows"[..], 51));
+}
+
+#[test]
 fn locations_are_absolute_paths_with_or_without_a_scheme() {
     for location in ["/w/t", "file:/w/t", "file:///w/t"] {
         assert_eq!(path_of(location).unwrap(), Path::new("/w/t"));

@@ -3,7 +3,7 @@
 //! In: bytes. Out: a durable file or object with its length and hash. Holds: [`StagedWriter`]. Not here: names.
 
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io::{self, BufWriter, Write};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -13,11 +13,14 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::hdfs::HdfsWriter;
 use super::objects::{Object, ObjectStores};
-use super::{Files, folder_of};
+use super::{Files, Unsynced, folder_of};
 
 /// Bytes of every part but the last. Stores take parts from five mebibytes on, and at most ten thousand of them; some want all of
 /// one length.
 const PART_BYTES: usize = 8 * 1024 * 1024;
+
+/// Bytes that are gathered for one write to a local file. Parquet's writer hands over 8 KiB at a time.
+const WRITE_BUFFER_BYTES: usize = 120 * 1024;
 
 /// A new file that is being written. One that is dropped before it is finished is removed.
 pub struct StagedWriter {
@@ -28,7 +31,7 @@ pub struct StagedWriter {
 }
 
 enum To {
-    File { path: PathBuf, file: Option<File> },
+    File { path: PathBuf, file: Option<BufWriter<File>> },
     Object(Box<Upload>),
     Hdfs(Box<HdfsWriter>),
 }
@@ -44,6 +47,7 @@ struct Upload {
 
 impl StagedWriter {
     pub(super) fn file(files: Files, path: PathBuf, file: File) -> Self {
+        let file = BufWriter::with_capacity(WRITE_BUFFER_BYTES, file);
         Self { files, to: To::File { path, file: Some(file) }, hasher: Box::new(Xxh3::new()), bytes: 0 }
     }
 
@@ -61,28 +65,22 @@ impl StagedWriter {
     /// # Errors
     /// When the disk or the store refuses; nothing may rely on the file then.
     pub fn finish(self) -> io::Result<(u64, Sum128)> {
-        let folder = match &self.to {
-            To::File { path, .. } => Some((self.files.clone(), path.clone())),
-            To::Object(_) | To::Hdfs(_) => None,
-        };
-        let finished = self.finish_before_folder()?;
-        if let Some((files, path)) = folder {
-            files.sync_folder(folder_of(&path)?)?;
-        }
+        let mut unsynced = Unsynced::new(&self.files);
+        let finished = self.finish_into(&mut unsynced)?;
+        unsynced.sync()?;
         Ok(finished)
     }
 
-    /// Like [`StagedWriter::finish`], but a file's name is durable only after [`Files::sync_folder_of`]: for many files
-    /// in one folder.
+    /// Like [`StagedWriter::finish`], but a local file is durable only after [`Unsynced::sync`].
     ///
     /// # Errors
     /// As [`StagedWriter::finish`].
-    pub fn finish_before_folder(mut self) -> io::Result<(u64, Sum128)> {
+    pub fn finish_into(mut self, unsynced: &mut Unsynced) -> io::Result<(u64, Sum128)> {
         match &mut self.to {
-            To::File { file, .. } => {
-                let Some(opened) = file.as_ref() else { return Err(finished_before()) };
-                self.files.sync(opened)?;
-                *file = None;
+            To::File { path, file } => {
+                file.as_mut().ok_or_else(finished_before)?.flush()?;
+                let (opened, _) = file.take().ok_or_else(finished_before)?.into_parts();
+                unsynced.add(opened, folder_of(path)?.to_owned())?;
             }
             To::Object(upload) => upload.finish()?,
             To::Hdfs(writer) => writer.finish()?,
@@ -177,7 +175,7 @@ impl Write for StagedWriter {
 impl Drop for StagedWriter {
     fn drop(&mut self) {
         if let To::File { path, file } = &mut self.to
-            && file.take().is_some()
+            && file.take().map(BufWriter::into_parts).is_some()
             && let Err(error) = fs::remove_file(&*path)
         {
             tracing::debug!(path = %path.display(), %error, "unfinished_file_stays");

@@ -47,6 +47,7 @@ use listing::described_partitions;
 use location::fingerprint::Identity;
 use location::places::{Places, is_below_its_table};
 use location::{Located, Roots, tables, unreadable};
+pub(crate) use read::read_input_as;
 pub use read::{DEFAULT_BATCH_ROWS, InputReader, read_input};
 
 /// A connection of kind `hive-files` or `hive-metastore`.

@@ -5,10 +5,12 @@
 
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, RecordBatch, RecordBatchOptions, StringArray};
+use arrow::array::{Array, ArrayRef, RecordBatch, StringArray};
 use arrow::datatypes::{DataType as ArrowType, Field, Schema, SchemaRef};
+use arrow::error::ArrowError;
 use skein_protocol::plan::{Conversion, Origin, Plan, Rule, TargetColumn};
 
+use crate::dictionaries;
 use crate::types::{arrow_type, source_schema};
 
 mod cast;
@@ -22,9 +24,6 @@ pub(crate) use cast::cast;
 pub use error::TransformError;
 pub use filter::RowFilter;
 pub(crate) use session::session_config;
-
-/// Rows for which a constant's array is made at first; longer batches make it longer.
-const CONSTANT_ROWS: usize = 16 * 1024;
 
 /// A plan's columns and filter, ready to be applied to batches. Cheap to use, dear to make: keep it for a batch of the plan.
 #[derive(Debug)]
@@ -46,8 +45,8 @@ enum ColumnTransform {
     Cast(usize),
     /// The source column without spaces at the end.
     Trim(usize),
-    /// One value for all rows.
-    Constant(ArrayRef),
+    /// One value for all rows: a single row, and as many as the longest batch had.
+    Constant { one: ArrayRef, repeated: ArrayRef },
 }
 
 impl Transform {
@@ -93,31 +92,32 @@ impl Transform {
         self.filter.as_ref().map(|(id, filter)| (id.as_str(), filter))
     }
 
-    /// The target's rows of `batch`, in the same order.
+    /// The target's rows of `batch`, in the same order. If `batch` has a text column with a dictionary, the result may have some too.
     ///
     /// # Errors
     /// A value cannot be cast; the error says which, by its index in `batch`.
     pub fn apply(&mut self, batch: &RecordBatch) -> Result<RecordBatch, TransformError> {
         let rows = batch.num_rows();
+        let has_dictionaries = batch.columns().iter().any(|column| dictionaries::parts(column).is_some());
+        let plain = |index: usize| dictionaries::unpack(batch.column(index)).map_err(broken);
         let mut columns = Vec::with_capacity(self.steps.len());
         for (position, step) in self.steps.iter_mut().enumerate() {
             let field = self.target.field(position);
             columns.push(match step {
                 ColumnTransform::Take(index) => Arc::clone(batch.column(*index)),
-                ColumnTransform::Widen(index) => cast::widen(field, batch.column(*index))?,
-                ColumnTransform::Cast(index) => cast::cast(field, batch.column(*index))?,
-                ColumnTransform::Trim(index) => cast::trim(field, batch.column(*index))?,
-                ColumnTransform::Constant(values) => {
-                    if values.len() < rows {
-                        *values = repeat(field, values, rows)?;
+                ColumnTransform::Widen(index) => cast::widen(field, &plain(*index)?)?,
+                ColumnTransform::Cast(index) => cast::cast(field, &plain(*index)?)?,
+                ColumnTransform::Trim(index) => cast::trim(field, &plain(*index)?)?,
+                ColumnTransform::Constant { one, repeated } => {
+                    if repeated.len() < rows || (!has_dictionaries && repeated.data_type() != one.data_type()) {
+                        let keyed = has_dictionaries.then(|| dictionaries::repeated(one, rows)).flatten();
+                        *repeated = keyed.map_or_else(|| repeat(field, one, rows), Ok)?;
                     }
-                    values.slice(0, rows)
+                    repeated.slice(0, rows)
                 }
             });
         }
-        let options = RecordBatchOptions::new().with_row_count(Some(rows));
-        RecordBatch::try_new_with_options(Arc::clone(&self.target), columns, &options)
-            .map_err(|error| TransformError::Plan { why: error.to_string() })
+        dictionaries::batch(&self.target, columns, rows).map_err(broken)
     }
 }
 
@@ -126,7 +126,10 @@ impl ColumnTransform {
         let to = arrow_type(&column.data_type);
         let field = Field::new(&column.name, to.clone(), true);
         let name = match &column.origin {
-            Origin::Constant { value } => return Ok(Self::Constant(constant(&field, value.as_deref())?)),
+            Origin::Constant { value } => {
+                let one = constant(&field, value.as_deref())?;
+                return Ok(Self::Constant { repeated: one.slice(0, 0), one });
+            }
             Origin::Source { column } => column,
         };
         let index = source
@@ -146,15 +149,18 @@ impl ColumnTransform {
     }
 }
 
-/// The value as an array of [`CONSTANT_ROWS`] rows.
+fn broken(error: ArrowError) -> TransformError {
+    TransformError::Plan { why: error.to_string() }
+}
+
+/// The value as an array of one row.
 fn constant(field: &Field, value: Option<&str>) -> Result<ArrayRef, TransformError> {
     let text: ArrayRef = Arc::new(StringArray::from(vec![value]));
-    let one = match field.data_type() {
+    Ok(match field.data_type() {
         ArrowType::Utf8 => text,
         to if value.is_none() => arrow::array::new_null_array(to, 1),
         _ => cast::cast(field, &text)?,
-    };
-    repeat(field, &one, CONSTANT_ROWS)
+    })
 }
 
 /// The first value of `one`, `rows` times.

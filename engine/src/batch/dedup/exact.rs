@@ -10,18 +10,24 @@
 //! different ones share a hash with a chance of about 10^-21. How many rows were compared in which way is
 //! part of the evidence. Two unequal rows with one hash, should they ever be met, stop the batch: no row is dropped for them.
 
-use arrow::array::{RecordBatch, UInt32Array};
-use arrow::compute::{interleave_record_batch, take_record_batch};
+use std::hint::black_box;
+
+use arrow::array::RecordBatch;
 use hashbrown::HashTable;
 use skein_protocol::data_plane::Failure;
 use skein_protocol::evidence::RuleCheck;
 
+use super::distinct::distinct;
 use crate::batch::work::Work;
 use crate::checksum::RowComparer;
+use crate::dictionaries;
 use crate::failure::internal;
 
 /// Part of a batch's memory that held rows may take.
 const HELD_SHARE: usize = 2;
+/// Rows whose places in the set are fetched before any of them is entered: the set is larger than a processor's cache, and
+/// fetches that do not wait for each other overlap.
+const FETCHED_TOGETHER: usize = 64;
 
 /// Finds repeated rows of one partition after the other.
 #[derive(Debug)]
@@ -79,7 +85,7 @@ impl Duplicates {
     /// Counts how many different rows the partition has kept, from the list and not from the set, and forgets it.
     pub(crate) fn end_partition(&mut self) {
         self.kept += self.hashes.len() as u64;
-        self.distinct += distinct(&mut self.hashes);
+        self.distinct += distinct(&self.hashes);
         self.hashes.clear();
         self.places.clear();
         self.held.clear();
@@ -87,23 +93,38 @@ impl Duplicates {
         self.held_bytes = 0;
     }
 
-    /// Whether the row `row` of the present batch is the first with its `hash`.
+    /// The rows of the present batch that repeat an earlier one, among those that are `wanted`. `hashes` has one for each row.
+    pub(crate) fn find_repeated(
+        &mut self,
+        hashes: &[u128],
+        wanted: impl Fn(usize) -> bool,
+    ) -> impl Iterator<Item = usize> {
+        for (first, hashes) in (0..).step_by(FETCHED_TOGETHER).zip(hashes.chunks(FETCHED_TOGETHER)) {
+            for hash in hashes {
+                black_box(self.places.find(*hash as u64, |_| true));
+            }
+            for (row, hash) in (first..).zip(hashes).filter(|(row, _)| wanted(*row)) {
+                self.enter(row, *hash);
+            }
+        }
+        self.repeated.iter().map(|(row, _)| *row as usize)
+    }
+
+    /// Notes the row `row` of the present batch as kept, or as repeated.
     #[inline]
-    pub(crate) fn is_first(&mut self, row: usize, hash: u128) -> bool {
+    fn enter(&mut self, row: usize, hash: u128) {
         let hashes = &self.hashes;
         let same = |place: &u32| hashes[*place as usize] == hash;
         let entry = self.places.entry(hash as u64, same, |place| hashes[*place as usize] as u64);
         match entry {
             hashbrown::hash_table::Entry::Occupied(entry) => {
                 self.repeated.push((row as u32, *entry.get()));
-                false
             }
             hashbrown::hash_table::Entry::Vacant(entry) => {
                 entry.insert(
                     u32::try_from(hashes.len()).expect("a batch has fewer than 2^32 rows: the plan cuts long before"),
                 );
                 self.hashes.push(hash);
-                true
             }
         }
     }
@@ -114,7 +135,7 @@ impl Duplicates {
         let from = self.hashes.len() - kept.num_rows();
         let contiguous =
             self.held_from.last().map_or(0, |last| last + self.held.last().map_or(0, RecordBatch::num_rows)) == from;
-        let bytes = kept.get_array_memory_size();
+        let bytes = dictionaries::added_bytes(kept, self.held.last());
         if contiguous && self.held_bytes + bytes <= self.held_most {
             self.held_bytes += bytes;
             self.held_from.push(from);
@@ -123,41 +144,32 @@ impl Duplicates {
         let repeated = std::mem::take(&mut self.repeated);
         let held_rows =
             self.held_from.last().map_or(0, |last| last + self.held.last().map_or(0, RecordBatch::num_rows));
-        let (here, gone): (Vec<_>, Vec<_>) =
+        let (mut here, gone): (Vec<_>, Vec<_>) =
             repeated.iter().copied().partition(|(_, place)| (*place as usize) < held_rows);
         self.by_hash_alone += gone.len() as u64;
         self.compared += here.len() as u64;
-        let compared = self.compare(batch, &here);
+        let compared = self.compare(batch, &mut here);
         self.repeated = repeated;
         self.repeated.clear();
         compared
     }
 
-    fn compare(&mut self, batch: &RecordBatch, pairs: &[(u32, u32)]) -> Result<(), Failure> {
-        if pairs.is_empty() {
-            return Ok(());
-        }
+    /// Compares rows of `batch` with the held rows that they repeat, one held batch after the other.
+    fn compare(&mut self, batch: &RecordBatch, pairs: &mut [(u32, u32)]) -> Result<(), Failure> {
         let broken = |why: String| internal("comparing duplicate rows", why);
-        let rows: UInt32Array = pairs.iter().map(|(row, _)| *row).collect();
-        let repeated = take_record_batch(batch, &rows).map_err(|error| broken(error.to_string()))?;
-        let places: Vec<(usize, usize)> = pairs
-            .iter()
-            .map(|(_, place)| {
-                let place = *place as usize;
-                let held = self.held_from.partition_point(|from| *from <= place) - 1;
-                (held, place - self.held_from[held])
-            })
-            .collect();
-        let held: Vec<&RecordBatch> = self.held.iter().collect();
-        let first = interleave_record_batch(&held, &places).map_err(|error| broken(error.to_string()))?;
-        match self.comparer.first_unequal(&first, &repeated) {
-            Ok(None) => Ok(()),
-            Ok(Some(row)) => Err(broken(format!(
-                "two different rows have one row128 (the second is row {} of a record batch)",
-                pairs[row].0
-            ))),
-            Err(error) => Err(broken(error.to_string())),
+        let held_of = |(_, place): &(u32, u32)| self.held_from.partition_point(|from| *from <= *place as usize) - 1;
+        pairs.sort_unstable_by_key(|(_, place)| *place);
+        for pairs in pairs.chunk_by(|one, other| held_of(one) == held_of(other)) {
+            let held = held_of(&pairs[0]);
+            let rows = pairs.iter().map(|(row, place)| (*place as usize - self.held_from[held], *row as usize));
+            let unequal = self.comparer.first_unequal(&self.held[held], batch, rows);
+            if let Some((_, row)) = unequal.map_err(|error| broken(error.to_string()))? {
+                return Err(broken(format!(
+                    "two different rows have one row128 (the second is row {row} of a record batch)"
+                )));
+            }
         }
+        Ok(())
     }
 
     /// The rule's own checks, after the last partition.
@@ -181,11 +193,4 @@ impl Duplicates {
             },
         ]
     }
-}
-
-/// How many different numbers `hashes` has; sorts them.
-pub(crate) fn distinct(hashes: &mut [u128]) -> u64 {
-    hashes.sort_unstable();
-    let repeats = hashes.windows(2).filter(|pair| pair[0] == pair[1]).count();
-    (hashes.len() - repeats) as u64
 }

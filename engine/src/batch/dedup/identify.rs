@@ -15,6 +15,7 @@ use crate::batch::failures::placed;
 use crate::batch::input::{Place, Sources};
 use crate::batch::work::Work;
 use crate::checksum::RowHasher;
+use crate::dictionaries::TextForm;
 use crate::failure::internal;
 use crate::transform::Transform;
 
@@ -26,7 +27,7 @@ pub(crate) fn identify(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Fail
     let transform = Transform::new(work.plan()).map_err(|error| error.into_failure(work.plan(), None))?;
     let mut identifier = Identifier::new(work, ranges)?;
     let mut kept = 0;
-    let mut sources = Sources::new(work)?;
+    let mut sources = Sources::new(work, TextForm::Plain)?;
     while let Some((batch, place)) = sources.next()? {
         let (batch, rows) = match transform.filter() {
             None => (batch, None),

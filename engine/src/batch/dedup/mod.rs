@@ -3,6 +3,7 @@
 //! `exact` does it within one batch. Where duplicates may lie in different batches, two stages come before the writing:
 //! `identify` writes the key of each row, `resolve` chooses the rows to drop, and `duplicate_rows` reads that choice.
 
+pub(crate) mod distinct;
 pub(crate) mod duplicate_rows;
 pub(crate) mod exact;
 pub(crate) mod identify;

@@ -35,7 +35,7 @@ fn a_staged_file_with_another_value_is_a_difference_with_the_columns_name() {
         let plan = Arc::new(warehouse.plan(rules));
         let request = request(&plan, FIRST, &Arc::default());
         let evidence = warehouse.with(&request, |work| {
-            let (files, passed, expected) = write::write_files(work).unwrap();
+            let write::Written { files, passed, expected, .. } = write::write_files(work).unwrap();
             let written = rows_of(&files).unwrap();
             let mut columns = written.columns().to_vec();
             columns[1] = Arc::new(StringArray::from_iter_values(
@@ -57,7 +57,7 @@ fn values_that_changed_rows_differ_though_each_column_has_them_all() {
     let plan = Arc::new(warehouse.plan(""));
     let request = request(&plan, FIRST, &Arc::default());
     let evidence = warehouse.with(&request, |work| {
-        let (files, passed, expected) = write::write_files(work).unwrap();
+        let write::Written { files, passed, expected, .. } = write::write_files(work).unwrap();
         let written = rows_of(&files).unwrap();
         let mut columns = written.columns().to_vec();
         columns[0] = Arc::new(Int64Array::from_iter_values((0..200).rev()));
@@ -77,7 +77,7 @@ fn a_staged_file_that_cannot_be_decoded_is_a_failure_that_is_tried_again() {
     let plan = Arc::new(warehouse.plan(""));
     let request = request(&plan, FIRST, &Arc::default());
     let failure = warehouse.with(&request, |work| {
-        let (files, passed, expected) = write::write_files(work).unwrap();
+        let write::Written { files, passed, expected, .. } = write::write_files(work).unwrap();
         let bytes = fs::read(&files[0].location).unwrap();
         fs::write(&files[0].location, &bytes[..bytes.len() / 2]).unwrap();
         write::prove(work, &files, passed, expected).unwrap_err()

@@ -4,7 +4,6 @@
 //! greatest, of texts the bytes decide.
 
 use std::cmp::Ordering;
-use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray};
 use arrow::compute;
@@ -16,6 +15,8 @@ use arrow::error::ArrowError;
 use arrow::util::display::{ArrayFormatter, FormatOptions};
 use datafusion::common::ScalarValue;
 
+use crate::dictionaries;
+
 /// Characters of a value that evidence shows; longer ones are cut, on both sides alike.
 const MAX_SHOWN: usize = 256;
 
@@ -26,7 +27,7 @@ pub(crate) struct Extremes(Option<(ScalarValue, ScalarValue)>);
 impl Extremes {
     /// Takes the values of `array` in.
     pub(crate) fn add(&mut self, array: &ArrayRef) -> Result<(), ArrowError> {
-        let Some((least, greatest)) = of(array)? else { return Ok(()) };
+        let Some((least, greatest)) = of(&dictionaries::unpack(array)?)? else { return Ok(()) };
         self.0 = Some(match self.0.take() {
             None => (least, greatest),
             Some((before_least, before_greatest)) => (
@@ -121,6 +122,6 @@ impl Columns {
         for (nulls, column) in self.nulls.iter_mut().zip(columns) {
             *nulls += column.null_count() as u64;
         }
-        self.extremes.iter_mut().zip(columns).try_for_each(|(extremes, column)| extremes.add(&Arc::clone(column)))
+        self.extremes.iter_mut().zip(columns).try_for_each(|(extremes, column)| extremes.add(column))
     }
 }

@@ -19,7 +19,8 @@ use skein_protocol::plan::{Origin, Rule};
 
 use super::input::Readings;
 use super::work::Work;
-use crate::failure::internal;
+use crate::failure::{internal, of_io};
+use crate::files::Unsynced;
 use expected::{Expected, Expecting};
 use extremes::Columns;
 use layout::Layout;
@@ -29,9 +30,20 @@ use sink::Sink;
 
 /// Runs a writing batch.
 pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
-    let (files, passed, expected) = write_files(work)?;
-    let evidence = prove(work, &files, passed, expected)?;
-    Ok(BatchResult { files, evidence })
+    let Written { files, unsynced, passed, expected } = write_files(work)?;
+    let (evidence, synced) = unsynced.sync_during(|| prove(work, &files, passed, expected));
+    if let Err(error) = synced {
+        return Err(of_io("writing data files", &work.path(0)?, &error));
+    }
+    Ok(BatchResult { files, evidence: evidence? })
+}
+
+/// The files of a batch before they are read back.
+pub(super) struct Written<'a> {
+    pub(super) files: Vec<StagedFile>,
+    unsynced: Unsynced,
+    pub(super) passed: RowPassTotals<'a>,
+    pub(super) expected: Expected,
 }
 
 /// Whether the plan wants checksums.
@@ -40,7 +52,7 @@ fn is_summed(work: &Work<'_>) -> bool {
 }
 
 /// The first half: reads and writes.
-pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<(Vec<StagedFile>, RowPassTotals<'a>, Expected), Failure> {
+pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure> {
     let plan = work.plan();
     let summed = is_summed(work);
     let layout = Layout::of(plan);
@@ -51,7 +63,8 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<(Vec<StagedFile>, Ro
         expecting.add(work, kept)?;
         sink.write(kept.target)
     })?;
-    Ok((sink.finish()?, passed, expecting.expected))
+    let (files, unsynced) = sink.finish()?;
+    Ok(Written { files, unsynced, passed, expected: expecting.expected })
 }
 
 /// The second half: reads back and compares.

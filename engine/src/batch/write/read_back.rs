@@ -3,8 +3,13 @@
 //! In: staged files. Out: sums, nulls and extremes as found; where they differ from what must be, the first column that
 //! does. Not here: reading through a table's metadata (`iceberg::read`), the judgement (`protocol::judge`).
 
+use std::sync::Arc;
+
 use arrow::array::RecordBatch;
-use parquet::arrow::arrow_reader::{ArrowReaderOptions, ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder};
+use arrow::datatypes::Schema;
+use parquet::arrow::arrow_reader::{
+    ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder,
+};
 use skein_protocol::data_plane::{Failure, StagedFile};
 use skein_protocol::evidence::{Difference, RowSum};
 
@@ -13,10 +18,11 @@ use super::extremes::Columns;
 use super::layout::Layout;
 use super::rows::{RowPass, add};
 use super::witness::WitnessRows;
-use crate::batch::dedup::exact::distinct;
+use crate::batch::dedup::distinct::distinct;
 use crate::batch::failures::{changed, refused};
 use crate::batch::work::{Counters, Work};
 use crate::checksum::RowHasher;
+use crate::dictionaries;
 use crate::failure::internal;
 use crate::iceberg::schema::writer_schema;
 
@@ -69,19 +75,19 @@ pub(crate) fn read_back<'a>(
                 found.rows.rows += rows as u64;
                 continue;
             }
-            lossless.hash(&batch, &mut hashes).map_err(|error| refused(work, error))?;
+            let hashed = if layout.target_begins_with_lossless() {
+                target.add_and_hash_first(&batch, &mut found.rows, layout.lossless_target.len(), &mut hashes)
+            } else {
+                lossless.hash(&batch, &mut hashes).and_then(|()| target.add(&batch, &mut found.rows))
+            };
+            hashed.map_err(|error| refused(work, error))?;
             add(&mut found.lossless, &hashes, rows);
             if telling_apart {
                 told_apart.extend_from_slice(&hashes);
             }
-            if layout.all_target_is_lossless() {
-                add(&mut found.rows, &hashes, rows);
-            } else {
-                target.add(&batch, &mut found.rows).map_err(|error| refused(work, error))?;
-            }
         }
         if ordered.get(at + 1).is_none_or(|next| next.partition != file.partition) {
-            found.distinct = found.distinct.map(|sum| sum + distinct(&mut told_apart));
+            found.distinct = found.distinct.map(|sum| sum + distinct(&told_apart));
             told_apart.clear();
         }
     }
@@ -163,14 +169,20 @@ impl<'a> Reading<'a> {
         let unreadable = |why: String| changed(plan, place, &why);
         let opened = work.files.open(place).map_err(|error| unreadable(error.to_string()))?;
         let options = ArrowReaderOptions::new().with_skip_arrow_metadata(true);
-        let builder = ParquetRecordBatchReaderBuilder::try_new_with_options(opened, options)
-            .map_err(|error| unreadable(error.to_string()))?;
-        let names = builder.schema().fields().iter().map(|field| field.name());
+        let plain = ArrowReaderMetadata::load(&opened, options).map_err(|error| unreadable(error.to_string()))?;
+        let (metadata, fields) = (plain.metadata(), plain.schema().fields());
+        let names = fields.iter().map(|field| field.name());
         if !names.eq(plan.target.columns.iter().map(|column| &column.name)) {
             return Err(unreadable("it has other columns".to_owned()));
         }
-        let footer_rows = builder.metadata().file_metadata().num_rows();
-        let reader = builder.with_batch_size(work.batch_rows).build().map_err(|error| unreadable(error.to_string()))?;
+        let footer_rows = metadata.file_metadata().num_rows();
+        let groups: Vec<usize> = (0..metadata.num_row_groups()).collect();
+        let fields = dictionaries::parquet_fields(fields, metadata, &groups, work.batch_rows, |_| true);
+        let options = ArrowReaderOptions::new().with_schema(Arc::new(Schema::new(fields)));
+        let reader = ArrowReaderMetadata::try_new(Arc::clone(metadata), options)
+            .map(|metadata| ParquetRecordBatchReaderBuilder::new_with_metadata(opened, metadata))
+            .and_then(|builder| builder.with_batch_size(work.batch_rows).build())
+            .map_err(|error| unreadable(error.to_string()))?;
         Ok(Self { work, place, reader, footer_rows })
     }
 }

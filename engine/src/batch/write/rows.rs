@@ -5,7 +5,7 @@
 //!
 //! A pass can be made twice (a difference is looked up in a second one) and keeps the same rows each time.
 
-use arrow::array::{BooleanArray, RecordBatch};
+use arrow::array::{BooleanArray, BooleanBufferBuilder, RecordBatch};
 use arrow::buffer::BooleanBuffer;
 use arrow::compute::{filter_record_batch, not};
 use skein_protocol::data_plane::Failure;
@@ -20,6 +20,7 @@ use crate::batch::failures::{placed, refused};
 use crate::batch::input::{Place, Readings, Sources};
 use crate::batch::work::Work;
 use crate::checksum::{RowComparer, RowHasher, SparkHasher};
+use crate::dictionaries::TextForm;
 use crate::failure::internal;
 use crate::transform::Transform;
 
@@ -116,7 +117,9 @@ impl<'a> RowPass<'a> {
         mut self,
         mut take: impl FnMut(&Kept<'_>) -> Result<(), Failure>,
     ) -> Result<RowPassTotals<'a>, Failure> {
-        let mut sources = Sources::new(self.work)?;
+        // The filter's expression is typed for plain texts.
+        let texts = if self.transform.filter().is_some() { TextForm::Plain } else { TextForm::Dictionary };
+        let mut sources = Sources::new(self.work, texts)?;
         while let Some((batch, place)) = sources.next()? {
             self.begin(place);
             self.pass(&batch, place, &mut take)?;
@@ -164,8 +167,7 @@ impl<'a> RowPass<'a> {
                 compacted = filter_record_batch(batch, &mask)
                     .map_err(|error| internal("leaving rows out", error.to_string()))?;
                 if !self.hashes.is_empty() {
-                    let mut kept = keep.iter();
-                    self.hashes.retain(|_| kept.next().unwrap_or(false));
+                    retain(&mut self.hashes, keep);
                 }
                 &compacted
             }
@@ -217,11 +219,8 @@ impl<'a> RowPass<'a> {
             Removal::Here(duplicates) => {
                 let rule =
                     self.work.plan().rules.iter().position(|rule| rule.id == duplicates.rule).unwrap_or(usize::MAX);
-                for (row, hash) in self.hashes.iter().enumerate() {
-                    if stays(keep, row) && !duplicates.is_first(row, *hash) {
-                        gone.push((row, rule));
-                    }
-                }
+                let repeated = duplicates.find_repeated(&self.hashes, |row| stays(keep, row));
+                gone.extend(repeated.map(|row| (row, rule)));
             }
             Removal::Before(duplicates) => {
                 for duplicate in duplicates.of(place.file, place.row, place.row + rows as u64) {
@@ -245,8 +244,13 @@ impl<'a> RowPass<'a> {
             removed.rows += 1;
             removed.sum.0 = removed.sum.0.wrapping_add(self.hashes.get(*row).copied().unwrap_or(0));
         }
-        let mut next = gone.iter().map(|(row, _)| *row).peekable();
-        *keep = Some(BooleanBuffer::collect_bool(rows, |row| next.next_if_eq(&row).is_none() && stays(keep, row)));
+        let mut left = BooleanBufferBuilder::new(rows);
+        match keep {
+            Some(keep) => left.append_buffer(keep),
+            None => left.append_n(rows, true),
+        }
+        gone.iter().for_each(|(row, _)| left.set_bit(*row, false));
+        *keep = Some(left.finish());
         Ok(())
     }
 
@@ -287,6 +291,16 @@ impl<'a> RowPass<'a> {
             readings: sources.readings,
         }
     }
+}
+
+/// Leaves the hashes of the rows that `keep` has set.
+fn retain(hashes: &mut Vec<u128>, keep: &BooleanBuffer) {
+    let mut length = 0;
+    for (from, to) in keep.set_slices() {
+        hashes.copy_within(from..to, length);
+        length += to - from;
+    }
+    hashes.truncate(length);
 }
 
 /// How the plan's duplicates are found in this batch.

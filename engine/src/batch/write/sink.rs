@@ -22,9 +22,10 @@ use skein_protocol::problem::Code;
 
 use super::sorter::Sorter;
 use crate::batch::work::{Counters, Work};
+use crate::dictionaries;
 use crate::encode::{Codec, FileEncoder, FileFormat};
 use crate::failure::{internal, of_error, of_io};
-use crate::files::StagedWriter;
+use crate::files::{StagedWriter, Unsynced};
 use crate::iceberg::partition::Partitioner;
 use crate::iceberg::schema::writer_schema;
 
@@ -55,6 +56,7 @@ pub(crate) struct Sink<'a> {
     waiting_bytes: usize,
     next: u32,
     done: Vec<(u32, StagedFile)>,
+    unsynced: Unsynced,
 }
 
 struct OpenFile {
@@ -93,16 +95,22 @@ impl<'a> Sink<'a> {
             waiting_bytes: 0,
             next: 0,
             done: Vec::new(),
+            unsynced: Unsynced::new(work.files),
         })
     }
 
     /// Writes `batch`, or keeps it for later.
     pub(crate) fn write(&mut self, batch: &RecordBatch) -> Result<(), Failure> {
+        let unpack = |batch: &RecordBatch| {
+            dictionaries::unpack_batch(batch).map_err(|error| internal("telling partitions apart", error.to_string()))
+        };
+        // Rows that are taken apart or wait would each hold a whole dictionary.
+        let batch = &if self.uniform && self.sorter.is_none() { batch.clone() } else { unpack(batch)? };
         let Some(partitioner) = &self.partitioner else {
             return self.write_whole(String::new(), Vec::new(), batch);
         };
         // One row tells the partition where all have the same.
-        let looked_at = if self.uniform { batch.slice(0, 1) } else { batch.clone() };
+        let looked_at = if self.uniform { unpack(&batch.slice(0, 1))? } else { batch.clone() };
         let mut parts = partitioner.split(&looked_at)?;
         if parts.len() == 1
             && let Some(part) = parts.pop()
@@ -137,19 +145,14 @@ impl<'a> Sink<'a> {
         if self.waiting_bytes > most { self.write_waiting() } else { Ok(()) }
     }
 
-    /// Ends all files; those that have rows, in the order of their numbers.
-    pub(crate) fn finish(mut self) -> Result<Vec<StagedFile>, Failure> {
+    /// Ends all files; those that have rows, in the order of their numbers. They can be read, but are not durable yet.
+    pub(crate) fn finish(mut self) -> Result<(Vec<StagedFile>, Unsynced), Failure> {
         self.write_waiting()?;
         while let Some(file) = self.open.pop() {
             self.close(file)?;
         }
-        if !self.done.is_empty() {
-            let place = self.work.path(0)?;
-            let synced = self.work.files.sync_folder_of(&place);
-            synced.map_err(|error| of_io("writing data files", &place, &error))?;
-        }
         self.done.sort_by_key(|(number, _)| *number);
-        Ok(self.done.into_iter().map(|(_, file)| file).collect())
+        Ok((self.done.into_iter().map(|(_, file)| file).collect(), self.unsynced))
     }
 
     fn wait(&mut self, name: String, partition: Vec<Value>, rows: RecordBatch) {
@@ -235,7 +238,7 @@ impl<'a> Sink<'a> {
         let rows = encoder.rows();
         let sink = encoder.finish(&mut self.format, &mut self.codec).map_err(|error| broken(&place, &error))?;
         let (bytes, content) =
-            sink.finish_before_folder().map_err(|error| of_io("writing a data file", &place, &error))?;
+            sink.finish_into(&mut self.unsynced).map_err(|error| of_io("writing a data file", &place, &error))?;
         Counters::add(&self.work.counters.rows_written, rows);
         Counters::add(&self.work.counters.bytes_written, bytes);
         self.done

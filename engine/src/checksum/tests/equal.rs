@@ -18,7 +18,7 @@ use super::look_alikes::{int, list, map, text};
 use super::{all, batch, parquet, row128, spark64};
 use crate::checksum::row_bytes::CODE_SLACK;
 use crate::checksum::values::Values;
-use crate::checksum::{ChecksumError, RowHasher, SparkHasher};
+use crate::checksum::{ChecksumError, RowComparer, RowHasher, SparkHasher};
 
 fn assert_equal(arrays: Vec<ArrayRef>) {
     let expected = row128(&batch(vec![arrays[0].clone()]));
@@ -212,4 +212,45 @@ fn a_sliced_text_column_is_read_where_it_is_and_not_from_the_begin_of_its_buffer
     let slice = plain.slice(2, 2);
     assert_eq!(slice.as_string::<i32>().value(0), "two");
     assert_eq!(row128(&batch(vec![slice])), row128(&batch(vec![plain]))[2..]);
+}
+
+#[test]
+fn rows_of_any_length_have_the_hash_of_their_codes_one_after_the_other() {
+    // Around the quick copy, around the buffer, and so many that the buffer is full before a run of rows ends.
+    let lengths = [0, 31, 32, 33, 127, 128, 65_400, 65_536, 200_000].into_iter().chain([3_000; 70]).chain(0..200);
+    let texts: Vec<Option<String>> =
+        lengths.enumerate().map(|(row, n)| (row % 11 != 10).then(|| "x".repeat(n))).collect();
+    let keyed: DictionaryArray<Int32Type> = texts.iter().map(Option::as_deref).collect();
+    let numbers: Int64Array = (0..).take(texts.len()).map(|n| (n % 3 > 0).then_some(n)).collect();
+    let whole = batch(vec![Arc::new(keyed), Arc::new(numbers), Arc::new(StringArray::from(texts))]);
+    let rows = whole.slice(1, whole.num_rows() - 1);
+    let expected = |columns: usize| -> Vec<u128> {
+        let plain = |column| Values::new("c", &crate::dictionaries::unpack(column).unwrap()).unwrap();
+        let values: Vec<Values> = rows.columns()[..columns].iter().map(plain).collect();
+        let mut out = vec![0; 1 << 20];
+        let hash = |row| {
+            let end = values.iter().fold(0, |at, column| column.encode(row, &mut out, at));
+            xxhash_rust::xxh3::xxh3_128(&out[..end])
+        };
+        (0..rows.num_rows()).map(hash).collect()
+    };
+    assert_eq!(row128(&rows), expected(3));
+    assert_eq!(spark64(&rows), spark64(&crate::dictionaries::unpack_batch(&rows).unwrap()));
+    for first in 0..=3 {
+        let (mut sum, mut hashes) = (RowSum::default(), Vec::new());
+        let mut hasher = RowHasher::new(rows.schema_ref(), &all(&rows)).unwrap();
+        hasher.add_and_hash_first(&rows, &mut sum, first, &mut hashes).unwrap();
+        assert_eq!(hashes, expected(first), "{first} columns");
+        assert_eq!(sum.sum.0, expected(3).into_iter().fold(0, u128::wrapping_add));
+    }
+}
+
+#[test]
+fn rows_are_compared_by_their_values_whether_or_not_they_have_a_dictionary() {
+    let keyed: DictionaryArray<Int32Type> = [Some("a"), None, Some("")].into_iter().collect();
+    let one = batch(vec![Arc::new(keyed)]);
+    let other = batch(vec![Arc::new(StringArray::from(vec![Some(""), Some("a"), None]))]);
+    let mut comparer = RowComparer::new(other.schema_ref(), &[0]).unwrap();
+    assert_eq!(comparer.first_unequal(&one, &other, [(0, 1), (1, 2), (2, 0)]).unwrap(), None);
+    assert_eq!(comparer.first_unequal(&one, &other, [(0, 1), (1, 0)]).unwrap(), Some((1, 0)));
 }

@@ -1,6 +1,6 @@
 //! Reads a few rows of a table while it is planned: which columns have values that do not fit their type?
 //!
-//! In: an inspected table. Out: notes with shares and examples. Not here: counting all values (the readers do, batch by batch).
+//! In: an inspected table. Out: notes with shares and the form of a value. Not here: counting all values (the readers do, batch by batch).
 
 use std::path::Path;
 
@@ -10,6 +10,7 @@ use skein_protocol::shown;
 use skein_protocol::types::DataType;
 
 use super::{Inspector, Seen};
+use crate::dictionaries::TextForm;
 use crate::source::findings::Findings;
 use crate::source::location::places::place_of;
 use crate::source::read::decoder;
@@ -57,7 +58,7 @@ impl Inspector<'_> {
         readings: &mut [ColumnReading],
     ) -> Result<(), DecodeFailure> {
         let opened = self.roots.places().open(path)?;
-        let mut decoder = guarded(|| decoder(format, opened, file, columns, None, STEP_ROWS))?;
+        let mut decoder = guarded(|| decoder(format, opened, file, columns, None, STEP_ROWS, TextForm::Plain))?;
         let (mut rows, mut bytes) = (0, 0);
         while rows < MAX_ROWS && bytes < MAX_BYTES {
             let Some(batch) = guarded(|| decoder.next_batch(STEP_ROWS))? else { break };
@@ -91,7 +92,9 @@ fn note(columns: &[SourceColumn], readings: &[ColumnReading], findings: &mut Fin
     misfits.sort_by_key(|(_, reading)| (reading.fitting > 0, reading.nulled == 0));
     for (SourceColumn { name, data_type, .. }, reading) in misfits.iter().take(MAX_NOTED) {
         let (all, nulled) = (shown::number(reading.values()), shown::number(reading.nulled));
-        let example = reading.example.as_ref().map(|example| format!(", for instance {example:?}")).unwrap_or_default();
+        let example =
+            reading.example.as_deref().map(|example| format!(", for instance of the form {:?}", form(example)));
+        let example = example.unwrap_or_default();
         if reading.fitting == 0 {
             findings.first_note(format!(
                 "Column {name:?}: none of {all} sampled values fits the type {data_type}{example}. If none of the whole table does, the \
@@ -117,6 +120,18 @@ fn note(columns: &[SourceColumn], readings: &[ColumnReading], findings: &mut Fin
     if misfits.len() > MAX_NOTED {
         findings.note(format!("{} more columns have values that do not fit their type.", misfits.len() - MAX_NOTED));
     }
+}
+
+/// A value without its digits and letters. An inspection does not know the policy, which may drop the column or filter the row so that
+/// nobody sees it.
+fn form(value: &str) -> String {
+    let masked = |character: char| match character {
+        _ if character.is_numeric() => '9',
+        _ if character.is_uppercase() => 'A',
+        _ if character.is_alphabetic() => 'a',
+        _ => character,
+    };
+    value.chars().map(masked).collect()
 }
 
 fn percent(part: u64, whole: u64) -> String {

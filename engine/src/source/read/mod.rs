@@ -11,7 +11,7 @@ pub(crate) mod transactional;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, RecordBatch, RecordBatchOptions};
+use arrow::array::{Array, ArrayRef, RecordBatch};
 use arrow::datatypes::SchemaRef;
 use skein_protocol::data_plane::Failure;
 use skein_protocol::evidence::ColumnReading;
@@ -29,6 +29,7 @@ use super::formats::text::{self, Record, TextError, TextReader};
 use super::location::places::{Places, place_of};
 use super::schema::decoding::{DecodeFailure, guarded};
 use super::schema::partitions::constant;
+use crate::dictionaries::{self, TextForm};
 use crate::files::{Files, Opened};
 use crate::progress::ReadProgress;
 use crate::types::source_schema;
@@ -47,6 +48,7 @@ pub struct InputReader {
     path: PathBuf,
     places: Places,
     dataset: TableName,
+    texts: TextForm,
     batch_rows: usize,
     columns: usize,
     done: bool,
@@ -123,6 +125,7 @@ pub(super) fn decoder(
     columns: &[SourceColumn],
     row_groups: Option<(u32, u32)>,
     batch_rows: usize,
+    texts: TextForm,
 ) -> Result<Box<dyn Decode>, DecodeFailure> {
     let text = |opened: Opened, record: Record| -> Result<Box<dyn Decode>, DecodeFailure> {
         let text = text::open(&opened, &file.path).map_err(TextError::Io)?;
@@ -130,10 +133,10 @@ pub(super) fn decoder(
     };
     Ok(match format {
         SourceFormat::Parquet(format) => {
-            Box::new(ParquetReader::open(opened, columns, format, row_groups, batch_rows)?)
+            Box::new(ParquetReader::open(opened, columns, format, row_groups, batch_rows, texts)?)
         }
         SourceFormat::Iceberg(format) => {
-            Box::new(ParquetReader::open_by_id(opened, &file.path, columns, format, row_groups, batch_rows)?)
+            Box::new(ParquetReader::open_by_id(opened, &file.path, columns, format, row_groups, batch_rows, texts)?)
         }
         SourceFormat::Orc(format) => Box::new(OrcReader::open(opened, columns, format, row_groups, batch_rows, None)?),
         SourceFormat::Avro(format) => Box::new(AvroReader::open(opened, columns, format, batch_rows)?),
@@ -154,12 +157,34 @@ struct Constant {
     array: Option<ArrayRef>,
 }
 
+impl Constant {
+    /// The value `rows` times; nothing if it is not of the column's type.
+    fn repeated(&self, rows: usize, texts: TextForm) -> Option<ArrayRef> {
+        let plain = |rows| constant(self.value.as_deref(), &self.column.data_type, rows);
+        match texts {
+            TextForm::Plain => plain(rows),
+            TextForm::Dictionary => dictionaries::repeated(&plain(1)?, rows).or_else(|| plain(rows)),
+        }
+    }
+}
+
 /// Opens `input` of `plan` through `files`; batches have at most `batch_rows` rows.
 ///
 /// # Errors
 /// `SOURCE_CHANGED` if the file is not the planned one, `FILE_DAMAGED`, `SCHEMA_CONFLICT`, `SOURCE_UNREADABLE` (permanent);
 /// `IO` (transient).
 pub fn read_input(files: &Files, plan: &Plan, input: &BatchInput, batch_rows: usize) -> Result<InputReader, Failure> {
+    read_input_as(files, plan, input, batch_rows, TextForm::Plain)
+}
+
+/// As [`read_input`], with text columns in the form `texts`.
+pub(crate) fn read_input_as(
+    files: &Files,
+    plan: &Plan,
+    input: &BatchInput,
+    batch_rows: usize,
+    texts: TextForm,
+) -> Result<InputReader, Failure> {
     let source = &plan.source;
     let dataset = &source.dataset;
     let file = source.files.get(input.file as usize).ok_or_else(|| {
@@ -180,7 +205,7 @@ pub fn read_input(files: &Files, plan: &Plan, input: &BatchInput, batch_rows: us
             let reader = OrcReader::open(opened, &columns, format, input.row_groups, batch_rows, shown)?;
             Ok(Box::new(reader) as Box<dyn Decode>)
         }
-        format => decoder(format, opened, file, &columns, input.row_groups, batch_rows),
+        format => decoder(format, opened, file, &columns, input.row_groups, batch_rows, texts),
     })
     .map_err(|failure| decode_failure(failure, &places, &path, file, dataset))?;
     let constants = partitions.into_iter().zip(file.partition.iter().cloned().chain(std::iter::repeat(None)));
@@ -192,6 +217,7 @@ pub fn read_input(files: &Files, plan: &Plan, input: &BatchInput, batch_rows: us
         path,
         places,
         dataset: dataset.clone(),
+        texts,
         batch_rows,
         columns: columns.len(),
         done: false,
@@ -231,21 +257,19 @@ impl InputReader {
     fn with_partitions(&mut self, batch: &RecordBatch) -> Result<RecordBatch, Failure> {
         let rows = batch.num_rows();
         let mut arrays = batch.columns().to_vec();
-        debug_assert_eq!(arrays.len(), self.columns);
+        assert_eq!(arrays.len(), self.columns);
         for partition in &mut self.partitions {
             let held = partition.array.take().filter(|array| array.len() >= rows);
             let array = match held {
                 Some(array) => array,
-                None => constant(partition.value.as_deref(), &partition.column.data_type, rows.max(self.batch_rows))
-                    .ok_or_else(|| {
-                        bad_partition(&partition.column, partition.value.as_deref(), &self.file, &self.dataset)
-                    })?,
+                None => partition.repeated(rows, self.texts).ok_or_else(|| {
+                    bad_partition(&partition.column, partition.value.as_deref(), &self.file, &self.dataset)
+                })?,
             };
             arrays.push(array.slice(0, rows));
             partition.array = Some(array);
         }
-        let options = RecordBatchOptions::new().with_row_count(Some(rows));
-        let batch = RecordBatch::try_new_with_options(Arc::clone(&self.schema), arrays, &options);
+        let batch = dictionaries::batch(&self.schema, arrays, rows);
         Ok(batch.expect("the decoder's columns and the constants have the types that the schema was made of"))
     }
 }

@@ -4,9 +4,8 @@
 //! (`adapter`).
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray, RecordBatch, RecordBatchOptions, UInt32Array, new_null_array};
+use arrow::array::{Array, ArrayRef, AsArray, RecordBatch, UInt32Array, new_null_array};
 use arrow::compute::take;
 use arrow::datatypes::{DataType, SchemaRef};
 use arrow::error::ArrowError;
@@ -19,6 +18,7 @@ use super::decoding::DecodeFailure;
 use super::file_schema::FileSchema;
 use super::partitions::constant;
 use super::reading::Reading;
+use crate::dictionaries;
 use crate::types::source_schema;
 
 /// How one described column is made.
@@ -101,6 +101,12 @@ impl Adapted {
         &self.unparsable
     }
 
+    /// Whether the column at `index` of those that are read is passed on as it is.
+    pub(crate) fn is_unchanged(&self, index: usize) -> bool {
+        let mut found = self.columns.iter().filter_map(|column| column.found.as_ref());
+        found.all(|(at, adapter)| *at != index || matches!(adapter, Adapter::Same))
+    }
+
     /// The described columns of `batch`, which has the file's columns at the positions that were asked for.
     pub(crate) fn apply(&mut self, batch: &RecordBatch) -> Result<RecordBatch, DecodeFailure> {
         let rows = batch.num_rows();
@@ -118,9 +124,7 @@ impl Adapted {
             }
             arrays.push(array);
         }
-        let options = RecordBatchOptions::new().with_row_count(Some(rows));
-        RecordBatch::try_new_with_options(Arc::clone(&self.schema), arrays, &options)
-            .map_err(|error| DecodeFailure::Damaged(plain(error)))
+        dictionaries::batch(&self.schema, arrays, rows).map_err(|error| DecodeFailure::Damaged(plain(error)))
     }
 }
 

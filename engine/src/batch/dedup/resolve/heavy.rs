@@ -80,7 +80,7 @@ pub(super) fn resolve(range: &Range<'_>, part: Part, outcome: &mut Outcome) -> R
     found.duplicates += losing.len();
     outcome.duplicates.write(range.work, losing)?;
     found.winners = winners.len();
-    found.winning_keys = super::distinct(&mut winners);
+    found.winning_keys = super::distinct(&winners);
     outcome.keys.add(&found);
     Ok(())
 }

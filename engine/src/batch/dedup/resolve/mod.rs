@@ -13,7 +13,7 @@ use arrow::datatypes::{SchemaRef, UInt32Type, UInt64Type};
 use skein_protocol::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
 use skein_protocol::evidence::{BatchEvidence, RuleCheck};
 
-use super::exact::distinct;
+use super::distinct::distinct;
 use super::identity::KeyColumns;
 use super::scratch::{self, ScratchWriter};
 use crate::batch::work::Work;
@@ -228,11 +228,10 @@ impl Gathered {
             }
             before = Some(at);
         }
-        let mut keys = self.key.clone();
         Keys {
             rows: self.file.len(),
-            keys: distinct(&mut keys),
-            winning_keys: distinct(&mut winners),
+            keys: distinct(&self.key),
+            winning_keys: distinct(&winners),
             winners: winners.len(),
             duplicates: losing.row.len(),
         }

@@ -11,6 +11,7 @@ use parquet::file::metadata::{
 };
 use parquet::schema::types::SchemaDescPtr;
 
+use crate::dictionaries::TextForm;
 use crate::files::Opened;
 use crate::source::formats::tail::{MAX_SHARED_SCHEMAS, Tail};
 use crate::source::schema::calendar::WriterCalendar;
@@ -49,7 +50,7 @@ impl Shapes {
 
 /// What a file's footer tells.
 pub(crate) fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
-    let metadata = guarded(|| load(&file, ParquetStatisticsPolicy::SkipAll))?;
+    let metadata = guarded(|| load(&file, TextForm::Plain))?;
     let groups = metadata.row_groups().iter().map(|group| u64::try_from(group.num_rows()));
     let row_groups: Vec<u64> = groups
         .collect::<Result<_, _>>()
@@ -59,11 +60,15 @@ pub(crate) fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFail
     Ok(Tail::of_groups(row_groups, schema, WriterCalendar::of(about.created_by(), about.key_value_metadata())))
 }
 
-/// A file's metadata. Columns' statistics are left out where nobody looks at them.
-pub(super) fn load(file: &Opened, statistics: ParquetStatisticsPolicy) -> Result<Arc<ParquetMetaData>, ParquetError> {
+/// A file's metadata, without statistics. The encodings of its pages tell which columns can keep their dictionary.
+pub(super) fn load(file: &Opened, texts: TextForm) -> Result<Arc<ParquetMetaData>, ParquetError> {
+    let encodings = match texts {
+        TextForm::Plain => ParquetStatisticsPolicy::SkipAll,
+        TextForm::Dictionary => ParquetStatisticsPolicy::KeepAll,
+    };
     let options = ParquetMetaDataOptions::new()
-        .with_column_stats_policy(statistics.clone())
-        .with_size_stats_policy(statistics.clone())
-        .with_encoding_stats_policy(statistics);
+        .with_column_stats_policy(ParquetStatisticsPolicy::SkipAll)
+        .with_size_stats_policy(ParquetStatisticsPolicy::SkipAll)
+        .with_encoding_stats_policy(encodings);
     ParquetMetaDataReader::new().with_metadata_options(Some(options)).parse_and_finish(file).map(Arc::new)
 }

@@ -8,12 +8,13 @@ use std::sync::Arc;
 use arrow::array::RecordBatch;
 use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::{ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder};
-use parquet::file::metadata::{ParquetMetaData, ParquetStatisticsPolicy};
+use parquet::file::metadata::ParquetMetaData;
 use skein_protocol::evidence::ColumnReading;
 use skein_protocol::inspection::{IcebergFormat, ParquetFormat, SourceColumn};
 
 use super::by_id;
 use super::footer::load;
+use crate::dictionaries::{self, TextForm};
 use crate::files::Opened;
 use crate::source::formats::watched::Watched;
 use crate::source::schema::adapted::Adapted;
@@ -38,16 +39,17 @@ impl ParquetReader {
         format: &ParquetFormat,
         row_groups: Option<(u32, u32)>,
         batch_rows: usize,
+        texts: TextForm,
     ) -> Result<Self, DecodeFailure> {
         let watched = Watched::new(file);
-        let metadata = guarded(|| load(watched.file(), ParquetStatisticsPolicy::SkipAll))?;
+        let metadata = guarded(|| load(watched.file(), texts))?;
         let about = metadata.file_metadata();
         let file_schema = guarded(|| FileSchema::of(about.schema_descr()))?;
         let calendar = WriterCalendar::of(about.created_by(), about.key_value_metadata());
         let names: Vec<&str> = columns.iter().map(|column| column.name.as_str()).collect();
         let reading = Reading::of_parquet(format);
         let (adapted, positions) = Adapted::find(columns, &file_schema.as_found(&names, reading), &calendar, reading)?;
-        Self::of(watched, metadata, &file_schema, (adapted, positions), row_groups, batch_rows)
+        Self::of(watched, metadata, &file_schema, (adapted, positions), row_groups, batch_rows, texts)
     }
 
     /// The same for the file called `path` of an Iceberg table: its columns are found by their ids.
@@ -58,14 +60,15 @@ impl ParquetReader {
         format: &IcebergFormat,
         row_groups: Option<(u32, u32)>,
         batch_rows: usize,
+        texts: TextForm,
     ) -> Result<Self, DecodeFailure> {
         let watched = Watched::new(file);
-        let metadata = guarded(|| load(watched.file(), ParquetStatisticsPolicy::SkipAll))?;
+        let metadata = guarded(|| load(watched.file(), texts))?;
         let file_schema = guarded(|| FileSchema::of(metadata.file_metadata().schema_descr()))?;
         let matched = by_id::matched(columns, &format.fields, &file_schema).map_err(DecodeFailure::Conflict)?;
         let (adapted, positions) = Adapted::find(columns, &matched.schema, &by_id::calendar(), Reading::default())?;
         let adapted = adapted.with_defaults(columns, &by_id::values(format, columns, path))?;
-        Self::of(watched, metadata, &file_schema, (adapted, positions), row_groups, batch_rows)
+        Self::of(watched, metadata, &file_schema, (adapted, positions), row_groups, batch_rows, texts)
     }
 
     fn of(
@@ -75,9 +78,15 @@ impl ParquetReader {
         (adapted, positions): (Adapted, Vec<usize>),
         row_groups: Option<(u32, u32)>,
         batch_rows: usize,
+        texts: TextForm,
     ) -> Result<Self, DecodeFailure> {
         let groups = selected(&metadata, row_groups)?;
         let rows = groups.iter().map(|group| u64::try_from(metadata.row_group(*group).num_rows()).unwrap_or(0)).sum();
+        let wanted = |position: usize| {
+            texts == TextForm::Dictionary && positions.binary_search(&position).is_ok_and(|at| adapted.is_unchanged(at))
+        };
+        let fields = dictionaries::parquet_fields(&file_schema.fields, &metadata, &groups, batch_rows, wanted);
+        let file_schema = FileSchema { fields, ..file_schema.clone() };
         let mask = ProjectionMask::roots(metadata.file_metadata().schema_descr(), positions);
         let batches = guarded(|| {
             let reader_metadata = file_schema.reader_metadata(Arc::clone(&metadata))?;

@@ -1,0 +1,60 @@
+//! Complete files that are not durable yet. Their writer forces them to the disk together, while it does other work.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io;
+use std::path::PathBuf;
+
+use super::Files;
+
+/// Files that wait at most: each holds a descriptor.
+const MAX_WAITING: usize = 32;
+
+/// Files, and their folders, that nothing may rely on before [`Unsynced::sync`].
+#[derive(Debug)]
+#[must_use]
+pub struct Unsynced {
+    files: Files,
+    waiting: Vec<File>,
+    folders: BTreeSet<PathBuf>,
+}
+
+impl Unsynced {
+    /// None yet.
+    pub fn new(files: &Files) -> Self {
+        Self { files: files.clone(), waiting: Vec::new(), folders: BTreeSet::new() }
+    }
+
+    pub(super) fn add(&mut self, file: File, folder: PathBuf) -> io::Result<()> {
+        self.waiting.push(file);
+        self.folders.insert(folder);
+        if self.waiting.len() < MAX_WAITING { Ok(()) } else { self.sync_files() }
+    }
+
+    /// Forces all files and their names to the disk.
+    ///
+    /// # Errors
+    /// When the disk refuses; nothing may rely on any of the files then.
+    pub fn sync(mut self) -> io::Result<()> {
+        self.sync_files()?;
+        self.folders.iter().try_for_each(|folder| self.files.sync_folder(folder))
+    }
+
+    /// Runs `work` while another thread runs [`Unsynced::sync`]; returns both results when both have ended.
+    pub fn sync_during<T>(self, work: impl FnOnce() -> T) -> (T, io::Result<()>) {
+        if self.folders.is_empty() {
+            return (work(), Ok(()));
+        }
+        std::thread::scope(|scope| {
+            let syncing = std::thread::Builder::new().name("sync".to_owned()).spawn_scoped(scope, || self.sync());
+            let done = work();
+            let synced =
+                syncing.and_then(|thread| thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
+            (done, synced)
+        })
+    }
+
+    fn sync_files(&mut self) -> io::Result<()> {
+        self.waiting.drain(..).try_for_each(|file| self.files.sync(&file))
+    }
+}
