@@ -32,6 +32,12 @@ impl BatchBuilder {
         all.map(|((field, column), tally)| (field.name().as_str(), column, tally))
     }
 
+    /// The column at `index`, with its tally.
+    #[inline]
+    pub(super) fn column(&mut self, index: usize) -> (&mut TextColumn, &mut ColumnReading) {
+        (&mut self.columns[index], &mut self.tallies[index])
+    }
+
     pub(crate) fn tallies(&self) -> &[ColumnReading] {
         &self.tallies
     }

@@ -154,6 +154,15 @@ impl TextColumn {
         self.push_value(field.filter(|field| *field != format.null_text.as_bytes()), level, format, tally)
     }
 
+    /// Adds `text` as it is, if the column takes any string; false if nothing was added.
+    #[inline]
+    pub(super) fn push_text(&mut self, text: &str, tally: &mut ColumnReading) -> bool {
+        let Values::Text(builder, Length::Any) = &mut self.values else { return false };
+        builder.append_value(text);
+        tally.fitting += 1;
+        true
+    }
+
     /// Adds a field that is not the text for null.
     pub(super) fn push_value(
         &mut self,
@@ -177,10 +186,6 @@ impl TextColumn {
                 builder.append_option(scalar(field, tally, |text| scalars::decimal(text, *precision, *scale, version)));
             }
             Values::Text(builder, length) => match field {
-                Some(field) if matches!((*length, format.escape), (Length::Any, None)) => {
-                    builder.append_value(std::str::from_utf8(field).map_err(|_| Unfit::NotUtf8)?);
-                    tally.fitting += 1;
-                }
                 Some(field) => builder.append_value(string(&unescape(field, format.escape), *length, tally)?),
                 None => builder.append_null(),
             },
@@ -297,6 +302,7 @@ fn integer<T: ArrowPrimitiveType<Native: TryFrom<i64>>>(
     }));
 }
 
+#[inline]
 pub(crate) fn string<'a>(bytes: &'a [u8], length: Length, tally: &mut ColumnReading) -> Result<Cow<'a, str>, Unfit> {
     let text = std::str::from_utf8(bytes).map_err(|_| Unfit::NotUtf8)?;
     tally.fitting += 1;

@@ -37,13 +37,10 @@ pub(crate) fn split(
 
 /// [`split`] where every separator counts. Looks at eight bytes at once: most fields are too short to pay for a call of `memchr`.
 fn split_unescaped(text: &[u8], separator: u8, most: usize, fields: &mut Vec<(usize, usize)>) {
-    const LOW_BITS: u64 = 0x7F7F_7F7F_7F7F_7F7F;
     let (words, rest) = text.as_chunks::<8>();
     let mut start = 0;
     for (number, word) in words.iter().enumerate() {
-        let differing = u64::from_le_bytes(*word) ^ u64::from_le_bytes([separator; 8]);
-        // The highest bit of each byte that is the separator.
-        let mut found = !((differing & LOW_BITS).wrapping_add(LOW_BITS) | differing | LOW_BITS);
+        let mut found = marks(u64::from_le_bytes(*word), separator);
         while found != 0 {
             if fields.len() == most {
                 return;
@@ -63,6 +60,32 @@ fn split_unescaped(text: &[u8], separator: u8, most: usize, fields: &mut Vec<(us
     fields.truncate(most);
 }
 
+/// The highest bit of each byte of `word` that is `byte`.
+#[inline(always)]
+fn marks(word: u64, byte: u8) -> u64 {
+    const LOW_BITS: u64 = 0x7F7F_7F7F_7F7F_7F7F;
+    let differing = word ^ u64::from_le_bytes([byte; 8]);
+    !((differing & LOW_BITS).wrapping_add(LOW_BITS) | differing | LOW_BITS)
+}
+
+/// Where `one` or `other` is first at or after `from`; the text's length if nowhere. For places that are near.
+#[inline(always)]
+pub(super) fn near(text: &[u8], from: usize, one: u8, other: u8) -> usize {
+    let mut at = from;
+    while let Some(word) = text.get(at..).and_then(<[u8]>::first_chunk) {
+        let word = u64::from_le_bytes(*word);
+        let found = marks(word, one) | marks(word, other);
+        if found != 0 {
+            return at + found.trailing_zeros() as usize / 8;
+        }
+        at += 8;
+    }
+    while at < text.len() && text[at] != one && text[at] != other {
+        at += 1;
+    }
+    at
+}
+
 /// Where the next separator is at or after `from`.
 pub(crate) fn next(text: &[u8], from: usize, separator: u8, escape: Option<u8>) -> Option<usize> {
     let Some(escape) = escape else {
@@ -80,6 +103,7 @@ pub(crate) fn next(text: &[u8], from: usize, separator: u8, escape: Option<u8>) 
 }
 
 /// The text without escape characters; `\r` and `\n` behind one become the characters that they name.
+#[inline]
 pub(crate) fn unescape(text: &[u8], escape: Option<u8>) -> Cow<'_, [u8]> {
     let Some(escape) = escape.filter(|escape| memchr::memchr(*escape, text).is_some()) else {
         return Cow::Borrowed(text);

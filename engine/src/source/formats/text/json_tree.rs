@@ -9,10 +9,10 @@ use hashbrown::HashMap;
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
+use super::json_flat;
+
 /// Deepest nesting; a type's text may nest 24 levels.
 const MAX_DEPTH: usize = 64;
-/// Members that a line's object has room for before it grows.
-const FIRST_MEMBERS: usize = 16;
 
 /// Members of an object, in their order.
 pub(super) type Members<'a> = Vec<(Cow<'a, str>, Json<'a>)>;
@@ -33,8 +33,13 @@ pub(super) enum Json<'a> {
 /// The members of the object that `line` begins with; as in Hive, nothing counts that follows it. An error says what is wrong,
 /// and where.
 pub(super) fn parse(line: &[u8]) -> Result<Members<'_>, String> {
-    let has_escapes = memchr::memchr(b'\\', line).is_some();
     let line = std::str::from_utf8(line).map_err(|_| "it is not UTF-8".to_owned())?;
+    json_flat::members(line).map_or_else(|| parse_any(line), Ok)
+}
+
+/// [`parse`] by `serde_json` alone.
+pub(super) fn parse_any(line: &str) -> Result<Members<'_>, String> {
+    let has_escapes = line.contains('\\');
     let parsed = serde_json::Deserializer::from_str(line).deserialize_any(Container { depth: 0, has_escapes });
     match parsed.map_err(|error| error.to_string().replace("at line 1 column", "at byte"))? {
         Json::Object(members) => Ok(members),
@@ -153,7 +158,7 @@ impl<'a> Visitor<'a> for Container {
     }
 
     fn visit_map<A: MapAccess<'a>>(self, mut map: A) -> Result<Json<'a>, A::Error> {
-        let mut members = Vec::with_capacity(if self.depth == 0 { FIRST_MEMBERS } else { 0 });
+        let mut members = Vec::new();
         while let Some((key, value)) = map.next_entry()? {
             members.push((string(key, self.has_escapes).map_err(Error::custom)?, self.child(value)?));
         }

@@ -10,6 +10,7 @@ mod batch;
 pub(super) mod columns;
 mod fields;
 mod json;
+mod json_flat;
 mod json_keys;
 mod json_numbers;
 mod json_tree;
@@ -172,19 +173,25 @@ impl LineParser {
 
     /// Adds the fields of `row`, which errors call line `number`, to `batch`.
     pub(crate) fn push(&mut self, number: u64, row: &[u8], batch: &mut BatchBuilder) -> Result<(), TextError> {
-        let columns = batch.columns().enumerate();
+        let columns = self.described.iter().enumerate();
         match &self.record {
             Record::Delimited(format) => {
                 let (most, rest) = (self.described.len(), format.last_column_takes_rest);
                 split(row, format.separators[0], format.escape, most, rest, &mut self.starts);
-                for (index, (name, column, tally)) in columns {
+                for (index, described) in columns {
+                    let (name, (column, tally)) = (described.name.as_str(), batch.column(index));
                     let field = self.starts.get(index).map(|(start, end)| &row[*start..*end]);
                     column.push(field, 1, format, tally).map_err(|unfit| TextError::of(unfit, number, name))?;
                 }
             }
             Record::OpenCsv(format) => {
                 self.csv.cut(row, format);
-                for (index, (name, column, tally)) in columns {
+                let texts = self.csv.texts();
+                for (index, described) in columns {
+                    let (name, (column, tally)) = (described.name.as_str(), batch.column(index));
+                    if texts(index).is_some_and(|text| column.push_text(text, tally)) {
+                        continue;
+                    }
                     tally.nulled += u64::from(self.csv.left_open() == Some(index));
                     column
                         .push_value(self.csv.get(index), 1, &self.plain, tally)
@@ -198,8 +205,9 @@ impl LineParser {
                     row => json_tree::parse(row).map_err(invalid)?,
                 };
                 let positions = self.keys.members_of_columns(&members);
-                for (index, (name, column, tally)) in columns {
-                    let data_type = &self.described[index].data_type;
+                for (index, described) in columns {
+                    let (name, (column, tally)) = (described.name.as_str(), batch.column(index));
+                    let data_type = &described.data_type;
                     let pushed = match positions {
                         Some(positions) => {
                             self.json.push(column, positions[index].map(|at| &members[at].1), data_type, tally)

@@ -8,6 +8,8 @@
 
 use skein_protocol::inspection::OpenCsvFormat;
 
+use super::fields::near;
+
 /// Before this many characters a quote is never kept.
 const FIRST_KEPT_QUOTE: usize = 2;
 /// A byte that no UTF-8 text has.
@@ -17,7 +19,8 @@ const NEVER_UTF8: u8 = 0xff;
 #[derive(Debug, Default)]
 pub(crate) struct CsvFields {
     text: Vec<u8>,
-    ends: Vec<usize>,
+    /// Where each field begins and ends in `text`.
+    spans: Vec<(usize, usize)>,
     /// The last field is missing: its quote is not closed.
     open: bool,
 }
@@ -25,38 +28,66 @@ pub(crate) struct CsvFields {
 impl CsvFields {
     /// Number of fields.
     pub(crate) fn len(&self) -> usize {
-        self.ends.len()
+        self.spans.len()
     }
 
     /// The field at `index`.
     pub(crate) fn get(&self, index: usize) -> Option<&[u8]> {
-        let end = *self.ends.get(index)?;
-        let start = index.checked_sub(1).map_or(0, |before| self.ends[before]);
-        Some(&self.text[start..end])
+        self.spans.get(index).map(|(start, end)| &self.text[*start..*end])
+    }
+
+    /// A function that gives the field at an index, if the whole line is UTF-8: one check is quicker than one for each field.
+    pub(super) fn texts<'a>(&'a self) -> impl Fn(usize) -> Option<&'a str> {
+        let all = std::str::from_utf8(&self.text).ok();
+        move |index| self.spans.get(index).and_then(|(start, end)| all?.get(*start..*end))
     }
 
     /// The position of the field whose quote is not closed on its line, if there is one: Hive does not show it.
     pub(crate) fn left_open(&self) -> Option<usize> {
-        self.open.then_some(self.ends.len())
+        self.open.then_some(self.spans.len())
     }
 
     fn start(&self) -> usize {
-        self.ends.last().copied().unwrap_or(0)
+        self.spans.last().map_or(0, |(_, end)| *end)
     }
 
     /// Cuts `line`. An empty line has no fields.
     pub(crate) fn cut(&mut self, line: &[u8], format: &OpenCsvFormat) {
         self.text.clear();
-        self.ends.clear();
+        self.spans.clear();
         self.open = false;
-        if line.is_empty() {
+        if line.is_empty() || self.cut_ordinary(line, format) {
             return;
         }
+        self.spans.clear();
+        self.cut_any(line, format);
+    }
+
+    /// Cuts a line without escapes whose quotes all enclose whole fields, as most lines are; false for any other.
+    fn cut_ordinary(&mut self, line: &[u8], format: &OpenCsvFormat) -> bool {
+        if format.quote == format.separator || memchr::memchr(format.escape, line).is_some() {
+            return false;
+        }
+        let mut start = 0;
+        loop {
+            let quotes = usize::from(line.get(start) == Some(&format.quote));
+            let end =
+                near(line, start + quotes, format.quote, if quotes == 1 { format.quote } else { format.separator });
+            self.spans.push((start + quotes, end));
+            match line.get(end + quotes) {
+                Some(next) if *next == format.separator => start = end + quotes + 1,
+                None if end + quotes == line.len() => break,
+                _ => return false,
+            }
+        }
+        self.text.extend_from_slice(line);
+        true
+    }
+
+    fn cut_any(&mut self, line: &[u8], format: &OpenCsvFormat) {
         let (mut quoted, mut in_field) = (false, false);
         // Characters before the current byte, as Java counts them.
         let mut characters = 0;
-        let is_ordinary =
-            |byte: u8| byte.is_ascii() && byte != format.separator && byte != format.quote && byte != format.escape;
         let mut at = 0;
         while at < line.len() {
             let byte = line[at];
@@ -90,25 +121,18 @@ impl CsvFields {
                 }
                 in_field = !in_field;
             } else if byte == format.separator && !quoted {
-                self.ends.push(self.text.len());
+                self.spans.push((self.start(), self.text.len()));
                 in_field = false;
             } else {
                 // Dropping a quote or an escape must not join broken bytes into a character that Hive does not show.
                 let is_stray = java_characters(byte) == 0 && at > 1 && line[at - 2].is_ascii();
                 self.text.push(if is_stray { NEVER_UTF8 } else { byte });
                 in_field = true;
-                // The ordinary characters that follow change nothing but the text.
-                let from = at;
-                while at < line.len() && is_ordinary(line[at]) {
-                    at += 1;
-                }
-                self.text.extend_from_slice(&line[from..at]);
-                characters += at - from;
             }
         }
         self.open = quoted;
         if !quoted {
-            self.ends.push(self.text.len());
+            self.spans.push((self.start(), self.text.len()));
         }
     }
 }
@@ -144,6 +168,23 @@ mod tests {
         fields.cut(line.as_bytes(), &OpenCsvFormat::default());
         assert_eq!(fields.left_open().is_some(), line.contains("open"), "{line}");
         (0..fields.len()).map(|index| String::from_utf8(fields.get(index).unwrap().to_vec()).unwrap()).collect()
+    }
+
+    #[test]
+    fn an_ordinary_line_is_cut_as_any_other() {
+        let (format, mut ordinary) = (OpenCsvFormat::default(), 0);
+        for length in 1..=8 {
+            for number in 0..4_usize.pow(length) {
+                let line: String = (0..length).map(|at| ["\"", ",", " ", "éa"][number >> (2 * at) & 3]).collect();
+                let (mut quick, mut any) = (CsvFields::default(), CsvFields::default());
+                if quick.cut_ordinary(line.as_bytes(), &format) {
+                    ordinary += 1;
+                    any.cut_any(line.as_bytes(), &format);
+                    assert!(!any.open && (0..=8).all(|index| quick.get(index) == any.get(index)), "{line}");
+                }
+            }
+        }
+        assert!(ordinary > 10_000, "{ordinary}");
     }
 
     #[test]

@@ -41,6 +41,7 @@ impl<R: Read> Rows<R> {
     }
 
     /// The next row; `None` at the end.
+    #[inline]
     pub(super) fn next_row(&mut self) -> Result<Option<Row<'_>>, TextError> {
         while self.header > 0 {
             if self.lines.next_line()?.is_none() {
@@ -66,6 +67,7 @@ impl<R: Read> Rows<R> {
 }
 
 /// `line` in UTF-8. Bytes that are no characters of the encoding become the replacement character, as in Java.
+#[inline]
 pub(crate) fn decoded(line: &[u8], encoding: TextEncoding) -> Cow<'_, [u8]> {
     if encoding == TextEncoding::Utf8 || line.is_ascii() {
         return Cow::Borrowed(line);
