@@ -22,8 +22,8 @@ pub(crate) struct Reading<'a> {
     pub(crate) floats_by_text: bool,
     /// Whether an `int` becomes a `double` by way of a `float`.
     pub(crate) ints_by_float: bool,
-    /// Whether a text that fills its `char` column keeps the blanks behind it.
-    pub(crate) surplus_blanks: bool,
+    /// The characters that a text which fills its `char` column keeps behind that, if a blank is the last.
+    pub(crate) surplus: &'static [char],
     /// In which calendar old days are counted.
     pub(crate) calendar: Calendar,
 }
@@ -43,7 +43,7 @@ impl<'a> Reading<'a> {
     pub(crate) fn of_parquet(format: &'a ParquetFormat) -> Self {
         let positional_levels = if format.by_position { u32::MAX } else { 0 };
         let writer_zone = format.writer_time_zone.as_ref();
-        Self { positional_levels, writer_zone, ints_by_float: true, surplus_blanks: true, ..Self::default() }
+        Self { positional_levels, writer_zone, ints_by_float: true, surplus: &[' ', '\0'], ..Self::default() }
     }
 
     /// For ORC.
@@ -66,7 +66,7 @@ impl<'a> Reading<'a> {
 
     /// For Avro, whose columns have been found when this matters.
     pub(crate) fn of_avro(format: &'a AvroFormat) -> Self {
-        Self { writer_zone: format.writer_time_zone.as_ref(), surplus_blanks: true, ..Self::default() }
+        Self { writer_zone: format.writer_time_zone.as_ref(), surplus: &[' '], ..Self::default() }
     }
 
     /// The same for a file: by position where its writer did not know the columns' names.

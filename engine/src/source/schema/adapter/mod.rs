@@ -64,10 +64,8 @@ pub(crate) enum Adapter {
 pub(crate) enum Blanks {
     /// They are characters like all others: `varchar`.
     Count,
-    /// They fill the string up to its length: `char`.
-    Fill,
-    /// The same, but a string that has its length without them keeps all that it has.
-    FillOrStay,
+    /// They fill the string up to its length: `char`. One that has its length without the `surplus` at its end stays as it is.
+    Fill { surplus: &'static [char] },
 }
 
 /// What the adapters of one file need to know of its writer, and of the column.
@@ -106,7 +104,7 @@ impl Adapter {
         Ok(match (from, to) {
             (ArrowType::Utf8 | ArrowType::Binary, DataType::Char { length }) => {
                 let cast = *from != ArrowType::Utf8;
-                let blanks = if context.reading.surplus_blanks && !cast { Blanks::FillOrStay } else { Blanks::Fill };
+                let blanks = Blanks::Fill { surplus: if cast { &[] } else { context.reading.surplus } };
                 Self::Length { cast, length: *length, blanks }
             }
             (ArrowType::Utf8 | ArrowType::Binary, DataType::Varchar { length }) => {
@@ -336,13 +334,15 @@ fn lengths(array: ArrayRef, length: u32, blanks: Blanks, shortened: &mut u64) ->
     let mut builder = StringBuilder::with_capacity(strings.len(), strings.value_data().len());
     for text in strings {
         builder.append_option(text.map(|text| {
+            if let Blanks::Fill { surplus } = blanks
+                && text.ends_with(' ')
+                && text.trim_end_matches(surplus).chars().count() == length as usize
+            {
+                return Cow::Borrowed(text);
+            }
             let significant = if padded { text.trim_end_matches(' ') } else { text };
             *shortened += u64::from(limit(significant, length).len() < significant.len());
-            match blanks {
-                Blanks::Count => Cow::Borrowed(limit(text, length)),
-                Blanks::FillOrStay if significant.chars().count() == length as usize => Cow::Borrowed(text),
-                Blanks::Fill | Blanks::FillOrStay => pad(text, length),
-            }
+            if padded { pad(text, length) } else { Cow::Borrowed(limit(text, length)) }
         }));
     }
     Arc::new(builder.finish())

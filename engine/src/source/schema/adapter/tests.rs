@@ -201,9 +201,9 @@ fn an_int_of_parquet_in_a_double_column_has_the_digits_of_a_float() {
 
 #[test]
 fn a_text_of_parquet_that_fills_its_char_column_keeps_the_blanks_behind_it() {
-    let texts = StringArray::from(vec!["ab  ", "a   ", "abc "]);
+    let texts = StringArray::from(vec!["ab  ", "a   ", "abc ", "ab\0 ", "a\0 ", "ab\0"]);
     let (chars, _) = read_as(texts, "char(2)", Reading::of_parquet(&Default::default()));
-    assert_eq!(chars.as_string::<i32>(), &StringArray::from(vec!["ab  ", "a ", "ab"]));
+    assert_eq!(chars.as_string::<i32>(), &StringArray::from(vec!["ab  ", "a ", "ab", "ab\0 ", "a\0", "ab"]));
 }
 
 #[test]
