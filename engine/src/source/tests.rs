@@ -314,12 +314,13 @@ fn a_few_rows_tell_which_values_do_not_fit() {
     assert_eq!(codes(&inspection), []);
     let first = &inspection.notes[0];
     assert!(
-        first.starts_with(r#"Column "at": none of 60 sampled values fits the type timestamp, for instance "12:30"."#)
-            && first.contains("validate.tolerances.onlyNulls"),
+        first.starts_with(
+            r#"Column "at": none of 60 sampled values fits the type timestamp, for instance of the form "99:99"."#
+        ) && first.contains("validate.tolerances.onlyNulls"),
         "{first}"
     );
     for said in [
-        r#"Column "price": 30 of 120 sampled values (25 %) do not fit the type decimal(4,2), for instance "n/a";"#,
+        r#"Column "price": 30 of 120 sampled values (25 %) do not fit the type decimal(4,2), for instance of the form "a/a";"#,
         r#"Column "code": 60 of 120 sampled values (50 %) do not fit whole"#,
     ] {
         assert!(inspection.notes.iter().any(|note| note.starts_with(said)), "{said}: {:?}", inspection.notes);

@@ -23,7 +23,10 @@ fn a_column_of_which_no_value_fits_pauses_its_table_until_somebody_says_that_it_
     assert_eq!(world.names(), ["music.songs"]);
     let report = node.cli.document(&["report", "music.plays"]);
     let note = report["notes"][0].as_str().expect("a text");
-    assert!(note.contains("none of 2 sampled values fits the type double, for instance \"1 EUR\""), "{report:#}");
+    assert!(
+        note.contains("none of 2 sampled values fits the type double, for instance of the form \"9 AAA\""),
+        "{report:#}"
+    );
     assert_eq!(report["difference"]["column"], "price", "{report:#}");
     let next = node.cli.show("music.plays")["problem"]["next"].clone();
     let key = "onlyNulls: [\"music.plays.price\"]";
