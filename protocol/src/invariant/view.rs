@@ -34,9 +34,9 @@ pub struct MigrationView {
     /// The code of its problem.
     pub problem: Option<Code>,
     /// The plan's hash, and its rows by the footers.
-    pub plan: Option<(Hash256, Option<u64>)>,
+    pub plan: Option<Box<(Hash256, Option<u64>)>>,
     /// The approved plan, and who approved it.
-    pub approved: Option<(Hash256, String)>,
+    pub approved: Option<Box<(Hash256, String)>>,
     /// Batches by stage.
     pub stages: Vec<Vec<BatchView>>,
     /// Number of the next hand-out.
@@ -112,8 +112,8 @@ impl MigrationView {
             phase: migration.phase,
             from: migration.from,
             problem: migration.problem.as_ref().map(|problem| problem.code),
-            plan: migration.plan.as_ref().map(|plan| (plan.hash, plan.rows)),
-            approved: migration.approved.as_ref().map(|approved| (approved.0, approved.1.clone())),
+            plan: migration.plan.as_ref().map(|plan| Box::new((plan.hash, plan.rows))),
+            approved: migration.approved.as_ref().map(|approved| Box::new((approved.0, approved.1.clone()))),
             stages: migration.stages.iter().map(|batches| batches.iter().map(BatchView::of).collect()).collect(),
             next_attempt: migration.next_attempt,
             work_attempt: migration.work.attempt,

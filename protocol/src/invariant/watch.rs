@@ -31,7 +31,8 @@ const SESSIONS_KEPT: usize = 4096;
 #[derive(Debug, Clone, Default)]
 pub struct Watch {
     index: u64,
-    known: BTreeMap<MigrationId, MigrationView>,
+    /// Boxed: a tree keeps a third of its room free.
+    known: BTreeMap<MigrationId, Box<MigrationView>>,
     fleet: Fleet,
     generations: BTreeMap<PolicyName, Generation>,
     answers: BTreeMap<String, (Hash256, Answer)>,
@@ -176,7 +177,7 @@ impl Watch {
         found: &mut Found,
     ) {
         let (id, after) = (migration.id, MigrationView::of(migration));
-        let before = self.known.get(&id);
+        let before = self.known.get(&id).map(Box::as_ref);
         let lines = migration.history.iter().rev().take_while(|line| line.index == index).count();
         let (mut unmet, mut passed_by, mut inverted) = (Vec::new(), 0, 0);
         if let (Entry::BatchStarted { .. }, Some(before)) = (&proposal.entry, before)
@@ -207,7 +208,7 @@ impl Watch {
             found.note(name, Some(id), check(&step));
         }
         self.waiting.moved((index, state), id, before, &after);
-        self.known.insert(id, after);
+        self.known.insert(id, Box::new(after));
     }
 
     /// Looks at everything.
@@ -259,7 +260,8 @@ impl Watch {
     fn take(&mut self, index: u64, state: &State) {
         self.index = index;
         self.audited = state.audit().head();
-        self.known = state.migrations().iter().map(|(id, migration)| (*id, MigrationView::of(migration))).collect();
+        self.known =
+            state.migrations().iter().map(|(id, migration)| (*id, Box::new(MigrationView::of(migration)))).collect();
         self.fleet = fleet_of(state);
         self.waiting = Waiting::default();
         for (name, record) in state.policies() {

@@ -24,7 +24,7 @@ pub(crate) fn rows_are_conserved(step: &AppliedChange<'_>) -> Verdict {
     let entered = step.before.is_none_or(|before| before.phase != after.phase);
     if entered && after.phase == Phase::Validation && step.is_fact() && matches!(step.entry, Entry::BatchDone { .. }) {
         let read: u64 = done().map(|totals| totals.rows_in).sum();
-        let planned = after.plan.and_then(|(_, rows)| rows);
+        let planned = after.plan.as_deref().and_then(|(_, rows)| *rows);
         ensure(planned.is_none_or(|planned| planned == read), || {
             format!("the footers say {planned:?} rows, and {read} were read")
         })?;

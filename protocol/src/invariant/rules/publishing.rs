@@ -23,13 +23,13 @@ pub(crate) fn approval_is_bound(step: &AppliedChange<'_>) -> Verdict {
     };
     let held = step.before.and_then(|before| before.approved.clone());
     let is_new = after.approved != held;
-    ensure(!is_new || step.is_named_twice() || after.approved == given, || {
+    ensure(!is_new || step.is_named_twice() || after.approved.as_deref() == given.as_ref(), || {
         format!("{} made the approval {:?}", short(step.entry), after.approved)
     })?;
     let moves = matches!(after.phase, Phase::Ready | Phase::Execution | Phase::Validation | Phase::Commit);
-    let plan = after.plan.map(|(hash, _)| hash);
+    let plan = after.plan.as_deref().map(|(hash, _)| *hash);
     ensure(!moves || plan.is_some(), || format!("it is in {} without a plan", after.phase))?;
-    let approved = after.approved.as_ref().map(|(hash, _)| *hash);
+    let approved = after.approved.as_deref().map(|(hash, _)| *hash);
     ensure(!moves || !after.approval_required || approved == plan, || {
         format!("it is in {} with plan {plan:?}, and approved is {approved:?}", after.phase)
     })
@@ -48,7 +48,7 @@ pub(crate) fn one_intent(step: &AppliedChange<'_>) -> Verdict {
         Some(held) => ensure(held == intent, || format!("{} changed its intent", short(step.entry)))?,
         None => ensure(intended, || format!("{} made an intent", short(step.entry)))?,
     }
-    let plan = after.plan.map(|(hash, _)| hash);
+    let plan = after.plan.as_deref().map(|(hash, _)| *hash);
     ensure(intent.run == after.run && Some(intent.plan) == plan, || {
         format!(
             "its intent is of run {}, plan {}, and it is at run {}, plan {plan:?}",

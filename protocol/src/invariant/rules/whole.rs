@@ -29,7 +29,7 @@ pub struct Whole<'a> {
     /// The state.
     pub state: &'a State,
     /// Each migration as the last entry that touched it left it.
-    pub known: &'a BTreeMap<MigrationId, MigrationView>,
+    pub known: &'a BTreeMap<MigrationId, Box<MigrationView>>,
     /// The greatest generation of each policy.
     pub generations: &'a BTreeMap<PolicyName, Generation>,
 }
@@ -60,7 +60,7 @@ pub(crate) fn nothing_changes_by_itself(whole: &Whole<'_>) -> Verdict {
     for (id, migration) in whole.state.migrations().iter() {
         let known = whole.known.get(id).ok_or_else(|| format!("migration {id} came without an entry"))?;
         let found = MigrationView::of(migration);
-        ensure(*known == found, || format!("migration {id} changed without an entry: {}", difference(known, &found)))?;
+        ensure(**known == found, || format!("migration {id} changed without an entry: {}", difference(known, &found)))?;
     }
     Ok(())
 }

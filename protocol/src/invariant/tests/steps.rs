@@ -307,7 +307,7 @@ fn what_moves_without_the_approval_of_its_own_plan_is_seen() {
     .holds();
     assert_eq!(scene.after.phase, Phase::Ready);
     scene.breaks("approval-bound", |scene| {
-        scene.after.approved = Some((Hash256::of(b"another plan"), "test".to_owned()));
+        scene.after.approved = Some(Box::new((Hash256::of(b"another plan"), "test".to_owned())));
     });
     started(&mut scenario, id).holds().breaks("approval-bound", |scene| scene.after.approved = None);
 }
