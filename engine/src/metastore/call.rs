@@ -119,7 +119,7 @@ impl Session {
                 Err(MetastoreError::UnknownCall { address: address(), call: name, why: error.message })
             }
             Ok(Answer::Refused(error)) => {
-                Err(MetastoreError::Told { address: address(), call: name, why: error.message })
+                Err(MetastoreError::Failed { address: address(), call: name, why: error.message })
             }
             Err(thrift::Error::Transport(error)) if left.get() > 0 => {
                 Err(MetastoreError::Broken { address: address(), call: name, why: error.message })

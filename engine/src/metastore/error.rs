@@ -49,6 +49,19 @@ pub(crate) enum MetastoreError {
         /// The exception's message.
         why: String,
     },
+    /// The call ended in an error that Thrift reported in the metastore's place.
+    #[error("{address} answered {call}: {why}")]
+    Failed {
+        /// Whom we asked.
+        address: String,
+        /// What.
+        call: &'static str,
+        /// The error's message.
+        why: String,
+    },
+    /// The metastore fails at a question for write ids that names no table: so do proxies that know the call only by name.
+    #[error("{0}")]
+    NoWriteIds(String),
     /// The metastore does not know the call.
     #[error("{address} does not know {call}: {why}")]
     UnknownCall {
@@ -77,10 +90,15 @@ impl MetastoreError {
                 "Check that it runs at one of the connection's uris, and that authentication, qop, tls and caFile fit it; Skein retries automatically",
             )),
             // Mostly its database is away for a while.
-            Self::Told { .. } => Failure::transient(problem(
+            Self::Told { .. } | Self::Failed { .. } => Failure::transient(problem(
                 Code::CatalogUnavailable,
                 "The metastore refuses to answer",
                 "Look at the metastore's log; Skein retries automatically",
+            )),
+            Self::NoWriteIds(_) => Failure::permanent(problem(
+                Code::SourceUnreadable,
+                "The table is transactional, and the metastore does not tell which writes are committed",
+                "Connect to the Hive Metastore itself and not to a proxy, or mend what its log reports; then retry the migration",
             )),
             Self::Malformed { .. } => Failure::permanent(problem(
                 Code::FrameInvalid,

@@ -263,3 +263,21 @@ fn twenty_thousand_partitions_come_in_forty_pages() {
     assert_eq!(calls[0], "get_partition_names");
     assert_eq!(calls[1..], ["get_partitions_by_names"; 40]);
 }
+
+#[test]
+fn a_transactional_table_is_refused_at_once_where_the_metastore_only_knows_the_name_of_the_call_for_write_ids() {
+    let failure = |answer: fn(&str, i32) -> Vec<u8>| {
+        let address = stand_in::start(move |call, sequence| Reaction::Send(answer(call, sequence)));
+        let mut session = Session::open(config(&[address]).service()).unwrap();
+        session.acid_state(&"m.plays".parse().unwrap(), true).unwrap_err().into_failure()
+    };
+    let unimplemented = failure(|call, sequence| {
+        message(TMessageType::Exception, call, sequence, |output| {
+            text_field(output, 1, "Internal error");
+            field(output, 2, TType::I32, |output| output.write_i32(6).unwrap());
+        })
+    });
+    assert_eq!(unimplemented.class, Class::Permanent);
+    assert!(unimplemented.problem.what.contains("transactional"), "{unimplemented:?}");
+    assert_eq!(failure(|call, sequence| exception(call, sequence, 2, "no database")).class, Class::Transient);
+}

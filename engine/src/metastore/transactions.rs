@@ -50,6 +50,7 @@ impl Session {
         // Asked first, and about no table: Hive 2 knows the next call, but answers it in another form.
         match self.write_ids(&[], &ValidIds::default()) {
             Err(MetastoreError::UnknownCall { .. }) => return Ok(None),
+            Err(failed @ MetastoreError::Failed { .. }) => return Err(MetastoreError::NoWriteIds(failed.to_string())),
             answer => answer?,
         };
         let transactions =
