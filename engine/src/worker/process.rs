@@ -30,10 +30,6 @@ const LOOKS: u32 = 200;
 const BETWEEN_LOOKS: Duration = Duration::from_millis(2);
 /// Most readers that a worker may have beside each other; what a damaged worker says beyond that is not kept.
 const MAX_READERS: usize = 64;
-/// Lets glibc's allocator ask for transparent huge pages. Dictionaries and sets of hashes are read at random, and with small pages
-/// most of these reads miss the processor's table of pages too. Other C libraries, and glibc before 2.35, ignore it.
-const HUGE_PAGES: &str = "glibc.malloc.hugetlb=1";
-const ALLOCATOR_SETTINGS: &str = "GLIBC_TUNABLES";
 
 /// A running worker.
 #[derive(Debug)]
@@ -54,9 +50,6 @@ impl WorkerProcess {
         let mut command = Command::new(&program.path);
         if let Some(name) = &program.name {
             command.arg0(name);
-        }
-        if std::env::var_os(ALLOCATOR_SETTINGS).is_none() {
-            command.env(ALLOCATOR_SETTINGS, HUGE_PAGES);
         }
         // A group of its own: a terminal's interrupt is for the node, which lets its work come to an end.
         command.args(&program.arguments).process_group(0).kill_on_drop(true);
