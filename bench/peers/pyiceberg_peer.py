@@ -14,6 +14,7 @@ from work import ADDED_COLUMN, PARTITION_COLUMN, Work, run
 
 # A table of up to so many files is appended in one piece.
 FEW_FILES = 10
+WRAP = 1 << 64
 
 
 def read(work: Work, partitions) -> pa.Table:
@@ -38,10 +39,12 @@ def profile(batches) -> dict:
         for name in batch.schema.names:
             column = batch.column(name)
             bounds = pc.min_max(column).as_py()
-            now = seen.setdefault(name, {"nulls": 0, "sum": 0, "min": None, "max": None})
+            now = seen.setdefault(name, {"nulls": 0, "sum": 0, "wraps": False, "min": None, "max": None})
             now["nulls"] += column.null_count
             if pa.types.is_integer(column.type):
-                now["sum"] += pc.sum(column).as_py() or 0
+                # pyarrow's sums wrap at 64 bits, at places that depend on the batches.
+                now["sum"] = (now["sum"] + (pc.sum(column).as_py() or 0)) % WRAP
+                now["wraps"] = True
             elif pa.types.is_floating(column.type):
                 # The data's fractions are halves: their sum is exact in any order.
                 now["sum"] += pc.sum(column).as_py() or 0.0
@@ -76,8 +79,9 @@ def merge(one: dict | None, other: dict) -> dict:
         if name == "rows":
             continue
         before = one[name]
+        total = before["sum"] + now["sum"]
         both[name] = {
-            "nulls": before["nulls"] + now["nulls"], "sum": before["sum"] + now["sum"],
+            "nulls": before["nulls"] + now["nulls"], "sum": total % WRAP if now["wraps"] else total, "wraps": now["wraps"],
             "min": min((v for v in (before["min"], now["min"]) if v is not None), default=None),
             "max": max((v for v in (before["max"], now["max"]) if v is not None), default=None),
         }

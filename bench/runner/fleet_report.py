@@ -11,7 +11,7 @@ from __future__ import annotations
 from statistics import median
 
 # The goals of these measurements; they depend on who else uses the machine.
-MOST_RATIO = 1.15
+MOST_RATIO = 1.1
 MOST_BYTES_PER_MIGRATION = 1024
 LEAST_TIMES_RAY = 5
 

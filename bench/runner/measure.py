@@ -27,6 +27,7 @@ RUN_SECONDS = 3600.0
 STOP_SECONDS = 120.0
 # How long strace may take to write its summary after the traced process has ended.
 SUMMARY_SECONDS = 20.0
+SAMPLE_SECONDS = 0.1
 
 
 @dataclass(frozen=True)
@@ -102,6 +103,48 @@ def run(command: list[str], log: Path, *, sync_summary: Path | None = None, **op
     if code != 0:
         raise RuntimeError(f"{' '.join(map(str, command))} ended with {code}\n{process.tail()}")
     return text, cost, wall
+
+
+class Sampler:
+    """Looks at a process and its children while they run: their memory together, and their CPU time after the first second."""
+
+    def __init__(self, pid: int) -> None:
+        self.pid, self.started, self.stopped = pid, time.monotonic(), threading.Event()
+        self.total_peak_bytes = 0
+        # The clock and the CPU seconds at the first look after a second, and at the last look.
+        self.first: tuple[float, float] | None = None
+        self.last = (0.0, 0.0)
+        self.thread = threading.Thread(target=self.watch)
+        self.thread.start()
+
+    def watch(self) -> None:
+        while not self.stopped.wait(SAMPLE_SECONDS):
+            try:
+                self.look()
+            except (FileNotFoundError, ProcessLookupError):
+                # A thread or a child has ended meanwhile; the next look counts.
+                continue
+
+    def look(self) -> None:
+        children = " ".join(file.read_text() for file in Path(f"/proc/{self.pid}/task").glob("*/children"))
+        ticks = private = shared = 0
+        for pid in [self.pid, *children.split()]:
+            ticks += sum(map(int, Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:15]))
+            resident, of_files = map(int, Path(f"/proc/{pid}/statm").read_text().split()[1:3])
+            # All run the same program, whose pages are in memory once.
+            private, shared = private + resident - of_files, max(shared, of_files)
+        self.total_peak_bytes = max(self.total_peak_bytes, (private + shared) * os.sysconf("SC_PAGESIZE"))
+        self.last = (time.monotonic(), ticks / os.sysconf("SC_CLK_TCK"))
+        if self.first is None and self.last[0] - self.started >= 1:
+            self.first = self.last
+
+    def stop(self) -> float | None:
+        """Ends the looking; the cores that were busy after the first second, if there was such a time."""
+        self.stopped.set()
+        self.thread.join()
+        if self.first is None or self.last[0] - self.first[0] < 1:
+            return None
+        return (self.last[1] - self.first[1]) / (self.last[0] - self.first[0])
 
 
 def can_count_syncs() -> bool:

@@ -10,6 +10,7 @@ Not here: measuring.
 from __future__ import annotations
 
 import json
+import os
 import platform
 from pathlib import Path
 
@@ -18,12 +19,15 @@ from works import PEERS, SKEIN, SKEIN_UNVALIDATED, WORKS, Result
 MIB = 1 << 20
 # The goals and gates: work, what, against whom, at most.
 CPU_GOALS = [
-    ("A-copy", "polars", 1.1),
-    ("A-clean", None, 0.6),
+    ("A-copy", "polars", 1.0),
+    ("A-clean", None, 0.55),
     ("B-clean", None, 0.25),
 ]
-MOST_PEAK_BYTES = 1 << 30
-MOST_VALIDATION_RATIO = 1.4
+WALL_GOALS = [("A-copy", "polars", 0.75)]
+MOST_VALIDATION_RATIO = 1.25
+# Of all cores.
+MOST_IDLE_SHARE = 0.1
+MOST_PEAK_BYTES = 256 << 20
 
 
 def median(results: list[Result]) -> Result:
@@ -77,6 +81,10 @@ def work_table(shown: dict, work) -> list[str]:
             f"| {result.written_bytes / MIB:.1f} | {result.output_bytes / MIB:.1f} | {result.output_files} "
             f"| {'n/a' if result.fsyncs is None else result.fsyncs} | {against(result, best, cpu)} "
             f"| {'agrees' if result.agrees else 'DIFFERS'} |")
+    mine = shown.get((work.name, SKEIN))
+    if mine and mine.floor and mine.total_peak_bytes:
+        parts = ", ".join(f"{part.replace('_', ' ')} {seconds:.2f}" for part, seconds in mine.floor.items())
+        rows += ["", f"Floor: {sum(mine.floor.values()):.2f} CPU s ({parts}). Node and workers together: {mine.total_peak_bytes / MIB:.0f} MiB."]
     return rows + [""]
 
 
@@ -90,14 +98,21 @@ def goals(shown: dict) -> list[dict]:
         if mine and other:
             out.append({"what": f"{work}: CPU against {other.contestant}", "found": mine.cpu_seconds / other.cpu_seconds,
                         "most": most, "kind": "goal"})
+    for work, whom, most in WALL_GOALS:
+        mine, other = shown.get((work, SKEIN)), shown.get((work, whom))
+        if mine and other:
+            out.append({"what": f"{work}: wall against {whom}", "found": mine.wall_seconds / other.wall_seconds, "most": most, "kind": "goal"})
     for (work, contestant), result in shown.items():
         if contestant == SKEIN:
+            if result.cores_busy is not None:
+                out.append({"what": f"{work}: idle share of the cores after the first second ({result.cores_busy:.2f} busy)",
+                            "found": 1 - result.cores_busy / len(os.sched_getaffinity(0)), "most": MOST_IDLE_SHARE, "kind": "goal"})
             out.append({"what": f"{work}: peak memory in MiB", "found": result.peak_bytes / MIB, "most": MOST_PEAK_BYTES / MIB,
                         "kind": "gate"})
             without = shown.get((work, SKEIN_UNVALIDATED))
             if without:
                 out.append({"what": f"{work}: CPU with validation against without", "found": result.cpu_seconds / without.cpu_seconds,
-                            "most": MOST_VALIDATION_RATIO, "kind": "gate"})
+                            "most": MOST_VALIDATION_RATIO, "kind": "goal"})
     for goal in out:
         goal["met"] = goal["found"] <= goal["most"]
     return out

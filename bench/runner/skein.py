@@ -14,7 +14,7 @@ import socket
 import subprocess
 import time
 import urllib.request
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 import measure
@@ -30,6 +30,16 @@ class Binaries:
 
     node: Path
     cli: Path
+
+
+@dataclass(frozen=True)
+class Settings:
+    """What a measurement changes of the node's defaults."""
+
+    isolation: str | None = None
+    slots: int | None = None
+    # Keys of the target's connection.
+    lake: dict = field(default_factory=dict)
 
 
 def policy(clean: bool, validate: bool) -> dict:
@@ -50,11 +60,12 @@ def policy(clean: bool, validate: bool) -> dict:
     return {"apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": metadata, "spec": spec}
 
 
-def node_config(source: Path | dict, out: Path, port: int, isolation: str | None = None) -> dict:
-    """The node's configuration: all defaults but where things are, plain HTTP, and where files are decoded if that is compared."""
+def node_config(source: Path | dict, out: Path, port: int, settings: Settings) -> dict:
+    """The node's configuration: all defaults but where things are, plain HTTP, and the settings."""
     return {
-        **({"engine": {"isolation": isolation}} if isolation else {}),
-        "node": {"dataDir": str(out / "node"), "listen": f"127.0.0.1:{port}", "tls": "off"},
+        **({"engine": {"isolation": settings.isolation}} if settings.isolation else {}),
+        "node": {"dataDir": str(out / "node"), "listen": f"127.0.0.1:{port}", "tls": "off",
+                 **({"slots": settings.slots} if settings.slots else {})},
         "connections": {
             "legacy": {"kind": "hive-files", **(source if isinstance(source, dict) else {"warehouse": str(source)})},
             "lake": {
@@ -62,6 +73,7 @@ def node_config(source: Path | dict, out: Path, port: int, isolation: str | None
                 "catalogFile": str(out / "catalog.sqlite"),
                 "catalogName": CATALOG_NAME,
                 "warehouse": str(out / "warehouse"),
+                **settings.lake,
             },
         },
     }
@@ -78,12 +90,12 @@ class Fleet:
     """One running node."""
 
     def __init__(self, binaries: Binaries, source: Path | dict, out: Path, sync_summary: Path | None,
-                 isolation: str | None = None) -> None:
+                 settings: Settings) -> None:
         self.binaries, self.out = binaries, out
         (out / "warehouse").mkdir(parents=True)
         self.port = free_port()
         config = out / "node.yaml"
-        config.write_text(json.dumps(node_config(source, out, self.port, isolation), indent=1))
+        config.write_text(json.dumps(node_config(source, out, self.port, settings), indent=1))
         self.cli_cost = measure.NOTHING
         self.node = measure.Process([str(binaries.node), "--config", str(config)], out / "node.log",
                                     sync_summary=sync_summary, stdout=subprocess.DEVNULL)
@@ -122,19 +134,22 @@ class Fleet:
 
 
 def run(binaries: Binaries, source: Path | dict, out: Path, *, clean: bool, validate: bool, sync_summary: Path | None,
-        isolation: str | None = None) -> dict:
+        settings: Settings | None = None) -> dict:
     """One measured run. The clock runs from the start of the node to its end."""
     out.mkdir(parents=True)
     document = out / "policy.yaml"
     document.write_text(json.dumps(policy(clean, validate), indent=1))
     started = time.monotonic()
-    fleet = Fleet(binaries, source, out, sync_summary, isolation)
+    fleet = Fleet(binaries, source, out, sync_summary, settings or Settings())
+    sampler = measure.Sampler(fleet.node.child.pid)
     try:
         fleet.await_ready()
         fleet.cli("apply", str(document), "--wait", "-o", "json")
     except RuntimeError as error:
         raise RuntimeError(f"{error}\n{fleet.listed()}\n{fleet.node.tail()}") from None
     finally:
+        cores_busy = sampler.stop()
         _, node_cost = fleet.node.stop()
     wall = time.monotonic() - started
-    return {"cost": node_cost.plus(fleet.cli_cost), "wall_seconds": wall, "catalog_name": CATALOG_NAME}
+    return {"cost": node_cost.plus(fleet.cli_cost), "wall_seconds": wall, "catalog_name": CATALOG_NAME,
+            "cores_busy": cores_busy, "total_peak_bytes": sampler.total_peak_bytes}

@@ -64,6 +64,10 @@ class Result:
     fsyncs: int | None = None
     # A peer's CPU up to the end of writing, before its validation.
     written_cpu_seconds: float | None = None
+    # Of Skein: the node and its workers together, and the CPU seconds of each part of the least work.
+    total_peak_bytes: int | None = None
+    cores_busy: float | None = None
+    floor: dict[str, float] | None = None
     verdict: dict = field(default_factory=dict)
 
     @property
@@ -83,11 +87,16 @@ class Bench:
     scratch: Path
     binaries: skein.Binaries | None
     count_syncs: bool
+    # skein-bench.
+    tool: Path
+    settings: skein.Settings
 
-    def run(self, work: Work, contestant: str, source: Path, *, again_for_syncs: bool) -> Result:
-        """Measures one run, judges its result, and counts fsyncs in a second run where asked."""
+    def run(self, work: Work, contestant: str, source: Path, *, again_for_syncs: bool, verdict: dict | None) -> Result:
+        """Measures one run, judges its result unless it is given an earlier run's `verdict`, and counts fsyncs in a second run where asked."""
         result, catalog = self.once(work, contestant, source, None)
-        result.verdict = self.judge(work, source, catalog)
+        if contestant == SKEIN:
+            result.floor = json.loads(subprocess.check_output([self.tool, "floor", source, catalog.parent / "warehouse"]))
+        result.verdict = verdict or self.judge(work, source, catalog)
         if again_for_syncs and self.count_syncs:
             summary = self.scratch / "syncs"
             summary.unlink(missing_ok=True)
@@ -104,7 +113,9 @@ class Bench:
         result = Result(work.name, contestant)
         if contestant in (SKEIN, SKEIN_UNVALIDATED):
             assert self.binaries is not None
-            ran = skein.run(self.binaries, source, out, clean=work.clean, validate=contestant == SKEIN, sync_summary=summary)
+            ran = skein.run(self.binaries, source, out, clean=work.clean, validate=contestant == SKEIN, sync_summary=summary,
+                            settings=self.settings)
+            result.total_peak_bytes, result.cores_busy = ran["total_peak_bytes"], ran["cores_busy"]
             cost, result.wall_seconds = ran["cost"], ran["wall_seconds"]
         else:
             command = [self.python, str(BENCH / "peers" / f"{contestant}_peer.py"), "--source", str(source), "--out", str(out)]

@@ -5,6 +5,7 @@
 //! Holds: the same arguments give the same bytes, whatever the number of threads.
 //! Not here: running and measuring anything (`bench/run`, `bench/fleet`).
 
+mod floor;
 mod frames;
 mod load;
 mod playlists;
@@ -35,6 +36,8 @@ enum Command {
     Load(load::Load),
     /// Write and read a stopped node's snapshot in each format.
     Frames(frames::Frames),
+    /// Measure the least work of a validated copy.
+    Floor(floor::Floor),
 }
 
 #[derive(clap::Args)]
@@ -66,6 +69,7 @@ fn main() -> Result<()> {
         Command::Generate(arguments) => generate(&arguments),
         Command::Load(arguments) => load::run(&arguments),
         Command::Frames(arguments) => frames::run(&arguments),
+        Command::Floor(arguments) => floor::run(&arguments),
     }
 }
 
