@@ -20,7 +20,7 @@ use crate::host::LedgerDisk;
 pub(crate) use tables::{Stored, StoredSnapshot};
 
 /// redb's cache. Log entries and blobs are read rarely; this keeps the upper pages of its trees.
-const CACHE_BYTES: usize = 16 << 20;
+const CACHE_BYTES: usize = 4 << 20;
 /// Writes that wait for the writer; further ones wait to wait. Each is one caller's, and callers are bounded.
 const QUEUED_WRITES: usize = 1024;
 /// Ending of the name of a database that is being made.
