@@ -11,7 +11,7 @@ use crate::generators::files::{Made, Writer};
 use crate::lines::fewer;
 use crate::site::{Site, everybody, other_types};
 use crate::skein::Read;
-use crate::table::{AVRO, PARQUET, Table};
+use crate::table::Table;
 
 /// Most attempts at making one input smaller.
 const ATTEMPTS: usize = 300;
@@ -23,26 +23,19 @@ const UNSTEADY_KEYS: &str = "char keys that differ only in NUL";
 #[derive(Debug, PartialEq, Eq)]
 enum Outcome {
     Same,
-    /// The judge fails, and Skein shows what another version shows.
+    /// The judge fails, and another version reads the file without contradicting Skein.
     JudgeFails,
-    /// The judge shows other values, and Skein what another version shows.
-    AsAnotherVersion,
     Refused(String),
     /// How the two disagree, in words that are the same for files that are alike.
     Differs(String),
 }
 
-/// Skein reads Parquet and Avro by one set of rules, whatever version of Hive a connection names: where the versions disagree, it must
-/// show what one of them shows. All other formats it must read as the judge does. Of SequenceFile and RCFile it may refuse only what
-/// Hive shows in one way or another by the rows before.
+/// Skein must read as the judge does. Of SequenceFile and RCFile it may refuse only what Hive shows in one way or another by the rows before.
 fn outcome(site: &mut Site, arrow: &mut ArrowWriter, made: &Made) -> Result<Outcome, String> {
     lay(site, arrow, made)?;
     let shown = site.shown(&made.table, false).remove(0);
     let row_type = shown.row_type.clone().unwrap_or_default();
     let hive: Result<Vec<_>, _> = shown.row_type.and_then(|_| shown.rows.into_iter().collect());
-    let is_strict = std::env::var("SKEIN_DIFFERENTIAL_STRICT")
-        .is_ok_and(|versions| versions.split(',').any(|version| version == site.hives[site.judge].version));
-    let has_one_rule = [PARQUET, AVRO].contains(&made.table.classes) && !is_strict;
     let may_refuse = |why: &str| !made.table.classes.is_container() || why.contains(UNSTEADY_KEYS);
     Ok(match (hive, site.read(&made.table)) {
         (_, Read::Panicked) => Outcome::Differs("Skein panics".to_owned()),
@@ -51,12 +44,12 @@ fn outcome(site: &mut Site, arrow: &mut ArrowWriter, made: &Made) -> Result<Outc
         }
         (_, Read::Refused(why)) => Outcome::Refused(why),
         (Err(_), Read::Rows { rows, .. }) if site.is_shown_by_any(&made.table, &rows) => Outcome::JudgeFails,
+        (Err(_), Read::Rows { .. }) if site.agrees_with_another_version(&made.table) => Outcome::JudgeFails,
         (Err(why), Read::Rows { .. }) => Outcome::Differs(format!("Hive fails: {}", general(&why))),
         (Ok(hive), Read::Rows { types, rows }) => {
             match (other_types(&row_type, &types), hive.iter().zip(&rows).find(|(theirs, own)| theirs != own)) {
                 (Some(other), _) => Outcome::Differs(other),
                 _ if hive == rows => Outcome::Same,
-                _ if has_one_rule && site.is_shown_by_any(&made.table, &rows) => Outcome::AsAnotherVersion,
                 (_, Some((theirs, own))) if hive.len() == rows.len() => Outcome::Differs(kind(&types, theirs, own)),
                 _ => Outcome::Differs("another number of rows".to_owned()),
             }
@@ -75,10 +68,7 @@ pub(crate) fn compare(findings: &mut Findings, site: &mut Site, arrow: &mut Arro
         Err(why) => return findings.remark(format!("were not written: {}", general(&why))),
         Ok(Outcome::Refused(why)) => return findings.refuses_table(&why, made.rows.len()),
         Ok(Outcome::Same) => {}
-        Ok(Outcome::JudgeFails) => findings.remark(format!("fail in {judge}, and show what another version shows")),
-        Ok(Outcome::AsAnotherVersion) => {
-            findings.remark(format!("have other values in {judge}, and show what another version shows"));
-        }
+        Ok(Outcome::JudgeFails) => findings.remark(format!("fail in {judge}, and were judged by another version")),
         Ok(Outcome::Differs(found)) => {
             let kind = format!("{} {found}", made.table.serde_name());
             findings.differs(kind, || smallest(site, arrow, made.clone(), &Outcome::Differs(found)));

@@ -56,6 +56,23 @@ impl Site {
         self.shown(table, true).into_iter().any(same)
     }
 
+    /// Whether a version of Hive reads the files, and Skein by that version's rules shows the same or refuses.
+    pub(crate) fn agrees_with_another_version(&mut self, table: &Table) -> bool {
+        let judge = self.judge;
+        let agrees = (0..self.hives.len()).filter(|other| *other != judge).any(|other| {
+            self.judge = other;
+            let shown = self.shown(table, false).remove(0);
+            let hive: Result<Vec<_>, _> = shown.row_type.and_then(|_| shown.rows.into_iter().collect());
+            hive.is_ok_and(|hive| match self.read(table) {
+                Read::Rows { rows, .. } => rows == hive,
+                Read::Refused(_) => true,
+                Read::Panicked => false,
+            })
+        });
+        self.judge = judge;
+        agrees
+    }
+
     /// What Skein reads of them.
     pub(crate) fn read(&mut self, table: &Table) -> Read {
         self.asked += 1;

@@ -111,6 +111,7 @@ fn source(location: &str, options: &Options<'_>) -> Result<PlanSource, String> {
     columns.extend(list("partition_columns", true)?);
     let format = match options.get("format") {
         Some("parquet") | None => SourceFormat::Parquet(ParquetFormat {
+            hive_version: options.number("hive_version")?,
             by_position: options.number("by_position")?.unwrap_or(false),
             writer_time_zone: options.number("writer_time_zone")?,
         }),
@@ -121,6 +122,7 @@ fn source(location: &str, options: &Options<'_>) -> Result<PlanSource, String> {
             writer_time_zone: options.number("writer_time_zone")?,
         }),
         Some("avro") => SourceFormat::Avro(AvroFormat {
+            hive_version: options.number("hive_version")?,
             defaults: defaults(options)?,
             schema: options.get("schema").map(str::to_owned),
             case_sensitive: options.number("case_sensitive")?.unwrap_or(false),

@@ -76,6 +76,9 @@ pub struct ParquetFormat {
     /// The zone of the writer of files that do not name it; UTC without one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writer_time_zone: Option<Zone>,
+    /// By whose rules days before 1582 and blanks behind a `char` are read. Without one, by the writer's calendar and Hive 4's blanks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hive_version: Option<HiveVersion>,
 }
 
 /// How the columns and times of ORC files are read.
@@ -126,6 +129,9 @@ pub struct AvroFormat {
     /// The zone of the writer of files that do not name it; UTC without one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writer_time_zone: Option<Zone>,
+    /// By whose rules days before 1582 are read. Without one, by the writer's calendar.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hive_version: Option<HiveVersion>,
 }
 
 /// What an Iceberg table's metadata adds to its Parquet files.

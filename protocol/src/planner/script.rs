@@ -63,6 +63,7 @@ fn source(sql: &mut String, plan: &Plan) {
     match &source.format {
         SourceFormat::Parquet(format) => {
             options.extend(format.by_position.then(|| ("by_position", "true".to_owned())));
+            options.extend(format.hive_version.map(|version| ("hive_version", version.to_string())));
             options.extend(zone(&format.writer_time_zone));
         }
         SourceFormat::Orc(format) => {
@@ -80,6 +81,7 @@ fn source(sql: &mut String, plan: &Plan) {
             let defaults = serde_json::to_string(&format.defaults).expect("texts by their names are JSON");
             options.push(("defaults", defaults));
             options.extend(format.schema.clone().map(|schema| ("schema", schema)));
+            options.extend(format.hive_version.map(|version| ("hive_version", version.to_string())));
             options.extend(format.case_sensitive.then(|| ("case_sensitive", "true".to_owned())));
             options.extend(zone(&format.writer_time_zone));
         }

@@ -17,8 +17,12 @@ const BY_POSITION: &str = "parquet.column.index.access";
 const FORCED: &str = "orc.force.positional.evolution";
 
 /// The Parquet files of a table.
-pub(crate) fn of_parquet(table: &TableDescription, zone: Option<Zone>) -> ParquetFormat {
-    ParquetFormat { by_position: flag(&table.properties, BY_POSITION) == Some(true), writer_time_zone: zone }
+pub(crate) fn of_parquet(table: &TableDescription, version: HiveVersion, zone: Option<Zone>) -> ParquetFormat {
+    ParquetFormat {
+        by_position: flag(&table.properties, BY_POSITION) == Some(true),
+        writer_time_zone: zone,
+        hive_version: named(table, version),
+    }
 }
 
 /// Whether Hive of this version finds the columns of a table's ORC files by their order, although no property says so.
@@ -41,8 +45,18 @@ pub(crate) fn of_orc(table: &TableDescription, version: HiveVersion, ordered: bo
 }
 
 /// The Avro files of a table that has no schema of its own.
-pub(crate) fn of_avro(table: &TableDescription, zone: Option<Zone>) -> AvroFormat {
-    AvroFormat { case_sensitive: !is_sparks(&table.properties), writer_time_zone: zone, ..AvroFormat::default() }
+pub(crate) fn of_avro(table: &TableDescription, version: HiveVersion, zone: Option<Zone>) -> AvroFormat {
+    AvroFormat {
+        case_sensitive: !is_sparks(&table.properties),
+        writer_time_zone: zone,
+        hive_version: named(table, version),
+        ..AvroFormat::default()
+    }
+}
+
+/// The version of Hive whose rules a table follows, if the connection names one and Spark does not read the table by itself.
+fn named(table: &TableDescription, version: HiveVersion) -> Option<HiveVersion> {
+    (!version.is_any() && !is_sparks(&table.properties)).then_some(version)
 }
 
 /// Whether the names of a table's columns say nothing about its files.

@@ -216,7 +216,7 @@ impl Inspector<'_> {
         let ordered = otherwise && table_reading::orders_orc(&table.properties, version);
         let planned = match format {
             SelfDescribing::Orc => SourceFormat::Orc(table_reading::of_orc(table, version, ordered, zone)),
-            _ => SourceFormat::Parquet(table_reading::of_parquet(table, zone)),
+            _ => SourceFormat::Parquet(table_reading::of_parquet(table, version, zone)),
         };
         let reading = Reading::of(&planned);
         let nameless = format == SelfDescribing::Orc && tails.known.iter().any(|tail| tail.schema.is_nameless());
@@ -247,9 +247,6 @@ impl Inspector<'_> {
         let names: Vec<&str> = columns.iter().map(|(name, _)| name.as_str()).collect();
         tails.find(&names, |tail| if format == SelfDescribing::Orc { reading.of_file(&tail.schema) } else { reading });
         columns::check(format, &columns, keys, &tails.known, &tails.paths(listing), reading, findings);
-        if format == SelfDescribing::Parquet && version == HiveVersion::V3 {
-            columns::note_hive_3(&tails.known, &columns, findings);
-        }
         seen.format = Some(planned);
         seen.files = tails.files(listing);
         metastore::compare_statistics(table, seen.files.iter().map(|file| file.rows), findings);
@@ -271,7 +268,7 @@ impl Inspector<'_> {
         let mut tails = Tails::read(self.roots.places(), SelfDescribing::Avro, listing, findings);
         let columns: Vec<(String, DataType)> =
             columns.into_iter().map(|(name, data_type)| (name, avro_table::shown(&data_type))).collect();
-        let mut format = table_reading::of_avro(table, self.writer_zone(&columns));
+        let mut format = table_reading::of_avro(table, self.source.hive_version(), self.writer_zone(&columns));
         let schema = match own {
             Some((text, schema)) => {
                 format = AvroFormat { schema: Some(text), case_sensitive: false, ..format };
@@ -287,9 +284,6 @@ impl Inspector<'_> {
         if !findings.prevented() {
             let reading = Reading::of_avro(&format);
             columns::check(SelfDescribing::Avro, &columns, keys, &tails.known, &paths, reading, findings);
-            if self.source.hive_version() == HiveVersion::V3 {
-                columns::note_hive_3(&tails.known, &columns, findings);
-            }
         }
         seen.format = Some(SourceFormat::Avro(format));
         seen.files = tails.files(listing);

@@ -16,6 +16,7 @@ use super::adapter::{Adapter, RowsContext};
 use super::calendar::WriterCalendar;
 use super::decoding::DecodeFailure;
 use super::file_schema::FileSchema;
+use super::odd_days::OddDays;
 use super::partitions::constant;
 use super::reading::Reading;
 use crate::dictionaries;
@@ -36,6 +37,7 @@ pub(crate) struct Adapted {
     columns: Vec<Column>,
     /// Values that are not shown as the file has them, column by column.
     unparsable: Vec<ColumnReading>,
+    odd_days: OddDays,
 }
 
 impl Adapted {
@@ -75,7 +77,8 @@ impl Adapted {
         });
         let columns_found = adapted.collect::<Result<_, DecodeFailure>>()?;
         let unparsable = vec![ColumnReading::default(); columns.len()];
-        let adapted = Self { schema: source_schema(columns), columns: columns_found, unparsable };
+        let adapted =
+            Self { schema: source_schema(columns), columns: columns_found, unparsable, odd_days: reading.odd_days };
         Ok((adapted, positions))
     }
 
@@ -124,7 +127,10 @@ impl Adapted {
             }
             arrays.push(array);
         }
-        dictionaries::batch(&self.schema, arrays, rows).map_err(|error| DecodeFailure::Damaged(plain(error)))
+        let shown =
+            dictionaries::batch(&self.schema, arrays, rows).map_err(|error| DecodeFailure::Damaged(plain(error)))?;
+        self.odd_days.refuse(&shown)?;
+        Ok(shown)
     }
 }
 

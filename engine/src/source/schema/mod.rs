@@ -10,6 +10,7 @@ pub(crate) mod decoding;
 pub(crate) mod file_schema;
 pub(crate) mod java_numbers;
 mod map_keys;
+pub(crate) mod odd_days;
 pub(crate) mod partitions;
 pub(crate) mod reading;
 pub(crate) mod scalars;

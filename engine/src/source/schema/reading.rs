@@ -8,6 +8,7 @@ use skein_protocol::time::zone::Zone;
 
 use super::calendar::Calendar;
 use super::file_schema::FileSchema;
+use super::odd_days::OddDays;
 
 /// What a plan says beside a file's own words.
 #[derive(Debug, Clone, Copy, Default)]
@@ -26,6 +27,8 @@ pub(crate) struct Reading<'a> {
     pub(crate) surplus: &'static [char],
     /// In which calendar old days are counted.
     pub(crate) calendar: Calendar,
+    /// Which old days are refused.
+    pub(crate) odd_days: OddDays,
 }
 
 impl<'a> Reading<'a> {
@@ -43,7 +46,11 @@ impl<'a> Reading<'a> {
     pub(crate) fn of_parquet(format: &'a ParquetFormat) -> Self {
         let positional_levels = if format.by_position { u32::MAX } else { 0 };
         let writer_zone = format.writer_time_zone.as_ref();
-        Self { positional_levels, writer_zone, ints_by_float: true, surplus: &[' ', '\0'], ..Self::default() }
+        let surplus: &[char] = match format.hive_version {
+            Some(HiveVersion::V2 | HiveVersion::V3) => &[],
+            _ => &[' ', '\0'],
+        };
+        Self { positional_levels, writer_zone, ints_by_float: true, surplus, ..Self::of_version(format.hive_version) }
     }
 
     /// For ORC.
@@ -66,7 +73,17 @@ impl<'a> Reading<'a> {
 
     /// For Avro, whose columns have been found when this matters.
     pub(crate) fn of_avro(format: &'a AvroFormat) -> Self {
-        Self { writer_zone: format.writer_time_zone.as_ref(), surplus: &[' '], ..Self::default() }
+        Self { writer_zone: format.writer_time_zone.as_ref(), surplus: &[' '], ..Self::of_version(format.hive_version) }
+    }
+
+    /// Hive 3.1 does not look at the calendar that Parquet and Avro files name.
+    fn of_version(version: Option<HiveVersion>) -> Self {
+        match version {
+            Some(HiveVersion::V3) => {
+                Self { calendar: Calendar::Gregorian, odd_days: OddDays::OF_HIVE_3, ..Self::default() }
+            }
+            _ => Self::default(),
+        }
     }
 
     /// The same for a file: by position where its writer did not know the columns' names.

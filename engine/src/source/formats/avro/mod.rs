@@ -9,7 +9,6 @@
 mod blocks;
 mod codec;
 mod defaults;
-mod eras;
 mod header;
 mod reader;
 mod resolve;

@@ -9,11 +9,11 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
 use arrow::datatypes::{Field, Fields, Schema, SchemaRef};
 use arrow::error::ArrowError;
+use skein_protocol::connection::HiveVersion;
 use skein_protocol::evidence::ColumnReading;
 use skein_protocol::inspection::{AvroFormat, SourceColumn};
 
 use super::blocks::{Block, Blocks, rows};
-use super::eras;
 use super::header::Header;
 use super::sink::Sink;
 use super::steps::{DecodeOp, Rest};
@@ -25,6 +25,7 @@ use crate::source::schema::adapted::{Adapted, plain};
 use crate::source::schema::avro_schema::{SchemaError, Type};
 use crate::source::schema::decoding::DecodeFailure;
 use crate::source::schema::file_schema::FileSchema;
+use crate::source::schema::odd_days::OddDays;
 use crate::source::schema::reading::Reading;
 use crate::types::arrow_type;
 
@@ -95,8 +96,6 @@ pub(crate) struct AvroReader {
     /// How many items its lists and maps may still have.
     items: u64,
     batch_rows: usize,
-    /// Whether Hive would read its days with Java's old calendar, which has eras.
-    has_eras: bool,
 }
 
 impl AvroReader {
@@ -131,7 +130,16 @@ impl AvroReader {
             .collect();
         let parts = made.iter().map(|column| Sink::of(&columns[*column].data_type)).collect();
         let schema = FileSchema::in_writer_zone(fields.clone());
-        let (adapted, _) = Adapted::find(columns, &schema, &header.calendar, Reading::of_avro(format))?;
+        let mut reading = Reading::of_avro(format);
+        // Tables of Spark's, and those that nothing describes, have neither a schema nor names whose case counts.
+        if header.calendar.julian_dates && (format.case_sensitive || format.schema.is_some()) {
+            reading.odd_days = match format.hive_version {
+                Some(HiveVersion::V3) => OddDays::OF_HIVE_3,
+                Some(HiveVersion::V4) => OddDays::OF_JULIAN_AVRO_IN_HIVE_4,
+                _ => OddDays::OF_JULIAN_AVRO,
+            };
+        }
+        let (adapted, _) = Adapted::find(columns, &schema, &header.calendar, reading)?;
         Ok(Self {
             blocks: Blocks::new(watched, &header),
             watched: watched.clone(),
@@ -145,8 +153,6 @@ impl AvroReader {
             at: 0,
             items: 0,
             batch_rows,
-            // Tables of Spark's, and those that nothing describes, have neither a schema nor names whose case counts.
-            has_eras: header.calendar.julian_dates && (format.case_sensitive || format.schema.is_some()),
         })
     }
 
@@ -197,11 +203,7 @@ impl AvroReader {
         let arrays: Vec<ArrayRef> = self.row.parts().iter_mut().map(Sink::finish).collect::<Result<_, _>>()?;
         let options = RecordBatchOptions::new().with_row_count(Some(rows));
         let batch = RecordBatch::try_new_with_options(Arc::clone(&self.schema), arrays, &options)?;
-        let batch = self.adapted.apply(&batch)?;
-        if self.has_eras {
-            eras::refuse_earlier(&batch)?;
-        }
-        Ok(Some(batch))
+        self.adapted.apply(&batch).map(Some)
     }
 }
 

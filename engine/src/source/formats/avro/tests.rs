@@ -277,8 +277,29 @@ fn days_before_the_year_1_are_refused_unless_nothing_describes_the_table() {
     let date = json!({"type": "int", "logicalType": "date"});
     assert_eq!(in_hive(&date, &[json!(-719_164)], "date").unwrap(), ["0001-01-01"]);
     let refused = in_hive(&json!({"type": "array", "items": date}), &[json!([0, -719_165])], "array<date>");
-    assert!(matches!(refused, Err(DecodeFailure::Value(why)) if why.contains("the year 0")));
+    assert!(matches!(refused, Err(DecodeFailure::Value(why)) if why.contains("0000-12-31")));
     assert!(in_hive(&json!("long"), &[json!(-70_000_000_000_000_i64)], "timestamp").is_err());
     let own = record("r", &json!([{"name": "a", "type": date}]));
     assert_eq!(described(&own, &[json!({"a": -719_165})], "a date", &AvroFormat::default()).unwrap(), ["0000-12-31"]);
+}
+
+#[test]
+fn old_days_are_shown_as_the_named_version_of_hive_shows_them_or_refused() {
+    use skein_protocol::connection::HiveVersion::{V2, V3, V4};
+    let read = |version, logical: &str, days: i64| {
+        let (kind, column, value) =
+            if logical == "date" { ("int", "a date", days) } else { ("long", "a timestamp", days * 86_400_000) };
+        let schema = record("r", &json!([{"name": "a", "type": {"type": kind, "logicalType": logical}}]));
+        let format = AvroFormat { case_sensitive: true, hive_version: Some(version), ..AvroFormat::default() };
+        described(&schema, &[json!({"a": value})], column, &format).ok().map(|shown| shown[0][..10].to_owned())
+    };
+    for (logical, days, shown) in [
+        ("date", -719_162, [Some("0001-01-03"), Some("0001-01-01"), Some("0001-01-03")]),
+        ("date", -719_164, [Some("0001-01-01"), Some("0000-12-30"), Some("0001-01-01")]),
+        ("timestamp-millis", -719_164, [Some("0001-01-01"), None, None]),
+        ("timestamp-millis", -141_437, [Some("1582-09-25"), Some("1582-10-05"), None]),
+        ("timestamp-millis", -141_438, [Some("1582-09-24"), Some("1582-10-04"), Some("1582-09-24")]),
+    ] {
+        assert_eq!([V2, V3, V4].map(|version| read(version, logical, days)), shown.map(|day| day.map(str::to_owned)));
+    }
 }

@@ -20,7 +20,6 @@ use crate::source::formats::tail::Tail;
 use crate::source::schema::adapter::{Adapter, RowsContext, found};
 use crate::source::schema::file_schema::{FileSchema, plain_name, type_in_file};
 use crate::source::schema::reading::Reading;
-pub(super) use writers::note_hive_3;
 
 /// Types that Hive has and we do not.
 const UNSUPPORTED_TYPES: [&str; 8] = [

@@ -167,12 +167,3 @@ fn the_plan_says_where_hive_counts_old_days_in_another_calendar_than_their_write
     assert!(notes(Calendar::Julian)[0].contains("0001-01-01 becomes 0001-01-03 (d)"));
     assert!(notes(Calendar::Gregorian).is_empty() && notes(Calendar::Writers).is_empty());
 }
-
-#[test]
-fn the_plan_says_that_hive_3_shows_other_old_days_of_julian_files() {
-    let julian =
-        Tail { calendar: WriterCalendar::of(None, None), ..footer("optional int32 d (DATE); optional int32 i;") };
-    let mut findings = Findings::new(&TableName::new("d", "t"));
-    note_hive_3(&[julian], &described("d date|i int"), &mut findings);
-    assert!(findings.finish().1[0].ends_with("check it with a witness (d)."));
-}

@@ -7,10 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use arrow::datatypes::{DataType as ArrowType, TimeUnit};
 use skein_protocol::types::DataType;
 
-use super::{Alike, alike};
+use super::Alike;
 use crate::source::findings::Findings;
 use crate::source::formats::kind::SelfDescribing;
-use crate::source::formats::tail::Tail;
 use crate::source::schema::calendar::WriterZone;
 use crate::source::schema::reading::Reading;
 
@@ -92,17 +91,6 @@ fn calendars(all: &[Column<'_>], reading: Reading<'_>, findings: &mut Findings) 
         findings.note(format!(
             "Days before 1582-10-15 are counted in the Julian calendar, as the connection's version of Hive shows them, although the \
              files' writers did not count so: 0001-01-01 becomes 0001-01-03 ({names})."
-        ));
-    }
-}
-
-/// Parquet and Avro are read in the calendar of their footers, which Hive 3.1 does not look at.
-pub(crate) fn note_hive_3(tails: &[Tail], columns: &[(String, DataType)], findings: &mut Findings) {
-    let groups = alike(tails);
-    if let Some(names) = named(&found(&groups, columns), |column| column.is_julian()) {
-        findings.note(format!(
-            "Apache Hive 3.1 shows days before 1582-10-15 otherwise than the new table will: its 0001-01-01 is 0001-01-03 there. If the \
-             table has such days, check it with a witness ({names})."
         ));
     }
 }
