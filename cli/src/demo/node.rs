@@ -1,6 +1,8 @@
 //! One node of a demonstration: starting, stopping and killing its process.
 
 use std::fs::File;
+use std::io;
+use std::net::{TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -22,6 +24,8 @@ const STOP_LIMIT: Duration = Duration::from_secs(90);
 const STOP_PATIENCE: Duration = Duration::from_secs(10);
 /// How often it is asked whether it is ready.
 const ASK_INTERVAL: Duration = Duration::from_millis(50);
+/// How many ports are tried for one address.
+const PORT_TRIES: usize = 100;
 
 /// How a node comes to its fleet.
 #[derive(Debug, Clone)]
@@ -120,10 +124,21 @@ fn client(layout: &Layout, number: u32, server: &str) -> Result<Client> {
 
 /// An address that nobody listens at, for both kinds of sockets.
 pub(super) fn free_address() -> Result<String> {
-    let listener = std::net::TcpListener::bind("127.0.0.1:0").context("no address is free")?;
-    let address = listener.local_addr()?;
-    std::net::UdpSocket::bind(address).context("no address is free")?;
-    Ok(address.to_string())
+    first_free_for_udp(std::iter::repeat_with(|| TcpListener::bind("127.0.0.1:0")).take(PORT_TRIES))
+}
+
+/// The system chooses a port that is free for TCP without regard to UDP.
+fn first_free_for_udp(listeners: impl Iterator<Item = io::Result<TcpListener>>) -> Result<String> {
+    for listener in listeners {
+        let listener = listener.context("no TCP port of 127.0.0.1 can be opened")?;
+        let address = listener.local_addr()?;
+        match UdpSocket::bind(address) {
+            Ok(_) => return Ok(address.to_string()),
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse => {}
+            Err(error) => return Err(error).context("no UDP port of 127.0.0.1 can be opened"),
+        }
+    }
+    bail!("each port of 127.0.0.1 that was tried is in use for UDP; stop programs that hold many ports, and try again")
 }
 
 impl Node {
@@ -188,5 +203,20 @@ impl Node {
             std::thread::sleep(ASK_INTERVAL);
         }
         bail!("node {} (process {}) has not stopped after {STOP_LIMIT:?}", self.number, self.pid)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_port_that_is_in_use_for_udp_is_skipped() {
+        let taken = free_address().unwrap();
+        let _holder = UdpSocket::bind(&taken).unwrap();
+        assert!(first_free_for_udp([TcpListener::bind(&taken)].into_iter()).is_err());
+        let others = std::iter::repeat_with(|| TcpListener::bind("127.0.0.1:0"));
+        let found = first_free_for_udp([TcpListener::bind(&taken)].into_iter().chain(others)).unwrap();
+        assert_ne!(found, taken);
     }
 }
