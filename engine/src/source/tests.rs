@@ -137,7 +137,7 @@ fn without_a_description_footers_and_folders_tell() {
     assert_eq!(codes(&inspection), []);
     assert_eq!(columns(&inspection), ["i int", "s string", "dt string partition"]);
     assert_eq!(inspection.described_by, DescribedBy::Footers);
-    assert!(inspection.notes.iter().any(|note| note.contains("footers")));
+    assert!(!inspection.notes.iter().any(|note| note.contains("describes")), "the planner says so, once");
     assert_eq!(codes(&warehouse.inspect("notes")), [Code::NoSchema]);
     assert_eq!(codes(&warehouse.inspect("old")), [Code::FormatUnsupported]);
     assert_eq!(codes(&warehouse.inspect("empty")), [Code::NoSchema]);

@@ -360,9 +360,6 @@ impl Inspector<'_> {
         let reading = Reading { writer_zone: self.source.writer_zone(self.dataset), ..Reading::default() };
         let paths = tails.paths(&listing);
         let columns = columns::from_tails(format, &listing.keys, &tails.known, &paths, reading, findings);
-        findings.note(
-            "Nothing describes the table: its columns were learnt from the files' footers or headers, and partition columns are strings.",
-        );
         let keys = listing.keys.iter().map(|key| (key.clone(), DataType::String)).collect();
         let writer_time_zone = self.writer_zone(&columns);
         seen.format = Some(match format {
