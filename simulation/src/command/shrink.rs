@@ -47,7 +47,7 @@ pub fn main(arguments: &Arguments) -> Result<ExitCode> {
     let without = fewest(&all, |without| Ok(fails(without)?.as_ref() == Some(&way)))?;
     for (number, fault) in plan::fault_texts(seed).into_iter().filter(|(number, _)| !without.contains(number)) {
         println!("needed: {fault}");
-        debug_assert!(all.contains(&number));
+        assert!(all.contains(&number));
     }
     let mut more = String::new();
     if !without.is_empty() {
