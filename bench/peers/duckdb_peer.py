@@ -10,7 +10,8 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from work import ADDED_COLUMN, PARTITION_COLUMN, ZSTD_LEVEL, Work, run
+from duckdb import DuckDBPyConnection
+from work import ADDED_COLUMN, PARTITION_COLUMN, ZSTD_LEVEL, Work, Written, run
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests" / "python"))
 import iceberg_target  # noqa: E402  (loads DuckDB's Iceberg extension from its wheel)
@@ -32,7 +33,7 @@ def row_hash(columns: list[str]) -> str:
     return f"count(*), sum(hash({', '.join(columns)}))"
 
 
-def write(work: Work) -> dict:
+def write(work: Work) -> Written:
     catalog = work.catalog()
     connection = iceberg_target.connect()
     connection.execute("SET preserve_insertion_order = false")
@@ -62,16 +63,16 @@ def write(work: Work) -> dict:
     return {"connection": connection, "expected": expected, "catalog": catalog}
 
 
-def clean(connection, query: str, names: list[str], total: list[int]) -> str:
+def clean(connection: DuckDBPyConnection, query: str, names: list[str], total: list[int]) -> str:
     """Keeps the cleaned rows for a moment, and adds up what should be found later."""
     connection.execute(f"CREATE OR REPLACE TEMP TABLE kept AS SELECT DISTINCT *, '' AS {ADDED_COLUMN[0]} FROM ({query})")
-    count, sum_of_hashes = connection.execute(f"SELECT {row_hash(names)} FROM kept").fetchone()
+    count, sum_of_hashes = connection.execute(f"SELECT {row_hash(names)} FROM kept").fetchall()[0]
     total[0] += count
     total[1] += sum_of_hashes
     return "SELECT * FROM kept"
 
 
-def validate(work: Work, written: dict) -> None:
+def validate(work: Work, written: Written) -> None:
     names = [name for name, _ in work.columns()]
     for name, expected in written["expected"].items():
         location = written["catalog"].load_table(name).metadata_location.removeprefix("file://")

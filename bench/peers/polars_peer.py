@@ -7,7 +7,7 @@ memory than one `unique` over everything; a small one goes in one piece.
 from __future__ import annotations
 
 import polars as pl
-from work import ADDED_COLUMN, PARTITION_COLUMN, ZSTD_LEVEL, Work, run
+from work import ADDED_COLUMN, PARTITION_COLUMN, ZSTD_LEVEL, Work, Written, run
 
 # A table of up to so many files is written in one piece.
 FEW_FILES = 10
@@ -20,10 +20,11 @@ def scan(files: list[str]) -> pl.LazyFrame:
 
 def sums(frame: pl.LazyFrame, names: list[str]) -> tuple[int, int]:
     """Count and sum of row hashes."""
-    return frame.select(pl.len(), pl.struct(names).hash(seed=1).sum().alias("hash")).collect(engine="streaming").row(0)
+    count, total = frame.select(pl.len(), pl.struct(names).hash(seed=1).sum().alias("hash")).collect(engine="streaming").row(0)
+    return count, total
 
 
-def write(work: Work) -> dict:
+def write(work: Work) -> Written:
     catalog = work.catalog()
     names = [name for name, _ in work.columns()]
     expected: dict[str, list[int]] = {}
@@ -48,7 +49,7 @@ def write(work: Work) -> dict:
     return {"catalog": catalog, "expected": expected}
 
 
-def validate(work: Work, written: dict) -> None:
+def validate(work: Work, written: Written) -> None:
     names = [name for name, _ in work.columns()]
     for name, expected in written["expected"].items():
         found = list(sums(pl.scan_iceberg(written["catalog"].load_table(name)), names))

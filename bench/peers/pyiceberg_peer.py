@@ -7,17 +7,22 @@ validation compares counts, null counts, sums and bounds of each column with wha
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from typing import Any
+
 import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.parquet as pq
-from work import ADDED_COLUMN, PARTITION_COLUMN, Work, run
+from work import ADDED_COLUMN, PARTITION_COLUMN, Work, Written, run
 
 # A table of up to so many files is appended in one piece.
 FEW_FILES = 10
 WRAP = 1 << 64
 
+Profile = dict[str, Any]
 
-def read(work: Work, partitions) -> pa.Table:
+
+def read(work: Work, partitions: list[tuple[str, list[str]]]) -> pa.Table:
     """Some partitions as one Arrow table, cleaned if that is the work."""
     tables = []
     for value, files in partitions:
@@ -31,9 +36,9 @@ def read(work: Work, partitions) -> pa.Table:
     return pa.concat_tables(tables)
 
 
-def profile(batches) -> dict:
+def profile(batches: Iterable[pa.Table | pa.RecordBatch]) -> Profile:
     """Counts, nulls, sums and bounds of each column, added up over batches."""
-    seen: dict = {"rows": 0}
+    seen: Profile = {"rows": 0}
     for batch in batches:
         seen["rows"] += len(batch)
         for name in batch.schema.names:
@@ -55,9 +60,9 @@ def profile(batches) -> dict:
     return seen
 
 
-def write(work: Work) -> dict:
+def write(work: Work) -> Written:
     catalog = work.catalog()
-    expected = {}
+    expected: dict[str, Profile] = {}
     for name, folder in work.tables():
         partitions = work.partitions(folder)
         small = sum(len(files) for _, files in partitions) <= FEW_FILES
@@ -70,11 +75,11 @@ def write(work: Work) -> dict:
     return {"catalog": catalog, "expected": expected}
 
 
-def merge(one: dict | None, other: dict) -> dict:
+def merge(one: Profile | None, other: Profile) -> Profile:
     """Two profiles as one."""
     if one is None:
         return other
-    both: dict = {"rows": one["rows"] + other["rows"]}
+    both: Profile = {"rows": one["rows"] + other["rows"]}
     for name, now in other.items():
         if name == "rows":
             continue
@@ -88,7 +93,7 @@ def merge(one: dict | None, other: dict) -> dict:
     return both
 
 
-def validate(work: Work, written: dict) -> None:
+def validate(work: Work, written: Written) -> None:
     for name, expected in written["expected"].items():
         found = profile(written["catalog"].load_table(name).scan().to_arrow_batch_reader())
         if found != expected:

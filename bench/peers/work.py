@@ -15,18 +15,21 @@ import resource
 import time
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Callable
+from typing import Any, Callable
 
 from pyiceberg.catalog.sql import SqlCatalog
 from pyiceberg.partitioning import PartitionField, PartitionSpec
 from pyiceberg.schema import Schema
 from pyiceberg.table import CreateTableTransaction, Table
 from pyiceberg.transforms import IdentityTransform
-from pyiceberg.types import DoubleType, IntegerType, LongType, NestedField, StringType, TimestampType
+from pyiceberg.types import DoubleType, IntegerType, LongType, NestedField, PrimitiveType, StringType, TimestampType
+
+# What a peer keeps from writing for its validation.
+Written = dict[str, Any]
 
 ZSTD_LEVEL = 3
 PARTITION_COLUMN = "dt"
-COLUMNS = [
+COLUMNS: list[tuple[str, PrimitiveType]] = [
     ("playlist_id", LongType()), ("owner_id", LongType()), ("title", StringType()), ("genre", StringType()),
     ("track_count", IntegerType()), ("duration_seconds", DoubleType()), ("created_at", TimestampType()),
     (PARTITION_COLUMN, StringType()),
@@ -57,7 +60,7 @@ class Work:
         found = sorted(folder.glob(f"{PARTITION_COLUMN}=*"))
         return [(p.name.partition("=")[2], sorted(str(f) for f in p.iterdir())) for p in found]
 
-    def columns(self) -> list[tuple]:
+    def columns(self) -> list[tuple[str, PrimitiveType]]:
         """The target's columns."""
         return COLUMNS + [ADDED_COLUMN] if self.clean else COLUMNS
 
@@ -87,13 +90,13 @@ class Work:
         return catalog.create_table_transaction(name, self.schema(), partition_spec=self.spec(), properties=PROPERTIES)
 
 
-def spent() -> dict:
+def spent() -> dict[str, float]:
     """CPU seconds of this process so far, and the clock."""
     usage = resource.getrusage(resource.RUSAGE_SELF)
     return {"cpu": usage.ru_utime + usage.ru_stime, "clock": time.monotonic()}
 
 
-def run(write: Callable[[Work], object], validate: Callable[[Work, object], None]) -> None:
+def run(write: Callable[[Work], Written], validate: Callable[[Work, Written], None]) -> None:
     """Runs a peer's two steps. A copy is only written; cleaned tables are validated too."""
     parser = argparse.ArgumentParser()
     parser.add_argument("--clean", action="store_true", help="add a column, drop exact duplicates, validate")

@@ -13,6 +13,7 @@ import subprocess
 import time
 from pathlib import Path
 
+from documents import Json
 from paced import Fleet, Programs, until
 from reference import committed, verdict
 
@@ -24,7 +25,7 @@ PAGES = 200
 PEER_RUNS = 3
 
 
-def queued(programs: Programs, root: Path, migrations: int, nodes: int) -> dict:
+def queued(programs: Programs, root: Path, migrations: int, nodes: int) -> Json:
     """Submits migrations that stay queued; what that and a page of a list cost."""
     policies = migrations // PER_POLICY
     groups = [{"name": f"wave{n:04}", "datasets": PER_POLICY, "seconds": 1} for n in range(policies)]
@@ -48,9 +49,9 @@ def queued(programs: Programs, root: Path, migrations: int, nodes: int) -> dict:
 
 def settle(fleet: Fleet) -> None:
     """Until all nodes have applied the same entries and do next to nothing."""
-    def look():
-        found = [fleet.try_get("/v1/status", node) for node in fleet.nodes]
-        return all(found) and len({status["appliedIndex"] for status in found}) == 1
+    def look() -> bool:
+        found = [status for node in fleet.nodes if (status := fleet.try_get("/v1/status", node))]
+        return len(found) == len(fleet.nodes) and len({status["appliedIndex"] for status in found}) == 1
 
     until("all nodes have applied the same entries", look, every=0.5)
     time.sleep(3)
@@ -66,7 +67,7 @@ def list_pages(fleet: Fleet) -> tuple[float, float]:
     return node.usage()[0] - cpu, time.monotonic() - started
 
 
-def transitions(programs: Programs, root: Path, nodes: int, migrations: int, seconds: float) -> dict:
+def transitions(programs: Programs, root: Path, nodes: int, migrations: int, seconds: float) -> Json:
     """Migrations whose batches take no time, from submit to commit; then single transitions asked over HTTP."""
     groups = [{"name": "instant", "datasets": migrations, "seconds": 0, "rows": 3}, {"name": "waiting", "datasets": 1000, "seconds": 3600}]
     with Fleet(root, programs, 16, {"groups": groups}, alone=nodes == 1) as fleet:
@@ -85,11 +86,11 @@ def transitions(programs: Programs, root: Path, nodes: int, migrations: int, sec
     return {"nodes": nodes, "whole": whole, "calls": calls}
 
 
-def sample(fleet: Fleet) -> list[dict]:
-    return fleet.get("/v1/migrations?policy=instant&limit=20")["items"]
+def sample(fleet: Fleet) -> list[Json]:
+    return list(fleet.get("/v1/migrations?policy=instant&limit=20")["items"])
 
 
-def single(programs: Programs, fleet: Fleet, at_once: int, seconds: float) -> dict:
+def single(programs: Programs, fleet: Fleet, at_once: int, seconds: float) -> Json:
     command = [programs.skein_bench, "load", "--token-file", str(fleet.token_file()), "--policy", "waiting",
                "--calls", str(at_once), "--seconds", str(seconds)]
     for node in fleet.nodes:
@@ -97,10 +98,10 @@ def single(programs: Programs, fleet: Fleet, at_once: int, seconds: float) -> di
     run = subprocess.run(command, capture_output=True, text=True)
     if run.returncode != 0:
         raise RuntimeError(run.stderr[-2000:])
-    return json.loads(run.stdout)
+    return dict(json.loads(run.stdout))
 
 
-def peers(python: str, program: Path, tasks: int) -> list[dict]:
+def peers(python: str, program: Path, tasks: int) -> list[Json]:
     """Trivial tasks a second of other schedulers on this machine: the best of some runs each, as neighbours disturb them."""
     found = []
     for name in ("ray", "dask"):

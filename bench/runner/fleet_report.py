@@ -8,7 +8,10 @@ Not here: measuring.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from statistics import median
+
+from documents import Json
 
 # The goals of these measurements; they depend on who else uses the machine.
 MOST_RATIO = 1.1
@@ -16,7 +19,7 @@ MOST_BYTES_PER_MIGRATION = 1024
 LEAST_TIMES_RAY = 5
 
 
-def of(part: str, figures: dict, about: dict) -> tuple[str, list[str]]:
+def of(part: str, figures: Json, about: Json) -> tuple[str, list[str]]:
     """The table of one part, and its faults."""
     head = [f"# {TITLES[part]}", "", *(f"* {key}: {value}" for key, value in about.items()), ""]
     rows, faults = {"skew": skew, "reference": reference, "queue": queue, "transitions": transitions}[part](figures)
@@ -35,11 +38,11 @@ def met(is_met: bool) -> str:
     return "met" if is_met else "MISSED"
 
 
-def table(head: list[str], rows: list[list]) -> list[str]:
+def table(head: list[str], rows: Sequence[Sequence[object]]) -> list[str]:
     return ["| " + " | ".join(head) + " |", "|" + "---|" * len(head), *("| " + " | ".join(map(str, row)) + " |" for row in rows), ""]
 
 
-def skew(f: dict) -> tuple[list[str], list[str]]:
+def skew(f: Json) -> tuple[list[str], list[str]]:
     spread = ", ".join(f"{node} {count} ({f['large_by_node'].get(node, 0)})" for node, count in sorted(f["by_node"].items()))
     rows = table(["", "found"], [
         ["datasets, batches", f"{f['tables']}, {f['batches']}"],
@@ -55,7 +58,7 @@ def skew(f: dict) -> tuple[list[str], list[str]]:
     return rows, faults
 
 
-def reference(f: dict) -> tuple[list[str], list[str]]:
+def reference(f: Json) -> tuple[list[str], list[str]]:
     peaks = f["peak_mib"]
     rows = table(["", "found"], [
         ["nodes, slots each", f"{f['nodes']}, 1"],
@@ -79,7 +82,7 @@ def reference(f: dict) -> tuple[list[str], list[str]]:
     return rows, f["wrong"] + ([] if f["agree"] else ["states differ at one index"])
 
 
-def queue(f: dict) -> tuple[list[str], list[str]]:
+def queue(f: Json) -> tuple[list[str], list[str]]:
     memory = max(f["memory_bytes"])
     rows = table(["", "found"], [
         ["queued migrations, nodes", f"{f['migrations']:,}, {f['nodes']}"],
@@ -92,7 +95,7 @@ def queue(f: dict) -> tuple[list[str], list[str]]:
     return rows, []
 
 
-def transitions(f: dict) -> tuple[list[str], list[str]]:
+def transitions(f: Json) -> tuple[list[str], list[str]]:
     whole = f["whole"]
     made = whole["entries"] / whole["wall_seconds"]
     rows = table(["", "a second", ""], [

@@ -17,6 +17,7 @@ import threading
 import time
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 # The kernel counts written blocks of this size, whatever the disk's.
 BLOCK_BYTES = 512
@@ -55,7 +56,7 @@ NOTHING = Cost(0.0, 0.0, 0, 0)
 class Process:
     """A process whose cost is known once it has ended."""
 
-    def __init__(self, command: list[str], log: Path, *, sync_summary: Path | None = None, **options) -> None:
+    def __init__(self, command: list[str], log: Path, *, sync_summary: Path | None = None, **options: Any) -> None:
         if sync_summary is not None:
             # -D: the command stays our own child, so signals and accounting reach it and not strace.
             tracer = ["strace", "-D", "-f", "--seccomp-bpf", "-c", "-e", f"trace={SYNC_CALLS}", "-o", str(sync_summary)]
@@ -88,7 +89,7 @@ class Process:
         return self.log.read_text(errors="replace")[-2000:]
 
 
-def run(command: list[str], log: Path, *, sync_summary: Path | None = None, **options) -> tuple[str, Cost, float]:
+def run(command: list[str], log: Path, *, sync_summary: Path | None = None, **options: Any) -> tuple[str, Cost, float]:
     """Runs a command to its end; gives its stdout, cost and wall seconds.
 
     Raises RuntimeError when it fails.

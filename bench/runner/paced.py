@@ -15,8 +15,12 @@ import subprocess
 import time
 import urllib.error
 import urllib.request
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
+from typing import TypeVar
+
+from documents import Json
 
 # What has not happened by then never will.
 PATIENCE_SECONDS = 300.0
@@ -24,8 +28,10 @@ LOOK_SECONDS = 0.02
 CLOCK_TICKS = os.sysconf("SC_CLK_TCK")
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 
+Seen = TypeVar("Seen")
 
-def until(what: str, look, patience: float = PATIENCE_SECONDS, every: float = LOOK_SECONDS):
+
+def until(what: str, look: Callable[[], Seen | None], patience: float = PATIENCE_SECONDS, every: float = LOOK_SECONDS) -> Seen:
     """Looks until there is something to see."""
     deadline = time.monotonic() + patience
     while True:
@@ -88,7 +94,7 @@ class Node:
 
     def listens(self) -> None:
         """Waits for the lines that say where it listens, and keeps to these places."""
-        def look():
+        def look() -> tuple[str, str] | None:
             if self.child.poll() is not None:
                 raise RuntimeError(f"{self.name} ended with {self.child.returncode}\n{self.log.read_text()[-3000:]}")
             text = self.log.read_bytes()[self.seen:].decode(errors="replace")
@@ -134,14 +140,15 @@ class Node:
 class Fleet:
     """Nodes that form one fleet, and a client that asks any of them."""
 
-    def __init__(self, root: Path, programs: Programs, slots: int, script: dict, alone: bool = False) -> None:
+    def __init__(self, root: Path, programs: Programs, slots: int, script: Json, alone: bool = False) -> None:
         """`alone`: one node that is no fleet."""
-        self.root, self.programs, self.slots, self.alone, self.nodes = root, programs, slots, alone, []
+        self.root, self.programs, self.slots, self.alone = root, programs, slots, alone
+        self.nodes: list[Node] = []
         for name in ("source", "lake", "catalog"):
             (root / name).mkdir(parents=True)
         (root / "source" / "paced.json").write_text(json.dumps(script))
 
-    def connections(self) -> dict:
+    def connections(self) -> Json:
         return {
             "legacy": {"kind": "hive-files", "warehouse": str(self.root / "source")},
             "lake": {"kind": "iceberg", "catalogFile": str(self.root / "catalog"), "warehouse": str(self.root / "lake")},
@@ -150,7 +157,7 @@ class Fleet:
     def __enter__(self) -> "Fleet":
         return self
 
-    def __exit__(self, *_) -> None:
+    def __exit__(self, *_: object) -> None:
         for node in self.nodes:
             node.end()
 
@@ -177,8 +184,8 @@ class Fleet:
     def token_file(self) -> Path:
         return self.nodes[0].data / "token"
 
-    def await_active(self, nodes: int) -> dict:
-        def look():
+    def await_active(self, nodes: int) -> Json:
+        def look() -> Json | None:
             view = self.try_get("/v1/fleet")
             active = [row for row in (view or {}).get("nodes", []) if row["standing"] == "active"]
             return view if view and len(active) == nodes and view["leader"] is not None else None
@@ -188,35 +195,36 @@ class Fleet:
     def running(self) -> list[Node]:
         return [node for node in self.nodes if node.child.poll() is None]
 
-    def call(self, node: Node, path: str, body: str | None = None, key: str | None = None):
+    def call(self, node: Node, path: str, body: str | None = None, key: str | None = None) -> Json:
         request = urllib.request.Request(node.api + path, data=None if body is None else body.encode())
         request.add_header("Authorization", f"Bearer {self.token_file().read_text().strip()}")
         if key:
             request.add_header("Idempotency-Key", key)
         with urllib.request.urlopen(request, timeout=120) as answer:
-            return json.load(answer)
+            document: Json = json.load(answer)
+        return document
 
-    def try_get(self, path: str, node: Node | None = None):
+    def try_get(self, path: str, node: Node | None = None) -> Json | None:
         try:
             return self.call(node or self.running()[0], path)
         except OSError:
             return None
 
-    def get(self, path: str, node: Node | None = None):
+    def get(self, path: str, node: Node | None = None) -> Json:
         return until(path, lambda: self.try_get(path, node))
 
-    def post(self, path: str, document: dict):
+    def post(self, path: str, document: Json) -> Json:
         """Posts a document once; the answer."""
         return self.call(self.running()[0], path, json.dumps(document))
 
-    def apply(self, name: str, include: str, node: Node | None = None, more: dict | None = None, about: dict | None = None) -> dict:
+    def apply(self, name: str, include: str, node: Node | None = None, more: Json | None = None, about: Json | None = None) -> Json:
         """Submits a policy; some node must acknowledge it. `more` goes into its spec, `about` into its metadata."""
         spec = {"source": {"connection": "legacy", "include": [include]}, "target": {"connection": "lake"},
                 "approval": {"required": False}, **(more or {})}
         metadata = {"name": name, "owner": "bench", **(about or {})}
         policy = json.dumps({"apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": metadata, "spec": spec})
 
-        def look():
+        def look() -> Json | None:
             try:
                 return self.call(node or self.running()[0], "/v1/policies", policy, name)
             except urllib.error.HTTPError as error:
@@ -228,10 +236,10 @@ class Fleet:
 
         return until(f"{name} is acknowledged", look)
 
-    def phases(self) -> dict:
-        return self.get("/v1/status")["phases"]
+    def phases(self) -> dict[str, int]:
+        return dict(self.get("/v1/status")["phases"])
 
-    def row(self, node: Node, asked: Node | None = None) -> dict | None:
+    def row(self, node: Node, asked: Node | None = None) -> Json | None:
         view = self.try_get("/v1/fleet", asked)
         return next((row for row in (view or {}).get("nodes", []) if row["node"] == node.id), None)
 
@@ -239,7 +247,7 @@ class Fleet:
         """CPU seconds of all processes so far, ended ones included."""
         return sum(node.cpu_of_earlier + (node.usage()[0] if node.child.poll() is None else 0.0) for node in self.nodes)
 
-    def calls(self) -> list[dict]:
+    def calls(self) -> list[Json]:
         """Every call of every node's data plane, in the order of time."""
         found = []
         for file in (self.root / "lake" / "trace").glob("*.jsonl"):
@@ -270,7 +278,7 @@ def most_voters(nodes: int) -> int:
     return 1 if nodes < 3 else 3 if nodes < 5 else 5
 
 
-def zipf(total: float, datasets: int, longest: float, exponent: float = 1.0) -> list[dict]:
+def zipf(total: float, datasets: int, longest: float, exponent: float = 1.0) -> list[Json]:
     """Groups whose sizes fall as a power of their rank and add up to `total` seconds; batches are at most `longest`."""
     weights = [1 / rank ** exponent for rank in range(1, datasets + 1)]
     groups = []

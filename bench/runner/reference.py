@@ -10,14 +10,16 @@ from __future__ import annotations
 
 import random
 import time
+from functools import partial
 from pathlib import Path
 
-from paced import Fleet, Programs, until, zipf
+from documents import Json
+from paced import Fleet, Node, Programs, until, zipf
 
 ROWS_PER_BATCH = 3
 
 
-def verdict(fleet: Fleet, tables: int, batches: int) -> dict:
+def verdict(fleet: Fleet, tables: int, batches: int) -> Json:
     """What the shared folder says: each table published once, each row visible once, no file written twice."""
     calls = fleet.calls()
     published = [call["target"] for call in calls if call["call"] == "published"]
@@ -45,15 +47,20 @@ def committed(fleet: Fleet, tables: int) -> bool:
     return phases.get("committed", 0) == tables
 
 
-def kill_and_measure(fleet: Fleet, victim) -> dict:
+def has_committed(fleet: Fleet, least: int) -> bool:
+    return fleet.phases().get("committed", 0) >= least
+
+
+def kill_and_measure(fleet: Fleet, victim: Node) -> Json:
     """Kills a node, and waits until everything that it owned is owned by others; starts it again."""
     asked = next(node for node in fleet.running() if node is not victim)
     owned = (fleet.row(victim, asked) or {}).get("owned", 0)
     leader = (fleet.try_get("/v1/fleet", asked) or {}).get("leader") == victim.id
     victim.kill()
-    killed, detected = time.monotonic(), None
+    killed = time.monotonic()
+    detected: float | None = None
 
-    def look():
+    def look() -> bool:
         nonlocal detected
         row = fleet.row(victim, asked)
         if row is None:
@@ -68,10 +75,10 @@ def kill_and_measure(fleet: Fleet, victim) -> dict:
     return {"node": victim.name, "leader": leader, "owned": owned, "detected_seconds": detected, "adopted_seconds": adopted}
 
 
-def skewed(programs: Programs, root: Path, nodes: int, total: float, large: float, datasets: int, longest: float) -> dict:
+def skewed(programs: Programs, root: Path, nodes: int, total: float, large: float, datasets: int, longest: float) -> Json:
     """One dataset is `large` of all work; everything is submitted to one node."""
     batches = max(nodes * 4, int(total * large / longest) + 1)
-    groups = [{"name": "large", "batches": batches, "seconds": total * large / batches, "rows": ROWS_PER_BATCH}]
+    groups: list[Json] = [{"name": "large", "batches": batches, "seconds": total * large / batches, "rows": ROWS_PER_BATCH}]
     groups += zipf(total * (1 - large), datasets, longest)
     with Fleet(root, programs, 1, {"pace": 1.0, "groups": groups}) as fleet:
         fleet.grow(nodes)
@@ -86,7 +93,7 @@ def skewed(programs: Programs, root: Path, nodes: int, total: float, large: floa
     return figures
 
 
-def large_by_node(fleet: Fleet) -> dict:
+def large_by_node(fleet: Fleet) -> dict[str, int]:
     by_node: dict[str, int] = {}
     for call in fleet.calls():
         if call["call"] == "run_batch" and "large" in call["dataset"]:
@@ -94,7 +101,7 @@ def large_by_node(fleet: Fleet) -> dict:
     return by_node
 
 
-def reference(programs: Programs, root: Path, nodes: int, migrations: int, total: float, kills: int, seed: int) -> dict:
+def reference(programs: Programs, root: Path, nodes: int, migrations: int, total: float, kills: int, seed: int) -> Json:
     """Many nodes, many migrations of unequal size, several kills on the way."""
     chance = random.Random(seed)
     groups = zipf(total, migrations, longest=10.0, exponent=0.7)
@@ -110,7 +117,7 @@ def reference(programs: Programs, root: Path, nodes: int, migrations: int, total
         recoveries = []
         for number in range(kills):
             wanted = migrations * (number + 1) // (kills + 2)
-            until(f"{wanted} are committed", lambda wanted=wanted: fleet.phases().get("committed", 0) >= wanted, patience=1800, every=0.2)
+            until(f"{wanted} are committed", partial(has_committed, fleet, wanted), patience=1800, every=0.2)
             leader = fleet.get("/v1/fleet")["leader"]
             # The second victim is the leader, the others are anybody.
             among = [node for node in fleet.running() if (node.id == leader) == (number == 1)]
@@ -131,10 +138,11 @@ def reference(programs: Programs, root: Path, nodes: int, migrations: int, total
     return figures
 
 
-def agreement(fleet: Fleet) -> list[dict]:
+def agreement(fleet: Fleet) -> list[Json]:
     """Digests of all nodes at one index."""
-    def look():
-        found = [fleet.try_get("/v1/debug/digest", node) for node in fleet.running()]
-        return found if all(found) and len({digest["index"] for digest in found}) == 1 else None
+    def look() -> list[Json] | None:
+        nodes = fleet.running()
+        found = [digest for node in nodes if (digest := fleet.try_get("/v1/debug/digest", node))]
+        return found if len(found) == len(nodes) and len({digest["index"] for digest in found}) == 1 else None
 
     return until("all nodes have applied the same entries", look, every=0.2)

@@ -14,7 +14,11 @@ import os
 import platform
 from pathlib import Path
 
-from works import PEERS, SKEIN, SKEIN_UNVALIDATED, WORKS, Result
+from documents import Json
+from works import PEERS, SKEIN, SKEIN_UNVALIDATED, WORKS, Result, Work
+
+# One run for each work and contestant.
+Shown = dict[tuple[str, str], Result]
 
 MIB = 1 << 20
 # The goals and gates: work, what, against whom, at most.
@@ -36,7 +40,7 @@ def median(results: list[Result]) -> Result:
     return ordered[(len(ordered) - 1) // 2]
 
 
-def chosen(results: list[Result]) -> dict[tuple[str, str], Result]:
+def chosen(results: list[Result]) -> Shown:
     """One run for each work and contestant; it carries the count of fsyncs whichever run took it."""
     groups: dict[tuple[str, str], list[Result]] = {}
     for result in results:
@@ -49,26 +53,25 @@ def chosen(results: list[Result]) -> dict[tuple[str, str], Result]:
     return shown
 
 
-def best_peer(shown: dict, work: str, value) -> Result | None:
-    """The peer with the least of something, among those whose result is right."""
+def best_peer(shown: Shown, work: str) -> Result | None:
+    """The peer with the least CPU time, among those whose result is right."""
     peers = [shown[work, p] for p in PEERS if (work, p) in shown and shown[work, p].agrees]
-    return min(peers, key=value, default=None)
+    return min(peers, key=lambda peer: peer.cpu_seconds, default=None)
 
 
-def against(mine: Result, other: Result | None, value) -> str:
-    """A ratio, or a dash."""
-    if other is None or not value(other):
+def against(mine: Result, other: Result | None) -> str:
+    """The ratio of CPU times, or a dash."""
+    if other is None or not other.cpu_seconds:
         return "–"
-    return f"{value(mine) / value(other):.2f}"
+    return f"{mine.cpu_seconds / other.cpu_seconds:.2f}"
 
 
-def work_table(shown: dict, work) -> list[str]:
+def work_table(shown: Shown, work: Work) -> list[str]:
     """One work's rows."""
     rows = [f"### {work.title}", "",
             "| | CPU s | wall s | peak MiB | written MiB | output MiB | files | fsyncs | CPU / best peer | result |",
             "|---|---|---|---|---|---|---|---|---|---|"]
-    cpu = lambda r: r.cpu_seconds  # noqa: E731
-    best = best_peer(shown, work.name, cpu)
+    best = best_peer(shown, work.name)
     for contestant in (SKEIN, SKEIN_UNVALIDATED, *PEERS):
         result = shown.get((work.name, contestant))
         if result is None:
@@ -79,7 +82,7 @@ def work_table(shown: dict, work) -> list[str]:
         rows.append(
             f"| {contestant} | {result.cpu_seconds:.2f}{validated} | {result.wall_seconds:.2f} | {result.peak_bytes / MIB:.0f} "
             f"| {result.written_bytes / MIB:.1f} | {result.output_bytes / MIB:.1f} | {result.output_files} "
-            f"| {'n/a' if result.fsyncs is None else result.fsyncs} | {against(result, best, cpu)} "
+            f"| {'n/a' if result.fsyncs is None else result.fsyncs} | {against(result, best)} "
             f"| {'agrees' if result.agrees else 'DIFFERS'} |")
     mine = shown.get((work.name, SKEIN))
     if mine and mine.floor and mine.total_peak_bytes:
@@ -88,13 +91,12 @@ def work_table(shown: dict, work) -> list[str]:
     return rows + [""]
 
 
-def goals(shown: dict) -> list[dict]:
+def goals(shown: Shown) -> list[Json]:
     """Every goal and gate that these results can answer."""
-    cpu = lambda r: r.cpu_seconds  # noqa: E731
-    out = []
+    out: list[Json] = []
     for work, whom, most in CPU_GOALS:
         mine = shown.get((work, SKEIN))
-        other = shown.get((work, whom)) if whom else best_peer(shown, work, cpu)
+        other = shown.get((work, whom)) if whom else best_peer(shown, work)
         if mine and other:
             out.append({"what": f"{work}: CPU against {other.contestant}", "found": mine.cpu_seconds / other.cpu_seconds,
                         "most": most, "kind": "goal"})
@@ -118,7 +120,7 @@ def goals(shown: dict) -> list[dict]:
     return out
 
 
-def markdown(results: list[Result], about: dict) -> str:
+def markdown(results: list[Result], about: Json) -> str:
     """The whole report."""
     shown = chosen(results)
     lines = ["# Skein and its peers, side by side", ""]
@@ -138,7 +140,7 @@ def markdown(results: list[Result], about: dict) -> str:
     return "\n".join(lines)
 
 
-def machine() -> dict:
+def machine() -> Json:
     """What it was measured on."""
     model = next((line.partition(":")[2].strip() for line in Path("/proc/cpuinfo").read_text().splitlines()
                   if line.startswith("model name")), platform.processor())
@@ -146,7 +148,7 @@ def machine() -> dict:
     return {"machine": f"{cores} cores, {model}", "kernel": platform.release()}
 
 
-def write(folder: Path, name: str, results: list[Result], about: dict) -> str:
+def write(folder: Path, name: str, results: list[Result], about: Json) -> str:
     """Writes both forms; gives the markdown."""
     folder.mkdir(parents=True, exist_ok=True)
     text = markdown(results, about)

@@ -18,6 +18,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import measure
+from documents import Json
 
 # A node that does not answer within this time is broken; starting takes well under a second.
 START_SECONDS = 60.0
@@ -39,12 +40,12 @@ class Settings:
     isolation: str | None = None
     slots: int | None = None
     # Keys of the target's connection.
-    lake: dict = field(default_factory=dict)
+    lake: Json = field(default_factory=dict)
 
 
-def policy(clean: bool, validate: bool) -> dict:
+def policy(clean: bool, validate: bool) -> Json:
     """The work as a policy. YAML is a superset of JSON, so JSON it is."""
-    spec: dict = {
+    spec: Json = {
         "source": {"connection": "legacy", "include": ["*.*"]},
         "target": {"connection": "lake", "name": "{database}.{table}", "partitioning": "keep"},
         "strategy": "auto",
@@ -60,7 +61,7 @@ def policy(clean: bool, validate: bool) -> dict:
     return {"apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": metadata, "spec": spec}
 
 
-def node_config(source: Path | dict, out: Path, port: int, settings: Settings) -> dict:
+def node_config(source: Path | Json, out: Path, port: int, settings: Settings) -> Json:
     """The node's configuration: all defaults but where things are, plain HTTP, and the settings."""
     return {
         **({"engine": {"isolation": settings.isolation}} if settings.isolation else {}),
@@ -83,13 +84,13 @@ def free_port() -> int:
     """A port that was free a moment ago."""
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+        return int(probe.getsockname()[1])
 
 
 class Fleet:
     """One running node."""
 
-    def __init__(self, binaries: Binaries, source: Path | dict, out: Path, sync_summary: Path | None,
+    def __init__(self, binaries: Binaries, source: Path | Json, out: Path, sync_summary: Path | None,
                  settings: Settings) -> None:
         self.binaries, self.out = binaries, out
         (out / "warehouse").mkdir(parents=True)
@@ -133,8 +134,8 @@ class Fleet:
                 time.sleep(0.02)
 
 
-def run(binaries: Binaries, source: Path | dict, out: Path, *, clean: bool, validate: bool, sync_summary: Path | None,
-        settings: Settings | None = None) -> dict:
+def run(binaries: Binaries, source: Path | Json, out: Path, *, clean: bool, validate: bool, sync_summary: Path | None,
+        settings: Settings | None = None) -> Json:
     """One measured run. The clock runs from the start of the node to its end."""
     out.mkdir(parents=True)
     document = out / "policy.yaml"

@@ -13,10 +13,13 @@ import asyncio
 import html
 import re
 import urllib.parse
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
 STREAM = re.compile(r'hx-sse:connect="([^"]+)"')
 CHANGED = re.compile(r'hx-trigger="(\w+) from:#stream"')
+
+Connection = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
 @dataclass
@@ -35,9 +38,9 @@ class Browser:
     def __init__(self, api: str) -> None:
         place = urllib.parse.urlsplit(api)
         self.host, self.port, self.cookie = place.hostname, place.port, ""
-        self.reader = self.writer = None
+        self.kept: Connection | None = None
 
-    async def connect(self):
+    async def connect(self) -> Connection:
         return await asyncio.open_connection(self.host, self.port, limit=1 << 20)
 
     def head(self, method: str, path: str, more: str = "") -> bytes:
@@ -54,11 +57,11 @@ class Browser:
 
     async def ask(self, request: bytes) -> tuple[int, dict[str, str], bytes]:
         """Sends a request on the connection that is kept; the whole answer."""
-        if self.writer is None:
-            self.reader, self.writer = await self.connect()
-        self.writer.write(request)
-        status, headers = await answer_head(self.reader)
-        body = await self.reader.readexactly(int(headers.get("content-length", 0)))
+        self.kept = self.kept or await self.connect()
+        reader, writer = self.kept
+        writer.write(request)
+        status, headers = await answer_head(reader)
+        body = await reader.readexactly(int(headers.get("content-length", 0)))
         return status, headers, body
 
     async def page(self, path: str) -> bytes:
@@ -68,11 +71,11 @@ class Browser:
         return body
 
     def close(self) -> None:
-        if self.writer is not None:
-            self.writer.close()
+        if self.kept is not None:
+            self.kept[1].close()
 
 
-async def answer_head(reader) -> tuple[int, dict[str, str]]:
+async def answer_head(reader: asyncio.StreamReader) -> tuple[int, dict[str, str]]:
     status = int((await reader.readline()).split()[1])
     headers = {}
     while line := (await reader.readline()).decode().strip():
@@ -104,7 +107,7 @@ async def watch(browser: Browser, path: str, seen: Seen) -> None:
         writer.close()
 
 
-async def _look(api: str, token: str, paths: list[str], viewers: int, seconds: float, ready, seen: Seen) -> None:
+async def _look(api: str, token: str, paths: list[str], viewers: int, seconds: float, ready: Callable[[], object], seen: Seen) -> None:
     browsers = [Browser(api) for _ in range(viewers)]
     for browser in browsers:
         await browser.sign_in(token)
@@ -123,7 +126,7 @@ async def _look(api: str, token: str, paths: list[str], viewers: int, seconds: f
         browser.close()
 
 
-def look(api: str, token: str, paths: list[str], viewers: int, seconds: float, ready) -> Seen:
+def look(api: str, token: str, paths: list[str], viewers: int, seconds: float, ready: Callable[[], object]) -> Seen:
     """Lets so many people look at these pages for a while; `ready` is called when the time begins and when it is over."""
     seen = Seen()
     asyncio.run(_look(api, token, paths, viewers, seconds, ready, seen))

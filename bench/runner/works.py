@@ -18,6 +18,7 @@ from pathlib import Path
 
 import measure
 import skein
+from documents import Json
 
 BENCH = Path(__file__).resolve().parents[1]
 READERS = BENCH.parent / "tests" / "python"
@@ -68,14 +69,13 @@ class Result:
     total_peak_bytes: int | None = None
     cores_busy: float | None = None
     floor: dict[str, float] | None = None
-    verdict: dict = field(default_factory=dict)
+    verdict: Json = field(default_factory=dict)
 
     @property
     def agrees(self) -> bool:
-        totals = self.verdict.get("totals", {})
-        return bool(totals) and totals["agree"] == totals["tables"]
+        return agrees(self.verdict)
 
-    def as_json(self) -> dict:
+    def as_json(self) -> Json:
         return {**asdict(self), "agrees": self.agrees}
 
 
@@ -91,12 +91,12 @@ class Bench:
     tool: Path
     settings: skein.Settings
 
-    def run(self, work: Work, contestant: str, source: Path, *, again_for_syncs: bool, verdict: dict | None) -> Result:
+    def run(self, work: Work, contestant: str, source: Path, *, again_for_syncs: bool, verdict: Json | None) -> Result:
         """Measures one run, judges its result unless it is given an earlier run's `verdict`, and counts fsyncs in a second run where asked."""
         result, catalog = self.once(work, contestant, source, None)
         if contestant == SKEIN:
             result.floor = json.loads(subprocess.check_output([self.tool, "floor", source, catalog.parent / "warehouse"]))
-        result.verdict = verdict or self.judge(work, source, catalog)
+        result.verdict = verdict or judge(self.python, work.clean, source, catalog)
         if again_for_syncs and self.count_syncs:
             summary = self.scratch / "syncs"
             summary.unlink(missing_ok=True)
@@ -128,18 +128,24 @@ class Bench:
         result.output_bytes, result.output_files = measure.size_of(out / "warehouse")
         return result, out / "catalog.sqlite"
 
-    def judge(self, work: Work, source: Path, catalog: Path) -> dict:
-        """What the independent readers say of the result."""
-        expected = ["--add", "description=''", "--distinct"] if work.clean else []
-        command = [self.python, "-B", str(READERS / "compare.py"), "--warehouse", str(source), "--catalog", str(catalog)]
-        done = subprocess.run(command + ["--all", "--quiet", *expected], capture_output=True, text=True)
-        try:
-            return json.loads(done.stdout)
-        except json.JSONDecodeError:
-            return {"error": done.stderr[-2000:]}
+
+def judge(python: str, clean: bool, source: Path, catalog: Path) -> Json:
+    """What the independent readers say of the result."""
+    expected = ["--add", "description=''", "--distinct"] if clean else []
+    command = [python, "-B", str(READERS / "compare.py"), "--warehouse", str(source), "--catalog", str(catalog)]
+    done = subprocess.run(command + ["--all", "--quiet", *expected], capture_output=True, text=True)
+    try:
+        return dict(json.loads(done.stdout))
+    except json.JSONDecodeError:
+        return {"error": done.stderr[-2000:]}
 
 
-def data(generator: Path, folder: Path, dataset: str, scale: float, seed: int) -> tuple[Path, dict]:
+def agrees(verdict: Json) -> bool:
+    totals = verdict.get("totals", {})
+    return bool(totals) and totals["agree"] == totals["tables"]
+
+
+def data(generator: Path, folder: Path, dataset: str, scale: float, seed: int) -> tuple[Path, Json]:
     """The dataset's warehouse, made once and kept until the generator changes; and its facts."""
     sources = b"".join(path.read_bytes() for path in sorted((BENCH / "src").glob("*.rs")))
     name = f"{dataset}-{scale:g}-{seed}"
