@@ -6,7 +6,7 @@ WORKDIR /src
 COPY . .
 # The caches hold compiled dependencies over builds.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
-    --mount=type=cache,target=/src/target \
+    --mount=type=cache,target=/usr/local/cargo/skein-build \
     packaging/build --out /dist tar \
     && mkdir /out && tar -xf /dist/*.tar.gz -C /out --strip-components=1
 

@@ -1,13 +1,14 @@
 //! Calls the command that the arguments name.
 
 use anyhow::{Result, bail};
+use skein_protocol::api::Action;
 
 use crate::args::{Arguments, Command, Format};
 use crate::client::{Client, sessions};
 use crate::commands::fleet::{messages, node};
-use crate::commands::migrations::{act, approvals, decide, list, logs, quarantine, show, view, wait};
+use crate::commands::migrations::{act, approvals, decide, list, logs, quarantine, show, view};
 use crate::commands::{
-    audit, bundle, connections, events, fleet, login, manual, plan, policy, report, reports, status, token,
+    audit, bundle, connections, events, fleet, login, manual, plan, policy, report, reports, status, token, wait,
 };
 use crate::exit::Exit;
 use crate::{demo, watch};
@@ -54,11 +55,11 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
         Command::Show { migration, plan, script, diff: None } => {
             show::run(&client()?, &migration, plan, script, format)
         }
-        Command::Pause(action) => act::run(&client()?, act::PAUSE, &action, format),
-        Command::Resume(action) => act::run(&client()?, act::RESUME, &action, format),
-        Command::Cancel(action) => act::run(&client()?, act::CANCEL, &action, format),
-        Command::Retry(action) => act::run(&client()?, act::RETRY, &action, format),
-        Command::Rollback(action) => act::run(&client()?, act::ROLLBACK, &action, format),
+        Command::Pause(action) => act::run(&client()?, Action::Pause, &action, format),
+        Command::Resume(action) => act::run(&client()?, Action::Resume, &action, format),
+        Command::Cancel(action) => act::run(&client()?, Action::Cancel, &action, format),
+        Command::Retry(action) => act::run(&client()?, Action::Retry, &action, format),
+        Command::Rollback(action) => act::run(&client()?, Action::Rollback, &action, format),
         Command::Report(report) => match &report.migration {
             Some(migration) => report::run(&client()?, migration, report.batches, format),
             None => reports::run(&client()?, &report, format),

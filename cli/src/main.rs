@@ -9,6 +9,7 @@ mod commands;
 mod demo;
 mod dispatch;
 mod exit;
+mod input;
 mod node_program;
 mod output;
 mod progress;

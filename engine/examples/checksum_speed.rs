@@ -1,6 +1,6 @@
 //! How much processor time the two checksums cost: 10 million rows of 8 mixed columns, about 80 bytes each.
 //!
-//! `cargo run --release -p skein-engine --example checksum_speed [ROWS]`
+//! `cargo run --release --example checksum_speed [ROWS]`
 
 use std::error::Error;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use arrow::array::{
 };
 use arrow::datatypes::{Field, Schema};
 use skein_engine::checksum::{RowHasher, SparkHasher};
-use skein_protocol::evidence::{RowSum, SparkSum};
+use skein_model::evidence::{RowSum, SparkSum};
 
 /// Rows of one batch, as the Parquet reader gives them.
 const BATCH_ROWS: usize = 8192;

@@ -1,6 +1,6 @@
 //! How much processor time a batch takes, phase by phase, on one core.
 //!
-//! Usage: `cargo run --release -p skein-engine --example copy_speed [FOLDER] [MILLIONS OF ROWS]`
+//! Usage: `cargo run --release --example copy_speed [FOLDER] [MILLIONS OF ROWS]`
 //!
 //! Makes a partitioned table of playlists in FOLDER (kept, and used again by the next run), then prints CPU seconds for
 //! reading it, for copying it with and without validation, and for dropping its duplicates on the way.
@@ -23,12 +23,12 @@ use skein_engine::files::Files;
 use skein_engine::settings::EngineSettings;
 use skein_engine::source::read_input;
 use skein_engine::types::source_schema;
-use skein_protocol::connection::{Connection, HiveFiles, IcebergTarget};
-use skein_protocol::data_plane::{BatchRequest, DataPlane, InspectRequest};
-use skein_protocol::evidence::RowSum;
-use skein_protocol::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName};
-use skein_protocol::plan::{Plan, Planned};
-use skein_protocol::random::Random;
+use skein_model::connection::{Connection, HiveFiles, IcebergTarget};
+use skein_model::data_plane::{BatchRequest, DataPlane, InspectRequest};
+use skein_model::evidence::RowSum;
+use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName};
+use skein_model::plan::{Plan, Planned};
+use skein_model::random::Random;
 use skein_protocol::{judge, planner, policy};
 
 mod cpu;

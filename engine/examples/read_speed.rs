@@ -8,7 +8,7 @@ use std::sync::Arc;
 use anyhow::{Context, Result};
 use skein_engine::files::Files;
 use skein_engine::source::HiveSource;
-use skein_protocol::connection::HiveFiles;
+use skein_model::connection::HiveFiles;
 
 mod cpu;
 mod reading;

@@ -8,7 +8,7 @@ use anyhow::{Result, bail};
 use skein_engine::engine::Engine;
 use skein_engine::settings::EngineSettings;
 use skein_engine::source::HiveSource;
-use skein_protocol::connection::{Connection, HiveFiles};
+use skein_model::connection::{Connection, HiveFiles};
 
 mod reading;
 

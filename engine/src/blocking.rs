@@ -2,8 +2,8 @@
 
 use std::any::Any;
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::problem::{Code, Problem};
 
 use crate::batch::Cancel;
 use crate::failure::internal;

@@ -6,8 +6,8 @@
 use std::error::Error;
 use std::io;
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::problem::{Code, Problem};
 
 use crate::kerberos::KerberosError;
 
@@ -117,7 +117,7 @@ pub(crate) fn sentence(error: &(dyn Error + 'static)) -> String {
 #[cfg(test)]
 mod tests {
     use parquet::errors::ParquetError;
-    use skein_protocol::data_plane::Class;
+    use skein_model::data_plane::Class;
 
     use super::*;
 

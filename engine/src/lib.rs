@@ -4,6 +4,7 @@
 
 pub mod batch;
 mod blocking;
+pub mod checks;
 pub mod checksum;
 mod dictionaries;
 pub mod encode;
@@ -22,7 +23,6 @@ pub mod metrics;
 mod outgoing;
 mod progress;
 pub mod sample;
-pub mod script;
 pub mod settings;
 mod sockets;
 pub mod source;

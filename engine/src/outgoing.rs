@@ -4,7 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
-use skein_protocol::outgoing::is_meant;
+use skein_model::outgoing::is_meant;
 
 /// Resolves names for HTTP clients.
 #[derive(Debug)]

@@ -9,8 +9,8 @@
 use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field, Fields, Schema, SchemaRef, TimeUnit};
-use skein_protocol::inspection::SourceColumn;
-use skein_protocol::types::{DataType, StructField};
+use skein_model::inspection::SourceColumn;
+use skein_model::types::{DataType, StructField};
 
 /// The zone of instants, spelt as iceberg-rust spells it.
 pub const UTC: &str = "+00:00";
@@ -57,7 +57,6 @@ pub fn data_type(arrow: &ArrowType) -> Option<DataType> {
         ArrowType::Int8 => DataType::TinyInt,
         ArrowType::Int16 => DataType::SmallInt,
         ArrowType::Int32 => DataType::Int,
-        // Numbers of rows, in scripts.
         ArrowType::Int64 | ArrowType::UInt64 => DataType::BigInt,
         ArrowType::Float32 => DataType::Float,
         ArrowType::Float64 => DataType::Double,

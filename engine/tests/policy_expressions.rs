@@ -6,17 +6,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use arrow::array::RecordBatch;
-use skein_engine::script::{check_sql, script_session};
+use arrow::array::{
+    ArrayRef, BooleanArray, Date32Array, Decimal128Array, Float64Array, Int64Array, ListArray, MapBuilder, RecordBatch,
+    StringArray, StringBuilder, StructArray, TimestampMicrosecondArray,
+};
+use arrow::datatypes::Int64Type;
+use skein_engine::checks;
 use skein_engine::transform::RowFilter;
 use skein_engine::types::data_type;
-use skein_protocol::expr::{Expression, Kind, aggregate_names, function_names};
-use skein_protocol::plan::{Dialect, SqlCheck};
-
-/// One row, with a column of each family of types.
-const ROW: &str = "SELECT 'Abc' AS s, CAST(7 AS BIGINT) AS n, CAST(1.50 AS DECIMAL(10,2)) AS d, -2.5 AS f, \
-    DATE '2024-02-29' AS day, CAST('2024-02-29T12:34:56.789' AS TIMESTAMP(6)) AS ts, true AS flag, \
-    CAST(NULL AS VARCHAR) AS nothing, make_array(1, 2) AS list, named_struct('city', 'x') AS address, MAP {'lang': 'de'} AS tags";
+use skein_model::expr::{Expression, Kind, aggregate_names, function_names};
+use skein_model::plan::SqlCheck;
 
 /// Expressions that are true of that row, by the function that they are about.
 const TRUE_OF_ROW: &[(&str, &str)] = &[
@@ -131,9 +130,28 @@ const TRUE_OF_TABLE: &[(&str, &str)] = &[
     ("bool_or", "not bool_or(n > 7)"),
 ];
 
-async fn row() -> RecordBatch {
-    let session = script_session(64 << 20).unwrap();
-    session.sql(ROW).await.unwrap().collect().await.unwrap().pop().unwrap()
+/// One row, with a column of each family of types.
+fn row() -> RecordBatch {
+    let text = |text: Option<&str>| Arc::new(StringArray::from(vec![text])) as ArrayRef;
+    let mut tags = MapBuilder::new(None, StringBuilder::new(), StringBuilder::new());
+    tags.keys().append_value("lang");
+    tags.values().append_value("de");
+    tags.append(true).unwrap();
+    RecordBatch::try_from_iter([
+        ("s", text(Some("Abc"))),
+        ("n", Arc::new(Int64Array::from(vec![7]))),
+        ("d", Arc::new(Decimal128Array::from(vec![150]).with_precision_and_scale(10, 2).unwrap())),
+        ("f", Arc::new(Float64Array::from(vec![-2.5]))),
+        // 2024-02-29, and 12:34:56.789 of that day.
+        ("day", Arc::new(Date32Array::from(vec![19_782]))),
+        ("ts", Arc::new(TimestampMicrosecondArray::from(vec![1_709_210_096_789_000]))),
+        ("flag", Arc::new(BooleanArray::from(vec![true]))),
+        ("nothing", text(None)),
+        ("list", Arc::new(ListArray::from_iter_primitive::<Int64Type, _, _>([Some([Some(1), Some(2)])]))),
+        ("address", Arc::new(StructArray::try_from(vec![("city", text(Some("x")))]).unwrap())),
+        ("tags", Arc::new(tags.finish())),
+    ])
+    .unwrap()
 }
 
 /// The SQL of an expression over the row's columns, as plans have it.
@@ -145,13 +163,13 @@ fn planned(source: &str, kind: Kind, row: &RecordBatch) -> String {
     expression.planned(&columns).unwrap_or_else(|why| panic!("{source}: {why}"))
 }
 
-#[tokio::test]
-async fn every_allowed_function_works_in_filters_and_checks() {
-    let row = row().await;
+#[test]
+fn every_allowed_function_works_in_filters_and_checks() {
+    let row = row();
     let mut wrong = Vec::new();
     for (_, source) in TRUE_OF_ROW {
         let sql = planned(source, Kind::Row, &row);
-        let kept = RowFilter::new("filter", &sql, Dialect::Hive, &row.schema()).and_then(|filter| filter.mask(&row));
+        let kept = RowFilter::new("filter", &sql, &row.schema()).and_then(|filter| filter.mask(&row));
         if !kept.as_ref().is_ok_and(|mask| mask.value(0)) {
             wrong.push(format!("{source}\n    {sql}\n    {kept:?}"));
         }
@@ -160,9 +178,7 @@ async fn every_allowed_function_works_in_filters_and_checks() {
         .iter()
         .map(|(name, source)| SqlCheck { name: (*name).to_owned(), sql: planned(source, Kind::Aggregate, &row) })
         .collect();
-    let (schema, batch) = (row.schema(), row.clone());
-    let open = Arc::new(move || Ok(Box::new(std::iter::once(Ok(batch.clone()))) as Box<_>));
-    for verdict in check_sql(&checks, Dialect::Hive, &schema, open, 64 << 20).await.unwrap() {
+    for verdict in checks::evaluate(&checks, &row.schema(), std::iter::once(Ok(row.clone())), 64 << 20).unwrap() {
         if !verdict.holds {
             wrong.push(format!("{verdict:?}"));
         }

@@ -1,6 +1,6 @@
 //! How many proposals a second the ledger of one node records on this machine, and how many fsyncs they cost.
 //!
-//! `cargo run --release -p skein-node --example ledger_rate [FOLDER]`: the folder decides which disk is measured.
+//! `cargo run --release --example ledger_rate [FOLDER]`: the folder decides which disk is measured.
 #![expect(clippy::disallowed_methods, reason = "an example is a main: it owns clock and runtime")]
 
 use std::sync::Arc;

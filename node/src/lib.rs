@@ -9,7 +9,8 @@ pub mod alert;
 pub mod api;
 pub mod checks;
 pub mod config;
-mod core;
+#[doc(hidden)]
+pub mod core;
 pub mod env;
 pub mod fabric;
 pub mod fleet;
@@ -22,8 +23,6 @@ pub mod metrics;
 mod node;
 pub mod pki;
 mod task;
-#[cfg(feature = "testing")]
-pub mod testing;
 
 pub use actors::TreeError;
 pub use node::{Node, NodeError, NodeHandle};

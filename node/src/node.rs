@@ -18,7 +18,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::actors::{Tree, TreeError};
 use crate::alert::Alerts;
-use crate::api::{self, Server, TOKEN_FILE};
+use crate::api::{self, Frontend, Server, TOKEN_FILE};
 use crate::checks::Broken;
 use crate::config::{ApiCertificate, Config};
 use crate::core::membership::Fleet;
@@ -87,11 +87,19 @@ impl Node {
     /// # Errors
     /// When a part does not start; what was started is stopped again.
     pub async fn start(config: Config, env: Env) -> Result<NodeHandle, NodeError> {
+        Self::start_with(config, env, Frontend::NONE).await
+    }
+
+    /// The same, with the pages of `frontend` beside the API.
+    ///
+    /// # Errors
+    /// As [`Node::start`].
+    pub async fn start_with(config: Config, env: Env, frontend: Frontend) -> Result<NodeHandle, NodeError> {
         match Self::open(&config, &env).await? {
-            Opened::Node(core) => Self::run(core).await,
+            Opened::Node(core) => Self::run(core, frontend).await,
             // It comes back once; a ledger that does not open again is another matter.
             Opened::Replaced(error) => match Self::open(&config, &env).await? {
-                Opened::Node(core) => Self::run(core).await,
+                Opened::Node(core) => Self::run(core, frontend).await,
                 Opened::Replaced(_) => Err(error.into()),
             },
         }
@@ -137,8 +145,8 @@ impl Node {
         Ok(Opened::Node(core))
     }
 
-    async fn run(core: Arc<Core>) -> Result<NodeHandle, NodeError> {
-        match Self::begin(core.clone()).await {
+    async fn run(core: Arc<Core>, frontend: Frontend) -> Result<NodeHandle, NodeError> {
+        match Self::begin(core.clone(), frontend).await {
             Ok(handle) => Ok(handle),
             Err(error) => {
                 // The reason for the refusal is worth more than a failure to close.
@@ -149,9 +157,9 @@ impl Node {
         }
     }
 
-    async fn begin(core: Arc<Core>) -> Result<NodeHandle, NodeError> {
+    async fn begin(core: Arc<Core>, frontend: Frontend) -> Result<NodeHandle, NodeError> {
         let boot = core.ledger.boot().boots;
-        let router = api::router(core.clone()).await.map_err(NodeError::Token)?;
+        let router = api::router(core.clone(), frontend).await.map_err(NodeError::Token)?;
         let at = core.config.listen;
         let (entrance, certificate) = api::entrance(&core).await?;
         let server = match Server::start(&core.env, at, entrance, router.clone()).await {

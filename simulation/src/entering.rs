@@ -14,9 +14,9 @@ use skein_node::founding;
 use skein_node::host::FileMode;
 use skein_node::ledger::Boot;
 use skein_node::pki::{self, JoinToken};
-use skein_node::testing::memory::MemoryFabric;
 use skein_protocol::rpc::peer::{JoinRequest, Joined, Signed};
 use skein_protocol::wire::{self, Kind};
+use skein_testing::memory::MemoryFabric;
 
 use crate::net::Net;
 

@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
-use skein_node::testing::memory::Links;
-use skein_node::testing::scripted::World;
+use skein_testing::memory::Links;
+use skein_testing::scripted::World;
 
 use crate::machine::Machine;
 use crate::net::{FabricKind, Net};

@@ -2,7 +2,7 @@
 //!
 //! In: a seed. Out: what happened ([`Outcome`]), with a hash over every frame between the nodes, every applied entry
 //! and every call of the data plane. Holds: the machines and the world that moves their time on; the shim that makes
-//! everything below tokio repeat itself. Not here: the memory environment and the scripted data plane (`skein_node`).
+//! everything below tokio repeat itself. Not here: the memory environment and the scripted data plane (`skein_testing`).
 //!
 //! A process runs one seed: libraries keep counters and lazy values for a whole process, and a second seed would find
 //! them used.

@@ -15,9 +15,9 @@ use skein_node::fabric::Fabrics;
 use skein_node::fabric::quic::QuicFabrics;
 use skein_node::host::{Network, Provider};
 use skein_node::ledger::{LEDGER_NAME, Notice};
-use skein_node::testing::memory::MemoryHost;
-use skein_node::testing::scripted::{ScriptedPlane, World, connections};
 use skein_node::{Node, NodeHandle, founding};
+use skein_testing::memory::MemoryHost;
+use skein_testing::scripted::{ScriptedPlane, World, connections};
 use tokio::runtime::{Builder, RngSeed, Runtime};
 use tokio::time::{Instant, advance, sleep_until};
 

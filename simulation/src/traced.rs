@@ -3,7 +3,7 @@
 //! In: calls of one machine's node. Out: the same calls on the fabric below. Holds: that a machine whose disk took
 //! its power along hears nothing any more, not even that its calls fail: it lives on until the end of the quantum, and
 //! must not spend it on trying again; that one-way frames of a silenced machine are swallowed. Not here: the ways of
-//! frames (`skein_node::testing::memory`) and of datagrams (`net`).
+//! frames (`skein_testing::memory`) and of datagrams (`net`).
 
 use std::io;
 use std::net::SocketAddr;
@@ -12,10 +12,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use skein_node::fabric::{Answering, CallError, Fabric, FabricSetup, Fabrics};
-use skein_node::testing::memory::{Links, MemoryStorage};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::NodeId;
 use skein_protocol::wire;
+use skein_testing::memory::{Links, MemoryStorage};
 
 use crate::tape::Tape;
 

@@ -2,10 +2,9 @@
 
 #![cfg(target_os = "linux")]
 
-use std::process::Command;
+mod size;
 
-/// Fewer points mean that some were not found.
-const FEWEST_POINTS: u64 = 1_500;
+use std::process::Command;
 
 /// What is done to the target's name, and which call of the data plane does it: the owner is struck round that call.
 const CHANGES: [(&str, usize); 4] = [("publish", 4), ("rollback", 2), ("cancel", 2), ("again", 8)];
@@ -22,11 +21,13 @@ fn run(arguments: &[&str]) -> (bool, String) {
 
 #[test]
 fn a_crash_at_any_point_of_publishing_or_taking_back_with_any_fault_of_the_catalog_does_no_harm() {
-    let (well, text) = run(&["--all"]);
+    // The small size tries a sample. Fewer points than these mean that some were not found.
+    let (arguments, fewest): (&[&str], u64) = size::sized((&[], 400), (&["--all"], 1_500));
+    let (well, text) = run(arguments);
     assert!(well, "{text}");
     let last = text.lines().last().expect("it counts");
     let points: u64 = last.split(' ').next().and_then(|word| word.parse().ok()).expect("a number comes first");
-    assert!(points > FEWEST_POINTS, "{text}");
+    assert!(points > fewest, "{text}");
     for part in ["publish", "rollback", "cancel", "again"] {
         for crash in ["at a disk operation", "before Load", "after Load"] {
             let row = format!("| {part} | {crash} |");

@@ -1,8 +1,10 @@
 //! Known-bad variants of the nodes: each pinned seed catches its defect, and passes without it.
 //!
-//! Only a build with the feature `defects` has them: `cargo test -p skein-simulation --features defects --test known_bad`.
+//! Only a build with the feature `defects` has them: `tests/run simulation`.
 
 #![cfg(all(target_os = "linux", feature = "defects"))]
+
+mod size;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -37,7 +39,7 @@ fn disappointments(trials: &[Trial], wanted: impl Fn(&End) -> bool + Sync) -> Ve
     })
 }
 
-/// Tests are run by `tests/known_bad`.
+/// Tests are run by `tests/run known_bad`.
 fn is_test(subject: &Subject) -> bool {
     matches!(subject, Subject::Test(..))
 }
@@ -53,7 +55,7 @@ fn something_is_pinned_for_every_defect() {
 #[test]
 fn pinned_seeds_catch_their_defects() {
     let pins = pins().unwrap();
-    let trials = pins.iter().filter(|pin| !is_test(&pin.subject));
+    let trials = pins.iter().filter(|pin| !is_test(&pin.subject)).step_by(size::sized(5, 1));
     let trials: Vec<Trial> = trials.map(|Pin { defect, subject }| Trial::bad(subject.clone(), defect)).collect();
     let missed = disappointments(&trials, |end| matches!(end, End::Wrong(_)));
     // Histories move with everything that nodes do, and then some seeds meet their defect no longer.

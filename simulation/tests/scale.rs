@@ -1,9 +1,8 @@
 //! The scale model: the reference story, and that what goes wrong in it is seen.
 
-use skein_simulation::scale::{Comparison, Outcome, Setting, run, svg, table};
+mod size;
 
-/// Histories of the reference story.
-const STORIES: u64 = 10;
+use skein_simulation::scale::{Comparison, Outcome, Setting, run, svg, table};
 
 /// A fleet that is through in a moment.
 fn small(seed: u64) -> Setting {
@@ -15,8 +14,8 @@ fn ran(setting: &Setting) -> Outcome {
 }
 
 #[test]
-fn fifty_nodes_move_fifteen_hundred_datasets_within_three_hours_and_lose_nothing_ten_times() {
-    for seed in 1..=STORIES {
+fn fifty_nodes_move_fifteen_hundred_datasets_within_three_hours_and_lose_nothing() {
+    for seed in 1..=size::sized(1, 10) {
         let story = ran(&Setting::story(seed));
         assert!(story.failures.is_empty(), "seed {seed}: {:?}", story.failures);
         assert_eq!((story.committed, story.rows_lost), (1_500, 0), "seed {seed}");

@@ -2,14 +2,11 @@
 
 #![cfg(target_os = "linux")]
 
+mod size;
+
 use std::process::{Command, Output};
 
-/// Enough that every kind of fault takes effect some hundred times.
-const SEEDS: &str = "1000";
-/// Each kind of fault at least so often.
-const LEAST: &str = "200";
-/// Seeds that are run a second time, in a process of their own, and must have the same history.
-const TWICE: &str = "30";
+use size::sized;
 
 /// Seeds that failed once, and what was wrong.
 const ONCE_FAILED: [(&str, &str); 6] = [
@@ -33,8 +30,10 @@ fn said(output: &Output) -> String {
 }
 
 #[test]
-fn hundreds_of_fleets_lose_nothing_come_to_an_end_and_repeat_themselves() {
-    let output = simulate(&["run", "--seeds", SEEDS, "--twice", TWICE, "--demand", LEAST]);
+fn many_fleets_lose_nothing_come_to_an_end_and_repeat_themselves() {
+    // Some seeds run twice and must have the same history; each kind of fault must take effect so often.
+    let (seeds, twice, demand) = (sized("40", "1000"), sized("3", "30"), sized("1", "200"));
+    let output = simulate(&["run", "--seeds", seeds, "--twice", twice, "--demand", demand]);
     println!("{}", said(&output));
     assert!(output.status.success());
 }
@@ -53,6 +52,7 @@ fn disks_that_lie_about_syncs_are_caught() {
 
 #[test]
 fn fleets_that_scale_lose_no_batch_keep_their_quorum_and_stay_within_their_limit() {
-    let output = simulate(&["run", "--from", "1000000000", "--seeds", "100", "--twice", "3", "--demand", "2"]);
+    let (seeds, demand) = (sized("6", "100"), sized("0", "2"));
+    let output = simulate(&["run", "--from", "1000000000", "--seeds", seeds, "--twice", "3", "--demand", demand]);
     assert!(output.status.success(), "{}", said(&output));
 }

@@ -1,5 +1,9 @@
 // The kinds of pages that there are, found as people find them: by following links.
 
+import { FULL } from './size.js';
+
+/** The phases whose migrations the small size visits: those with the most to show and to do. */
+const MAIN_PHASES = ['approval', 'committed', 'paused', 'quarantined'];
 /** Parts of addresses that are names: pages that differ in them alone are of one kind. */
 const NAMES = [/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, /(?<=\/policies\/)[^/]+/, /(?<=\/(nodes|errors)\/)[^/]+/];
 
@@ -18,7 +22,7 @@ export async function knownKinds(person, site) {
 export async function kinds(person, site, look = () => {}) {
   const [found, seen, faults] = [new Map(), new Set(), []];
   const open = ['/console'];
-  for (const phase of Object.keys(await site.phases())) {
+  for (const phase of FULL ? Object.keys(await site.phases()) : MAIN_PHASES) {
     const { items } = await site.call('GET', `/v1/migrations?phase=${phase}&limit=1`);
     // It may have moved on since.
     if (items.length === 0) continue;

@@ -4,9 +4,10 @@ import { test } from 'node:test';
 
 import { Person, SCREENS } from './console/browser.js';
 import { knownKinds } from './kinds.js';
+import { FULL } from './size.js';
 
 export function pages(site) {
-  for (const name of ['adam', 'vera']) {
+  for (const name of FULL ? ['adam', 'vera'] : ['adam']) {
     test(`every page is for everybody, signed in as ${name}`, async () => {
       const person = await Person.signedIn(site, name);
       const { found, faults: deadLinks } = await knownKinds(person, site);
@@ -31,11 +32,13 @@ export async function look(person, address, name) {
     for (const colorScheme of ['light', 'dark']) {
       await page.emulateMedia({ colorScheme });
       const what = `${screen} ${colorScheme}`;
+      // The small size has each screen and each scheme once, and no pictures.
+      if (!FULL && (screen === Object.keys(SCREENS)[0]) !== (colorScheme === 'light')) continue;
       // Colours are all that the scheme changes.
       const rules = colorScheme === 'dark' ? ['color-contrast'] : undefined;
       faults.push(...(await person.barriers(rules)).map((fault) => `${what}: ${fault}`));
       // A viewer's pages are an administrator's with less on them.
-      if (person.name !== 'vera' || colorScheme === 'light') await person.picture(`${name}-${screen}-${colorScheme}`);
+      if (FULL && (person.name !== 'vera' || colorScheme === 'light')) await person.picture(`${name}-${screen}-${colorScheme}`);
     }
     if (await person.scrollsSideways()) faults.push(`${screen}: it scrolls sideways`);
   }

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import { Person } from './console/browser.js';
 import { knownKinds } from './kinds.js';
+import { FULL } from './size.js';
 
 const FIELDS = 'main input:is(:not([type]), [type=text], [type=search])';
 /** Forms that are shown again with what was typed: they change nothing before a button is pressed. */
@@ -25,7 +26,9 @@ export function returnKey(site) {
       await page.goto(address);
       const fields = await page.locator(FIELDS).count();
       let left = false;
-      for (let at = 0; at < fields; at += 1) {
+      // The small size presses it in the first visible field of each page.
+      const most = FULL ? Infinity : pressed + 1;
+      for (let at = 0; at < fields && pressed < most; at += 1) {
         // Only a form that was sent leaves another page behind.
         if (left) await page.goto(address);
         left = false;
@@ -37,7 +40,7 @@ export function returnKey(site) {
         pressed += 1;
       }
     }
-    assert.ok(pressed > 20, `there were ${pressed} fields`);
+    assert.ok(pressed > (FULL ? 20 : 5), `there were ${pressed} fields`);
     assert.deepEqual(sent, []);
     assert.deepEqual(await latest(site), before);
     await adam.leave();

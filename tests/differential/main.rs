@@ -52,7 +52,7 @@ fn compare(
     mut one: impl FnMut(&mut Findings, &mut Site, &mut Random) -> usize,
 ) {
     let seed = wanted("SKEIN_DIFFERENTIAL_SEED", seed);
-    let rows = wanted("SKEIN_DIFFERENTIAL_ROWS", rows);
+    let rows = wanted("SKEIN_DIFFERENTIAL_ROWS", skein_tests::sized(rows / 3, rows));
     let mut site = site.lock().unwrap_or_else(PoisonError::into_inner);
     let (mut findings, mut tried) = (Findings::default(), 0);
     for number in 0.. {

@@ -23,8 +23,18 @@ pub use world::{World, contents, policy};
 
 /// A condition that has not come about by then never will: the slowest of them takes some seconds on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(240);
-/// How often a condition is looked at.
-const LOOK_INTERVAL: Duration = Duration::from_millis(5);
+/// A condition is polled often at first, and then ever less often up to this interval.
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Whether suites run at their full size, as `tests/run full` asks, or at the small one of every change.
+pub fn is_full() -> bool {
+    std::env::var_os("SKEIN_TEST_SIZE").is_some_and(|size| size == "full")
+}
+
+/// One of two sizes, by [`is_full`].
+pub fn sized<T>(small: T, full: T) -> T {
+    if is_full() { full } else { small }
+}
 
 /// Looks until there is something to see.
 ///
@@ -38,6 +48,6 @@ pub fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
             return seen;
         }
         assert!(began.elapsed() < PATIENCE, "in vain: {what}");
-        std::thread::park_timeout(LOOK_INTERVAL);
+        std::thread::park_timeout((began.elapsed() / 10).clamp(Duration::from_millis(5), MAX_POLL_INTERVAL));
     }
 }

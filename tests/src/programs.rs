@@ -1,14 +1,10 @@
-//! The programs under test, beside the test's own folder of the build, and built where they are not there.
+//! The programs under test. `tests/run` builds them and names their folder, so a test never meets a stale one.
 
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::sync::{Mutex, PoisonError};
 
 use super::Answer;
-
-/// One build at a time: others of the same process find what it made.
-static BUILD: Mutex<()> = Mutex::new(());
 
 /// A program of this workspace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,34 +20,23 @@ pub enum Program {
 }
 
 impl Program {
-    /// Where it is; it is built first if it is nowhere.
+    /// Where it is.
     ///
     /// # Panics
-    /// When it cannot be built.
+    /// When the test was not started by `tests/run`.
     #[must_use]
     pub fn path(self) -> PathBuf {
-        let own = std::env::current_exe().expect("a test knows its own path");
-        let folder = own.ancestors().nth(2).expect("it lies in `deps` of the build's folder");
-        let (package, name) = match self {
-            Self::CommandLine => ("skein-cli", "skein"),
-            Self::Node => ("skein-noded", "skein-node"),
-            Self::PacedNode => ("skein-bench", "skein-paced-node"),
+        let name = match self {
+            Self::CommandLine => "skein",
+            Self::Node => "skein-node",
+            Self::PacedNode => "skein-paced-node",
             Self::ReleasedNode => {
                 return std::env::var_os("SKEIN_RELEASED_NODE").expect("SKEIN_RELEASED_NODE names it").into();
             }
         };
-        let path = folder.join(name);
-        let _alone = BUILD.lock().unwrap_or_else(PoisonError::into_inner);
-        if !path.is_file() {
-            let status = Command::new(env!("CARGO"))
-                .args(["build", "--release", "--package", package, "--bin", name, "--target-dir"])
-                .arg(folder.parent().expect("the build's folder lies in the target folder"))
-                .current_dir(env!("CARGO_MANIFEST_DIR"))
-                .status()
-                .expect("cargo starts");
-            assert!(status.success(), "{name} cannot be built");
-        }
-        path
+        let folder = std::env::var_os("SKEIN_TEST_PROGRAMS");
+        PathBuf::from(folder.expect("this test needs programs that are built first: run `tests/run one NAME`"))
+            .join(name)
     }
 }
 

@@ -1,11 +1,11 @@
 //! The independent readers and writers, which are Python programs.
 
-use std::io::Write;
+use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::sync::LazyLock;
+use std::process::{Child, Command, Stdio};
+use std::sync::{LazyLock, Mutex, PoisonError};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 static PYTHON: LazyLock<PathBuf> = LazyLock::new(|| environment("SKEIN_TEST_PYTHON", "requirements.txt"));
 static SPARK: LazyLock<PathBuf> = LazyLock::new(|| environment("SKEIN_TEST_SPARK", "spark.txt"));
@@ -35,6 +35,31 @@ pub(crate) fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("python")
 }
 
+/// Interpreters that have imported the readers and wait for work. They end with this process, which closes their input.
+static IDLE: Mutex<Vec<Child>> = Mutex::new(Vec::new());
+
+/// Runs `command` in a fork of such an interpreter.
+fn run_forked(command: &[&str], input: &str) -> (i32, String) {
+    let idle = || IDLE.lock().unwrap_or_else(PoisonError::into_inner);
+    let waiting = idle().pop();
+    let mut server = waiting.unwrap_or_else(|| {
+        let mut python = Command::new(python());
+        python
+            .arg(folder().join("../runner/forks"))
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("Python starts")
+    });
+    let request = format!("{}\n", json!([command, input]));
+    server.stdin.as_mut().expect("it is piped").write_all(request.as_bytes()).expect("it reads");
+    let mut answer = String::new();
+    BufReader::new(server.stdout.as_mut().expect("it is piped")).read_line(&mut answer).expect("it answers");
+    let answer = serde_json::from_str(&answer).unwrap_or_else(|error| panic!("tests/runner/forks has ended: {error}"));
+    idle().push(server);
+    answer
+}
+
 /// Where the readers run.
 #[derive(Debug, Clone, Default)]
 pub struct Readers {
@@ -45,11 +70,14 @@ pub struct Readers {
 impl Readers {
     /// Runs one of the programs of `tests/python`; its exit code and what it printed.
     pub fn run(&self, program: &str, arguments: &[&str], input: &str) -> (i32, String) {
-        let mut words = self.launcher.iter().map(PathBuf::from).chain([PYTHON.clone()]);
-        let mut command = Command::new(words.next().expect("there is at least the interpreter"));
-        let mut child = command
+        let program = folder().join(program);
+        let Some((launcher, words)) = self.launcher.split_first() else {
+            return run_forked(&[&[program.to_str().expect("its path is UTF-8")], arguments].concat(), input);
+        };
+        let mut child = Command::new(launcher)
             .args(words)
-            .arg(folder().join(program))
+            .arg(python())
+            .arg(program)
             .args(arguments)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

@@ -60,14 +60,14 @@ fn forbid(needed: &BTreeSet<String>, who: &str, families: &[&str]) {
     }
 }
 
-const DATA_PATH: [&str; 6] = ["datafusion", "arrow", "parquet", "iceberg", "rusqlite", "skein-engine"];
+const DATA_PATH: [&str; 5] = ["arrow", "parquet", "iceberg", "rusqlite", "skein-engine"];
 const CONTROL_PLANE: [&str; 5] = ["openraft", "redb", "ractor", "axum", "skein-node"];
 
 #[test]
 fn the_nodes_library_needs_nothing_of_the_data_path() {
     let metadata = metadata();
     forbid(&needs(&metadata, "skein-node"), "skein-node", &DATA_PATH);
-    assert!(needs(&metadata, "skein-noded").contains("datafusion"), "the check would see it where it is");
+    assert!(needs(&metadata, "skein-noded").contains("parquet"), "the check would see it where it is");
 }
 
 #[test]
@@ -79,8 +79,31 @@ fn the_protocol_knows_neither_runtime_nor_engine() {
 }
 
 #[test]
-fn the_engine_knows_no_cluster() {
-    forbid(&needs(&metadata(), "skein-engine"), "skein-engine", &CONTROL_PLANE);
+fn the_engine_knows_the_model_and_no_cluster_policy_or_api() {
+    let needed = needs(&metadata(), "skein-engine");
+    forbid(&needed, "skein-engine", &CONTROL_PLANE);
+    forbid(&needed, "skein-engine", &["skein-protocol", "datafusion"]);
+}
+
+#[test]
+fn the_simulation_has_no_console_and_shipped_programs_have_no_test_doubles() {
+    let metadata = metadata();
+    forbid(&needs(&metadata, "skein-simulation"), "skein-simulation", &["skein-console", "skein-engine"]);
+    for program in ["skein-noded", "skein-cli"] {
+        forbid(&needs(&metadata, program), program, &["skein-testing"]);
+    }
+}
+
+#[test]
+fn each_of_our_crates_is_set_in_the_builds_for_edits_and_for_tests() {
+    let metadata = metadata();
+    let own = items(&metadata["packages"]).filter(|package| package["source"].is_null());
+    for name in own.map(|package| text(&package["name"])) {
+        for build in [".cargo/edit.toml", ".cargo/test.toml"] {
+            let settings = std::fs::read_to_string(root().join(build)).unwrap();
+            assert!(settings.contains(&format!("\n{name} = ")), "add {name} to {build}");
+        }
+    }
 }
 
 #[test]
@@ -93,7 +116,9 @@ fn the_command_line_speaks_http_alone() {
 #[test]
 fn bincode_is_named_in_one_file_only() {
     let mut named = Vec::new();
-    for folder in ["protocol/src", "engine/src", "node/src", "node/daemon/src", "cli/src", "bench/src"] {
+    for folder in
+        ["protocol/src", "protocol/model", "engine/src", "node/src", "node/console", "node/daemon", "cli", "bench/src"]
+    {
         visit(&root().join(folder), &mut |path, text| {
             let code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
             if path.extension().is_some_and(|e| e == "rs") && code.clone().any(|line| line.contains("bincode::")) {

@@ -209,7 +209,7 @@ pub(crate) enum Command {
         /// Show its plan.
         #[arg(long, conflicts_with = "script")]
         plan: bool,
-        /// Show its generated script.
+        /// Print its script: Spark SQL that builds the same table (`skein docs script`).
         #[arg(long)]
         script: bool,
         /// Show what changed since the plan that was approved last, or since the plan with this hash. Exit code 2: something did.

@@ -1,5 +1,7 @@
 //! The HTTP client: one request, one answer; problem documents become errors.
 
+pub(crate) mod names;
+mod pages;
 pub(crate) mod sessions;
 mod stream;
 #[cfg(test)]

@@ -5,7 +5,6 @@ use skein_protocol::api::{ConnectionRow, Page, SourceTable};
 use skein_protocol::connection::{CheckOptions, CheckResult, CheckStep};
 use skein_protocol::ids::ConnectionName;
 
-use super::{end_of_page, pages};
 use crate::args::{ConnectionsArgs, Format};
 use crate::client::Client;
 use crate::exit::Exit;
@@ -91,7 +90,7 @@ fn tables(
     if free {
         query.push(("free", "true".to_owned()));
     }
-    let page: Page<SourceTable> = pages(client, &format!("/v1/connections/{connection}/tables"), &query, limit)?;
+    let page: Page<SourceTable> = client.pages(&format!("/v1/connections/{connection}/tables"), &query, limit)?;
     if output::document(format, &page)? {
         return Ok(Exit::Success);
     }
@@ -101,7 +100,7 @@ fn tables(
         table.row(vec![row.name.to_string().into(), policies.join(", ").into()]);
     }
     output::print(&table.render())?;
-    end_of_page(&page, "tables", !query.is_empty());
+    output::end_of_page(&page, "tables", !query.is_empty());
     if page.items.iter().any(|row| row.policies.is_empty()) {
         output::next("write a policy that selects tables", &["docs", "policy"]);
     }

@@ -35,6 +35,7 @@ const PAGES: &[(&str, &str)] = &[
     ("providers", include_str!("../../../docs/scaling/providers.md")),
     ("reports", include_str!("../../../docs/reports.md")),
     ("scaling", include_str!("../../../docs/scaling/README.md")),
+    ("script", include_str!("../../../docs/script.md")),
     ("sequencefile-rcfile", include_str!("../../../docs/sources/sequencefile-rcfile.md")),
     ("sign-in", include_str!("../../../docs/access/sign-in.md")),
     ("simulation", include_str!("../../../docs/internals/simulation.md")),
@@ -67,17 +68,22 @@ fn page(topic: &str) -> Result<&'static str> {
     // The first page of a folder has the folder's name.
     let named = if path.ends_with("README.md") { path.parent().unwrap_or(path) } else { path };
     let name = named.file_stem().unwrap_or_default();
-    let codes = Code::ALL.iter().map(|code| (code.as_str(), code.page()));
+    let codes = Code::ALL.iter().map(|code| (code.as_str(), error_page(*code)));
     let found = PAGES.iter().copied().chain(codes).find(|(known, _)| name.eq_ignore_ascii_case(known));
     found
         .map(|(_, page)| page)
         .with_context(|| format!("{topic:?} is not a topic\nnext: `skein docs` lists the topics"))
 }
 
+fn error_page(code: Code) -> &'static str {
+    const PAGES: &[&str] = skein_protocol::error_pages!("../../../docs/errors");
+    PAGES[code as usize]
+}
+
 pub(crate) fn explain(name: &str) -> Result<Exit> {
     let code = Code::ALL.iter().find(|code| code.as_str().eq_ignore_ascii_case(name));
     let code = code.with_context(|| format!("{name:?} is not an error code; `skein docs errors` lists them"))?;
-    output::print(&output::page(code.page()))?;
+    output::print(&output::page(error_page(*code)))?;
     Ok(Exit::Success)
 }
 
@@ -120,7 +126,7 @@ mod tests {
 
     #[test]
     fn the_type_of_a_problem_document_leads_to_its_page_and_an_unknown_topic_is_refused() {
-        assert_eq!(page("docs/errors/IO.md").unwrap(), Code::Io.page());
+        assert_eq!(page("docs/errors/IO.md").unwrap(), error_page(Code::Io));
         assert!(page("nothing").unwrap_err().to_string().contains("skein docs"));
     }
 }

@@ -7,10 +7,10 @@ use anyhow::{Result, bail};
 use skein_protocol::api::{PlanLine, PlanTotals, PlannedDataset};
 use skein_protocol::plan::{Plan, Planned, Refusal};
 
-use super::{again, read_policy};
 use crate::args::Format;
 use crate::client::Client;
 use crate::exit::Exit;
+use crate::input::{again, read_policy};
 use crate::output::{self, Cell, Table};
 use crate::progress::Progress;
 

@@ -8,11 +8,11 @@ use anyhow::{Context, Result};
 use skein_protocol::api::{ApplyAnswer, LintAnswer, Page, PolicyDetail, PolicyRow};
 use skein_protocol::ledger::Phase;
 
-use super::migrations::wait;
-use super::{again, end_of_page, pages, read_document, read_policy};
+use super::wait;
 use crate::args::{Format, PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
 use crate::client::Client;
 use crate::exit::Exit;
+use crate::input::{again, read_document, read_policy};
 use crate::output::{self, Cell, Table, note};
 
 /// Checks a document here; no node is needed for that.
@@ -129,7 +129,7 @@ fn show(client: &Client, policy: &str, format: Format) -> Result<Exit> {
 }
 
 fn list(client: &Client, filter: &PolicyFilterArgs, limit: u32, format: Format) -> Result<Exit> {
-    let page: Page<PolicyRow> = pages(client, "/v1/policies", &query(filter), limit)?;
+    let page: Page<PolicyRow> = client.pages("/v1/policies", &query(filter), limit)?;
     if output::document(format, &page)? {
         return Ok(Exit::Success);
     }
@@ -150,16 +150,11 @@ fn list(client: &Client, filter: &PolicyFilterArgs, limit: u32, format: Format) 
     }
     output::print(&table.render())?;
     let filtered = !query(filter).is_empty();
-    end_of_page(&page, "policies", filtered);
+    output::end_of_page(&page, "policies", filtered);
     if page.total == 0 && !filtered {
-        suggest_first();
+        output::suggest_first();
     }
     Ok(Exit::Success)
-}
-
-/// Leads somebody who has no policy yet to the first.
-pub(crate) fn suggest_first() {
-    output::next("migrate a first table", &["docs", "first-table"]);
 }
 
 fn query(filter: &PolicyFilterArgs) -> Vec<(&'static str, String)> {

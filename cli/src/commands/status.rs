@@ -4,10 +4,11 @@ use anyhow::Result;
 use skein_protocol::api::Status;
 use skein_protocol::ledger::Phase;
 
-use super::fleet::{self, Names};
+use super::fleet;
 use super::migrations::attention;
 use crate::args::Format;
 use crate::client::Client;
+use crate::client::names::Names;
 use crate::exit::Exit;
 use crate::output::{self, Cell, Table};
 
@@ -24,7 +25,7 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Resu
         return Ok(Exit::Success);
     }
     if status.policies == 0 {
-        super::policy::suggest_first();
+        output::suggest_first();
     } else if status.phases.iter().any(|(phase, count)| phase.is_active() && *count > 0) {
         output::next_within(policy, "follow the work", &["status", "--watch"]);
     } else {
@@ -35,7 +36,7 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Resu
 
 /// Leads from the first line to what it speaks of: a node, or batches that fail.
 fn suggest_for_trouble(client: &Client, status: &Status) {
-    match fleet::view(client) {
+    match client.fleet() {
         Ok(view) if fleet::suggest_silent(&view) => {}
         Ok(view) if view.quorum && status.phases.contains_key(&Phase::Execution) => {
             output::next("see the batches that failed", &["events", "--kind", "batch_failed"]);

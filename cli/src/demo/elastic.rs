@@ -8,8 +8,8 @@ use anyhow::{Result, ensure};
 use crate::args::DemoArgs;
 use crate::client::Client;
 use crate::commands::fleet::demand;
-use crate::commands::migrations::wait;
 use crate::commands::status;
+use crate::commands::wait;
 use crate::output;
 
 const ASK_INTERVAL: Duration = Duration::from_millis(200);

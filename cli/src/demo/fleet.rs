@@ -12,7 +12,7 @@ use super::files::Layout;
 use super::node::{self, Joining, Node};
 use crate::args::{Connection, DemoArgs, FleetInit};
 use crate::client::Client;
-use crate::commands::migrations::wait;
+use crate::commands::wait;
 use crate::commands::{self, fleet};
 use crate::output::{self, Table, note};
 
@@ -96,7 +96,7 @@ impl Fleet {
     fn gathered(&self) -> Result<()> {
         let began = Instant::now();
         loop {
-            let view = fleet::view(&self.client)?;
+            let view = self.client.fleet()?;
             let active = view.nodes.iter().filter(|row| row.standing == Standing::Active).count();
             // An even number of voters survives no more deaths than the odd one below it.
             let voters = (self.nodes.len() - 1) / 2 * 2 + 1;
@@ -116,7 +116,7 @@ impl Fleet {
     /// before.
     pub(super) fn kill_one(&mut self, policy: &str) -> Result<Option<Killed>> {
         loop {
-            let view = fleet::view(&self.client)?;
+            let view = self.client.fleet()?;
             if let Some(row) = self.victim(&view) {
                 let left = self.unfinished(policy, row.node)?;
                 if left.iter().any(|row| row.phase == Phase::Execution) {
@@ -140,7 +140,7 @@ impl Fleet {
 
     fn unfinished(&self, policy: &str, owner: NodeId) -> Result<Vec<MigrationRow>> {
         let query = [("policy", policy.to_owned()), ("owner", owner.to_string())];
-        let mut rows = commands::all(&self.client, &query, u32::MAX)?.items;
+        let mut rows = self.client.migrations(&query, u32::MAX)?.items;
         rows.retain(|row| row.phase.is_active());
         Ok(rows)
     }
@@ -245,7 +245,7 @@ fn begin(
         }
         Some(first) => {
             let token = fleet::issue(&first.client, TOKEN_SECONDS, None, "a demonstration")?.token;
-            let view = fleet::view(&first.client)?;
+            let view = first.client.fleet()?;
             let own =
                 view.nodes.iter().find(|row| serves(first, row)).context("the first node does not know itself")?;
             Some(Joining { member: own.address.clone(), token })

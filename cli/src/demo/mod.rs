@@ -18,7 +18,7 @@ use skein_protocol::ledger::Phase;
 
 use crate::args::DemoArgs;
 use crate::client::Client;
-use crate::commands::migrations::wait;
+use crate::commands::wait;
 use crate::exit::Exit;
 use crate::output::{self, Table, note};
 use crate::{commands, node_program};
@@ -109,7 +109,7 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
 
 /// How many batches each node ran, whoever owns their migrations now.
 fn show_shares(client: &Client, policy: &str) -> Result<()> {
-    let page = commands::all(client, &[("policy", policy.to_owned())], COUNTED_MIGRATIONS)?;
+    let page = client.migrations(&[("policy", policy.to_owned())], COUNTED_MIGRATIONS)?;
     let mut shares: BTreeMap<NodeId, (u64, u64)> = BTreeMap::new();
     for row in &page.items {
         let detail: MigrationDetail = client.get(&format!("/v1/migrations/{}", row.id), &[])?;
@@ -137,15 +137,15 @@ fn step(title: &str) {
 }
 
 fn show_plan(client: &Client, policy: &str) -> Result<()> {
-    let (planned, totals) = commands::plan_table(client, policy)?;
-    output::print(&commands::plan_lines(&planned[..planned.len().min(SHOWN_PLANS)]))?;
+    let (planned, totals) = commands::plan::planned(client, policy)?;
+    output::print(&commands::plan::table(&planned[..planned.len().min(SHOWN_PLANS)]))?;
     if planned.len() > SHOWN_PLANS {
         output::print(&format!("… and {} more\n", planned.len() - SHOWN_PLANS))?;
     }
-    output::say(&commands::plan_summary(&totals))?;
+    output::say(&commands::plan::summary(&totals))?;
     if let Some(first) = planned.first() {
         step("One of the generated scripts");
-        output::print(&commands::plan_whole(first))?;
+        output::print(&commands::plan::whole(first))?;
     }
     Ok(())
 }
@@ -157,7 +157,7 @@ fn approve(client: &Client, policy: &str) -> Result<()> {
     if items.is_empty() {
         return Ok(());
     }
-    let answer = commands::send_decisions(client, true, &items, "the demonstration")?;
+    let answer = commands::migrations::decide::send(client, true, &items, "the demonstration")?;
     output::print(&format!("{} plans approved\n", answer.done))?;
     if let Some(refused) = answer.refused.first() {
         bail!("an approval was refused: {}", refused.problem);
@@ -167,15 +167,15 @@ fn approve(client: &Client, policy: &str) -> Result<()> {
 
 fn in_phase(client: &Client, policy: &str, phase: Phase) -> Result<Vec<MigrationRow>> {
     let query = [("policy", policy.to_owned()), ("phase", phase.as_str().to_owned())];
-    Ok(commands::all(client, &query, u32::MAX)?.items)
+    Ok(client.migrations(&query, u32::MAX)?.items)
 }
 
 fn show_report(client: &Client, policy: &str) -> Result<()> {
     let query = [("policy", policy.to_owned())];
-    let page = commands::all(client, &query, 1)?;
+    let page = client.migrations(&query, 1)?;
     let first = page.items.first().context("the policy has no migrations")?;
     let report: Report = client.get(&format!("/v1/migrations/{}/report", first.id), &[])?;
-    output::print(&commands::render_report(&report, true))
+    output::print(&commands::report::render(&report, true))
 }
 
 fn trouble(client: &Client, policy: &str) -> Result<Exit> {

@@ -3,6 +3,8 @@
 use std::borrow::Cow;
 use std::sync::OnceLock;
 
+use skein_protocol::api::Page;
+
 use super::{fitted, note};
 
 /// The options with which this call found its node: a suggested command needs them too.
@@ -29,6 +31,20 @@ pub(crate) fn next_within(policy: Option<&str>, purpose: &str, arguments: &[&str
 /// Says that a list is empty: because of its filters, or because there is nothing.
 pub(crate) fn none(things: &str, filtered: bool) {
     note!("{things}: {}", if filtered { "none match" } else { "none yet" });
+}
+
+/// Says that a list is empty, or that it goes on.
+pub(crate) fn end_of_page<T>(page: &Page<T>, things: &str, filtered: bool) {
+    if page.total == 0 {
+        none(things, filtered);
+    } else if (page.items.len() as u64) < page.total {
+        note!("{} of {}; more with --limit", page.items.len(), page.total);
+    }
+}
+
+/// Leads a user who has no policy yet to the first.
+pub(crate) fn suggest_first() {
+    next("migrate a first table", &["docs", "first-table"]);
 }
 
 /// A word as a shell reads it.

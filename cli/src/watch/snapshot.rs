@@ -9,7 +9,7 @@ use skein_protocol::ledger::Phase;
 
 use crate::client::Client;
 use crate::commands::fleet::{self, node};
-use crate::commands::{pages, status};
+use crate::commands::status;
 use crate::output::{self, Cell, Table};
 
 /// Policies that are looked at.
@@ -41,18 +41,18 @@ impl Snapshot {
         let status = client.get_dated::<Status>("/v1/status", &about)?;
         let policies = match policy {
             Some(policy) => vec![client.get::<PolicyDetail>(&format!("/v1/policies/{policy}"), &[])?.row],
-            None => pages(client, "/v1/policies", &[], MAX_POLICIES)?.items,
+            None => client.pages("/v1/policies", &[], MAX_POLICIES)?.items,
         };
         let stopped = format!("{},{}", Phase::Paused, Phase::Quarantined);
         let query: Vec<_> = about.into_iter().chain([("phase", stopped)]).collect();
-        let mut problems: Vec<MigrationRow> = pages(client, "/v1/migrations", &query, MAX_PROBLEMS)?.items;
+        let mut problems: Vec<MigrationRow> = client.pages("/v1/migrations", &query, MAX_PROBLEMS)?.items;
         problems.sort_by_key(|row| std::cmp::Reverse(row.changed_at));
         let at = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
         Ok(Self {
             at: u64::try_from(at.as_millis()).unwrap_or(u64::MAX),
             age_millis: status.age_millis,
             status: status.document,
-            fleet: fleet::view(client)?,
+            fleet: client.fleet()?,
             policies,
             problems,
         })

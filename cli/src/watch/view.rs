@@ -10,7 +10,8 @@ use skein_protocol::ledger::{Phase, Standing};
 
 use super::screen::{Part, Screen};
 use super::snapshot::Counts;
-use crate::commands::fleet::{Names, node};
+use crate::client::names::Names;
+use crate::commands::fleet::node;
 use crate::commands::status;
 use crate::output;
 

@@ -4,9 +4,9 @@ use anyhow::{Result, bail};
 use skein_engine::batch::BATCH_ROWS;
 use skein_engine::files::Files;
 use skein_engine::source::{HiveSource, read_input};
-use skein_protocol::ids::{Generation, MigrationId, TableName};
-use skein_protocol::inspection::TargetState;
-use skein_protocol::plan::{Plan, Planned};
+use skein_model::ids::{Generation, MigrationId, TableName};
+use skein_model::inspection::TargetState;
+use skein_model::plan::{Plan, Planned};
 use skein_protocol::{planner, policy};
 
 const POLICY: &str = "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: { name: speed, owner: bench }\nspec:\n  \

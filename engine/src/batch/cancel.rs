@@ -5,8 +5,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::problem::{Code, Problem};
 
 /// Says whether the caller still waits.
 #[derive(Debug, Clone, Default)]

@@ -1,9 +1,9 @@
 //! The failures that several stages of a batch share.
 
 use arrow::buffer::BooleanBuffer;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::plan::Plan;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::plan::Plan;
+use skein_model::problem::{Code, Problem};
 
 use super::input::Place;
 use super::work::Work;

@@ -10,11 +10,11 @@ use arrow::compute::concat_batches;
 use parquet::arrow::ArrowWriter;
 use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 use parquet::file::properties::WriterProperties;
-use skein_protocol::connection::HiveFiles;
-use skein_protocol::data_plane::{BatchRequest, BatchResult, Failure, StagedFile};
-use skein_protocol::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName};
-use skein_protocol::inspection::TargetState;
-use skein_protocol::plan::{Batch, BatchInput, Plan, Planned, Stage, StageKind};
+use skein_model::connection::HiveFiles;
+use skein_model::data_plane::{BatchRequest, BatchResult, Failure, StagedFile};
+use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName};
+use skein_model::inspection::TargetState;
+use skein_model::plan::{Batch, BatchInput, Plan, Planned, Stage, StageKind};
 use skein_protocol::{judge, planner, policy};
 
 use super::{Cancel, Counters, Work, run_batch};

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use arrow::array::RecordBatch;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::plan::BatchInput;
+use skein_model::data_plane::Failure;
+use skein_model::evidence::ColumnReading;
+use skein_model::plan::BatchInput;
 
 use super::work::{Counters, Work};
 use crate::dictionaries::TextForm;

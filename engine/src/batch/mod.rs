@@ -19,12 +19,13 @@ mod tests;
 mod work;
 mod write;
 
-use skein_protocol::data_plane::{BatchResult, Failure};
-use skein_protocol::plan::StageKind;
+use skein_model::data_plane::{BatchResult, Failure};
+use skein_model::plan::StageKind;
 
 pub use cancel::{Cancel, CancelOnDrop};
 use dedup::{identify, resolve};
 pub use work::{Counters, Work};
+pub(crate) use write::Extremes;
 
 /// Rows of a record batch, where nothing else is asked for: its columns stay in a processor's cache from decoding to
 /// encoding, and the work round each batch does not show yet.

@@ -2,9 +2,9 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use skein_protocol::connection::LegacyEngine;
-use skein_protocol::data_plane::{BatchRequest, Failure};
-use skein_protocol::plan::{Batch, Plan, Stage};
+use skein_model::connection::LegacyEngine;
+use skein_model::data_plane::{BatchRequest, Failure};
+use skein_model::plan::{Batch, Plan, Stage};
 
 use super::cancel::Cancel;
 use crate::failure::internal;

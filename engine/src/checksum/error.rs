@@ -2,7 +2,7 @@
 
 use arrow::datatypes::DataType;
 use arrow::error::ArrowError;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem};
 
 /// A checksum could not be computed. No hash of the batch may be used then: the output may hold a part.
 #[derive(Debug, thiserror::Error)]

@@ -7,10 +7,10 @@ use std::cmp::Ordering;
 
 use arrow::array::ArrayRef;
 use md5::{Digest, Md5};
-use skein_protocol::connection::LegacyEngine;
-use skein_protocol::evidence::SignedSum;
-use skein_protocol::types::DataType;
-use skein_protocol::witness::{ColumnFacts, Value, has_bounds, has_hive_text, has_sum, scale_of};
+use skein_model::connection::LegacyEngine;
+use skein_model::evidence::SignedSum;
+use skein_model::types::DataType;
+use skein_model::witness::{ColumnFacts, Value, has_bounds, has_hive_text, has_sum, scale_of};
 
 use super::error::ChecksumError;
 use super::hive_text::hive_text;

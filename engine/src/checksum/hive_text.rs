@@ -5,7 +5,7 @@
 
 use std::io::Write;
 
-use skein_protocol::witness::Value;
+use skein_model::witness::Value;
 
 use super::spark64::trimmed;
 use super::values::{Data, Values};

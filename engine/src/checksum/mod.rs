@@ -28,5 +28,5 @@ pub use equal::RowComparer;
 pub use error::ChecksumError;
 pub(crate) use facts::ColumnWitness;
 pub use row128::RowHasher;
-pub use skein_protocol::report::spark_query::spark_query;
+pub use skein_model::witness::spark_query;
 pub use spark64::SparkHasher;

@@ -5,7 +5,7 @@
 
 use arrow::array::{ArrayRef, RecordBatch};
 use arrow::datatypes::Schema;
-use skein_protocol::evidence::RowSum;
+use skein_model::evidence::RowSum;
 
 use super::error::ChecksumError;
 use super::selection::Selection;

@@ -1,7 +1,7 @@
 //! `spark64`: Spark's `xxhash64(c1, c2, …)`, the proof that an outsider can repeat on the legacy cluster.
 //!
 //! In: batches. Out: a hash a row, or their sum. Holds: what Spark 3.5 feeds to XXH64 for each type.
-//! Not here: the query (the protocol's `report::spark_query`), the order of map entries (`spark_order`).
+//! Not here: the query (the model's `witness::spark_query`), the order of map entries (`spark_order`).
 //!
 //! Each value is hashed with the hash of what came before it as the seed, 42 at first. A null changes
 //! nothing. Spark refuses to hash maps; both sides hash `sort_array(map_entries(m))` in their place.
@@ -11,7 +11,7 @@ use std::hint::select_unpredictable;
 use arrow::array::{ArrayRef, RecordBatch};
 use arrow::buffer::NullBuffer;
 use arrow::datatypes::Schema;
-use skein_protocol::evidence::SparkSum;
+use skein_model::evidence::SparkSum;
 
 use super::error::ChecksumError;
 use super::selection::Selection;

@@ -11,7 +11,7 @@ use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 use parquet::basic::Encoding;
 use parquet::file::metadata::ParquetMetaData;
 use parquet::file::statistics::Statistics;
-use skein_protocol::random::Random;
+use skein_model::random::Random;
 
 use super::dictionary::expected_distinct;
 use super::{Codec, FileEncoder, FileFormat, hybrid};

@@ -1,7 +1,7 @@
 //! The engine: the one implementation of `DataPlane` that moves bytes.
 //!
 //! In: a node's connections, requests. Out: answers of the parts that do the work. Holds: open catalogs and sources, counters.
-//! Not here: the work itself (`source`, `batch`, `iceberg`, `script`).
+//! Not here: the work itself (`source`, `batch`, `iceberg`, `checks`).
 //!
 //! Everything that blocks runs on threads of the runtime that are made for it. A caller that goes away stops its work
 //! between two record batches. A panic in the work becomes a failure of that call alone.
@@ -15,20 +15,21 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use async_trait::async_trait;
-use skein_protocol::connection::{CheckOptions, CheckStep, Connection, Connections};
-use skein_protocol::data_plane::{
+use skein_model::connection::{CheckOptions, CheckStep, Connection, Connections};
+use skein_model::data_plane::{
     BatchRequest, BatchResult, Class, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable,
     ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable,
     TableReading, TombstoneRequest, WitnessRequest,
 };
-use skein_protocol::ids::{ConnectionName, TableName};
-use skein_protocol::inspection::{Inspection, SourceFile, TargetState};
-use skein_protocol::plan::Plan;
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::witness::Answer;
+use skein_model::ids::{ConnectionName, TableName};
+use skein_model::inspection::{Inspection, SourceFile, TargetState};
+use skein_model::plan::Plan;
+use skein_model::problem::{Code, Problem};
+use skein_model::witness::Answer;
 
 use crate::batch::{self, Counters, Work};
 use crate::blocking::blocking;
+use crate::checks;
 use crate::failure::{internal, of_io};
 use crate::files::{Files, Hdfs, ObjectStores, Vended};
 use crate::hiveserver2::{LegacyServer, no_server};
@@ -39,7 +40,6 @@ use crate::iceberg::{collect, stage, tombstone};
 use crate::io_runtime::IoRuntime;
 use crate::metrics::EngineMetrics;
 use crate::progress::ReadProgress;
-use crate::script;
 use crate::settings::EngineSettings;
 use crate::source::{HiveSource, IcebergSource, Source};
 use crate::worker::{WorkerProgram, Workers};
@@ -322,22 +322,22 @@ impl DataPlane for Engine {
     }
 
     async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure> {
-        let (plan, location, memory) =
-            (Arc::clone(&request.plan), request.table.metadata_location.clone(), request.memory_bytes);
         let from = self.files.clone();
-        let mut reading = blocking("reading a staged table", move |_| read::read_staged(&from, &request)).await?;
-        if !plan.checks.sql.is_empty() {
-            let (at, from) = (location.clone(), self.files.clone());
-            let schema =
-                blocking("reading a staged table", move |_| Ok(Scan::open(&from, &at, None)?.schema())).await?;
-            let from = self.files.clone();
-            let open = Arc::new(move || Ok(Box::new(Scan::open(&from, &location, None)?) as Box<_>));
-            let memory = usize::try_from(memory).unwrap_or(usize::MAX);
-            let checks = script::check_sql(&plan.checks.sql, plan.dialect, &schema, open, memory).await;
-            reading.checks =
-                checks.map_err(|failure| Failure { problem: failure.problem.of(&plan.source.dataset), ..failure })?;
-        }
-        Ok(reading)
+        blocking("reading a staged table", move |cancel| {
+            let mut reading = read::read_staged(&from, &request)?;
+            let plan = &request.plan;
+            if !plan.checks.sql.is_empty() {
+                let all: Vec<&str> = plan.target.columns.iter().map(|column| column.name.as_str()).collect();
+                let columns = checks::columns_of(&plan.checks.sql, &all);
+                let scan = Scan::open(&from, &request.table.metadata_location, Some(&columns))?;
+                let (schema, memory) = (scan.schema(), usize::try_from(request.memory_bytes).unwrap_or(usize::MAX));
+                let batches = scan.map(|batch| cancel.check().and(batch));
+                reading.checks = checks::evaluate(&plan.checks.sql, &schema, batches, memory)
+                    .map_err(|failure| Failure { problem: failure.problem.of(&plan.source.dataset), ..failure })?;
+            }
+            Ok(reading)
+        })
+        .await
     }
 
     async fn witness(&self, request: WitnessRequest) -> Result<Answer, Failure> {

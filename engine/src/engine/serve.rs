@@ -11,8 +11,8 @@ use std::os::fd::AsFd;
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use skein_protocol::data_plane::{BatchRequest, DataPlane, Failure, StagedFile};
-use skein_protocol::plan::Plan;
+use skein_model::data_plane::{BatchRequest, DataPlane, Failure, StagedFile};
+use skein_model::plan::Plan;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 

@@ -2,14 +2,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, Int64Array, StringArray};
-use skein_protocol::connection::{Connection, HiveFiles, IcebergTarget};
-use skein_protocol::data_plane::{
+use skein_model::connection::{Connection, HiveFiles, IcebergTarget};
+use skein_model::data_plane::{
     BatchRequest, CollectRequest, DataPlane, InspectRequest, Outcome, ReadRequest, RegisterRequest, Registered,
     ReplaceRequest, Replaced, SelectRequest, StageRequest, TombstoneRequest,
 };
-use skein_protocol::ids::{Attempt, Epoch, Generation, MigrationId, Run, TableName, TableUuid};
-use skein_protocol::plan::{Plan, Planned};
-use skein_protocol::problem::Code;
+use skein_model::ids::{Attempt, Epoch, Generation, MigrationId, Run, TableName, TableUuid};
+use skein_model::plan::{Plan, Planned};
+use skein_model::problem::Code;
 use skein_protocol::{planner, policy};
 
 use super::{Engine, unclear};

@@ -3,8 +3,8 @@
 use std::cmp::Ordering;
 use std::collections::HashSet;
 
-use skein_protocol::expr::typed::Operation;
-use skein_protocol::types::DataType;
+use skein_model::expr::typed::Operation;
+use skein_model::types::DataType;
 
 use super::decimals;
 use super::evaluate::Call;

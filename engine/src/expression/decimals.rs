@@ -3,8 +3,8 @@
 use std::cmp::Ordering;
 
 use arrow::datatypes::i256;
-use skein_protocol::expr::typed::Operation;
-use skein_protocol::types::DataType;
+use skein_model::expr::typed::Operation;
+use skein_model::types::DataType;
 
 fn power(exponent: u8) -> i256 {
     (0..exponent).fold(i256::ONE, |product, _| product.wrapping_mul(i256::from_i128(10)))

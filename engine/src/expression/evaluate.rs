@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use arrow::array::ArrayRef;
 use arrow::datatypes::FieldRef;
-use skein_protocol::expr::Expression;
-use skein_protocol::expr::typed::{Form, Operation, Term};
-use skein_protocol::types::DataType;
+use skein_model::expr::Expression;
+use skein_model::expr::typed::{Form, Operation, Term};
+use skein_model::types::DataType;
 
 use crate::types::data_type;
 

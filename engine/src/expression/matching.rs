@@ -1,7 +1,7 @@
 //! Patterns: `like`, and regular expressions of Java's dialect.
 
 use regex::{Captures, Regex, RegexBuilder};
-use skein_protocol::expr::typed::pattern::{Pattern, Replacement};
+use skein_model::expr::typed::pattern::{Pattern, Replacement};
 
 use super::values::Why;
 

@@ -2,8 +2,8 @@
 
 use arrow::array::{Array, ArrayRef, AsArray, UInt32Array};
 use arrow::buffer::NullBuffer;
-use skein_protocol::expr::typed::Operation;
-use skein_protocol::types::DataType;
+use skein_model::expr::typed::Operation;
+use skein_model::types::DataType;
 
 use super::compare::equal;
 use super::evaluate::Call;

@@ -1,7 +1,7 @@
 //! Arithmetic. Whole numbers wrap round at the ends of their type, as Java's do; a division by zero is null.
 
-use skein_protocol::expr::typed::{Operation, numbers::decimal, numbers::real_text};
-use skein_protocol::types::DataType;
+use skein_model::expr::typed::{Operation, numbers::decimal, numbers::real_text};
+use skein_model::types::DataType;
 
 use super::evaluate::Call;
 use super::values::{Column, Value, Why, decimals as digits, reals, truths, wholes};

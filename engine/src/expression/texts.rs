@@ -1,6 +1,6 @@
 //! Functions of texts.
 
-use skein_protocol::expr::typed::Operation;
+use skein_model::expr::typed::Operation;
 
 use super::evaluate::Call;
 use super::matching::{Like, is_like, like_pattern};

@@ -1,7 +1,7 @@
 //! Parts of times, and times made of parts.
 
-use skein_protocol::expr::typed::{Operation, TimePart, times};
-use skein_protocol::time::civil::date_parts;
+use skein_model::expr::typed::{Operation, TimePart, times};
+use skein_model::time::civil::date_parts;
 
 use super::evaluate::Call;
 use super::values::{Column, Why, decimals, wholes};

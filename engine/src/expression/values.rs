@@ -11,8 +11,8 @@ use arrow::compute::{CastOptions, cast_with_options};
 use arrow::datatypes::{
     DataType as ArrowType, Decimal128Type, DecimalType, Float64Type, Int32Type, Int64Type, TimeUnit,
 };
-use skein_protocol::expr::typed::Constant;
-use skein_protocol::types::DataType;
+use skein_model::expr::typed::Constant;
+use skein_model::types::DataType;
 
 use crate::types::arrow_type;
 

@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use skein_protocol::connection::{is_hdfs, is_object};
-use skein_protocol::evidence::Sum128;
+use skein_model::connection::{is_hdfs, is_object};
+use skein_model::evidence::Sum128;
 use xxhash_rust::xxh3::Xxh3;
 
 use folders::Folders;

@@ -17,7 +17,7 @@ use object_store::path::Path as Key;
 use object_store::{
     GetOptions, GetRange, MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt, PutMode, PutOptions, PutPayload,
 };
-use skein_protocol::connection::{Connection, StorageOptions, in_store, published};
+use skein_model::connection::{Connection, StorageOptions, in_store, published};
 
 use super::connector::Connector;
 use super::vended::{self, Vended, VendedStores, Vendor};
@@ -294,7 +294,7 @@ fn of_store(error: object_store::Error) -> io::Error {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use skein_protocol::connection::HiveFiles;
+    use skein_model::connection::HiveFiles;
 
     fn at(warehouse: &str, storage: StorageOptions) -> Connection {
         Connection::HiveFiles(HiveFiles { storage, ..HiveFiles::at(warehouse) })
@@ -312,7 +312,7 @@ mod tests {
     #[test]
     fn an_option_that_the_store_does_not_know_is_named() {
         let options = [("aws_endpont".to_owned(), "x".into())]
-            .map(|(name, value): (String, String)| (name, skein_protocol::secret::Secret::new(value)));
+            .map(|(name, value): (String, String)| (name, skein_model::secret::Secret::new(value)));
         let options = StorageOptions::from(options);
         let error = ObjectStores::new(Arc::default(), [&at("s3://lake", options)]).object("s3://lake/x").unwrap_err();
         assert!(error.to_string().contains("aws_endpont"), "{error}");

@@ -15,10 +15,10 @@ use async_trait::async_trait;
 use object_store::aws::AwsCredential;
 use object_store::{CredentialProvider, ObjectStore};
 use serde::{Deserialize, Serialize};
-use skein_protocol::connection::{StorageOptions, in_store};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::TableName;
-use skein_protocol::secret::{Secret, Secrets};
+use skein_model::connection::{StorageOptions, in_store};
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
+use skein_model::secret::{Secret, Secrets};
 
 use super::objects::{client, invalid};
 

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use object_store::MultipartUpload;
-use skein_protocol::evidence::Sum128;
+use skein_model::evidence::Sum128;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::hdfs::HdfsWriter;

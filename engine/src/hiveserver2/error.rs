@@ -2,8 +2,8 @@
 //!
 //! In: what was asked, what came. Out: [`ServerError`], and the failure that people get of it.
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::problem::{Code, Problem};
 
 /// What to do in either case.
 const OTHERWISE: &str = "then resume the migration, which repeats only the validation; or allow publishing without a witness (ifUnavailable: publish)";

@@ -14,11 +14,11 @@ mod turns;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use skein_protocol::connection::{HiveServer2, LegacyEngine};
-use skein_protocol::data_plane::{Failure, WitnessRequest};
-use skein_protocol::plan::Plan;
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::witness::{Answer, Facts, Scope, queries};
+use skein_model::connection::{HiveServer2, LegacyEngine};
+use skein_model::data_plane::{Failure, WitnessRequest};
+use skein_model::plan::Plan;
+use skein_model::problem::{Code, Problem};
+use skein_model::witness::{Answer, Facts, Scope, queries};
 
 use crate::batch::Cancel;
 use crate::failure::internal;
@@ -164,7 +164,7 @@ impl LegacyServer {
 }
 
 /// The failure of a plan whose witness is no connection to a legacy engine.
-pub(crate) fn no_server(name: &skein_protocol::ids::ConnectionName) -> Failure {
+pub(crate) fn no_server(name: &skein_model::ids::ConnectionName) -> Failure {
     internal(
         "asking the legacy engine",
         format!("the connection {name} is of another kind, or not configured on this node"),

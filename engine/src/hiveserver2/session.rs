@@ -7,7 +7,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use skein_protocol::connection::{HiveServer2, LegacyEngine};
+use skein_model::connection::{HiveServer2, LegacyEngine};
 
 use super::error::ServerError;
 use super::message::{self, Struct, Value, fields, text};
@@ -225,5 +225,5 @@ fn first_text(column: &Value) -> Option<Option<String>> {
 fn first_lines(text: &str) -> String {
     const SHOWN_CHARACTERS: usize = 600;
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with("at "));
-    skein_protocol::shown::shortened(&lines.take(6).collect::<Vec<_>>().join(" "), SHOWN_CHARACTERS)
+    skein_model::shown::shortened(&lines.take(6).collect::<Vec<_>>().join(" "), SHOWN_CHARACTERS)
 }

@@ -4,9 +4,9 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 use std::time::Duration;
 
-use skein_protocol::connection::{ServerAuthentication, Transport};
-use skein_protocol::problem::Code;
-use skein_protocol::secret::Secret;
+use skein_model::connection::{ServerAuthentication, Transport};
+use skein_model::problem::Code;
+use skein_model::secret::Secret;
 
 use super::message::{self, Struct, Value, fields, text};
 use super::*;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use reqwest::RequestBuilder;
-use skein_protocol::connection::{HiveServer2, ServerAuthentication, Transport as Kind};
+use skein_model::connection::{HiveServer2, ServerAuthentication, Transport as Kind};
 
 use super::message::MAX_ANSWER_BYTES;
 use crate::io_runtime::IoRuntime;

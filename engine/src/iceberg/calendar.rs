@@ -2,7 +2,7 @@
 //!
 //! In: numbers, ISO 8601 texts. Out: the other. Holds: nothing. Not here: zones (all is UTC or wall-clock time).
 
-use skein_protocol::time::civil::{date_parts, days_of};
+use skein_model::time::civil::{date_parts, days_of};
 
 /// Microseconds of a second.
 pub(super) const MICROS_PER_SECOND: i64 = 1_000_000;

@@ -13,15 +13,15 @@ use arrow::datatypes::{DataType as ArrowType, Field};
 use parquet::arrow::ArrowWriter;
 use parquet::basic::{Compression, ZstdLevel};
 use parquet::file::properties::WriterProperties;
-use skein_protocol::data_plane::{StageRequest, StagedFile, StagedKind};
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{
+use skein_model::data_plane::{StageRequest, StagedFile, StagedKind};
+use skein_model::hash::Hash256;
+use skein_model::ids::{
     Attempt, BatchId, BatchNo, ConnectionName, Epoch, Generation, MigrationId, PolicyName, Run, StageNo, TableName,
     TableUuid,
 };
-use skein_protocol::inspection::{DescribedBy, SourceFormat};
-use skein_protocol::partitioning::PartitionField;
-use skein_protocol::plan::{
+use skein_model::inspection::{DescribedBy, SourceFormat};
+use skein_model::partitioning::PartitionField;
+use skein_model::plan::{
     Conversion, Dialect, OrderBy, Origin, Plan, PlanSource, PlanTarget, PlannedChecks, Strategy, StrategyKind,
     TargetColumn,
 };

@@ -6,8 +6,8 @@ use std::collections::HashMap;
 use std::io::ErrorKind;
 
 use serde::Deserialize;
-use skein_protocol::data_plane::{Failure, LoadedTable};
-use skein_protocol::ids::TableUuid;
+use skein_model::data_plane::{Failure, LoadedTable};
+use skein_model::ids::TableUuid;
 use uuid::Uuid;
 
 use super::metadata::TOMBSTONE_PROPERTY;

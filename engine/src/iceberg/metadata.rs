@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
-use skein_protocol::ids::{Run, TableUuid};
-use skein_protocol::plan::Plan;
+use skein_model::ids::{Run, TableUuid};
+use skein_model::plan::Plan;
 
 use super::manifest::{FIRST_ROW_ID, schema_value};
 use super::schema::{SCHEMA_ID, SPEC_ID, TableShape};

@@ -7,10 +7,10 @@
 //! <location>/metadata/00000-<uuid>.metadata.json, snap-<snapshot>-0-<uuid>.avro, <uuid>-m<n>.avro
 //! ```
 
-use skein_protocol::connection::{is_hdfs, is_object};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, Run, StageNo};
-use skein_protocol::problem::{Code, Problem};
+use skein_model::connection::{is_hdfs, is_object};
+use skein_model::data_plane::Failure;
+use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, Run, StageNo};
+use skein_model::problem::{Code, Problem};
 use uuid::Uuid;
 
 use crate::files::{Files, path_of};

@@ -10,10 +10,10 @@ use arrow::error::ArrowError;
 use arrow::row::{RowConverter, SortField};
 use iceberg::spec::PrimitiveType;
 use serde_json::Value;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::partitioning::Transform;
-use skein_protocol::plan::PlanTarget;
-use skein_protocol::problem::Code;
+use skein_model::data_plane::Failure;
+use skein_model::partitioning::Transform;
+use skein_model::plan::PlanTarget;
+use skein_model::problem::Code;
 
 use super::schema::TableShape;
 use super::{transform, value};

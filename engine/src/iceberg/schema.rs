@@ -15,11 +15,11 @@ use iceberg::spec::{
     SortDirection, SortField, SortOrder, StructType, Transform as IcebergTransform, Type, UnboundPartitionField,
 };
 use parquet::arrow::PARQUET_FIELD_ID_META_KEY;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::partitioning::Transform;
-use skein_protocol::plan::{PlanTarget, TargetColumn};
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::types::{DataType, StructField};
+use skein_model::data_plane::Failure;
+use skein_model::partitioning::Transform;
+use skein_model::plan::{PlanTarget, TargetColumn};
+use skein_model::problem::{Code, Problem};
+use skein_model::types::{DataType, StructField};
 
 use crate::types::arrow_type;
 

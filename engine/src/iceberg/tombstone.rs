@@ -2,7 +2,7 @@
 //!
 //! In: a plan and a run. Out: a metadata file. Holds: nothing. Not here: pointing the name at it (`catalog`).
 
-use skein_protocol::data_plane::{Failure, TombstoneRequest};
+use skein_model::data_plane::{Failure, TombstoneRequest};
 
 use super::metadata::{MetadataPart, document};
 use super::names::{MetadataNames, TOMBSTONE};

@@ -14,8 +14,8 @@ use arrow::datatypes::{
     Int64Type, TimeUnit, TimestampMicrosecondType,
 };
 use arrow::error::ArrowError;
-use skein_protocol::partitioning::Transform;
-use skein_protocol::time::civil::date_parts;
+use skein_model::partitioning::Transform;
+use skein_model::time::civil::date_parts;
 
 use super::calendar::{MICROS_PER_DAY, MICROS_PER_HOUR};
 use super::value::shortest_big_endian;

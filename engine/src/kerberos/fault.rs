@@ -4,8 +4,8 @@
 
 use std::io;
 
-use skein_protocol::connection::Kerberos;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::connection::Kerberos;
+use skein_model::problem::{Code, Problem};
 
 use super::keytab;
 

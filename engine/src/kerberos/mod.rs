@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use skein_gssapi::{Context, Login};
-use skein_protocol::connection::Kerberos;
+use skein_model::connection::Kerberos;
 
 pub(crate) use fault::KerberosError;
 

@@ -1,6 +1,6 @@
 //! Catalogs, which hold databases since Hive 3. Calls that are older than they are take a catalog within the database's name.
 
-use skein_protocol::ids::TableName;
+use skein_model::ids::TableName;
 use thrift::protocol::TType;
 
 use super::call::Argument;

@@ -25,8 +25,8 @@ mod write;
 use std::io;
 use std::time::{Duration, Instant};
 
-use skein_protocol::connection::{MetastoreAddress, MetastoreService, Qop};
-use skein_protocol::ids::TableName;
+use skein_model::connection::{MetastoreAddress, MetastoreService, Qop};
+use skein_model::ids::TableName;
 use thrift::protocol::TType;
 
 pub(crate) use catalogs::in_catalog;

@@ -2,7 +2,7 @@
 //!
 //! In: names. Out: the struct's fields, by the numbers of `hive_metastore.thrift`.
 
-use skein_protocol::ids::TableName;
+use skein_model::ids::TableName;
 use thrift::protocol::{TListIdentifier, TOutputProtocol, TType};
 
 use super::call::{Written, structure};

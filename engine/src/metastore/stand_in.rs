@@ -4,7 +4,7 @@ use std::io::Write;
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::thread;
 
-use skein_protocol::connection::{Authentication, HiveMetastore};
+use skein_model::connection::{Authentication, HiveMetastore};
 use thrift::protocol::{
     TBinaryInputProtocol, TBinaryOutputProtocol, TFieldIdentifier, TInputProtocol, TListIdentifier, TMessageIdentifier,
     TMessageType, TOutputProtocol, TStructIdentifier, TType,

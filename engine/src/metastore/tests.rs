@@ -3,9 +3,9 @@
 use std::net::TcpListener;
 use std::sync::mpsc;
 
-use skein_protocol::connection::HiveMetastore;
-use skein_protocol::data_plane::Class;
-use skein_protocol::problem::Code;
+use skein_model::connection::HiveMetastore;
+use skein_model::data_plane::Class;
+use skein_model::problem::Code;
 use thrift::protocol::{
     TBinaryInputProtocol, TInputProtocol, TListIdentifier, TMapIdentifier, TMessageType, TOutputProtocol, TType,
 };

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use skein_protocol::ids::TableName;
-use skein_protocol::transactional::{AcidState, ValidIds};
+use skein_model::ids::TableName;
+use skein_model::transactional::{AcidState, ValidIds};
 use thrift::protocol::{TInputProtocol, TOutputProtocol, TType};
 use thrift::{ProtocolErrorKind, new_protocol_error};
 

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use skein_protocol::ids::TableName;
+use skein_model::ids::TableName;
 use thrift::protocol::{TFieldIdentifier, TListIdentifier, TMapIdentifier, TOutputProtocol, TType};
 
 use super::call::{Argument, Written, structure};

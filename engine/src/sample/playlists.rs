@@ -7,7 +7,7 @@ use arrow::array::{
     TimestampMicrosecondBuilder,
 };
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef, TimeUnit};
-use skein_protocol::random::mix;
+use skein_model::random::mix;
 
 /// Columns and their types as Hive names them.
 pub(super) const COLUMNS: [(&str, &str); 8] = [

@@ -2,10 +2,10 @@
 //!
 //! In: a connection's requests. Out: answers of the kind that it is. Not here: the kinds (`HiveSource`, [`IcebergSource`]).
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::TableName;
-use skein_protocol::inspection::{Inspection, SourceFile, TargetState};
-use skein_protocol::plan::Plan;
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
+use skein_model::inspection::{Inspection, SourceFile, TargetState};
+use skein_model::plan::Plan;
 
 use super::{HiveSource, IcebergSource};
 use crate::progress::ReadProgress;

@@ -4,9 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::TableName;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
+use skein_model::problem::{Code, Problem};
 
 use super::location;
 use crate::progress::ReadProgress;

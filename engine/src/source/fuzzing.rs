@@ -7,10 +7,10 @@ use std::io::{self, Cursor, Read, Write};
 
 use arrow::array::RecordBatch;
 use arrow::compute::concat_batches;
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::inspection::{JsonLinesFormat, OpenCsvFormat, SourceColumn, TextFormat};
-use skein_protocol::types::DataType;
+use skein_model::connection::HiveVersion;
+use skein_model::evidence::ColumnReading;
+use skein_model::inspection::{JsonLinesFormat, OpenCsvFormat, SourceColumn, TextFormat};
+use skein_model::types::DataType;
 
 use super::formats::text::{self, Record, TextReader};
 use super::formats::{avro, orc};

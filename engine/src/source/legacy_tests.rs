@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 use arrow::array::RecordBatch;
 use arrow::util::display::{ArrayFormatter, FormatOptions};
 use serde_json::Value;
-use skein_protocol::connection::HiveFiles;
-use skein_protocol::ids::{ConnectionName, TableName};
-use skein_protocol::inspection::{Inspection, SourceFormat, TargetState};
-use skein_protocol::plan::{BatchInput, Plan, PlanSource};
-use skein_protocol::problem::Code;
+use skein_model::connection::HiveFiles;
+use skein_model::ids::{ConnectionName, TableName};
+use skein_model::inspection::{Inspection, TargetState};
+use skein_model::plan::{BatchInput, Plan, PlanSource};
+use skein_model::problem::Code;
 
 use super::read::tests::{disk, plan_of};
 use super::{HiveSource, read_input};
@@ -180,27 +180,6 @@ fn binary_timestamps_outside_utc_are_refused_until_the_version_of_hive_is_named(
     assert!(inspect_with(config.clone(), "airings_rc").problems[0].next.contains("hiveVersion"));
     plan(inspect_with(config.clone(), "airings_rc_text"));
     plan(inspect_with(HiveFiles { hive_version: "2.3".parse().unwrap(), ..config }, "airings_rc"));
-}
-
-#[tokio::test]
-async fn a_script_reads_sequence_and_rc_files_as_their_plan_does() {
-    let (hive_version, writer_time_zone) = ("2.3".parse().unwrap(), Some("Europe/Rome".parse().unwrap()));
-    let config = HiveFiles { hive_version, writer_time_zone, ..config(&fixture()) };
-    for table in ["airings_rc", "airings_seq"] {
-        let plan = plan(inspect_with(config.clone(), table));
-        let PlanSource { format, columns, location, .. } = &plan.source;
-        let (SourceFormat::RcFile(serde) | SourceFormat::SequenceFile(serde)) = format else { panic!("{format:?}") };
-        let columns: Vec<_> = columns.iter().map(|column| format!("{:?} {}", column.name, column.data_type)).collect();
-        let options = [("columns", columns.join(", ")), ("format", format.name().to_owned())];
-        let option = |(key, value): (&str, String)| format!("'{key}' '{}'", value.replace('\\', "\\\\"));
-        let options = options.into_iter().chain(serde.options()).map(option).collect::<Vec<_>>().join(", ");
-        let script = format!(
-            "CREATE EXTERNAL TABLE source STORED AS HIVE LOCATION '{location}' OPTIONS ({options});
-             CREATE TABLE target AS SELECT slot, jingle, aired_at FROM source;"
-        );
-        let read = rows(&crate::script::run_script(&script, 64 << 20).await.unwrap().target);
-        assert_eq!(read, only(&rows(&batches(&plan)), &read[0]), "{table}");
-    }
 }
 
 /// Pseudo-random numbers that are the same in every run.

@@ -6,7 +6,6 @@
 //! Start at [`Source`] and [`read_input`]. Everything blocks; callers hold threads for it.
 
 mod any;
-mod at;
 mod description;
 mod findings;
 mod formats;
@@ -24,24 +23,22 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use skein_protocol::connection::{HiveFiles, HiveMetastore, HiveVersion};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::{ConnectionName, TableName};
-use skein_protocol::inspection::{AvroFormat, DescribedBy, Inspection, SourceFile, SourceFormat, TargetState};
-use skein_protocol::machine;
-use skein_protocol::plan::Plan;
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::time::zone::Zone;
+use skein_model::connection::{HiveFiles, HiveMetastore, HiveVersion};
+use skein_model::data_plane::Failure;
+use skein_model::ids::{ConnectionName, TableName};
+use skein_model::inspection::{AvroFormat, DescribedBy, Inspection, SourceFile, SourceFormat, TargetState};
+use skein_model::plan::Plan;
+use skein_model::plan::source_changes;
+use skein_model::problem::{Code, Problem};
+use skein_model::time::zone::Zone;
 
 use crate::files::Files;
 use crate::progress::ReadProgress;
 pub use any::Source;
-pub(crate) use at::list_at;
 use description::metastore::{self, MetastoreTables};
 use description::{Description, TableDescription};
 use findings::Findings;
 pub use iceberg::IcebergSource;
-pub(crate) use iceberg::table_at;
 use inspection::{avro_table, seen_files};
 use listing::described_partitions;
 use location::fingerprint::Identity;
@@ -201,8 +198,8 @@ impl HiveSource {
         let files: Vec<SourceFile> = listing.files.iter().map(|found| seen_files::source_file(found, None)).collect();
         if let Some(snapshot) = snapshot {
             let deletes = listing.acid.deletes.values().map(|found| seen_files::source_file(found, None));
-            let of_deletes = || machine::source::differences(&snapshot.delete_files, &deletes.collect::<Vec<_>>());
-            if let Some(Problem { why, .. }) = machine::source::changes(plan, &files).or_else(of_deletes) {
+            let of_deletes = || source_changes::differences(&snapshot.delete_files, &deletes.collect::<Vec<_>>());
+            if let Some(Problem { why, .. }) = source_changes::changes(plan, &files).or_else(of_deletes) {
                 return Err(changed(
                     dataset,
                     &format!("its files have changed without a write, as by a compaction: {why}"),
@@ -210,7 +207,7 @@ impl HiveSource {
             }
         }
         // Files that differ are told one by one; here all are the same, and what they mean is not.
-        if described_by != planned_by && machine::source::changes(plan, &files).is_none() {
+        if described_by != planned_by && source_changes::changes(plan, &files).is_none() {
             let why = "what the metastore says of its columns, its format or its partitions has changed";
             return Err(changed(dataset, why));
         }

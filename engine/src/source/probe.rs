@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use skein_protocol::ids::TableName;
-use skein_protocol::problem::Problem;
+use skein_model::ids::TableName;
+use skein_model::problem::Problem;
 
 use super::HiveSource;
 use super::location::unreadable;

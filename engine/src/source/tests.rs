@@ -4,8 +4,8 @@ use std::fs::{self, File};
 
 use ::parquet::arrow::ArrowWriter;
 use arrow::array::{ArrayRef, Int32Array, RecordBatch, StringArray};
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::plan::PlanSource;
+use skein_model::connection::HiveVersion;
+use skein_model::plan::PlanSource;
 use tempfile::TempDir;
 
 use super::read::tests::disk;
@@ -350,7 +350,7 @@ fn columns_are_taken_in_their_order_where_the_tables_properties_say_so() {
         files: inspection.files,
         other_formats: Vec::new(),
     });
-    let whole = skein_protocol::plan::BatchInput { file: 0, row_groups: None };
+    let whole = skein_model::plan::BatchInput { file: 0, row_groups: None };
     let batch = read_input(&disk(), &plan, &whole, 10).unwrap().next().unwrap().unwrap();
     let texts: &StringArray = arrow::array::AsArray::as_string(batch.column(1));
     assert_eq!((texts.value(1), batch.column(0).null_count(), batch.column(2).null_count()), ("name 1", 0, 2));

@@ -1,9 +1,9 @@
 //! Why rows could not be transformed.
 
 use arrow::datatypes::DataType as ArrowType;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::plan::Plan;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::plan::Plan;
+use skein_model::problem::{Code, Problem};
 
 /// Characters of a value that an error shows; values can be whole documents.
 const MAX_SHOWN: usize = 120;
@@ -30,7 +30,7 @@ pub enum TransformError {
     Expression {
         /// The rule or check.
         rule: String,
-        /// What DataFusion said.
+        /// Why it failed.
         why: String,
         /// The row, where it is known.
         row: Option<usize>,

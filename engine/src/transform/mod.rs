@@ -8,7 +8,7 @@ use std::sync::Arc;
 use arrow::array::{Array, ArrayRef, RecordBatch, StringArray};
 use arrow::datatypes::{DataType as ArrowType, Field, Schema, SchemaRef};
 use arrow::error::ArrowError;
-use skein_protocol::plan::{Conversion, Origin, Plan, Rule, TargetColumn};
+use skein_model::plan::{Conversion, Origin, Plan, Rule, TargetColumn};
 
 use crate::dictionaries;
 use crate::types::{arrow_type, source_schema};
@@ -16,14 +16,11 @@ use crate::types::{arrow_type, source_schema};
 mod cast;
 mod error;
 mod filter;
-mod session;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use cast::cast;
 pub use error::TransformError;
 pub use filter::RowFilter;
-pub(crate) use session::session_config;
 
 /// A plan's columns and filter, ready to be applied to batches. Cheap to use, dear to make: keep it for a batch of the plan.
 #[derive(Debug)]
@@ -68,7 +65,7 @@ impl Transform {
                 if filter.is_some() {
                     return Err(TransformError::Plan { why: "it has two filters".to_owned() });
                 }
-                filter = Some((rule.id.clone(), RowFilter::new(&rule.id, sql, plan.dialect, &source)?));
+                filter = Some((rule.id.clone(), RowFilter::new(&rule.id, sql, &source)?));
             }
         }
         Ok(Self { source, target, steps, filter })

@@ -3,8 +3,6 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, AsArray, Decimal128Array, Float64Array, Int64Array, RecordBatch, StringArray};
 use arrow::datatypes::{DataType as ArrowType, Date32Type, Decimal128Type, Field, Float64Type, Int32Type};
 
-use skein_protocol::plan::Dialect;
-
 use super::{RowFilter, cast};
 
 fn cast_to(to: ArrowType, values: ArrayRef) -> Result<ArrayRef, String> {
@@ -67,28 +65,13 @@ fn padding_is_trimmed_at_the_end_only() {
 fn filters_treat_null_as_false_and_must_be_boolean() {
     let n: ArrayRef = Arc::new(Int64Array::from(vec![Some(1), None, Some(3)]));
     let batch = RecordBatch::try_from_iter_with_nullable([("n", n, true)]).unwrap();
-    for dialect in [Dialect::DataFusion, Dialect::Hive] {
-        let mask = |sql: &str| {
-            RowFilter::new("filter", sql, dialect, &batch.schema()).map(|filter| filter.mask(&batch).unwrap())
-        };
-        let kept = |sql: &str| -> Vec<usize> { mask(sql).unwrap().values().set_indices().collect() };
-        assert_eq!(kept("\"n\" > 1"), [2]);
-        assert_eq!(kept("\"n\" IS NULL OR \"n\" < 2"), [0, 1]);
-        assert_eq!(kept("NULL"), [0; 0]);
-        assert_eq!(kept("abs(\"n\" - 2) = 1"), [0, 2]);
-        assert!(mask("\"n\" + 1").is_err());
-        assert!(mask("\"m\" = 1").is_err());
-        assert!(mask("\"n\" >").is_err());
-    }
-}
-
-#[test]
-fn older_plans_keep_the_meaning_that_they_were_approved_with() {
-    let n: ArrayRef = Arc::new(Int64Array::from(vec![1]));
-    let batch = RecordBatch::try_from_iter([("n", n)]).unwrap();
-    let kept = |dialect| {
-        let filter = RowFilter::new("filter", "\"n\" / 2 = 0.5", dialect, &batch.schema()).unwrap();
-        filter.mask(&batch).unwrap().value(0)
-    };
-    assert_eq!((kept(Dialect::DataFusion), kept(Dialect::Hive)), (false, true));
+    let mask = |sql: &str| RowFilter::new("filter", sql, &batch.schema()).map(|filter| filter.mask(&batch).unwrap());
+    let kept = |sql: &str| -> Vec<usize> { mask(sql).unwrap().values().set_indices().collect() };
+    assert_eq!(kept("\"n\" > 1"), [2]);
+    assert_eq!(kept("\"n\" IS NULL OR \"n\" < 2"), [0, 1]);
+    assert_eq!(kept("NULL"), [0; 0]);
+    assert_eq!(kept("abs(\"n\" - 2) = 1"), [0, 2]);
+    assert!(mask("\"n\" + 1").is_err());
+    assert!(mask("\"m\" = 1").is_err());
+    assert!(mask("\"n\" >").is_err());
 }

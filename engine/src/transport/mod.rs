@@ -7,7 +7,7 @@ use std::io::{self, Cursor, Read, Write};
 use std::time::{Duration, Instant};
 
 use skein_gssapi::Context;
-use skein_protocol::connection::{KerberosService, Qop};
+use skein_model::connection::{KerberosService, Qop};
 
 pub(crate) use stream::Stream;
 

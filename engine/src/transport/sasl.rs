@@ -4,7 +4,7 @@ use std::io::{self, Read, Write};
 use std::time::{Duration, Instant};
 
 use skein_gssapi::Context;
-use skein_protocol::connection::{KerberosService, Qop};
+use skein_model::connection::{KerberosService, Qop};
 
 use super::stream::Stream;
 use crate::kerberos::{self, KerberosError};

@@ -9,9 +9,9 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 
 use rustix::process::Signal;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::TableName;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
+use skein_model::problem::{Code, Problem};
 
 /// Signals by which a process ends itself, or is ended for what it did.
 const OWN_FAULT: [(Signal, &str); 7] = [
@@ -98,7 +98,7 @@ impl Death {
 
 #[cfg(test)]
 mod tests {
-    use skein_protocol::data_plane::{Class, Outcome};
+    use skein_model::data_plane::{Class, Outcome};
 
     use super::*;
 

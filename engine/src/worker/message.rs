@@ -6,11 +6,11 @@
 use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
-use skein_protocol::connection::Connections;
-use skein_protocol::data_plane::{BatchResult, Failure, StagedFile};
-use skein_protocol::ids::{Attempt, BatchId, ConnectionName, Epoch, Run, TableName};
-use skein_protocol::inspection::{Inspection, TargetState};
-use skein_protocol::plan::Plan;
+use skein_model::connection::Connections;
+use skein_model::data_plane::{BatchResult, Failure, StagedFile};
+use skein_model::ids::{Attempt, BatchId, ConnectionName, Epoch, Run, TableName};
+use skein_model::inspection::{Inspection, TargetState};
+use skein_model::plan::Plan;
 
 use crate::files::Vended;
 use crate::metrics::EngineMetrics;

@@ -10,11 +10,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{fmt, io};
 
-use skein_protocol::connection::Connections;
-use skein_protocol::data_plane::{BatchRequest, BatchResult, Failure};
-use skein_protocol::ids::{ConnectionName, TableName};
-use skein_protocol::inspection::{Inspection, TargetState};
-use skein_protocol::plan::Plan;
+use skein_model::connection::Connections;
+use skein_model::data_plane::{BatchRequest, BatchResult, Failure};
+use skein_model::ids::{ConnectionName, TableName};
+use skein_model::inspection::{Inspection, TargetState};
+use skein_model::plan::Plan;
 use tokio::time::Instant;
 
 use super::frame;

@@ -8,8 +8,8 @@ use std::process::Stdio;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use skein_protocol::data_plane::StagedFile;
-use skein_protocol::plan::Plan;
+use skein_model::data_plane::StagedFile;
+use skein_model::plan::Plan;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command};
 use tokio::task::JoinHandle;

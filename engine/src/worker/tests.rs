@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use skein_protocol::connection::Connections;
-use skein_protocol::data_plane::{BatchRequest, BatchResult, Class, Failure};
-use skein_protocol::evidence::BatchEvidence;
-use skein_protocol::problem::Code;
+use skein_model::connection::Connections;
+use skein_model::data_plane::{BatchRequest, BatchResult, Class, Failure};
+use skein_model::evidence::BatchEvidence;
+use skein_model::problem::Code;
 
 use super::message::{Answer, BatchOrder, Done, Order, Report};
 use super::pool::Workers;
@@ -123,7 +123,7 @@ async fn a_worker_is_told_a_plan_once() {
         worker.learn(&plan, &prior).await.unwrap();
         worker.follow(&order).await.unwrap();
     }
-    assert!(worker.knows(&plan) && !worker.knows(&Arc::new(skein_protocol::plan::Plan::clone(&plan))));
+    assert!(worker.knows(&plan) && !worker.knows(&Arc::new(skein_model::plan::Plan::clone(&plan))));
     let order = frame::encode(&order).unwrap();
     let plan = frame::encode(&Order::Plan(std::borrow::Cow::Borrowed(&plan))).unwrap();
     let prior = frame::encode(&Order::Prior(std::borrow::Cow::Borrowed(&prior))).unwrap();

@@ -99,7 +99,7 @@ async fn serve(
         let advertise = part.advertise.unwrap_or(part.listen);
         join(&env, &joining, advertise).await?;
     }
-    let node = Node::start(config, env).await?;
+    let node = Node::start_with(config, env, skein_console::CONSOLE).await?;
     if let Some(traces) = traces {
         traces.of_node(&node.id().to_string());
     }

@@ -16,8 +16,7 @@ use super::delivery::Delivery;
 use crate::config::{AlertConfig, Secret};
 use crate::env::NoDataPlane;
 use crate::env::system::SystemEnv;
-use crate::host::{Outbound, OutboundCall};
-use crate::testing::memory::MemoryOutbound;
+use crate::host::{Mail, MailServer, Outbound, OutboundAnswer, OutboundCall, OutboundError};
 
 const SECRET: &str = "a secret of a test";
 
@@ -138,12 +137,28 @@ async fn a_webhook_that_is_not_there_is_a_failure() {
     assert!(delivery(outbound, &address).send(Event::Opened, &[incident()], 1).await.is_err());
 }
 
+/// Keeps the calls, and answers each with success.
+#[derive(Debug, Default)]
+struct Recorder(std::sync::Mutex<Vec<OutboundCall>>);
+
+#[async_trait::async_trait]
+impl Outbound for Recorder {
+    async fn call(&self, call: OutboundCall) -> Result<OutboundAnswer, OutboundError> {
+        self.0.lock().unwrap().push(call);
+        Ok(OutboundAnswer { status: 200, body: Vec::new() })
+    }
+
+    async fn mail(&self, _: &MailServer, _: Mail) -> Result<(), OutboundError> {
+        panic!("an alert sends no mail")
+    }
+}
+
 #[tokio::test]
 async fn nothing_secret_is_shown_of_a_call() {
-    let outbound = MemoryOutbound::default();
-    let delivery = delivery(Arc::new(outbound.clone()), "hidden.example");
+    let outbound = Arc::new(Recorder::default());
+    let delivery = delivery(outbound.clone(), "hidden.example");
     delivery.send(Event::Resolved, &[incident()], 1).await.unwrap();
-    let calls: Vec<OutboundCall> = outbound.calls();
+    let calls = outbound.0.lock().unwrap().clone();
     assert_eq!(calls.len(), 1);
     assert_eq!(calls[0].timeout, Duration::from_secs(10));
     let shown = format!("{calls:?} {delivery:?}");

@@ -15,24 +15,24 @@ pub(super) const PROBLEM_MEDIA_TYPE: &str = "application/problem+json";
 
 /// A refused or failed call.
 #[derive(Debug)]
-pub(crate) struct ApiError {
-    pub(super) status: StatusCode,
+pub struct ApiError {
+    pub status: StatusCode,
     problem: Problem,
     errors: Vec<PolicyError>,
 }
 
 impl ApiError {
     /// The request itself is wrong.
-    pub(super) fn invalid(what: impl Into<String>, why: impl Into<String>, next: impl Into<String>) -> Self {
+    pub fn invalid(what: impl Into<String>, why: impl Into<String>, next: impl Into<String>) -> Self {
         Problem::new(Code::RequestInvalid, what, why, next).into()
     }
 
-    pub(super) fn not_found(what: impl Into<String>, next: impl Into<String>) -> Self {
+    pub fn not_found(what: impl Into<String>, next: impl Into<String>) -> Self {
         Problem::new(Code::NotFound, what, "there is none", next).into()
     }
 
     /// A policy document with errors.
-    pub(super) fn policy(errors: Vec<PolicyError>) -> Self {
+    pub fn policy(errors: Vec<PolicyError>) -> Self {
         let count = errors.len();
         let first = errors.first().map(ToString::to_string).unwrap_or_default();
         let why = if count == 1 { first } else { format!("{count} errors; the first: {first}") };
@@ -41,7 +41,7 @@ impl ApiError {
         Self { errors, ..problem.into() }
     }
 
-    pub(super) fn into_problem(self) -> Problem {
+    pub fn into_problem(self) -> Problem {
         self.problem
     }
 

@@ -1,21 +1,27 @@
-//! The HTTP API: routes, who may call them, what they answer.
+//! The HTTP API: routes, who may call them, what they answer. One table (`routes`) makes the router and the OpenAPI document.
 //!
-//! In: HTTP requests, from sockets or straight into the router. Out: JSON, problem documents, text. Holds: [`Api`], what
-//! handlers share. One table ([`routes`]) makes the router and the OpenAPI document. Not here: types (the protocol's
-//! `api`), anything that decides.
+//! The hidden modules are public for `skein-console` alone, whose forms end in the same handlers.
 
-mod console;
-mod error;
-mod handlers;
-mod lists;
+#[doc(hidden)]
+pub mod error;
+#[doc(hidden)]
+pub mod handlers;
+#[doc(hidden)]
+pub mod lists;
 mod openapi;
-mod report;
-mod request;
-mod routes;
-mod rows;
+#[doc(hidden)]
+pub mod report;
+#[doc(hidden)]
+pub mod request;
+#[doc(hidden)]
+pub mod routes;
+#[doc(hidden)]
+pub mod rows;
 mod selecting;
-mod server;
-mod streaming;
+#[doc(hidden)]
+pub mod server;
+#[doc(hidden)]
+pub mod streaming;
 
 use std::sync::{Arc, OnceLock};
 
@@ -23,7 +29,6 @@ use axum::Router;
 use axum::middleware::{from_fn, from_fn_with_state};
 
 use crate::core::Core;
-pub use console::{Needs, Place, places};
 use handlers::connections;
 pub use handlers::migrations::actions::MAX_ITEMS;
 pub(crate) use handlers::overview::status_of;
@@ -42,18 +47,35 @@ const WRONG_TOKENS: u32 = 10;
 /// From one address within a minute: a whole office may share the address.
 const PROVIDER_ATTEMPTS: u32 = 60;
 
+/// Pages and further routes from a crate above the node: the console.
+#[derive(Debug, Clone, Copy)]
+pub struct Frontend {
+    /// Pages, which authorise their own callers.
+    pub pages: fn(&Arc<Api>) -> Router<Arc<Api>>,
+    /// Routes that join the API's table.
+    pub routes: fn() -> Vec<routes::Route>,
+}
+
+impl Frontend {
+    /// The API alone.
+    pub const NONE: Self = Self { pages: |_| Router::new(), routes: Vec::new };
+}
+
 /// What handlers share.
-pub(crate) struct Api {
-    core: Arc<Core>,
-    tokens: Tokens,
+pub struct Api {
+    /// The node.
+    pub core: Arc<Core>,
+    frontend: Frontend,
+    /// The tokens of this node and its configuration.
+    pub tokens: Tokens,
     /// When the use of access tokens was recorded.
     uses: Uses,
     /// What lists of migrations look through.
     roster: MigrationIndex,
     /// Wrong tokens on the sign-in page.
-    wrong_tokens: Attempts,
+    pub wrong_tokens: Attempts,
     /// Calls to the identity provider that strangers caused.
-    provider_attempts: Attempts,
+    pub provider_attempts: Attempts,
     /// Where the identity provider's endpoints are.
     discovered: Discovered,
     /// Who follows what happens.
@@ -68,7 +90,7 @@ pub(crate) struct Api {
 ///
 /// # Errors
 /// When the token file can be neither read nor written.
-pub(crate) async fn router(core: Arc<Core>) -> std::io::Result<Router> {
+pub(crate) async fn router(core: Arc<Core>, frontend: Frontend) -> std::io::Result<Router> {
     let (env, named) = (core.env.clone(), core.config.tokens.clone());
     let load = move || Tokens::load(&env, &named);
     let tokens = core.env.blocking.call(load).await.map_err(std::io::Error::other)??;
@@ -76,6 +98,7 @@ pub(crate) async fn router(core: Arc<Core>) -> std::io::Result<Router> {
     let _ = core.token_sha256.set(tokens.own());
     let api = Arc::new(Api {
         core,
+        frontend,
         tokens,
         uses: Uses::default(),
         wrong_tokens: Attempts::new(WRONG_TOKENS),
@@ -87,7 +110,7 @@ pub(crate) async fn router(core: Arc<Core>) -> std::io::Result<Router> {
         document: OnceLock::new(),
     });
     let mut all = Router::new();
-    for route in routes::all() {
+    for route in routes::all().into_iter().chain((frontend.routes)()) {
         let handler = match route.needs {
             None => route.handler,
             // The last layer is the outermost: nobody without the right makes the leader be asked.
@@ -99,7 +122,7 @@ pub(crate) async fn router(core: Arc<Core>) -> std::io::Result<Router> {
         };
         all = all.route(route.path, handler);
     }
-    let all = all.merge(console::router(&api));
-    let all = all.layer(from_fn_with_state(api.clone(), middleware::handle)).layer(from_fn(console::guarded));
+    let all = all.merge((frontend.pages)(&api));
+    let all = all.layer(from_fn_with_state(api.clone(), middleware::handle)).layer(from_fn(request::headers::guarded));
     Ok(all.with_state(api))
 }

@@ -10,23 +10,23 @@ use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
 use skein_protocol::api::{AGE_HEADER, APPLIED_INDEX_HEADER, CURRENT_PARAMETER, ProblemDocument};
 
-use super::Api;
 use super::error::PROBLEM_MEDIA_TYPE;
 use super::handlers::plans;
 use super::routes::{self, Media, Route};
+use super::{Api, Frontend};
 
 /// Where schemas stand in the document.
 const SCHEMAS: &str = "/components/schemas";
 
 /// The document.
-pub(super) fn document() -> Value {
+pub(super) fn document(frontend: Frontend) -> Value {
     let settings = SchemaSettings::draft2020_12().with(|settings| {
         settings.definitions_path = SCHEMAS.into();
         settings.meta_schema = None;
     });
     let mut generator = settings.into_generator();
     let mut paths = Map::new();
-    for route in routes::all() {
+    for route in routes::all().into_iter().chain((frontend.routes)()) {
         let operation = operation(&route, &mut generator);
         let path = paths.entry(route.path).or_insert_with(|| json!({}));
         path[route.method.as_str().to_lowercase()] = operation;
@@ -150,6 +150,6 @@ fn content(media: Media, generator: &mut SchemaGenerator) -> Option<Value> {
 }
 
 pub(super) async fn serve(State(api): State<Arc<Api>>) -> Response {
-    let document = api.document.get_or_init(|| document().to_string());
+    let document = api.document.get_or_init(|| document(api.frontend).to_string());
     ([(header::CONTENT_TYPE, "application/json")], document.clone()).into_response()
 }

@@ -10,7 +10,7 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{BatchId, BatchNo, StageNo};
 use skein_protocol::ledger::{BatchState, Migration, Phase};
 use skein_protocol::plan::Plan;
-use skein_protocol::{judge, report};
+pub use skein_protocol::{judge, report};
 
 use super::rows::migration_detail;
 use super::selecting::iceberg;
@@ -22,7 +22,7 @@ const MAX_BATCHES: usize = 1000;
 const READS_AT_ONCE: usize = 16;
 
 /// The report of a migration as it is now.
-pub(crate) async fn report(core: &Core, migration: &Migration) -> Result<Report, DocumentError> {
+pub async fn report(core: &Core, migration: &Migration) -> Result<Report, DocumentError> {
     let plan = match &migration.plan {
         Some(plan) => Some(core.document::<Plan>("the plan", plan.hash).await?),
         None => None,

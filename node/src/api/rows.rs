@@ -12,7 +12,7 @@ use skein_protocol::ledger::{Migration, Phase, State};
 /// Most batches in one migration's detail.
 const MAX_BATCHES: usize = 1000;
 
-pub(crate) fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
+pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
     let ((batches_done, batches), totals) = (migration.batch_counts(), migration.totals());
     let plan = migration.plan.as_ref();
     let policy = state.policies().get(&migration.policy).map(|record| &record.policy);
@@ -43,7 +43,7 @@ pub(crate) fn migration_row(state: &State, migration: &Migration) -> MigrationRo
 }
 
 /// A migration of `state`, or one that was, at this time (milliseconds since 1970).
-pub(crate) fn migration_detail(state: &State, migration: &Migration, now: u64) -> MigrationDetail {
+pub fn migration_detail(state: &State, migration: &Migration, now: u64) -> MigrationDetail {
     let visible = migration.phase == Phase::Committed;
     let published = migration.intent.as_ref().filter(|_| visible);
     MigrationDetail {

@@ -64,7 +64,7 @@ impl Streams {
 
 /// What a stream tells.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum StreamContent {
+pub enum StreamContent {
     /// Every event, as a JSON document.
     Events,
     /// That something changed (`changed`), and now and then that the node is there (`beat`).
@@ -75,14 +75,14 @@ pub(super) enum StreamContent {
 type Standing = Box<dyn Fn(&Api) -> Option<Rights> + Send + Sync>;
 
 /// A stream that is going to be opened.
-pub(super) struct Wanted {
-    pub(super) tells: StreamContent,
-    pub(super) selection: Selection,
+pub struct Wanted {
+    pub tells: StreamContent,
+    pub selection: Selection,
     /// The stream begins after this entry.
-    pub(super) after: u64,
-    pub(super) standing: Standing,
+    pub after: u64,
+    pub standing: Standing,
     /// How the reader's connection is ended.
-    pub(super) hangup: Option<Hangup>,
+    pub hangup: Option<Hangup>,
 }
 
 /// Whether a caller asks for a stream.
@@ -92,7 +92,7 @@ pub(super) fn is_wanted(headers: &HeaderMap) -> bool {
 }
 
 /// The last event that a reader has, if it comes back.
-pub(super) fn last_event(headers: &HeaderMap) -> Result<Option<u64>, ApiError> {
+pub fn last_event(headers: &HeaderMap) -> Result<Option<u64>, ApiError> {
     let Some(given) = headers.get(LAST_EVENT_ID) else { return Ok(None) };
     let read = given.to_str().ok().and_then(|text| text.trim().parse().ok());
     let wrong =
@@ -101,7 +101,7 @@ pub(super) fn last_event(headers: &HeaderMap) -> Result<Option<u64>, ApiError> {
 }
 
 /// The answer that goes on.
-pub(super) fn answer(api: &Arc<Api>, wanted: Wanted) -> Response {
+pub fn answer(api: &Arc<Api>, wanted: Wanted) -> Response {
     let Ok(place) = api.streams.0.clone().try_acquire_owned() else {
         let why = format!("it serves {MAX_STREAMS} streams already");
         let problem = Problem::new(Code::NodeBusy, "the stream", why, "try again in a while, or ask another node");

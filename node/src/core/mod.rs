@@ -42,13 +42,13 @@ const SESSION_WAIT: Duration = Duration::from_secs(15);
 /// Meanwhile it looks this often.
 const SESSION_LOOK: Duration = Duration::from_millis(50);
 /// Who proposes what a node does by itself.
-pub(crate) const ACTOR: &str = "node";
+pub const ACTOR: &str = "node";
 
 /// What all parts of one running node share.
-pub(crate) struct Core {
-    pub(crate) env: Env,
-    pub(crate) config: Config,
-    pub(crate) ledger: Ledger<State>,
+pub struct Core {
+    pub env: Env,
+    pub config: Config,
+    pub ledger: Ledger<State>,
     pub(crate) node: NodeId,
     pub(crate) metrics: Metrics,
     /// Invariants that did not hold.
@@ -95,7 +95,7 @@ pub(crate) enum Recorded {
 
 /// Why a document could not be had.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum DocumentError {
+pub enum DocumentError {
     /// It is not there, or not what it should be: trying again does not help.
     #[error("{0}")]
     Bad(Problem),
@@ -207,7 +207,7 @@ impl Core {
     }
 
     /// Milliseconds since 1970.
-    pub(crate) fn now(&self) -> u64 {
+    pub fn now(&self) -> u64 {
         self.env.clock.wall_millis()
     }
 
@@ -238,7 +238,7 @@ impl Core {
     }
 
     /// Lets the data plane do something. A panic in there is a failure like others, of unknown outcome.
-    pub(crate) async fn act<'a, T, F>(&'a self, act: impl FnOnce(&'a dyn DataPlane) -> F) -> Result<T, Failure>
+    pub async fn act<'a, T, F>(&'a self, act: impl FnOnce(&'a dyn DataPlane) -> F) -> Result<T, Failure>
     where
         F: Future<Output = Result<T, Failure>> + 'a,
     {
@@ -298,7 +298,7 @@ impl Core {
     }
 
     /// Reads a document that was stored as a blob.
-    pub(crate) async fn document<T>(&self, what: &'static str, hash: Hash256) -> Result<T, DocumentError>
+    pub async fn document<T>(&self, what: &'static str, hash: Hash256) -> Result<T, DocumentError>
     where
         T: DeserializeOwned + Send + 'static,
     {
@@ -308,7 +308,7 @@ impl Core {
     }
 
     /// Runs work that needs the processor for a while. A panic of it is a bad document.
-    pub(crate) async fn compute<T: Send + 'static>(
+    pub async fn compute<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, DocumentError> {

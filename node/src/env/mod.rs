@@ -1,7 +1,7 @@
 //! Everything that reaches a node from outside, as one struct of traits.
 //!
 //! In: implementations, chosen by the caller. Out: [`Env`], which every part of the node is given.
-//! [`system`] implements it over a real machine, `testing::memory` in memory. The traits are in [`crate::host`].
+//! [`system`] implements it over a real machine, `skein-testing` in memory. The traits are in [`crate::host`].
 //!
 //! Timers are not in here: they are tokio's, on the runtime of the caller, who may pause its time.
 

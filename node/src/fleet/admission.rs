@@ -38,7 +38,7 @@ const RENEWAL_LOOK: Duration = Duration::from_secs(60 * 60);
 const RENEWAL_PAUSE: Duration = Duration::from_secs(5 * 60);
 
 /// Makes a join token: its text, and until when it is valid, milliseconds since 1970.
-pub(crate) async fn issue_token(
+pub async fn issue_token(
     core: &Core,
     valid_millis: u64,
     pool: Option<PoolLimits>,

@@ -108,8 +108,12 @@ pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<
             span.record("end", "done");
             BatchAnswer::Done(json(&result)?)
         }
-        // The owner may reach the catalog, or hold the keys of the table's folder, where this node does not.
-        Err(failure) if failure.code() == Code::CatalogUnavailable && failure.outcome == Outcome::NotDone => {
+        // The owner may reach the catalog, or hold the keys of the table's folder, where this node does not. An owner of
+        // release 0.1 can execute its own plan.
+        Err(failure)
+            if matches!(failure.code(), Code::CatalogUnavailable | Code::PlanChanged)
+                && failure.outcome == Outcome::NotDone =>
+        {
             span.record("end", "returned");
             return Err(failure.problem);
         }
@@ -128,6 +132,9 @@ fn json<T: Serialize>(document: &T) -> Result<Vec<u8>, Problem> {
 
 async fn run(core: &Core, call: BatchCall) -> Result<BatchResult, Failure> {
     let plan = plan(core, &call).await?;
+    if let Some(problem) = plan.outdated() {
+        return Err(Failure::transient(problem));
+    }
     let mut prior: Vec<StagedFile> = Vec::new();
     for hash in &call.prior {
         let result: BatchResult = document(core, "the result of an earlier stage", *hash, call.owner).await?;

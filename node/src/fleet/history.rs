@@ -22,7 +22,7 @@ pub(super) fn look(core: &Core) {
 }
 
 /// How busy the fleet was.
-pub(crate) fn history(core: &Core, span: HistorySpan) -> FleetHistory {
+pub fn history(core: &Core, span: HistorySpan) -> FleetHistory {
     let now = (core.env.clock.monotonic(), core.now());
     core.fleet.history.summary(core.node, span, now)
 }

@@ -26,7 +26,7 @@ pub(super) fn answer(core: &Core, frame: &[u8]) -> Result<Vec<u8>, Problem> {
 }
 
 /// The newest lines of all nodes, so many at most.
-pub(crate) async fn of_migration(core: &Core, migration: MigrationId, most: u32) -> MigrationLog {
+pub async fn of_migration(core: &Core, migration: MigrationId, most: u32) -> MigrationLog {
     let others: Vec<(NodeId, Standing)> = core.ledger.read(|state| {
         let members = state.members().values().filter(|member| member.node != core.node);
         members.map(|member| (member.node, member.standing)).collect()

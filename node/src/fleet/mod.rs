@@ -19,21 +19,22 @@ mod scaling;
 mod sealing;
 mod session;
 mod steal;
-pub(crate) mod view;
+pub mod view;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::core::Core;
 use crate::task::Task;
+pub use admission::issue_token;
+pub(crate) use admission::sign_api;
 pub use admission::{JOIN_TOKEN_FILE, PEERS_FILE};
-pub(crate) use admission::{issue_token, sign_api};
 pub(crate) use drain::{finish_borrowed, hand_over};
 pub(crate) use frame_router::FrameRouter;
-pub(crate) use history::history;
-pub(crate) use log::of_migration as log_of;
+pub use history::history;
+pub use log::of_migration as log_of;
 pub(crate) use rejoin::come_back;
-pub(crate) use view::{age_millis, has_quorum, view};
+pub use view::{age_millis, has_quorum, view};
 
 /// Starts what a node does for the fleet all the time. The tasks end when this is dropped.
 pub(crate) fn start(core: &Arc<Core>) -> Vec<Task> {

@@ -59,7 +59,7 @@ pub trait NodeFiles: Debug + Send + Sync + 'static {
 }
 
 /// Refuses names that are not one plain path component.
-pub(crate) fn check_name(name: &str) -> io::Result<()> {
+pub fn check_name(name: &str) -> io::Result<()> {
     let plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
     if name.is_empty() || name.len() > MAX_NAME_BYTES || name.starts_with('.') || !name.chars().all(plain) {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, format!("not a plain file name: {name:?}")));
@@ -68,7 +68,7 @@ pub(crate) fn check_name(name: &str) -> io::Result<()> {
 }
 
 /// Refuses contents that are too long.
-pub(crate) fn check_length(name: &str, bytes: usize) -> io::Result<()> {
+pub fn check_length(name: &str, bytes: usize) -> io::Result<()> {
     if bytes > MAX_NODE_FILE_BYTES {
         let text = format!("{name} has {bytes} bytes; a node file has at most {MAX_NODE_FILE_BYTES}");
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, text));

@@ -4,7 +4,7 @@ mod blocking;
 mod clock;
 mod disk;
 mod entropy;
-pub(crate) mod files;
+pub mod files;
 mod log;
 mod network;
 mod outbound;

@@ -17,9 +17,6 @@ mod renewal;
 mod store;
 mod token;
 
-#[cfg(test)]
-mod tests;
-
 use std::io;
 
 pub(crate) use api::is_name;

@@ -6,5 +6,6 @@ mod calls;
 mod credentials;
 mod hostile;
 mod joining;
+mod pki;
 mod restart;
 mod site;

@@ -15,11 +15,11 @@ use skein_node::fabric::quic::{QuicFabric, QuicFabrics};
 use skein_node::fabric::{Answering, CallError, Fabric, FabricSetup, Peer};
 use skein_node::host::Clock;
 use skein_node::pki::{self, Authority, Credentials, Identity, JoinToken};
-use skein_node::testing::memory::{ManualClock, MemoryHost};
 use skein_protocol::ids::NodeId;
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::rpc::peer::{JoinRequest, Joined};
 use skein_protocol::wire::{self, Kind};
+use skein_testing::memory::{ManualClock, MemoryHost};
 use tempfile::TempDir;
 use tokio::sync::mpsc;
 

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use serde_json::Value;
 use skein_node::config::{AlertConfig, Secret};
-use skein_node::testing::memory::MemoryOutbound;
-use skein_node::testing::scripted::{Call, Effect, Fault};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::Code;
+use skein_testing::memory::MemoryOutbound;
+use skein_testing::scripted::{Call, Effect, Fault};
 use tokio::time::sleep;
 
 use crate::failures::problem;

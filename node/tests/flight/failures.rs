@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use serde_json::json;
 use skein_node::env::Env;
 use skein_node::host::Entropy;
-use skein_node::testing::scripted::{Call, Effect, Fault};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::{Code, Problem};
+use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::support::site::{DAWN, Ground, Site, add_tables, policy, simulate, table};
 

@@ -8,6 +8,7 @@ mod console;
 mod crashes;
 mod failures;
 mod messages;
+mod old_plans;
 mod publishing;
 mod requests;
 mod same_seed;

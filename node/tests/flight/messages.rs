@@ -5,11 +5,11 @@ use std::time::Duration;
 use axum::http::{Method, StatusCode};
 use serde_json::{Value, json};
 use skein_node::config::{Config, parse};
-use skein_node::testing::memory::MemoryOutbound;
-use skein_node::testing::scripted::{Call, Effect, Fault, World};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::{Phase, Standing};
 use skein_protocol::problem::Code;
+use skein_testing::memory::MemoryOutbound;
+use skein_testing::scripted::{Call, Effect, Fault, World};
 use tokio::time::sleep;
 
 use crate::failures::problem;

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use skein_node::testing::scripted::{Call, Effect, Fault};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ids::TableUuid;
 use skein_protocol::ledger::Phase;
 use skein_protocol::machine::publishing::TOMBSTONE_MILLIS;
 use skein_protocol::problem::Code;
+use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::failures::problem;
 use crate::support::site::{DAWN, Site, policy, simulate, table};

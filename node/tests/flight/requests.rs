@@ -1,9 +1,9 @@
 //! What people ask for while work is under way.
 
-use skein_node::testing::scripted::{Call, Effect, Fault};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::Code;
+use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::failures::problem;
 use crate::support::site::{DAWN, Ground, Site, add_tables, policy, simulate, table};

@@ -4,10 +4,10 @@ use std::fmt::Write as _;
 use std::process::Command;
 
 use skein_node::ledger::Notice;
-use skein_node::testing::scripted::{Call, Effect, Fault};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::Code;
+use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::failures::problem;
 use crate::support::site::{DAWN, Ground, add_tables, policy, runtime, table};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use skein_node::testing::scripted::{Change, Poison, Recipe, Storm, Weather};
 use skein_protocol::ledger::Phase;
+use skein_testing::scripted::{Change, Poison, Recipe, Storm, Weather};
 
 use crate::support::site::{DAWN, Ground, Site, policy, simulate, table};
 
@@ -104,7 +104,7 @@ fn every_change_of_a_source_before_the_publication_is_seen() {
         simulate(async {
             let recipe = Recipe::default();
             let site = site(&recipe).await;
-            let mut hold = site.world.hold(skein_node::testing::scripted::Call::ReadStaged, None);
+            let mut hold = site.world.hold(skein_testing::scripted::Call::ReadStaged, None);
             site.apply(&policy("")).await;
             hold.entered(1).await;
             assert!(site.world.change(&table("a"), &change));

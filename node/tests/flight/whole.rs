@@ -4,8 +4,8 @@ use axum::body::Body;
 use axum::http::Method;
 use serde_json::json;
 use skein_node::Node;
-use skein_node::testing::scripted::Call;
 use skein_protocol::ledger::Phase;
+use skein_testing::scripted::Call;
 
 use crate::support::site::{DAWN, Ground, Site, add_tables, named_policy, policy, simulate, table};
 

@@ -1,8 +1,8 @@
 //! Blobs: hashes, durability, sharing of commits, limits.
 
 use skein_node::ledger::{LedgerError, MAX_BLOB_BYTES};
-use skein_node::testing::memory::MemoryHost;
 use skein_protocol::hash::Hash256;
+use skein_testing::memory::MemoryHost;
 
 use crate::support::{open, run};
 

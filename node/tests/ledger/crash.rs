@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use skein_node::testing::memory::MemoryHost;
 use skein_protocol::hash::Hash256;
+use skein_testing::memory::MemoryHost;
 
 use crate::support::{Registry, open, propose_all, run};
 

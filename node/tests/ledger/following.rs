@@ -1,7 +1,7 @@
 //! Following the ledger: the index, the applied proposals, and falling behind.
 
 use skein_node::ledger::Notice;
-use skein_node::testing::memory::MemoryHost;
+use skein_testing::memory::MemoryHost;
 
 use crate::support::{open, propose_all, run};
 

@@ -2,8 +2,8 @@
 
 use skein_node::host::FileMode;
 use skein_node::ledger::{BOOT_FILE, LEDGER_NAME, LedgerError};
-use skein_node::testing::memory::MemoryHost;
 use skein_protocol::problem::Code;
+use skein_testing::memory::MemoryHost;
 
 use crate::support::{env, open, propose_all, run};
 

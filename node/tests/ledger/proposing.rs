@@ -6,9 +6,9 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use skein_node::host::{Blocking, Work};
 use skein_node::ledger::{Ledger, LedgerConfig, LedgerError};
-use skein_node::testing::memory::MemoryHost;
 use skein_protocol::data_plane::Outcome;
 use skein_protocol::wire::Kind;
+use skein_testing::memory::MemoryHost;
 
 use crate::support::{Registry, env, open, propose_all, run};
 

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use skein_node::env::{Env, NoDataPlane};
 use skein_node::ledger::{Ledger, LedgerConfig, LedgerError};
-use skein_node::testing::memory::MemoryHost;
 use skein_protocol::ledger::fold::{Fold, Proposal};
+use skein_testing::memory::MemoryHost;
 
 /// Remembers under which indexes each text was applied, and in which session.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]

@@ -1,8 +1,8 @@
 //! One seed, one history: every disk operation with its bytes, and every applied proposal.
 
 use skein_node::ledger::Notice;
-use skein_node::testing::memory::MemoryHost;
 use skein_protocol::hash::Hash256;
+use skein_testing::memory::MemoryHost;
 
 use crate::support::{open, propose_all, run};
 

@@ -90,6 +90,18 @@ impl BulkAction {
     }
 }
 
+impl From<Action> for BulkAction {
+    fn from(action: Action) -> Self {
+        match action {
+            Action::Pause => Self::Pause,
+            Action::Resume => Self::Resume,
+            Action::Retry => Self::Retry,
+            Action::Cancel => Self::Cancel,
+            Action::Rollback => Self::Rollback,
+        }
+    }
+}
+
 /// Asks what an action would do; nothing is recorded. Migrations are named, or selected by a filter (its page is of no matter).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -155,6 +167,9 @@ impl Seen {
 pub struct Preview {
     /// What.
     pub action: BulkAction,
+    /// The phases in which a migration can allow the action. Empty from a node that does not tell them.
+    #[serde(default)]
+    pub allowed_phases: Vec<Phase>,
     /// What would be touched; sent back as `seen`, exactly that is done.
     pub seen: Vec<Seen>,
     /// Those by phase.

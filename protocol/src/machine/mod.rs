@@ -7,7 +7,6 @@
 pub mod outcome;
 mod precondition;
 pub mod publishing;
-pub mod source;
 #[cfg(test)]
 mod tests;
 

@@ -1,6 +1,5 @@
 //! Which entry the outcome of an effect becomes.
 
-use super::source;
 use crate::data_plane::{BatchResult, Class, Failure, StagedTable};
 use crate::defects::{self, Defect};
 use crate::evidence::TableEvidence;
@@ -8,7 +7,8 @@ use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId};
 use crate::inspection::SourceFile;
 use crate::judge;
-use crate::ledger::entry::{BatchTotals, Entry, Fence, PlanSummary, Work};
+use crate::ledger::entry::{BatchTotals, Entry, Fence, PlanSummary, Request, Work};
+use crate::plan::source_changes;
 use crate::plan::{Plan, Planned, StrategyKind};
 use crate::policy::IfUnavailable;
 use crate::problem::{Code, Problem};
@@ -67,6 +67,14 @@ pub fn prepared(fence: Fence, planned: &Planned, document: Hash256) -> Entry {
             Entry::Refused { fence, refusal: document, problem }
         }
     }
+}
+
+/// The two entries that replace an [outdated](Plan::outdated) plan. Every release folds them alike.
+#[must_use]
+pub fn outdated(fence: Fence, batch: Option<(BatchId, Attempt)>, problem: Problem) -> (Entry, Entry) {
+    let reason = "the plan of release 0.1 is replaced".to_owned();
+    let retry = Entry::Requested { migrations: vec![fence.migration], request: Request::Retry, reason };
+    (Entry::Differs { fence, batch, problem, evidence: None }, retry)
 }
 
 /// The entry for a batch that came to its end. The blob of the result, named by `document`, is durable already.
@@ -173,7 +181,7 @@ pub fn validated(
     evidence: Hash256,
     listed: &[SourceFile],
 ) -> Entry {
-    match source::changes(plan, listed).filter(|_| !defects::is(Defect::SourceNotListedAgain)) {
+    match source_changes::changes(plan, listed).filter(|_| !defects::is(Defect::SourceNotListedAgain)) {
         Some(problem) => Entry::Differs { fence, batch: None, problem, evidence: Some(evidence) },
         None => Entry::PublishIntent { fence, plan: hash, table, evidence },
     }

@@ -20,8 +20,8 @@ use crate::expr::typed::NotPlanned;
 use crate::ids::{Generation, MigrationId, TableName};
 use crate::inspection::{DescribedBy, Documentation, Inspection};
 use crate::plan::{
-    Conversion, Dialect, Origin, PLAN_FORMAT, Plan, PlanSource, PlanTarget, Planned, PlannedChecks, PlannedRule,
-    Refusal, Rule, SqlCheck, Strategy, StrategyKind, TargetColumn,
+    Conversion, Dialect, Origin, PLAN_FORMAT, Plan, PlanSource, PlanTarget, Planned, PlannedChecks, Refusal, SqlCheck,
+    Strategy, StrategyKind, TargetColumn,
 };
 use crate::policy::{self, BatchComparison, FinalComparison, IfMissing, Policy};
 use crate::problem::{Code, Problem};
@@ -151,7 +151,7 @@ pub fn plan(
             properties: properties(&inspection.documentation, &policy.spec.target.table_properties),
         },
         strategy: strategy.clone(),
-        dialect: dialect(&rules.rules, &checks.0),
+        dialect: Dialect::default(),
         rules: rules.rules,
         stages,
         checks: checks.0,
@@ -161,14 +161,12 @@ pub fn plan(
             "skein rollback {dataset} withdraws {target} if it is still what was published; the source is never touched"
         ),
     };
+    // A plan without expressions names no dialect, so that it has the form of every release.
+    if plan.has_expressions() {
+        plan.dialect = Dialect::Hive;
+    }
     plan.script = script::render(&plan);
     Planned::Ready(Box::new(plan))
-}
-
-/// Only plans with expressions say what these mean.
-fn dialect(rules: &[PlannedRule], checks: &PlannedChecks) -> Dialect {
-    let filters = rules.iter().any(|rule| matches!(rule.rule, Rule::Filter { .. }));
-    if filters || !checks.sql.is_empty() { Dialect::Hive } else { Dialect::default() }
 }
 
 /// What the source says of itself, under the names by which Spark and Trino show it; what the policy says goes before.

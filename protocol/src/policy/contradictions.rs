@@ -5,12 +5,12 @@
 
 use std::collections::{HashMap, HashSet};
 
+use super::Glob;
 use super::clean::{CleanRule, KeepOne};
 use super::criteria::BatchComparison;
 use super::document::{Policy, Strategy};
 use super::error::{Path, PolicyCode};
 use super::rules::{CharRule, IfExists, SchemaRules};
-use super::selection::Glob;
 use super::target::{PartitionBy, Partitioning};
 use crate::expr::ColumnRef;
 use crate::partitioning::Transform;

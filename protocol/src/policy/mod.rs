@@ -47,7 +47,8 @@ pub use rules::{
     AddColumn, CastColumn, CharRule, DescribeColumn, DropColumn, Exception, IfExists, IfMissing, IntegerRule,
     RenameColumn, SchemaRules, TimestampRule, TypeRules,
 };
-pub use selection::{Glob, MAX_GLOB_CHARS, Source};
+pub use selection::Source;
+pub use skein_model::glob::{Glob, MAX_GLOB_CHARS};
 pub use target::{
     MAX_FORMAT_VERSION, MAX_TEMPLATE_CHARS, MAX_ZSTD_LEVEL, MIN_FORMAT_VERSION, MIN_ZSTD_LEVEL, NameTemplate,
     PartitionBy, Partitioning, PartitioningMode, Target,

@@ -7,9 +7,9 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::Glob;
 use super::default_value::DefaultValue;
 use super::error::PolicyCode;
-use super::selection::Glob;
 use super::yaml::decode::{BadText, Decode, Decoder};
 use super::yaml::names;
 use super::yaml::tree::{Node, Value};

@@ -5,8 +5,8 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::Glob;
 use super::quantity::{DataSize, TimeLimit};
-use super::selection::Glob;
 use super::yaml::decode::{Decode, Decoder};
 use super::yaml::tree::Node;
 use super::yaml::values::choice;

@@ -5,7 +5,6 @@
 
 pub mod period;
 pub mod proofs;
-pub mod spark_query;
 pub mod summary;
 mod witness;
 
@@ -71,7 +70,7 @@ pub fn outsider(plan: &Plan, evidence: &TableEvidence) -> Option<OutsiderProof> 
     let found = evidence.spark.as_ref().filter(|_| plan.source.described_by.acid().is_none())?;
     let dataset = &plan.source.dataset;
     let columns = plan.source.columns.iter().map(|column| (column.name.as_str(), &column.data_type));
-    let query = spark_query::spark_query(&dataset.database, &dataset.table, columns)?;
+    let query = crate::witness::spark_query(&dataset.database, &dataset.table, columns)?;
     Some(OutsiderProof { query, rows: found.rows, sum: found.sum.to_string() })
 }
 

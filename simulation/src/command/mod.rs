@@ -15,5 +15,5 @@ use crate::Summary;
 /// The command that runs a seed again.
 #[must_use]
 pub fn again(seed: u64, more: &str) -> String {
-    format!("cargo run --release -p skein-simulation -- replay {seed}{more}")
+    format!("cargo sim replay {seed}{more}")
 }

@@ -11,9 +11,9 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use serde_json::{Value, json};
-use skein_node::testing::scripted::{Call, Hold, World};
 use skein_protocol::ids::TableName;
 use skein_protocol::ledger::{Phase, Standing};
+use skein_testing::scripted::{Call, Hold, World};
 
 use super::asking::Asking;
 use super::scenario::{Next, Scenario};

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use std::process::{Child, Command, Output, Stdio};
 
 use anyhow::{Context, Result, bail};
-use skein_node::testing::scripted::Call;
+use skein_testing::scripted::Call;
 
 use super::company::{Blow, CompanyTrial};
 use super::scenario::Scenario;
@@ -78,7 +78,7 @@ fn heard(trial: &CompanyTrial, output: &Output) -> Result<(Vec<Call>, Option<Str
         let lines: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("failed: ")).collect();
         let why =
             if lines.is_empty() { String::from_utf8_lossy(&output.stderr).into_owned() } else { lines.join("; ") };
-        format!("{why}\n  again: cargo run --release -p skein-simulation -- crash-points --only {trial}")
+        format!("{why}\n  again: cargo sim crash-points --only {trial}")
     });
     let Some(line) = text.lines().find_map(|line| line.strip_prefix(CALLS)) else {
         if failed.is_some() {

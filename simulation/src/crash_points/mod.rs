@@ -34,7 +34,7 @@ const STRIDE: u64 = 9;
 const SEED: u64 = 1;
 
 /// What stands before a trial in the line that repeats it.
-pub(crate) const AGAIN: &str = "  again: cargo run --release -p skein-simulation -- crash-points --only ";
+pub(crate) const AGAIN: &str = "  again: cargo sim crash-points --only ";
 /// Fewer adoptions over all trials mean that a fleet of three waits for its dead instead.
 const FEWEST_ADOPTIONS: u64 = 50;
 

@@ -3,9 +3,9 @@
 //! In: the migration as the ledger has it. Out: what a client does next; whether the end is a good one. Holds: nothing: like
 //! a node, a client goes on from what is recorded. Not here: crashes (`trip`), doing it (`site`).
 
-use skein_node::testing::scripted::{Call, Contents, Seen};
 use skein_protocol::ids::Run;
 use skein_protocol::ledger::{Migration, Phase};
+use skein_testing::scripted::{Call, Contents, Seen};
 
 /// A part of the protocol that makes a target visible, or takes it back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -11,10 +11,10 @@ use axum::http::Request;
 use serde_json::{Value, json};
 use skein_node::config::Config;
 use skein_node::env::Env;
-use skein_node::testing::memory::{MemoryHost, MemoryStorage};
-use skein_node::testing::scripted::{Call, Hold, ScriptedPlane, VirtualClock, World, connections};
 use skein_node::{Node, NodeHandle};
 use skein_protocol::ledger::{Migration, Phase};
+use skein_testing::memory::{MemoryHost, MemoryStorage};
+use skein_testing::scripted::{Call, Hold, ScriptedPlane, VirtualClock, World, connections};
 use tokio::time::{sleep, timeout};
 use tower::ServiceExt;
 

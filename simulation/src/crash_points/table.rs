@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
 
-use skein_node::testing::scripted::Call;
+use skein_testing::scripted::Call;
 
 use super::scenario::Scenario;
 use super::trial::CatalogFault;

@@ -5,12 +5,12 @@
 
 use std::time::Duration;
 
-use skein_node::testing::memory::MemoryHost;
-use skein_node::testing::scripted::{Call, Effect, Fault, Recipe, World};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::TableName;
 use skein_protocol::problem::{Code, Problem};
+use skein_testing::memory::MemoryHost;
+use skein_testing::scripted::{Call, Effect, Fault, Recipe, World};
 use tokio::runtime::{Builder, RngSeed, Runtime};
 
 use super::scenario::Scenario;

@@ -7,8 +7,6 @@ use std::future::pending;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
-use skein_node::testing::memory::MemoryStorage;
-use skein_node::testing::scripted::{Call, ScriptedPlane};
 use skein_protocol::data_plane::{
     BatchRequest, BatchResult, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable, ReadRequest,
     RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable, TableReading,
@@ -17,6 +15,8 @@ use skein_protocol::data_plane::{
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::{Inspection, SourceFile};
 use skein_protocol::plan::Plan;
+use skein_testing::memory::MemoryStorage;
+use skein_testing::scripted::{Call, ScriptedPlane};
 
 /// Where the power goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use skein_node::NodeHandle;
 use skein_node::config::{FleetConfig, ProviderConfig, ScalingConfig};
-use skein_node::testing::scripted::{Recipe, World};
 use skein_protocol::ids::{NodeId, PolicyName};
 use skein_protocol::ledger::Phase;
+use skein_testing::scripted::{Recipe, World};
 
 use super::cloud::Cloud;
 use super::plan::{Chances, Plan};

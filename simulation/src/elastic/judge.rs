@@ -1,9 +1,9 @@
 //! What must hold while a fleet scales, and in the end. The ledger's own invariants are checked by the tape.
 
 use skein_node::NodeHandle;
-use skein_node::testing::scripted::Call as PlaneCall;
 use skein_protocol::ids::NodeId;
 use skein_protocol::ledger::{Phase, State};
+use skein_testing::scripted::Call as PlaneCall;
 
 use super::course::Course;
 use crate::client::{self, Call, Said};

@@ -15,7 +15,7 @@ use super::trial::Subject;
 const FILE: &str = "known_bad.txt";
 const HEAD: &str = "\
 # Known-bad variants of the nodes, each with a seed, a crash point or a test that catches it and that passes without it.
-# Written by: cargo run --release -p skein-simulation --features defects -- hunt --pin
+# Written by: cargo sim hunt --pin
 ";
 
 /// A defect and what catches it.

@@ -101,7 +101,7 @@ impl Trial {
         match &self.subject {
             Subject::Seed(seed) => command.args(["replay", &seed.to_string()]),
             Subject::Point(name) => command.args(["crash-points", "--brief", "--only", name]),
-            Subject::Test(..) => bail!("{} is a test: tests/known_bad runs it", self.subject),
+            Subject::Test(..) => bail!("{} is a test: `tests/run known_bad` runs it", self.subject),
         };
         if let Some(defect) = &self.defect {
             command.args(["--defect", defect]);

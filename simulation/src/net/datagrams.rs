@@ -12,7 +12,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::Waker;
 
-use skein_node::testing::memory::{Links, Trip};
+use skein_testing::memory::{Links, Trip};
 use tokio::time::Instant;
 
 /// Datagrams that wait at one address before further ones are dropped: what a system's buffer of two mebibytes holds.

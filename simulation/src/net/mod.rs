@@ -2,12 +2,12 @@
 //!
 //! In: which kind a seed wants. Out: [`Net`]; for each start of a machine the sockets that it has. Holds: that both
 //! kinds have the same links, so that whoever makes the weather needs not know which it is. Not here: what the links do
-//! (`skein_node::testing::memory`), how datagrams travel (`datagrams`), what a node makes of them.
+//! (`skein_testing::memory`), how datagrams travel (`datagrams`), what a node makes of them.
 
 mod datagrams;
 mod socket;
 
-use skein_node::testing::memory::{Links, MemoryFabric};
+use skein_testing::memory::{Links, MemoryFabric};
 
 pub(crate) use datagrams::Datagrams;
 pub(crate) use socket::MachineNetwork;

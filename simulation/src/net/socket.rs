@@ -14,8 +14,8 @@ use async_trait::async_trait;
 use quinn::udp::{RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, UdpPoller};
 use skein_node::host::{Network, StreamListener};
-use skein_node::testing::memory::{MemoryNetwork, MemoryStorage};
 use skein_protocol::hash::Hash256;
+use skein_testing::memory::{MemoryNetwork, MemoryStorage};
 use tokio::time::{Sleep, sleep_until};
 
 use super::Datagrams;

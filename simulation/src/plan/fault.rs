@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use skein_node::testing::scripted::Weather;
+use skein_testing::scripted::Weather;
 
 /// How a machine loses its power.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

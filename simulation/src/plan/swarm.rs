@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use skein_node::testing::scripted::Weather;
+use skein_testing::scripted::Weather;
 
 use super::{BUSY, Crash, Draw, Fault, LinkFault, Planned, PolicyPlan, SourceChange};
 

@@ -5,8 +5,8 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use skein_node::testing::scripted::{Poison, Recipe};
 use skein_protocol::ids::TableName;
+use skein_testing::scripted::{Poison, Recipe};
 
 use super::{Draw, Profile};
 

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skein_node::fleet::PEERS_FILE;
-use skein_node::testing::scripted::ScriptedPlane;
 use skein_protocol::ledger::{Member, Standing};
+use skein_testing::scripted::ScriptedPlane;
 
 use super::{Rehearsal, active, rehearse};
 use crate::fleet::Fleet;

@@ -12,10 +12,10 @@ use std::time::Duration;
 
 use axum::body::{Body, to_bytes};
 use axum::http::Request;
-use skein_node::testing::memory::Weather;
-use skein_node::testing::scripted::World;
 use skein_protocol::ids::TableName;
 use skein_protocol::ledger::{Phase, Standing};
+use skein_testing::memory::Weather;
+use skein_testing::scripted::World;
 use tower::ServiceExt;
 
 use crate::fleet::{Fleet, Setup};

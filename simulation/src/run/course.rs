@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use skein_node::testing::scripted::World;
 use skein_protocol::api::MAX_PAGE;
 use skein_protocol::ledger::{Standing, State};
+use skein_testing::scripted::World;
 
 use super::arrivals::Arrivals;
 use super::inflict::Inflicting;

@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use skein_node::config::Config;
-use skein_node::testing::memory::Weather as LinkWeather;
-use skein_node::testing::scripted::{Change, Storm, World};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{Generation, MigrationId, PolicyName, Run, TableName, TableUuid};
 use skein_protocol::wire::Format;
+use skein_testing::memory::Weather as LinkWeather;
+use skein_testing::scripted::{Change, Storm, World};
 
 use super::arrivals::Arrivals;
 use crate::fleet::Fleet;

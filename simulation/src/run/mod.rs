@@ -11,7 +11,7 @@ mod people;
 mod summary;
 mod survey;
 
-use skein_node::testing::scripted::World;
+use skein_testing::scripted::World;
 
 use crate::plan::{Plan, Without};
 use crate::shim;

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use skein_node::testing::scripted::{Change, What, World};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{MigrationId, TableName};
+use skein_testing::scripted::{Change, What, World};
 
 use crate::auditor::{Action, Answer, Auditor, Listed, Request, Seen, line};
 use crate::client::Said;

@@ -6,10 +6,10 @@
 
 use std::collections::BTreeSet;
 
-use skein_node::testing::scripted::{What, World};
 use skein_protocol::ids::TableName;
 use skein_protocol::invariant::world::{Holder, NameChange, SourceView, TargetView, Visible, WorldView};
 use skein_protocol::ledger::State;
+use skein_testing::scripted::{What, World};
 
 use super::inflict::is_strange;
 use crate::auditor::line;

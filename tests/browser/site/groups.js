@@ -3,6 +3,7 @@
 // `bring(site, tables)` is called once the fleet runs. Policies have the names of their databases.
 // Groups that block a slot or a connection for good come `last`, one after the other: they would keep others from their phases.
 
+import { FULL } from '../size.js';
 import { until } from './until.js';
 
 const freely = { approval: { required: false } };
@@ -13,8 +14,7 @@ function numbered(word) {
 
 const PODCASTS = ['episodes', 'shows', 'hosts', 'chapters', 'transcripts', 'downloads', 'sponsors', 'ratings'];
 
-/** How many migrations there are: fewer make a site that is there sooner, for whoever works at the tests. */
-const MIGRATIONS = Number(process.env.SKEIN_TEST_MIGRATIONS ?? 1500);
+const MIGRATIONS = Number(process.env.SKEIN_TEST_MIGRATIONS ?? (FULL ? 1500 : 60));
 
 /** A share of all migrations; an even number, as some groups are halved. */
 function share(percent) {

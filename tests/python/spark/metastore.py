@@ -3,10 +3,10 @@
 
   metastore.py          (needs the packages of `spark.txt` and Java 17)
 
-In:    lines of SQL on standard input; each is run by Spark and answered with one line, `null` or the error's text in JSON.
+In:    statements of SQL on standard input, one JSON string a line; each is run by Spark and answered with one line, `null` or the error's text in JSON.
        `!hiveserver2` starts Spark's Thrift server over the same tables, and is answered with its port.
-Out:   first one line of JSON: `uri` of the metastore, the `folder` that everything lies in, and `facts`: what Spark counts in
-       each table, in the form that `read_table.py --against` reads.
+       `!facts TABLE...` is answered with what Spark counts in each, in the form that `read_table.py --against` reads.
+Out:   first one line of JSON: `uri` of the metastore, and the `folder` that everything lies in.
 Holds: the metastore is a process of its own, with Derby, on a free port. It has no way to be told an address to listen on.
        It ends with this program, however that ends; the folder is removed.
 """
@@ -128,8 +128,6 @@ LOAD = [
     "INSERT INTO mixed PARTITION(day='1') SELECT id, word FROM rows",
     "!mixed",
 ]
-COUNTED = ["plays", "notes", "camelcase", "outlying", "silence", "many", "drawers", "widened", "mixed",
-           "every_parquet", "every_orc", "every_text", "every_avro", "every_rc", "every_sequence", "piped", "quoted"]
 # Spark has no class that reads Hive's JSON lines: it counts the rows that it wrote.
 COUNTED_IN = {"lined": "lined_rows"}
 
@@ -176,15 +174,18 @@ def start_metastore(folder: Path, port: int) -> subprocess.Popen:
 
 def session(folder: Path, uri: str) -> SparkSession:
     here = Path(__file__).parent
-    jars = subprocess.check_output([here / "jars", here / "hive_jars.txt"], text=True).strip()
+    jars = ":".join(subprocess.check_output([here / "jars", here / name], text=True).strip() for name in ("hive_jars.txt", "iceberg_jars.txt"))
     options = {
         "spark.driver.extraClassPath": jars,
+        "spark.sql.extensions": "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions",
         "spark.sql.warehouse.dir": f"{folder}/warehouse", "spark.hadoop.hive.metastore.uris": uri,
         "spark.hadoop.hive.exec.dynamic.partition.mode": "nonstrict",
         "spark.sql.hive.convertMetastoreParquet": "false", "spark.sql.hive.convertMetastoreOrc": "false",
         "hive.enforce.bucketing": "false", "spark.hadoop.hive.enforce.bucketing": "false", "spark.sql.session.timeZone": "UTC",
-        "spark.driver.extraJavaOptions": "-Duser.timezone=UTC -XX:TieredStopAtLevel=1",
-        "spark.sql.shuffle.partitions": "1", "spark.ui.enabled": "false",
+        "spark.driver.extraJavaOptions": "-Duser.timezone=UTC -XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
+        "spark.sql.shuffle.partitions": "1", "spark.ui.enabled": "false", "spark.ui.showConsoleProgress": "false",
+        # Tables are tiny: generating code and planning anew for each stage would take longer than running them.
+        "spark.sql.adaptive.enabled": "false", "spark.sql.codegen.wholeStage": "false",
         # As Hive: a partition without its folder holds no rows.
         "spark.files.ignoreMissingFiles": "true", "spark.sql.files.ignoreMissingFiles": "true",
         # Hive's casts, not those of standard SQL.
@@ -371,14 +372,14 @@ def main() -> None:
         uri = f"thrift://127.0.0.1:{port}"
         spark = session(folder, uri)
         load(spark, folder)
-        tables = {name: name for name in COUNTED} | COUNTED_IN
-        facts = {name: counted(spark, table) for name, table in tables.items()}
-        print(json.dumps({"uri": uri, "folder": str(folder), "facts": facts}), file=answers, flush=True)
-        for line in sys.stdin:
+        print(json.dumps({"uri": uri, "folder": str(folder)}), file=answers, flush=True)
+        for line in map(json.loads, sys.stdin):
             answer = None
             try:
                 if line.strip() == "!hiveserver2":
                     answer = serve(spark)
+                elif line.startswith("!facts "):
+                    answer = {name: counted(spark, COUNTED_IN.get(name, name)) for name in line.split()[1:]}
                 elif line.startswith("?"):
                     # A question: the answer is its rows.
                     answer = [[value for value in row] for row in spark.sql(line[1:].strip()).collect()]

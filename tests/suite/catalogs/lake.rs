@@ -98,7 +98,7 @@ impl Lake {
     #[track_caller]
     pub(crate) fn listed_files(&self) -> usize {
         let listed = done(self.list_again());
-        assert_eq!(skein_protocol::machine::source::changes(&self.plan, &listed), None);
+        assert_eq!(skein_protocol::plan::source_changes::changes(&self.plan, &listed), None);
         listed.len()
     }
 

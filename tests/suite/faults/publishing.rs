@@ -1,7 +1,7 @@
 //! Registrations that go wrong in every way: each table is published once, whole.
 
-use skein_node::testing::scripted::{Call, Effect};
 use skein_protocol::problem::Code;
+use skein_testing::scripted::{Call, Effect};
 use skein_tests::{World, policy, until};
 
 use crate::site::{Site, answer_lost, busy, late, request_lost, slow};

@@ -12,11 +12,11 @@ use skein_engine::engine::Engine;
 use skein_engine::settings::EngineSettings;
 use skein_node::config::parse;
 use skein_node::env::system::SystemEnv;
-use skein_node::testing::scripted::{Call, Effect, Fault, Faulty};
 use skein_node::{Node, NodeHandle};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ids::TableName;
 use skein_protocol::problem::{Code, Problem};
+use skein_testing::scripted::{Call, Effect, Fault, Faulty};
 use skein_tests::{Cli, Options, World, configuration, contents, free_address};
 use tokio::runtime::{Builder, Runtime};
 

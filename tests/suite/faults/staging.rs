@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use skein_node::testing::scripted::{Call, Effect};
 use skein_protocol::problem::Code;
+use skein_testing::scripted::{Call, Effect};
 use skein_tests::{World, contents, policy};
 
 use crate::site::{Site, answer_lost, busy, half_way, request_lost, slow};

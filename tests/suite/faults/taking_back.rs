@@ -1,7 +1,7 @@
 //! Rollbacks whose steps go wrong: nothing of the run stays visible, and nothing late becomes so.
 
-use skein_node::testing::scripted::{Call, Effect};
 use skein_protocol::problem::Code;
+use skein_testing::scripted::{Call, Effect};
 use skein_tests::{Options, World, policy, until};
 
 use crate::site::{Site, answer_lost, busy, late, request_lost, slow};

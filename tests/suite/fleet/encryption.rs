@@ -7,7 +7,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use skein_node::env::system::SystemEnv;
 use skein_node::env::{Env, NoDataPlane};
 use skein_node::pki::{ApiNames, Authority, api_request};
-use skein_node::testing::memory::MemoryHost;
+use skein_testing::memory::MemoryHost;
 use skein_tests::{Answer, Cli, Program, until};
 
 use crate::support::{Config, Lake, Node, Scratch, own_host};

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use skein_tests::{Program, until};
+use skein_tests::{Program, sized, until};
 
 use crate::support::{Client, Fleet, Group, Options, PacedWorld, Random, Refusal, Scratch, policy};
 
@@ -14,8 +14,6 @@ const DATASETS: u32 = 6000;
 const EACH: u32 = 10;
 /// Rows of a file in a paced world.
 const ROWS: usize = 3;
-/// Submits that must be through at every size of the fleet.
-const SUBMITS_PER_STEP: u32 = 8;
 /// Between two rounds of calls: a load, and no flood that runs out of datasets while a node takes its time to leave.
 const PAUSE: Duration = Duration::from_millis(150);
 
@@ -64,7 +62,7 @@ impl Load {
         until("more was submitted", || {
             let errors = self.errors.lock().expect("nobody panicked").clone();
             assert!(errors.is_empty(), "calls that failed twice: {errors:?}");
-            (self.submitted.load(Ordering::Relaxed) >= before + SUBMITS_PER_STEP).then_some(())
+            (self.submitted.load(Ordering::Relaxed) >= before + sized(2, 8)).then_some(())
         });
     }
 }

@@ -5,7 +5,7 @@
 use std::fmt;
 use std::time::Instant;
 
-use skein_tests::{Program, until};
+use skein_tests::{Program, sized, until};
 
 use crate::support::{Client, Fleet, Lake, Options, Random, Scratch, number, policy};
 
@@ -55,17 +55,18 @@ impl fmt::Display for Round {
 #[test]
 fn five_nodes_lose_nothing_and_double_nothing_while_one_after_another_is_killed() {
     let scratch = Scratch::new("kills");
-    rounds(&scratch, &Lake::new(scratch.path()), NODES, number("SKEIN_FLEET_DATASETS", 60));
+    rounds(&scratch, &Lake::new(scratch.path()), NODES, number("SKEIN_FLEET_DATASETS", sized(12, 60)));
 }
 
 #[test]
 fn three_nodes_that_share_nothing_but_an_object_store_and_a_rest_catalog_lose_and_double_nothing() {
     let scratch = Scratch::new("store");
-    rounds(&scratch, &Lake::in_store(scratch.path()), NODES_ON_A_STORE, number("SKEIN_FLEET_DATASETS", 30));
+    rounds(&scratch, &Lake::in_store(scratch.path()), NODES_ON_A_STORE, number("SKEIN_FLEET_DATASETS", sized(12, 30)));
 }
 
 fn rounds(scratch: &Scratch, lake: &Lake, nodes: usize, datasets: u32) {
-    let rounds = number("SKEIN_FLEET_ROUNDS", 5);
+    // Three rounds have each kind of victim.
+    let rounds = number("SKEIN_FLEET_ROUNDS", sized(if nodes == NODES { 3 } else { 1 }, 5));
     let mut fleet = Fleet::start(scratch.path(), nodes, Options::new(Program::Node, 1, lake.connections()));
     let mut table = format!(
         "{rounds} rounds of {datasets} datasets on {nodes} nodes; every round one is killed with SIGKILL and started again; all committed once, \

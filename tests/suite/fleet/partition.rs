@@ -1,6 +1,6 @@
 //! A network that falls into two parts: the larger one goes on, the smaller one records nothing.
 
-use skein_tests::{Program, until};
+use skein_tests::{Program, sized, until};
 
 use crate::support::{
     Client, Fleet, Group, Networks, Options, PacedWorld, Refusal, Scratch, in_a_world_of_its_own, policy,
@@ -8,8 +8,6 @@ use crate::support::{
 
 const LEFT: usize = 2;
 const RIGHT: usize = 3;
-/// Datasets before, during, and after the cut; each has one batch.
-const DATASETS: u32 = 40;
 /// Rows of a file in a paced world.
 const ROWS: usize = 3;
 
@@ -20,8 +18,10 @@ fn the_larger_part_of_a_divided_fleet_goes_on_and_the_smaller_one_records_nothin
 }
 
 fn divided() {
+    // Before, during and after the cut; each has one batch.
+    let datasets: u32 = sized(20, 40);
     let scratch = Scratch::new("partition");
-    let groups = ["before", "during", "minority", "after"].map(|name| Group::new(name, DATASETS, 1, 0.5));
+    let groups = ["before", "during", "minority", "after"].map(|name| Group::new(name, datasets, 1, 0.5));
     let world = PacedWorld::new(scratch.path(), 1.0, &groups);
     let networks = Networks::new(LEFT, RIGHT);
     let mut options = Options::new(Program::PacedNode, 1, world.connections());
@@ -52,22 +52,22 @@ fn divided() {
     }
 
     larger.apply(&policy("during", "paced.during_*"), "during");
-    larger.committed("before", u64::from(DATASETS));
-    larger.committed("during", u64::from(DATASETS));
+    larger.committed("before", u64::from(datasets));
+    larger.committed("during", u64::from(datasets));
     assert_eq!(applied(&smaller), stood, "the smaller part applied nothing meanwhile");
     assert_eq!(smaller.count("before", "committed"), committed, "and saw nothing committed");
 
     networks.heal();
     fleet.active(LEFT + RIGHT);
     smaller.apply(&policy("after", "paced.after_*"), "after");
-    all.committed("after", u64::from(DATASETS));
+    all.committed("after", u64::from(datasets));
     // The refused submit may not have happened; one whose answer was lost may. Either it is there whole, or not at all.
-    let late = all.get("/v1/policies/minority").map_or(0, |_| DATASETS);
+    let late = all.get("/v1/policies/minority").map_or(0, |_| datasets);
     if late > 0 {
         all.committed("minority", u64::from(late));
     }
     fleet.assert_agreement();
-    let tables = (3 * DATASETS + late) as usize;
+    let tables = (3 * datasets + late) as usize;
     world.assert_all_once(tables, tables * ROWS);
 }
 

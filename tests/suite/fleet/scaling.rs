@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use rustix::process::{Pid, Signal, kill_process};
-use skein_tests::{Program, until};
+use skein_tests::{Program, sized, until};
 
 use crate::support::{Client, Fleet, Group, Node, Options, PacedWorld, Random, Scratch, number, policy};
 
@@ -47,7 +47,7 @@ fn signal_one(client: &Client, machines: &Path, random: &mut Random, signal: Sig
 /// In each round work comes in two waves. `SKEIN_FLEET_ROUNDS` asks for more rounds.
 #[test]
 fn one_node_grows_to_the_limit_commits_everything_once_and_shrinks_to_one() {
-    let rounds = number("SKEIN_FLEET_ROUNDS", 3);
+    let rounds = number("SKEIN_FLEET_ROUNDS", sized(1, 3));
     let (scratch, mut random) = (Scratch::new("scaling"), Random(21));
     let groups: Vec<Group> =
         (0..2 * rounds).map(|wave| Group::new(&format!("w{wave}"), DATASETS, BATCHES, 5.0)).collect();

@@ -1,13 +1,13 @@
 //! Which types migrate in which formats and into which catalogs: tried, and held against `docs/sources/compatibility.md`.
 //!
-//! `SKEIN_WRITE_DOCS=1` writes the page anew from what was seen.
+//! `SKEIN_WRITE_DOCS=1` writes the page anew from what was seen. The small size tries some of its rows, with one catalog.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::Path;
 
 use serde_json::json;
-use skein_tests::{Options, Store, World, policy};
+use skein_tests::{Options, Store, World, is_full, policy, sized};
 
 use crate::site::Metastore;
 
@@ -80,7 +80,7 @@ fn the_page_on_compatibility_says_what_was_seen() {
     });
     let options = Options { legacy: Some(metastore.source()), ..Options::default() };
     let node = world.start_with(&Options { further: Some(further), ..options });
-    for (connection, _) in CATALOGS {
+    for &(connection, _) in catalogs() {
         let include =
             format!("include: [\"{DATABASE}.*\", \"hub.*\"], exclude: [hub.moving, hub.wandering, hub.leaving]");
         let target = format!("target: {{ connection: {connection}, name: \"{connection}_{{database}}.{{table}}\" }}");
@@ -92,7 +92,7 @@ fn the_page_on_compatibility_says_what_was_seen() {
         node.cli.apply(&text);
     }
     let mut seen = Seen::new();
-    for (connection, _) in CATALOGS {
+    for &(connection, _) in catalogs() {
         let page = node.cli.document(&["list", "--policy", connection, "--limit", "1000"]);
         for row in page["items"].as_array().expect("a list") {
             let text = |key: &str| row[key].as_str().unwrap_or_default().to_owned();
@@ -103,11 +103,26 @@ fn the_page_on_compatibility_says_what_was_seen() {
     }
     let page = page(&written, &seen);
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/sources/compatibility.md");
-    if std::env::var_os("SKEIN_WRITE_DOCS").is_some() {
+    if is_full() && std::env::var_os("SKEIN_WRITE_DOCS").is_some() {
         std::fs::write(&file, &page).expect("it can be written");
     }
     let kept = std::fs::read_to_string(&file).unwrap_or_default();
-    assert!(kept == page, "docs/sources/compatibility.md shall be this (SKEIN_WRITE_DOCS=1 writes it):\n{page}");
+    let agrees =
+        if is_full() { kept == page } else { page.lines().all(|line| kept.lines().any(|known| known == line)) };
+    assert!(
+        agrees,
+        "docs/sources/compatibility.md shall say this (SKEIN_WRITE_DOCS=1 writes it at full size):\n{page}"
+    );
+}
+
+fn catalogs() -> &'static [(&'static str, &'static str)] {
+    &CATALOGS[..sized(1, CATALOGS.len())]
+}
+
+/// The types that are tried, with their positions.
+fn types() -> impl Iterator<Item = (usize, (&'static str, &'static str))> {
+    let small = ["timestamp", "char(5)", "map<int,map<string,date>>"];
+    TYPES.into_iter().enumerate().filter(move |(_, (name, _))| is_full() || small.contains(name))
 }
 
 fn table(format: usize, kind: usize) -> String {
@@ -119,7 +134,7 @@ fn write_tables(metastore: &Metastore) -> BTreeMap<(usize, usize), bool> {
     metastore.run(&format!("CREATE DATABASE {DATABASE} LOCATION 'file:{{folder}}/warehouse/{DATABASE}.db'"));
     let mut written = BTreeMap::new();
     for (format, (_, clause)) in FORMATS.iter().enumerate() {
-        for (kind, (name, value)) in TYPES.iter().enumerate() {
+        for (kind, (name, value)) in types() {
             let table = format!("{DATABASE}.{}", table(format, kind));
             let made = metastore.try_run(&format!("CREATE TABLE {table} (id INT, v {name}) {clause}")).is_null()
                 && metastore
@@ -137,7 +152,7 @@ fn write_tables(metastore: &Metastore) -> BTreeMap<(usize, usize), bool> {
 /// One word for all catalogs, or one for each.
 fn cell(seen: &Seen, dataset: &str) -> String {
     let of = |connection: &'static str| seen.get(&(connection, dataset.to_owned())).cloned().unwrap_or_default();
-    let all: Vec<String> = CATALOGS.iter().map(|(connection, _)| of(connection)).collect();
+    let all: Vec<String> = catalogs().iter().map(|(connection, _)| of(connection)).collect();
     if all.iter().all(|one| *one == all[0]) {
         return all[0].clone();
     }
@@ -156,7 +171,7 @@ fn page(written: &BTreeMap<(usize, usize), bool>, seen: &Seen) -> String {
     let formats: Vec<&str> = FORMATS.iter().map(|(name, _)| *name).collect();
     writeln!(page, "## Types\n\n| type | {} |\n|---|{}", formats.join(" | "), "---|".repeat(formats.len()))
         .expect("text grows");
-    for (kind, (name, _)) in TYPES.iter().enumerate() {
+    for (kind, (name, _)) in types() {
         let cells = (0..FORMATS.len()).map(|format| match written.get(&(format, kind)) {
             Some(true) => cell(seen, &format!("{DATABASE}.{}", table(format, kind))),
             _ => "not written by Spark".to_owned(),

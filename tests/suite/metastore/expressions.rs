@@ -10,13 +10,11 @@ use serde_json::Value;
 use skein_engine::transform::RowFilter;
 use skein_engine::types::arrow_type;
 use skein_protocol::expr::{Expression, Kind};
-use skein_protocol::plan::Dialect;
 use skein_protocol::types::DataType;
 
 use crate::site::Metastore;
 
 /// Expressions of a usual run, and how many Spark is asked for at once.
-const EXPRESSIONS: usize = 600;
 const AT_ONCE: usize = 60;
 
 /// Columns with their types and values, as texts; an empty mark is null.
@@ -184,7 +182,7 @@ fn setting(name: &str, usual: usize) -> usize {
 /// The rows that each condition keeps in Spark.
 fn kept_by_spark(metastore: &Metastore, conditions: &[String]) -> Vec<Result<Vec<usize>, String>> {
     let terms: Vec<String> = conditions.iter().map(|sql| format!("({sql}) IS TRUE")).collect();
-    match metastore.ask(&format!("SELECT {} FROM odd ORDER BY id", terms.join(", ")).replace('\n', " ")) {
+    match metastore.ask(&format!("SELECT {} FROM odd ORDER BY id", terms.join(", "))) {
         Value::Array(rows) => (0..conditions.len())
             .map(|column| Ok((0..rows.len()).filter(|row| rows[*row][column] == Value::Bool(true)).collect()))
             .collect(),
@@ -202,7 +200,7 @@ fn filters_keep_the_rows_that_spark_keeps() {
     let columns: Vec<(&str, &DataType)> = COLUMNS.iter().map(|(name, ..)| *name).zip(&types).collect();
     let mut draw = Draw(setting("SKEIN_SEED", 17) as u64);
     let (mut tried, mut refused, mut wrong) = (0, 0, Vec::new());
-    while tried < setting("SKEIN_EXPRESSIONS", EXPRESSIONS) {
+    while tried < setting("SKEIN_EXPRESSIONS", skein_tests::sized(120, 600)) {
         let (mut sources, mut planned, mut kept) = (Vec::new(), Vec::new(), Vec::new());
         while planned.len() < AT_ONCE {
             let source = draw.condition(3);
@@ -212,8 +210,7 @@ fn filters_keep_the_rows_that_spark_keeps() {
                 refused += 1;
                 continue;
             };
-            let mask =
-                RowFilter::new("filter", &sql, Dialect::Hive, &batch.schema()).and_then(|filter| filter.mask(&batch));
+            let mask = RowFilter::new("filter", &sql, &batch.schema()).and_then(|filter| filter.mask(&batch));
             let mask = mask.unwrap_or_else(|error| panic!("{source}: {error}"));
             kept.push((0..mask.len()).filter(|row| mask.value(*row)).collect::<Vec<_>>());
             sources.push(source);

@@ -5,6 +5,7 @@ mod compatibility;
 mod expressions;
 mod migrating;
 mod moving;
+mod scripts;
 mod site;
 #[path = "../witness/mod.rs"]
 mod witness;

@@ -59,7 +59,7 @@ fn what_the_metastore_knows_migrates_as_spark_counts_it_and_the_rest_is_refused_
         node.cli.expect(&format!("hub.{name}"), "quarantined", code);
     }
     assert_eq!(world.names(), MIGRATED.map(|name| format!("hub.{name}")));
-    metastore.agrees(&world, &MIGRATED);
+    metastore.agrees(&world, skein_tests::sized(&["every_orc", "mixed", "notes", "plays"][..], &MIGRATED));
 
     let plays = notes(&node, "hub.plays");
     told(&plays, "1 partitions of the metastore have no folder and hold no rows (\"gone/1\")");

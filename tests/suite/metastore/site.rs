@@ -17,7 +17,6 @@ static SHARED: LazyLock<Metastore> = LazyLock::new(Metastore::start);
 pub(crate) struct Metastore {
     uri: String,
     folder: PathBuf,
-    facts: Value,
     spark: Mutex<Spark>,
     hiveserver2: OnceLock<u64>,
 }
@@ -56,13 +55,7 @@ impl Metastore {
         let mut spark = Spark { _process: process, input, output };
         let ready = spark.line();
         let text = |key: &str| ready[key].as_str().expect("it is a text").to_owned();
-        Self {
-            uri: text("uri"),
-            folder: text("folder").into(),
-            facts: ready["facts"].clone(),
-            spark: Mutex::new(spark),
-            hiveserver2: OnceLock::new(),
-        }
+        Self { uri: text("uri"), folder: text("folder").into(), spark: Mutex::new(spark), hiveserver2: OnceLock::new() }
     }
 
     /// Lets Spark run a statement.
@@ -75,7 +68,7 @@ impl Metastore {
     pub(crate) fn try_run(&self, statement: &str) -> Value {
         let mut spark = self.spark.lock().unwrap_or_else(PoisonError::into_inner);
         let statement = statement.replace("{folder}", &self.folder.display().to_string());
-        writeln!(spark.input, "{statement}").expect("it reads");
+        writeln!(spark.input, "{}", json!(statement)).expect("it reads");
         spark.line()
     }
 
@@ -122,7 +115,9 @@ impl Metastore {
     #[track_caller]
     pub(crate) fn agrees(&self, world: &World, tables: &[&str]) {
         let facts = world.root().join("facts.json");
-        std::fs::write(&facts, self.facts.to_string()).expect("it can be written");
+        let counted = self.try_run(&format!("!facts {}", tables.join(" ")));
+        assert!(counted.is_object(), "{counted}");
+        std::fs::write(&facts, counted.to_string()).expect("it can be written");
         let catalog = world.catalog();
         let (catalog, facts) = (catalog.to_str().expect("a text"), facts.to_str().expect("a text"));
         let mut arguments = vec!["--catalog", catalog, "--against", facts];

@@ -22,8 +22,6 @@ use skein_protocol::problem::Code;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
-/// Files that are tried unless somebody wants more.
-const FILES: usize = 420;
 /// Formats that are tried beside each other.
 const BESIDE: usize = 4;
 /// Codes that a file's content may have. Others say that something else is wrong: a disk, a rule, Skein.
@@ -95,7 +93,8 @@ async fn try_format(format: Format, number: u64, files: usize, keep: Option<Path
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn mutated_files_end_in_rows_or_in_a_code_and_the_engine_goes_on() {
-    let files = wanted("SKEIN_MUTATED").map_or(FILES, |number| number.parse().expect("a number"));
+    let files =
+        wanted("SKEIN_MUTATED").map_or(skein_tests::sized(140, 420), |number| number.parse().expect("a number"));
     let keep = wanted("SKEIN_MUTATED_KEEP").map(PathBuf::from);
     let formats = formats::all();
     let (number, beside) = (formats.len(), Arc::new(Semaphore::new(BESIDE)));

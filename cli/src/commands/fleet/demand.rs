@@ -4,9 +4,9 @@ use anyhow::Result;
 use skein_protocol::api::FleetDemand;
 use skein_protocol::shown;
 
-use super::Names;
 use crate::args::Format;
 use crate::client::Client;
+use crate::client::names::Names;
 use crate::exit::Exit;
 use crate::output;
 

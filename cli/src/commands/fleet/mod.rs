@@ -2,7 +2,6 @@
 
 pub(crate) mod demand;
 pub(crate) mod messages;
-pub(crate) mod names;
 pub(crate) mod node;
 
 use std::path::Path;
@@ -18,10 +17,10 @@ use skein_protocol::rpc::peer::Secret;
 
 use crate::args::{FleetCommand, FleetInit, Format};
 use crate::client::Client;
+use crate::client::names::Names;
 use crate::exit::Exit;
 use crate::node_program;
 use crate::output::{self, Table, note};
-pub(crate) use names::Names;
 
 /// What `skein-node init` says that it made.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -189,13 +188,8 @@ pub(crate) fn issue(client: &Client, valid: u64, pool: Option<PoolLimits>, reaso
     client.post("/v1/fleet/tokens", &request)
 }
 
-/// The fleet as the asked node sees it.
-pub(crate) fn view(client: &Client) -> Result<FleetView> {
-    client.get("/v1/fleet", &[])
-}
-
 fn show(client: &Client, format: Format) -> Result<Exit> {
-    let view = view(client)?;
+    let view = client.fleet()?;
     if output::document(format, &view)? {
         return Ok(Exit::Success);
     }

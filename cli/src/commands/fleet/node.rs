@@ -4,18 +4,18 @@ use anyhow::{Result, bail};
 use skein_protocol::api::{DrainRequest, NodeDetail, NodeRow, encoded};
 use skein_protocol::ledger::Standing;
 
-use super::names;
 use crate::args::{Format, NodeCommand};
 use crate::client::Client;
-use crate::commands::confirm;
+use crate::client::names;
 use crate::commands::migrations::list;
 use crate::exit::Exit;
+use crate::input::confirm;
 use crate::output::{self, Cell, Table, note};
 
 pub(crate) fn run(client: &Client, command: &NodeCommand, format: Format) -> Result<Exit> {
     match command {
         NodeCommand::List { all } => {
-            let mut rows = super::view(client)?.nodes;
+            let mut rows = client.fleet()?.nodes;
             rows.retain(|row| *all || row.standing != Standing::Removed);
             if !output::document(format, &rows)? {
                 output::print(&table(&rows, true))?;

@@ -3,92 +3,52 @@
 use std::io::IsTerminal;
 
 use anyhow::{Result, bail};
-use skein_protocol::api::{Action, ActionAnswer, ActionRequest, Filter, MigrationDetail, MigrationRow, RefusedAction};
+use skein_protocol::api::{
+    Action, ActionAnswer, ActionRequest, BulkAction, Filter, MigrationDetail, MigrationRow, Preview, PreviewRequest,
+    RefusedAction,
+};
 use skein_protocol::ids::MigrationId;
-use skein_protocol::ledger::Phase;
 use skein_protocol::shown;
 
 use super::list;
 use crate::args::{ActionArgs, Choice, Format};
 use crate::client::Client;
-use crate::commands::{all, confirm};
 use crate::exit::Exit;
+use crate::input::confirm;
 use crate::output::{self, note};
 
 /// Migrations in one request: keeps an entry of the ledger under a megabyte.
 const MIGRATIONS_PER_REQUEST: usize = 5_000;
 
-/// An action and the phases that allow it.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Verb {
-    action: Action,
-    name: &'static str,
-    phases: &'static [Phase],
-}
-
-const ACTIVE: [Phase; 7] = [
-    Phase::Queued,
-    Phase::Preparation,
-    Phase::Approval,
-    Phase::Ready,
-    Phase::Execution,
-    Phase::Validation,
-    Phase::Commit,
-];
-
-pub(crate) const PAUSE: Verb = Verb { action: Action::Pause, name: "pause", phases: &ACTIVE };
-pub(crate) const RESUME: Verb = Verb { action: Action::Resume, name: "resume", phases: &[Phase::Paused] };
-pub(crate) const CANCEL: Verb = Verb {
-    action: Action::Cancel,
-    name: "cancel",
-    phases: &[
-        Phase::Queued,
-        Phase::Preparation,
-        Phase::Approval,
-        Phase::Ready,
-        Phase::Execution,
-        Phase::Validation,
-        Phase::Commit,
-        Phase::Paused,
-        Phase::Quarantined,
-    ],
-};
-pub(crate) const RETRY: Verb = Verb {
-    action: Action::Retry,
-    name: "retry",
-    phases: &[Phase::Quarantined, Phase::Paused, Phase::Cancelled, Phase::RolledBack],
-};
-pub(crate) const ROLLBACK: Verb = Verb { action: Action::Rollback, name: "rollback", phases: &[Phase::Committed] };
-
-pub(crate) fn run(client: &Client, verb: Verb, arguments: &ActionArgs, format: Format) -> Result<Exit> {
-    let phases = arguments.phase.clone().unwrap_or_else(|| join(verb.phases));
-    let chosen = choose(client, &arguments.choice, &phases)?;
+pub(crate) fn run(client: &Client, action: Action, arguments: &ActionArgs, format: Format) -> Result<Exit> {
+    let verb = BulkAction::from(action).as_str();
+    let phases = |filter: &Filter| match &arguments.phase {
+        Some(phases) => Ok(phases.clone()),
+        None => allowed_phases(client, action, filter),
+    };
+    let chosen = choose(client, &arguments.choice, phases)?;
     let ids: Vec<MigrationId> = chosen.iter().map(|row| row.id).collect();
     if ids.is_empty() {
-        bail!("no migration is chosen: none of these is in a phase that allows {} ({phases})", verb.name);
+        bail!("no migration is chosen: none of these is in a phase that allows {verb}");
     }
-    let ends = matches!(verb.action, Action::Cancel | Action::Rollback);
+    let ends = matches!(action, Action::Cancel | Action::Rollback);
     // Scripts that end one migration have never been asked.
     let asks = ids.len() > 1 || (ends && std::io::stdin().is_terminal());
     let question = match chosen.as_slice() {
-        [row] => format!("{} {}?", verb.name, row.dataset),
-        several => format!("{} {} migrations?", verb.name, several.len()),
+        [row] => format!("{verb} {}?", row.dataset),
+        several => format!("{verb} {} migrations?", several.len()),
     };
     if asks && !confirm(&question, arguments.yes)? {
         bail!("nothing was done");
     }
     let mut whole = ActionAnswer::default();
     for part in ids.chunks(MIGRATIONS_PER_REQUEST) {
-        let request = ActionRequest {
-            action: verb.action,
-            migrations: part.to_vec(),
-            seen: Vec::new(),
-            reason: arguments.reason.clone(),
-        };
+        let request =
+            ActionRequest { action, migrations: part.to_vec(), seen: Vec::new(), reason: arguments.reason.clone() };
         whole.add(client.post("/v1/actions", &request)?);
     }
-    let goes_on = matches!(verb.action, Action::Resume | Action::Retry);
-    finish(&whole, verb.name, if goes_on { Then::Wait } else { Then::List }, &chosen, format)
+    let goes_on = matches!(action, Action::Resume | Action::Retry);
+    finish(&whole, verb, if goes_on { Then::Wait } else { Then::List }, &chosen, format)
 }
 
 /// What a person does after an action.
@@ -134,12 +94,23 @@ pub(crate) fn refusals(refused: &[RefusedAction]) -> String {
     output::by_cause("refused", refused.iter().map(|one| (name(one), &one.problem)))
 }
 
-pub(crate) fn join(phases: &[Phase]) -> String {
-    phases.iter().map(|phase| phase.as_str()).collect::<Vec<_>>().join(",")
+/// Asks the node in which phases it allows `action`, as the value of a filter.
+fn allowed_phases(client: &Client, action: Action, filter: &Filter) -> Result<String> {
+    let request = PreviewRequest { action: action.into(), migrations: Vec::new(), filter: Some(filter.clone()) };
+    let Preview { mut allowed_phases, phases, .. } = client.post("/v1/actions/preview", &request)?;
+    if allowed_phases.is_empty() {
+        // An older node tells only the phases of the migrations that it would touch.
+        allowed_phases.extend(phases.into_keys());
+    }
+    Ok(allowed_phases.iter().map(|phase| phase.as_str()).collect::<Vec<_>>().join(","))
 }
 
 /// The migrations that are named, or that the filters select among those in `phases`.
-pub(crate) fn choose(client: &Client, choice: &Choice, phases: &str) -> Result<Vec<MigrationRow>> {
+pub(crate) fn choose(
+    client: &Client,
+    choice: &Choice,
+    phases: impl FnOnce(&Filter) -> Result<String>,
+) -> Result<Vec<MigrationRow>> {
     let mut rows = Vec::new();
     for name in &choice.migrations {
         let detail: MigrationDetail = client.get(&format!("/v1/migrations/{name}"), &[])?;
@@ -150,7 +121,10 @@ pub(crate) fn choose(client: &Client, choice: &Choice, phases: &str) -> Result<V
     if filter == Filter::default() {
         return Ok(rows);
     }
-    let filter = Filter { phase: Some(phases.to_owned()), ..filter };
-    rows.extend(all(client, &filter.parameters(), u32::MAX)?.items);
+    let phases = phases(&filter)?;
+    // A filter without phases would select all.
+    if !phases.is_empty() {
+        rows.extend(client.migrations(&Filter { phase: Some(phases), ..filter }.parameters(), u32::MAX)?.items);
+    }
     Ok(rows)
 }

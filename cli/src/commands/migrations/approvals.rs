@@ -6,7 +6,6 @@ use skein_protocol::plan::difference::PlanDifference;
 
 use crate::args::{ApprovalArgs, Format};
 use crate::client::Client;
-use crate::commands::{end_of_page, pages};
 use crate::exit::Exit;
 use crate::output::{self, Table};
 
@@ -16,12 +15,12 @@ pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Res
         query.push(("mine", "true".to_owned()));
     }
     query.extend(wanted.policy.iter().map(|policy| ("policy", policy.clone())));
-    let page: Page<ApprovalRow> = pages(client, "/v1/approvals", &query, wanted.limit)?;
+    let page: Page<ApprovalRow> = client.pages("/v1/approvals", &query, wanted.limit)?;
     if output::document(format, &page)? {
         return Ok(Exit::Success);
     }
     output::print(&table(&page.items))?;
-    end_of_page(&page, if wanted.all { "plans that wait" } else { "plans that wait for you" }, false);
+    output::end_of_page(&page, if wanted.all { "plans that wait" } else { "plans that wait for you" }, false);
     let refused = page.items.iter().filter_map(|it| Some((it.row.dataset.to_string(), it.refused.as_ref()?)));
     output::print(&output::by_cause("not for you", refused))?;
     let Some(first) = page.items.iter().find(|waiting| waiting.refused.is_none()) else {

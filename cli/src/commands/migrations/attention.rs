@@ -4,7 +4,6 @@ use anyhow::Result;
 use skein_protocol::api::{CauseRow, FacetName, Facets, MigrationDetail, Status};
 use skein_protocol::ledger::Phase;
 
-use super::list;
 use crate::client::Client;
 use crate::output::{self, counted, note};
 
@@ -71,7 +70,7 @@ impl Scope<'_> {
         let codes = facets.facets.iter().filter(|facet| facet.name == FacetName::Code).flat_map(|facet| &facet.values);
         let mut told = 0;
         for code in codes.filter(|code| code.count > 0).take(SHOWN_CAUSES) {
-            let page = list::all(self.client, &self.query(&[paused, ("code", &code.value)]), 1)?;
+            let page = self.client.migrations(&self.query(&[paused, ("code", &code.value)]), 1)?;
             // It may have gone on meanwhile.
             let Some(row) = page.items.first() else { continue };
             let id = row.id.to_string();

@@ -8,8 +8,8 @@ use skein_protocol::ledger::Phase;
 use super::act::{Then, choose, finish};
 use crate::args::{Choice, Format};
 use crate::client::Client;
-use crate::commands::confirm;
 use crate::exit::Exit;
+use crate::input::confirm;
 use crate::output;
 
 /// Decisions in one request: keeps an entry of the ledger under a megabyte.
@@ -24,7 +24,7 @@ pub(crate) struct Options<'a> {
 }
 
 pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, format: Format) -> Result<Exit> {
-    let rows = choose(client, choice, Phase::Approval.as_str())?;
+    let rows = choose(client, choice, |_| Ok(Phase::Approval.as_str().to_owned()))?;
     let verb = if options.approve { "approve" } else { "reject" };
     let mut items = items(&rows)?;
     if let Some(wanted) = options.plan {

@@ -1,16 +1,13 @@
 //! `list`: migrations, page by page.
 
-use anyhow::Result;
-use serde::de::DeserializeOwned;
-use skein_protocol::api::{Facets, Filter, MAX_PAGE, MigrationRow, Page};
+use anyhow::{Result, bail};
+use skein_protocol::api::{Facets, Filter, MigrationRow, Page, ViewRow};
 
-use super::view;
 use crate::args::{FilterArgs, Format};
 use crate::client::Client;
-use crate::commands::fleet::names;
-use crate::commands::policy;
+use crate::client::names;
 use crate::exit::Exit;
-use crate::output::{self, Cell, Table, note};
+use crate::output::{self, Cell, Table};
 
 /// What `list` is asked for.
 pub(crate) struct Wanted<'a> {
@@ -24,7 +21,7 @@ pub(crate) fn run(client: &Client, wanted: &Wanted<'_>, format: Format) -> Resul
     let query = filter(client, wanted.filter)?.parameters();
     // What is said here takes the place of what the view says of the same thing.
     let said = |part: &&str| !query.iter().any(|(name, _)| part.split('=').next() == Some(*name));
-    let view = wanted.view.map(|name| view::find(client, name)).transpose()?;
+    let view = wanted.view.map(|name| find_view(client, name)).transpose()?;
     let kept: Vec<&str> = view.iter().flat_map(|view| view.query.split('&')).filter(said).collect();
     let kept = kept.join("&");
     if wanted.facets {
@@ -34,28 +31,30 @@ pub(crate) fn run(client: &Client, wanted: &Wanted<'_>, format: Format) -> Resul
         }
         return Ok(Exit::Success);
     }
-    let page: Page<MigrationRow> = pages(client, &format!("/v1/migrations?{kept}"), &query, wanted.limit)?;
+    let page: Page<MigrationRow> = client.pages(&format!("/v1/migrations?{kept}"), &query, wanted.limit)?;
     if output::document(format, &page)? {
         return Ok(Exit::Success);
     }
     output::print(&table(&page.items))?;
     let filtered = !kept.is_empty() || query.iter().any(|(name, _)| !matches!(*name, "sort" | "superseded"));
-    end_of_page(&page, "migrations", filtered);
+    output::end_of_page(&page, "migrations", filtered);
     if let Some(row) = page.items.iter().find(|row| row.problem.is_some()) {
         let purpose = format!("see the problem of {}", output::one_line(&row.dataset.to_string()));
         output::next(&purpose, &["show", &row.id.to_string()]);
     } else if page.total == 0 && !filtered {
-        policy::suggest_first();
+        output::suggest_first();
     }
     Ok(Exit::Success)
 }
 
-/// Says that a list is empty, or that it goes on.
-pub(crate) fn end_of_page<T>(page: &Page<T>, things: &str, filtered: bool) {
-    if page.total == 0 {
-        output::none(things, filtered);
-    } else if (page.items.len() as u64) < page.total {
-        note!("{} of {}; more with --limit", page.items.len(), page.total);
+/// The view of this name; one's own, where others share one that is called the same.
+fn find_view(client: &Client, name: &str) -> Result<ViewRow> {
+    let mut named: Vec<ViewRow> = client.get("/v1/views", &[])?;
+    named.retain(|view| view.name == name);
+    named.sort_by(|one, other| one.audience.cmp(&other.audience));
+    match named.into_iter().next() {
+        Some(view) => Ok(view),
+        None => bail!("there is no view {name:?}; `skein view list` shows the saved views"),
     }
 }
 
@@ -100,41 +99,6 @@ fn counts(facets: &Facets) -> String {
         }
     }
     format!("{}{} migrations\n", table.render(), output::number(facets.total))
-}
-
-/// Up to `limit` migrations, over as many pages as it takes.
-pub(crate) fn all(client: &Client, query: &[(&'static str, String)], limit: u32) -> Result<Page<MigrationRow>> {
-    pages(client, "/v1/migrations", query, limit)
-}
-
-/// Up to `limit` items of a list, over as many pages as it takes.
-pub(crate) fn pages<T: DeserializeOwned>(
-    client: &Client,
-    path: &str,
-    query: &[(&'static str, String)],
-    limit: u32,
-) -> Result<Page<T>> {
-    let mut gathered: Option<Page<T>> = None;
-    loop {
-        let have = gathered.as_ref().map_or(0, |page| u32::try_from(page.items.len()).unwrap_or(u32::MAX));
-        let mut query: Vec<(&str, String)> = query.to_vec();
-        query.push(("limit", limit.saturating_sub(have).clamp(1, MAX_PAGE).to_string()));
-        if let Some(cursor) = gathered.as_ref().and_then(|page| page.next.clone()) {
-            query.push(("cursor", cursor));
-        }
-        let page: Page<T> = client.get(path, &query)?;
-        let whole = match gathered.take() {
-            None => page,
-            Some(mut before) => {
-                before.items.extend(page.items);
-                Page { next: page.next, total: page.total, items: before.items }
-            }
-        };
-        if whole.next.is_none() || whole.items.len() >= limit as usize {
-            return Ok(whole);
-        }
-        gathered = Some(whole);
-    }
 }
 
 /// One line for each migration.

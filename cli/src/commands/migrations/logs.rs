@@ -5,7 +5,7 @@ use skein_protocol::api::MigrationLog;
 
 use crate::args::Format;
 use crate::client::Client;
-use crate::commands::fleet::Names;
+use crate::client::names::Names;
 use crate::exit::Exit;
 use crate::output::{self, note};
 

@@ -9,4 +9,3 @@ pub(crate) mod logs;
 pub(crate) mod quarantine;
 pub(crate) mod show;
 pub(crate) mod view;
-pub(crate) mod wait;

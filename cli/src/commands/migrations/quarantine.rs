@@ -7,9 +7,9 @@ use super::act::{Then, finish};
 use super::show::history;
 use crate::args::{Format, QuarantineAction, QuarantineCommand, QuarantineFilterArgs};
 use crate::client::Client;
-use crate::commands::fleet::Names;
-use crate::commands::{confirm, end_of_page, pages};
+use crate::client::names::Names;
 use crate::exit::Exit;
+use crate::input::confirm;
 use crate::output::{self, Table, note};
 
 /// Migrations that the preview of a bulk action names.
@@ -34,13 +34,13 @@ pub(crate) fn run(client: &Client, command: &QuarantineCommand, format: Format) 
 }
 
 fn list(client: &Client, filter: &QuarantineFilterArgs, limit: u32, format: Format) -> Result<Exit> {
-    let page: Page<QuarantineRow> = pages(client, "/v1/quarantine", &query(filter), limit)?;
+    let page: Page<QuarantineRow> = client.pages("/v1/quarantine", &query(filter), limit)?;
     if output::document(format, &page)? {
         return Ok(Exit::Success);
     }
     output::print(&table(&page.items))?;
     let query = query(filter);
-    end_of_page(&page, "quarantined migrations", !query.is_empty());
+    output::end_of_page(&page, "quarantined migrations", !query.is_empty());
     let Some(first) = page.items.first() else { return Ok(Exit::Success) };
     let problems = page.items.iter().map(|row| (row.row.dataset.to_string(), &row.problem));
     output::print(&format!("\n{}", output::by_cause("quarantined", problems)))?;
@@ -120,7 +120,7 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction, format: Format) -
 /// What is chosen (of a filter the first page), and how many that are.
 fn preview(client: &Client, action: &QuarantineAction) -> Result<(Vec<QuarantineRow>, u64)> {
     if action.migrations.is_empty() {
-        let page: Page<QuarantineRow> = pages(client, "/v1/quarantine", &query(&action.filter), PREVIEW as u32)?;
+        let page: Page<QuarantineRow> = client.pages("/v1/quarantine", &query(&action.filter), PREVIEW as u32)?;
         return Ok((page.items, page.total));
     }
     let asked = query(&action.filter);

@@ -9,7 +9,7 @@ use skein_protocol::shown;
 
 use crate::args::Format;
 use crate::client::Client;
-use crate::commands::fleet::Names;
+use crate::client::names::Names;
 use crate::commands::plan::whole;
 use crate::exit::Exit;
 use crate::output::{self, Table};

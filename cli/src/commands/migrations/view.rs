@@ -1,6 +1,6 @@
 //! `view`: names for filters of the list of migrations.
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 use skein_protocol::api::{ViewRequest, ViewRow};
 use skein_protocol::ledger::views::Audience;
 
@@ -36,17 +36,6 @@ pub(crate) fn run(client: &Client, command: &ViewCommand, format: Format) -> Res
         }
     }
     Ok(Exit::Success)
-}
-
-/// The view of this name; one's own, where others share one that is called the same.
-pub(crate) fn find(client: &Client, name: &str) -> Result<ViewRow> {
-    let mut named: Vec<ViewRow> = client.get("/v1/views", &[])?;
-    named.retain(|view| view.name == name);
-    named.sort_by(|one, other| one.audience.cmp(&other.audience));
-    match named.into_iter().next() {
-        Some(view) => Ok(view),
-        None => bail!("there is no view {name:?}; `skein view list` shows the saved views"),
-    }
 }
 
 fn table(rows: &[ViewRow]) -> String {

@@ -31,7 +31,7 @@ pub(crate) fn distinct(hashes: &[u128]) -> u64 {
 mod tests {
     use std::collections::BTreeSet;
 
-    use skein_protocol::random::Random;
+    use skein_model::random::Random;
 
     use super::*;
 

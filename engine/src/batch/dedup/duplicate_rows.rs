@@ -8,9 +8,9 @@ use std::ops::Range;
 
 use arrow::array::AsArray;
 use arrow::datatypes::{UInt32Type, UInt64Type};
-use skein_protocol::data_plane::{Failure, StagedKind};
-use skein_protocol::plan::BatchInput;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::{Failure, StagedKind};
+use skein_model::plan::BatchInput;
+use skein_model::problem::{Code, Problem};
 
 use super::scratch;
 use crate::batch::work::Work;

@@ -14,8 +14,8 @@ use std::hint::black_box;
 
 use arrow::array::RecordBatch;
 use hashbrown::HashTable;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::evidence::RuleCheck;
+use skein_model::data_plane::Failure;
+use skein_model::evidence::RuleCheck;
 
 use super::distinct::distinct;
 use crate::batch::work::Work;

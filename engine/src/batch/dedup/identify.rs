@@ -5,8 +5,8 @@
 
 use arrow::array::RecordBatch;
 use arrow::compute::filter_record_batch;
-use skein_protocol::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
-use skein_protocol::evidence::{BatchEvidence, RuleCheck};
+use skein_model::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
+use skein_model::evidence::{BatchEvidence, RuleCheck};
 
 use super::identity::{Identities, KeyColumns, range_of};
 use super::order::OrderEncoder;

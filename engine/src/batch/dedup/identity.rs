@@ -9,8 +9,8 @@ use arrow::array::{ArrayRef, BinaryArray, FixedSizeBinaryArray, RecordBatch, UIn
 use arrow::buffer::{Buffer, OffsetBuffer};
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
 use arrow::error::ArrowError;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::plan::{OrderBy, Plan, Rule};
+use skein_model::data_plane::Failure;
+use skein_model::plan::{OrderBy, Plan, Rule};
 
 use crate::failure::internal;
 

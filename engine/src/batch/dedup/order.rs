@@ -9,9 +9,9 @@ use arrow::datatypes::{
     DataType as ArrowType, Date32Type, Decimal128Type, Float32Type, Float64Type, Int8Type, Int16Type, Int32Type,
     Int64Type, TimeUnit, TimestampMicrosecondType,
 };
-use skein_protocol::data_plane::Failure;
-use skein_protocol::plan::{OrderBy, Plan};
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::plan::{OrderBy, Plan};
+use skein_model::problem::{Code, Problem};
 
 /// Before a value; nulls have the byte below or above it.
 const VALUE: u8 = 1;

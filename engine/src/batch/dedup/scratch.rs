@@ -11,8 +11,8 @@ use parquet::arrow::ArrowWriter;
 use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 use parquet::basic::{Compression, ZstdLevel};
 use parquet::file::properties::{EnabledStatistics, WriterProperties};
-use skein_protocol::data_plane::{Failure, StagedFile, StagedKind};
-use skein_protocol::problem::Code;
+use skein_model::data_plane::{Failure, StagedFile, StagedKind};
+use skein_model::problem::Code;
 
 use crate::batch::work::{Counters, Work};
 use crate::failure::{of_error, of_io};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use arrow::array::{Int64Array, RecordBatch, StringArray};
 use parquet::arrow::ArrowWriter;
 use parquet::file::properties::WriterProperties;
-use skein_protocol::plan::BatchInput;
+use skein_model::plan::BatchInput;
 
 use crate::batch::fixture::{Ran, Warehouse, rows_of, table};
 use crate::dictionaries::{self, TextForm};

@@ -3,10 +3,10 @@ use std::sync::Arc;
 
 use arrow::array::{ArrayRef, Int64Array, RecordBatch, StringArray};
 use parquet::arrow::ArrowWriter;
-use skein_protocol::data_plane::{Class, StagedFile};
-use skein_protocol::ids::{BatchId, BatchNo, StageNo};
+use skein_model::data_plane::{Class, StagedFile};
+use skein_model::ids::{BatchId, BatchNo, StageNo};
+use skein_model::problem::Code;
 use skein_protocol::judge;
-use skein_protocol::problem::Code;
 
 use crate::batch::fixture::{FIRST, Warehouse, request, rows_of, staged, table};
 use crate::batch::{Cancel, run_batch, write};
@@ -19,7 +19,7 @@ fn rows() -> RecordBatch {
 }
 
 /// Puts other rows into a staged file.
-fn rewrite(plan: &skein_protocol::plan::Plan, file: &StagedFile, rows: &RecordBatch) {
+fn rewrite(plan: &skein_model::plan::Plan, file: &StagedFile, rows: &RecordBatch) {
     let schema = writer_schema(&plan.target);
     let mut writer =
         ArrowWriter::try_new(fs::File::create(&file.location).unwrap(), Arc::clone(&schema), None).unwrap();

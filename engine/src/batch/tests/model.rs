@@ -6,7 +6,7 @@ use std::sync::Arc;
 use arrow::array::{Array, ArrayRef, AsArray, Int64Array, RecordBatch, StringArray};
 use arrow::compute::{concat_batches, take_record_batch};
 use arrow::datatypes::Int64Type;
-use skein_protocol::random::Random;
+use skein_model::random::Random;
 
 use crate::batch::fixture::{MEMORY, Warehouse, hashes, rows_of, staged, table};
 use crate::checksum::RowHasher;

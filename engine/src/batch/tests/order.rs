@@ -5,7 +5,7 @@ use arrow::array::{
     ArrayRef, BooleanArray, Decimal128Array, Float64Array, Int8Array, Int64Array, RecordBatch, StringArray,
     TimestampMicrosecondArray,
 };
-use skein_protocol::plan::{OrderBy, Plan};
+use skein_model::plan::{OrderBy, Plan};
 
 use crate::batch::dedup::order::OrderEncoder;
 use crate::batch::fixture::{Warehouse, table};

@@ -2,8 +2,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, Date32Array, Int64Array, RecordBatch, StringArray};
-use skein_protocol::data_plane::StagedFile;
-use skein_protocol::random::Random;
+use skein_model::data_plane::StagedFile;
+use skein_model::random::Random;
 
 use crate::batch::fixture::{FIRST, MEMORY, Warehouse, hashes, request, rows_of, table};
 use crate::batch::run_batch;
@@ -21,7 +21,7 @@ fn rows(count: i64, seed: u64) -> RecordBatch {
 }
 
 /// Each file has rows of the one partition that it claims.
-fn assert_partitioned(warehouse: &Warehouse, plan: &skein_protocol::plan::Plan, files: &[StagedFile]) {
+fn assert_partitioned(warehouse: &Warehouse, plan: &skein_model::plan::Plan, files: &[StagedFile]) {
     let partitioner = Partitioner::of(&plan.target).unwrap().unwrap();
     for file in files {
         let found = rows_of(std::slice::from_ref(file)).unwrap();
@@ -85,7 +85,7 @@ fn little_memory_makes_more_files_and_loses_no_row() {
     warehouse.add("part-0", &rows);
     let plan = Arc::new(warehouse.plan("#target, partitioning: [{ column: name }]\n"));
     let mut request = request(&plan, FIRST, &Arc::default());
-    let of = |result: &skein_protocol::data_plane::BatchResult| (result.files.len(), result.evidence.found);
+    let of = |result: &skein_model::data_plane::BatchResult| (result.files.len(), result.evidence.found);
     let usual = warehouse.with(&request, run_batch).unwrap();
     assert_eq!(request.memory_bytes, MEMORY);
     request.memory_bytes = 100_000;

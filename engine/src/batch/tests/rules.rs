@@ -3,7 +3,7 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, AsArray, Float64Array, Int32Array, Int64Array, RecordBatch, StringArray};
 use arrow::compute::concat_batches;
 use arrow::datatypes::Int64Type;
-use skein_protocol::problem::Code;
+use skein_model::problem::Code;
 
 use crate::batch::fixture::{Warehouse, hashes, rows_of, staged, table};
 
@@ -95,7 +95,7 @@ fn duplicates_are_found_in_stages_as_in_one() {
     let one_rows = hashes(&rows_of(&one.files).unwrap());
     let stages = warehouse.run(staged(warehouse.plan(rules), 4));
     assert_eq!(hashes(&rows_of(&stages.files).unwrap()), one_rows);
-    let removed = |results: &[skein_protocol::data_plane::BatchResult]| -> (u64, u64, u128) {
+    let removed = |results: &[skein_model::data_plane::BatchResult]| -> (u64, u64, u128) {
         let rules = results.iter().flat_map(|result| &result.evidence.removed);
         rules.fold((0, 0, 0), |(filtered, dropped, sum), removed| match removed.rule.as_str() {
             "filter" => (filtered + removed.rows.rows, dropped, sum),

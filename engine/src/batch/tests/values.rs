@@ -7,10 +7,10 @@ use arrow::array::{
     StringBuilder, StructArray, TimestampMicrosecondArray,
 };
 use arrow::datatypes::{DataType, Field, Int32Type, Int64Type};
-use skein_protocol::data_plane::TableReading;
-use skein_protocol::evidence::BatchEvidence;
+use skein_model::data_plane::TableReading;
+use skein_model::evidence::BatchEvidence;
+use skein_model::problem::Code;
 use skein_protocol::judge;
-use skein_protocol::problem::Code;
 
 use crate::batch::fixture::{Warehouse, hashes, rows_of, table};
 

@@ -1,8 +1,8 @@
 use std::sync::Arc;
 
 use arrow::array::{Int32Array, RecordBatch, StringArray};
-use skein_protocol::evidence::SignedSum;
-use skein_protocol::witness::{Facts, Scope, found};
+use skein_model::evidence::SignedSum;
+use skein_model::witness::{Facts, Scope, found};
 
 use crate::batch::fixture::{Warehouse, table};
 

@@ -1,7 +1,7 @@
 //! Sums over the kept rows: what reading the files back must find.
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::evidence::RowSum;
+use skein_model::data_plane::Failure;
+use skein_model::evidence::RowSum;
 
 use super::extremes::Columns;
 use super::layout::Layout;

@@ -1,11 +1,10 @@
-//! Least and greatest values of columns, as evidence.
-//!
-//! In: arrays. Out: texts that are equal for equal values. Nested columns have none. Of floats NaN is the
-//! greatest, of texts the bytes decide.
+//! Least and greatest values of columns. Nested columns have none; NaN is the greatest float, and strings compare as bytes.
 
-use std::cmp::Ordering;
+use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray};
+use arrow::array::{
+    Array, ArrayRef, ArrowPrimitiveType, AsArray, BinaryArray, BooleanArray, PrimitiveArray, StringArray,
+};
 use arrow::compute;
 use arrow::datatypes::{
     DataType as ArrowType, Date32Type, Decimal128Type, Float32Type, Float64Type, Int8Type, Int16Type, Int32Type,
@@ -13,94 +12,74 @@ use arrow::datatypes::{
 };
 use arrow::error::ArrowError;
 use arrow::util::display::{ArrayFormatter, FormatOptions};
-use datafusion::common::ScalarValue;
 
 use crate::dictionaries;
 
 /// Characters of a value that evidence shows; longer ones are cut, on both sides alike.
 const MAX_SHOWN: usize = 256;
 
-/// Least and greatest value of one column so far.
+/// The least and the greatest value of one column so far, as an array of two rows.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Extremes(Option<(ScalarValue, ScalarValue)>);
+pub(crate) struct Extremes(Option<ArrayRef>);
 
 impl Extremes {
-    /// Takes the values of `array` in.
     pub(crate) fn add(&mut self, array: &ArrayRef) -> Result<(), ArrowError> {
-        let Some((least, greatest)) = of(&dictionaries::unpack(array)?)? else { return Ok(()) };
-        self.0 = Some(match self.0.take() {
-            None => (least, greatest),
-            Some((before_least, before_greatest)) => (
-                if compare(&least, &before_least) == Ordering::Less { least } else { before_least },
-                if compare(&greatest, &before_greatest) == Ordering::Greater { greatest } else { before_greatest },
-            ),
-        });
+        let Some(new) = bounds(&dictionaries::unpack(array)?) else { return Ok(()) };
+        self.0 = match &self.0 {
+            None => Some(new),
+            Some(before) => bounds(&compute::concat(&[before, &new])?),
+        };
         Ok(())
     }
 
-    /// The least and the greatest value as texts, if there is any value.
+    pub(crate) fn least(&self) -> Option<ArrayRef> {
+        self.0.as_ref().map(|both| both.slice(0, 1))
+    }
+
+    pub(crate) fn greatest(&self) -> Option<ArrayRef> {
+        self.0.as_ref().map(|both| both.slice(1, 1))
+    }
+
+    /// Both as strings, which are equal for equal values.
     pub(crate) fn texts(&self) -> Result<(Option<String>, Option<String>), ArrowError> {
-        let Some((least, greatest)) = &self.0 else { return Ok((None, None)) };
-        Ok((Some(text(least)?), Some(text(greatest)?)))
+        Ok((self.least().map(text).transpose()?, self.greatest().map(text).transpose()?))
     }
 }
 
-fn compare(one: &ScalarValue, other: &ScalarValue) -> Ordering {
-    match (one, other) {
-        (ScalarValue::Float32(Some(one)), ScalarValue::Float32(Some(other))) => one.total_cmp(other),
-        (ScalarValue::Float64(Some(one)), ScalarValue::Float64(Some(other))) => one.total_cmp(other),
-        _ => one.partial_cmp(other).unwrap_or(Ordering::Equal),
-    }
-}
-
-fn text(value: &ScalarValue) -> Result<String, ArrowError> {
-    let array = value.to_array().map_err(|error| ArrowError::ComputeError(error.strip_backtrace()))?;
-    let text = ArrayFormatter::try_new(&array, &FormatOptions::default())?.value(0).to_string();
+fn text(value: ArrayRef) -> Result<String, ArrowError> {
+    let text = ArrayFormatter::try_new(&value, &FormatOptions::default())?.value(0).to_string();
     Ok(if text.chars().count() > MAX_SHOWN { text.chars().take(MAX_SHOWN).chain(['…']).collect() } else { text })
 }
 
-fn of(array: &ArrayRef) -> Result<Option<(ScalarValue, ScalarValue)>, ArrowError> {
-    macro_rules! primitive {
-        ($type:ty, $scalar:expr) => {{
-            let array = array.as_primitive::<$type>();
-            compute::min(array)
-                .zip(compute::max(array))
-                .map(|(least, greatest)| ($scalar(Some(least)), $scalar(Some(greatest))))
-        }};
+fn bounds(array: &ArrayRef) -> Option<ArrayRef> {
+    fn of<T: ArrowPrimitiveType>(array: &ArrayRef) -> Option<PrimitiveArray<T>> {
+        let array = array.as_primitive::<T>();
+        Some(PrimitiveArray::from_iter_values([compute::min(array)?, compute::max(array)?]))
     }
-    Ok(match array.data_type() {
+    Some(match array.data_type() {
         ArrowType::Boolean => {
             let array = array.as_boolean();
-            let both = compute::min_boolean(array).zip(compute::max_boolean(array));
-            both.map(|(least, greatest)| (ScalarValue::Boolean(Some(least)), ScalarValue::Boolean(Some(greatest))))
+            Arc::new(BooleanArray::from(vec![compute::min_boolean(array)?, compute::max_boolean(array)?]))
         }
-        ArrowType::Int8 => primitive!(Int8Type, ScalarValue::Int8),
-        ArrowType::Int16 => primitive!(Int16Type, ScalarValue::Int16),
-        ArrowType::Int32 => primitive!(Int32Type, ScalarValue::Int32),
-        ArrowType::Int64 => primitive!(Int64Type, ScalarValue::Int64),
-        ArrowType::Float32 => primitive!(Float32Type, ScalarValue::Float32),
-        ArrowType::Float64 => primitive!(Float64Type, ScalarValue::Float64),
-        ArrowType::Date32 => primitive!(Date32Type, ScalarValue::Date32),
-        ArrowType::Decimal128(precision, scale) => {
-            primitive!(Decimal128Type, |value| ScalarValue::Decimal128(value, *precision, *scale))
-        }
-        // Zones are spelt differently in files; instants are not.
-        ArrowType::Timestamp(TimeUnit::Microsecond, _) => {
-            primitive!(TimestampMicrosecondType, |value| ScalarValue::TimestampMicrosecond(value, None))
-        }
+        ArrowType::Int8 => Arc::new(of::<Int8Type>(array)?),
+        ArrowType::Int16 => Arc::new(of::<Int16Type>(array)?),
+        ArrowType::Int32 => Arc::new(of::<Int32Type>(array)?),
+        ArrowType::Int64 => Arc::new(of::<Int64Type>(array)?),
+        ArrowType::Float32 => Arc::new(of::<Float32Type>(array)?),
+        ArrowType::Float64 => Arc::new(of::<Float64Type>(array)?),
+        ArrowType::Date32 => Arc::new(of::<Date32Type>(array)?),
+        decimal @ ArrowType::Decimal128(..) => Arc::new(of::<Decimal128Type>(array)?.with_data_type(decimal.clone())),
+        // The zone is dropped: files spell it differently, and instants do not depend on it.
+        ArrowType::Timestamp(TimeUnit::Microsecond, _) => Arc::new(of::<TimestampMicrosecondType>(array)?),
         ArrowType::Utf8 => {
             let array = array.as_string::<i32>();
-            let both = compute::min_string(array).zip(compute::max_string(array));
-            both.map(|(least, greatest)| (ScalarValue::from(least), ScalarValue::from(greatest)))
+            Arc::new(StringArray::from(vec![compute::min_string(array)?, compute::max_string(array)?]))
         }
         ArrowType::Binary => {
             let array = array.as_binary::<i32>();
-            let both = compute::min_binary(array).zip(compute::max_binary(array));
-            both.map(|(least, greatest)| {
-                (ScalarValue::Binary(Some(least.to_vec())), ScalarValue::Binary(Some(greatest.to_vec())))
-            })
+            Arc::new(BinaryArray::from(vec![compute::min_binary(array)?, compute::max_binary(array)?]))
         }
-        _ => None,
+        _ => return None,
     })
 }
 

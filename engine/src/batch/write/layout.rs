@@ -2,7 +2,7 @@
 //!
 //! In: a plan. Out: [`Layout`]. Not here: the sums (`rows`, `write`, `read_back`).
 
-use skein_protocol::plan::{Origin, Plan};
+use skein_model::plan::{Origin, Plan};
 
 /// Columns of sums, as indexes into the source's and the target's columns.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -13,9 +13,9 @@ mod sorter;
 mod witness;
 
 use arrow::error::ArrowError;
-use skein_protocol::data_plane::{BatchResult, Failure, StagedFile};
-use skein_protocol::evidence::{BatchEvidence, ColumnEvidence, ColumnReading, RuleCheck};
-use skein_protocol::plan::{Origin, Rule};
+use skein_model::data_plane::{BatchResult, Failure, StagedFile};
+use skein_model::evidence::{BatchEvidence, ColumnEvidence, ColumnReading, RuleCheck};
+use skein_model::plan::{Origin, Rule};
 
 use super::input::Readings;
 use super::work::Work;
@@ -23,6 +23,7 @@ use crate::failure::{internal, of_io};
 use crate::files::Unsynced;
 use expected::{Expected, Expecting};
 use extremes::Columns;
+pub(crate) use extremes::Extremes;
 use layout::Layout;
 use read_back::Found;
 use rows::{RowPass, RowPassTotals};

@@ -10,8 +10,8 @@ use arrow::datatypes::Schema;
 use parquet::arrow::arrow_reader::{
     ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder,
 };
-use skein_protocol::data_plane::{Failure, StagedFile};
-use skein_protocol::evidence::{Difference, RowSum};
+use skein_model::data_plane::{Failure, StagedFile};
+use skein_model::evidence::{Difference, RowSum};
 
 use super::expected::Expected;
 use super::extremes::Columns;

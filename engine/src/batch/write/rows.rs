@@ -8,10 +8,10 @@
 use arrow::array::{BooleanArray, BooleanBufferBuilder, RecordBatch};
 use arrow::buffer::BooleanBuffer;
 use arrow::compute::{filter_record_batch, not};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::evidence::{Removed, RowSum, RuleCheck, SparkSum};
-use skein_protocol::plan::Rule;
-use skein_protocol::types::DataType;
+use skein_model::data_plane::Failure;
+use skein_model::evidence::{Removed, RowSum, RuleCheck, SparkSum};
+use skein_model::plan::Rule;
+use skein_model::types::DataType;
 
 use super::witness::WitnessRows;
 use crate::batch::dedup::duplicate_rows::DuplicateRows;

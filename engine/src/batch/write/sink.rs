@@ -16,9 +16,9 @@ use arrow::datatypes::SchemaRef;
 use arrow::error::ArrowError;
 use parquet::errors::ParquetError;
 use serde_json::Value;
-use skein_protocol::data_plane::{Failure, StagedFile, StagedKind};
-use skein_protocol::plan::{Origin, Plan};
-use skein_protocol::problem::Code;
+use skein_model::data_plane::{Failure, StagedFile, StagedKind};
+use skein_model::plan::{Origin, Plan};
+use skein_model::problem::Code;
 
 use super::sorter::Sorter;
 use crate::batch::work::{Counters, Work};

@@ -9,7 +9,7 @@
 use arrow::array::{RecordBatch, UInt32Array};
 use arrow::compute::{SortColumn, SortOptions, concat_batches, lexsort_to_indices, take_record_batch};
 use arrow::error::ArrowError;
-use skein_protocol::plan::PlanTarget;
+use skein_model::plan::PlanTarget;
 
 /// Rows of a piece that is taken out at once: the whole would be in memory a third time.
 const PIECE_ROWS: usize = 8_192;

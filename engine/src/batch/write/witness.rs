@@ -6,8 +6,8 @@
 use arrow::array::RecordBatch;
 use arrow::compute::cast;
 use arrow::datatypes::DataType as ArrowType;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::witness::{Column, Facts, Place, Rows, Scope};
+use skein_model::data_plane::Failure;
+use skein_model::witness::{Column, Facts, Place, Rows, Scope};
 
 use crate::batch::failures::refused;
 use crate::batch::work::Work;

@@ -11,8 +11,8 @@ use arrow::array::{
 };
 use arrow::compute::cast;
 use arrow::datatypes::{DataType, Field, Int32Type, Schema};
-use skein_protocol::evidence::RowSum;
-use skein_protocol::problem::Code;
+use skein_model::evidence::RowSum;
+use skein_model::problem::Code;
 
 use super::look_alikes::{int, list, map, text};
 use super::{all, batch, parquet, row128, spark64};

@@ -8,9 +8,9 @@ use arrow::array::{
 };
 use arrow::array::{Int32Builder, StringBuilder};
 use arrow::datatypes::Int32Type;
-use skein_protocol::connection::LegacyEngine;
-use skein_protocol::evidence::SignedSum;
-use skein_protocol::witness::ColumnFacts;
+use skein_model::connection::LegacyEngine;
+use skein_model::evidence::SignedSum;
+use skein_model::witness::ColumnFacts;
 
 use super::super::ColumnWitness;
 

@@ -14,7 +14,7 @@ use arrow::datatypes::{Field, Fields, Schema};
 use super::{batch, json, row128};
 use crate::checksum::RowHasher;
 use crate::checksum::tests::all;
-use skein_protocol::evidence::RowSum;
+use skein_model::evidence::RowSum;
 
 pub(super) fn int(value: impl Into<Option<i32>>) -> ArrayRef {
     Arc::new(Int32Array::from(vec![value.into()]))

@@ -1,7 +1,7 @@
 //! `row128` of a whole file equals what the independent implementation computed from the same file.
 
 use serde_json::Value;
-use skein_protocol::evidence::RowSum;
+use skein_model::evidence::RowSum;
 
 use super::{all, json, parquet};
 use crate::checksum::RowHasher;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, AsArray, Int32Array, StringArray};
 use arrow::datatypes::Int64Type;
 use serde_json::Value;
-use skein_protocol::evidence::SparkSum;
-use skein_protocol::types::DataType;
+use skein_model::evidence::SparkSum;
+use skein_model::types::DataType;
 
 use super::look_alikes::{bigint, binary, boolean, date, decimal, double, grid, int, list, structure, text, timestamp};
 use super::{all, batch, data, json, parquet, row128, spark64};

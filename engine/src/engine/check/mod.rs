@@ -5,13 +5,13 @@ mod steps;
 use std::io;
 use std::sync::Arc;
 
-use skein_protocol::connection::{
+use skein_model::connection::{
     CheckOptions, CheckStep, Connection, HdfsPlace, HiveServer2, IcebergTarget, KerberosService, MetastoreService, Qop,
     is_hdfs, is_object,
 };
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::{ConnectionName, TableName};
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::ids::{ConnectionName, TableName};
+use skein_model::problem::{Code, Problem};
 use uuid::Uuid;
 
 use super::{Engine, Target};

@@ -3,8 +3,8 @@
 use std::net::ToSocketAddrs;
 use std::time::{Duration, Instant};
 
-use skein_protocol::connection::{CheckResult, CheckStep, KerberosService};
-use skein_protocol::problem::{Code, Problem};
+use skein_model::connection::{CheckResult, CheckStep, KerberosService};
+use skein_model::problem::{Code, Problem};
 
 use crate::{kerberos, sockets};
 

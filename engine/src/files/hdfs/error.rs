@@ -3,7 +3,7 @@
 use std::io::{self, ErrorKind};
 
 use hdfs_native::HdfsError;
-use skein_protocol::connection::Hadoop;
+use skein_model::connection::Hadoop;
 
 use crate::kerberos::KerberosError;
 

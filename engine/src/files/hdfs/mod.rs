@@ -15,7 +15,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use hdfs_native::client::FileStatus;
-use skein_protocol::connection::{Connection, Hadoop, HdfsPlace, in_store};
+use skein_model::connection::{Connection, Hadoop, HdfsPlace, in_store};
 
 use super::Stat;
 use super::objects::invalid;

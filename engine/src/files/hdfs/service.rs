@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use hdfs_native::{Client, ClientBuilder, HdfsError};
-use skein_protocol::connection::Hadoop;
+use skein_model::connection::Hadoop;
 
 use super::error::{Remedy, remedy, to_io};
 use super::rate::RateLimit;

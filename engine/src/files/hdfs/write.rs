@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hdfs_native::{Client, HdfsError, WriteOptions};
-use skein_protocol::connection::Hadoop;
+use skein_model::connection::Hadoop;
 use tempfile::SpooledTempFile;
 use uuid::Uuid;
 

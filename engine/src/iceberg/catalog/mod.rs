@@ -9,9 +9,9 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use skein_protocol::connection::{IcebergCatalog, IcebergTarget};
-use skein_protocol::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
-use skein_protocol::ids::TableName;
+use skein_model::connection::{IcebergCatalog, IcebergTarget};
+use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
+use skein_model::ids::TableName;
 
 use crate::failure;
 use crate::files::{Files, Vendor};

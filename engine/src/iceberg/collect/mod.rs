@@ -15,9 +15,9 @@ use std::path::{Component, Path};
 
 use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags, openat, statat, unlinkat};
 use rustix::io::Errno;
-use skein_protocol::connection::is_object;
-use skein_protocol::data_plane::{CollectRequest, Collected, Failure};
-use skein_protocol::problem::{Code, Problem};
+use skein_model::connection::is_object;
+use skein_model::data_plane::{CollectRequest, Collected, Failure};
+use skein_model::problem::{Code, Problem};
 
 use super::names::{DATA_FOLDER, parse_staged_name, run_folder, table_place};
 use crate::failure;

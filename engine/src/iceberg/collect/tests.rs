@@ -1,7 +1,7 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 
-use skein_protocol::ids::{Attempt, BatchId, BatchNo, ConnectionName, Epoch, MigrationId, Run, StageNo};
+use skein_model::ids::{Attempt, BatchId, BatchNo, ConnectionName, Epoch, MigrationId, Run, StageNo};
 use uuid::Uuid;
 
 use super::*;

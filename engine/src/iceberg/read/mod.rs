@@ -10,9 +10,9 @@ use std::collections::HashMap;
 use iceberg::spec::{
     DataContentType, FieldSummary, Manifest, ManifestContentType, ManifestList, PrimitiveLiteral, TableMetadata,
 };
-use skein_protocol::data_plane::{Failure, ReadRequest, StagedFile, TableReading};
-use skein_protocol::hash::Hash256;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::{Failure, ReadRequest, StagedFile, TableReading};
+use skein_model::hash::Hash256;
+use skein_model::problem::{Code, Problem};
 
 use super::names::table_place;
 use super::schema::TableShape;

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 
 use iceberg::spec::{Datum, FieldSummary, PrimitiveLiteral, PrimitiveType};
 use serde_json::Value;
-use skein_protocol::data_plane::{Failure, ReadRequest};
-use skein_protocol::evidence::RuleCheck;
+use skein_model::data_plane::{Failure, ReadRequest};
+use skein_model::evidence::RuleCheck;
 
 use super::Contents;
 use super::scan::Scan;

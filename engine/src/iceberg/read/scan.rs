@@ -14,8 +14,8 @@ use iceberg::spec::{NestedFieldRef, TableMetadata, Type};
 use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::{ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder};
 use parquet::schema::types::SchemaDescriptor;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::problem::Code;
+use skein_model::data_plane::Failure;
+use skein_model::problem::Code;
 
 use super::super::schema::plan_type;
 use super::Contents;

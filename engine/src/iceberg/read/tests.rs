@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use arrow::compute::concat_batches;
-use skein_protocol::data_plane::StagedTable;
-use skein_protocol::plan::{Plan, PlanTarget};
+use skein_model::data_plane::StagedTable;
+use skein_model::plan::{Plan, PlanTarget};
 
 use super::scan::Scan;
 use super::*;

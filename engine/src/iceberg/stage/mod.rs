@@ -7,9 +7,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use skein_protocol::data_plane::{Failure, StageRequest, StagedFile, StagedKind, StagedTable};
-use skein_protocol::hash::Hash256;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::{Failure, StageRequest, StagedFile, StagedKind, StagedTable};
+use skein_model::hash::Hash256;
+use skein_model::problem::{Code, Problem};
 
 use super::manifest::{self, Entry, Listed};
 use super::metadata::{FIRST_SEQUENCE_NUMBER, MetadataPart, SnapshotPart, document};

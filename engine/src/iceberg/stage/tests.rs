@@ -3,7 +3,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use iceberg::spec::{FormatVersion, PrimitiveType, TableMetadata};
-use skein_protocol::data_plane::Class;
+use skein_model::data_plane::Class;
 
 use super::*;
 use crate::iceberg::fixture;

@@ -18,10 +18,10 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_json::{Map, Value};
-use skein_protocol::ids::TableName;
-use skein_protocol::inspection::Documentation;
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::transactional::AcidState;
+use skein_model::ids::TableName;
+use skein_model::inspection::Documentation;
+use skein_model::problem::{Code, Problem};
+use skein_model::transactional::AcidState;
 
 use metastore::PlacedPartition;
 use own_format::OwnFormat;
@@ -140,7 +140,7 @@ struct RawTable {
 /// Reads a description file's text.
 pub(super) fn parse(bytes: &[u8]) -> Result<Description, Problem> {
     let unusable = |error: &dyn std::fmt::Display| invalid("The table description", &error.to_string());
-    let text = skein_protocol::text::decode(bytes).map_err(|error| unusable(&error))?;
+    let text = skein_model::text::decode(bytes).map_err(|error| unusable(&error))?;
     let raw: RawDescription = serde_json::from_str(&text).map_err(|error| unusable(&error))?;
     let mut description = Description::default();
     for (name, value) in raw.tables {

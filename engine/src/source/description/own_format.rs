@@ -1,7 +1,7 @@
 //! The SerDe, input format and properties of a partition, where they differ from its table's.
 
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::inspection::SourceFormat;
+use skein_model::connection::HiveVersion;
+use skein_model::inspection::SourceFormat;
 
 use super::properties::{self, Properties};
 use super::{TableDescription, known};

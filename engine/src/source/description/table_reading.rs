@@ -2,10 +2,10 @@
 //!
 //! In: a description, the connection's zone. Out: formats for the plan. Not here: Avro's schemas (`avro_table`), text (`properties`).
 
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::inspection::{AvroFormat, OrcFormat, ParquetFormat};
-use skein_protocol::time::zone::Zone;
-use skein_protocol::types::DataType;
+use skein_model::connection::HiveVersion;
+use skein_model::inspection::{AvroFormat, OrcFormat, ParquetFormat};
+use skein_model::time::zone::Zone;
+use skein_model::types::DataType;
 
 use super::TableDescription;
 use super::properties::Properties;

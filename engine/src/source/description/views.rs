@@ -4,12 +4,13 @@
 //! here: running or translating the query.
 
 use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 
-use datafusion::sql::parser::{DFParser, Statement};
-use datafusion::sql::resolve::resolve_table_references;
-use datafusion::sql::sqlparser::dialect::HiveDialect;
-use skein_protocol::ids::TableName;
-use skein_protocol::problem::Code;
+use skein_model::ids::TableName;
+use skein_model::problem::Code;
+use sqlparser::ast::{ObjectName, Query, Visit, Visitor};
+use sqlparser::dialect::HiveDialect;
+use sqlparser::parser::Parser;
 
 use super::TableDescription;
 use crate::source::findings::Findings;
@@ -49,21 +50,56 @@ fn tables(dataset: &TableName, view: &TableDescription, query: &str) -> Option<B
     if query.len() > MAX_READ_BYTES {
         return None;
     }
-    let statements = DFParser::parse_sql_with_dialect(query, &HiveDialect {}).ok()?;
-    let own = view.properties.get(SPARK_DATABASE).unwrap_or(&dataset.database);
-    let mut names = BTreeSet::new();
-    for statement in &statements {
-        if !matches!(statement, Statement::Statement(_)) {
-            return None;
-        }
-        // Names without quotes are lower case in Hive, and so are those with quotes.
-        let (tables, _) = resolve_table_references(statement, true).ok()?;
-        for table in tables {
-            let database = table.schema().unwrap_or(own).to_lowercase();
-            names.insert(TableName::new(database, table.table().to_lowercase()));
-        }
+    let statements = Parser::parse_sql(&HiveDialect {}, query).ok()?;
+    let database = view.properties.get(SPARK_DATABASE).unwrap_or(&dataset.database).to_lowercase();
+    let mut relations = Relations { database, scopes: Vec::new(), tables: BTreeSet::new() };
+    statements.visit(&mut relations).is_continue().then_some(relations.tables)
+}
+
+/// Collects the tables of a query, without the names that its `WITH` clauses define. Hive ignores the case of names.
+struct Relations {
+    database: String,
+    scopes: Vec<WithScope>,
+    tables: BTreeSet<TableName>,
+}
+
+/// The names that the `WITH` clause of an enclosing query defines.
+struct WithScope {
+    /// Not yet visited, the next one last.
+    pending: Vec<String>,
+    defined: Vec<String>,
+}
+
+impl Visitor for Relations {
+    type Break = ();
+
+    fn pre_visit_query(&mut self, query: &Query) -> ControlFlow<()> {
+        let definitions = query.with.iter().flat_map(|with| &with.cte_tables);
+        let pending = definitions.rev().map(|definition| definition.alias.name.value.to_lowercase()).collect();
+        self.scopes.push(WithScope { pending, defined: Vec::new() });
+        ControlFlow::Continue(())
     }
-    Some(names)
+
+    /// Definitions are the first queries within theirs. Each counts from its end: in `WITH t AS (SELECT * FROM t)` the inner
+    /// name is a table.
+    fn post_visit_query(&mut self, _: &Query) -> ControlFlow<()> {
+        self.scopes.pop();
+        if let Some(outer) = self.scopes.last_mut() {
+            outer.defined.extend(outer.pending.pop());
+        }
+        ControlFlow::Continue(())
+    }
+
+    fn pre_visit_relation(&mut self, relation: &ObjectName) -> ControlFlow<()> {
+        let parts = relation.0.iter().filter_map(|part| part.as_ident());
+        match parts.map(|part| part.value.to_lowercase()).collect::<Vec<_>>().as_slice() {
+            [name] if self.scopes.iter().any(|scope| scope.defined.contains(name)) => false,
+            [table] => self.tables.insert(TableName::new(&self.database, table)),
+            [.., database, table] => self.tables.insert(TableName::new(database, table)),
+            [] => return ControlFlow::Break(()),
+        };
+        ControlFlow::Continue(())
+    }
 }
 
 #[cfg(test)]
@@ -89,6 +125,12 @@ mod tests {
         let (why, next) = refused(view(query));
         assert!(why.contains("it reads music.plays, other.towns; its query is: WITH w"), "{why}");
         assert!(next.starts_with("Migrate music.plays, other.towns first"), "{next}");
+    }
+
+    #[test]
+    fn a_table_is_found_behind_a_definition_of_its_own_name() {
+        let query = "WITH plays AS (SELECT * FROM plays), b AS (SELECT * FROM plays) SELECT * FROM b, c.d.e";
+        assert!(refused(view(query)).0.contains("it reads d.e, music.plays;"));
     }
 
     #[test]

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use serde_json::Value;
-use skein_protocol::inspection::{IcebergFormat, SourceFile};
-use skein_protocol::problem::Code;
+use skein_model::inspection::{IcebergFormat, SourceFile};
+use skein_model::problem::Code;
 
 use super::data_files::{DataFiles, Promised};
 use super::table::Table;

@@ -12,7 +12,7 @@ use iceberg::spec::{
     Transform, Type,
 };
 use serde_json::Value;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem};
 
 use super::table::{Table, damaged, locate, read_file};
 use crate::source::findings::Findings;

@@ -13,20 +13,17 @@ mod table;
 mod tests;
 mod text;
 
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use skein_protocol::connection::{IcebergTarget, is_object, published};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{ConnectionName, TableName};
-use skein_protocol::inspection::{
-    DescribedBy, IcebergFormat, Inspection, SourceColumn, SourceFile, SourceFormat, TargetState,
-};
-use skein_protocol::machine;
-use skein_protocol::plan::Plan;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::connection::{IcebergTarget, is_object, published};
+use skein_model::data_plane::Failure;
+use skein_model::hash::Hash256;
+use skein_model::ids::{ConnectionName, TableName};
+use skein_model::inspection::{DescribedBy, IcebergFormat, Inspection, SourceFile, SourceFormat, TargetState};
+use skein_model::plan::Plan;
+use skein_model::plan::source_changes;
+use skein_model::problem::{Code, Problem};
 
 use super::changed;
 use super::findings::{Findings, whole};
@@ -184,7 +181,7 @@ impl IcebergSource {
         let listed: Vec<SourceFile> =
             files.listing.files.iter().map(|found| seen_files::source_file(found, None)).collect();
         // Files that differ are told one by one; here all are the same, and the table is not.
-        if table.described_by() != plan.source.described_by && machine::source::changes(plan, &listed).is_none() {
+        if table.described_by() != plan.source.described_by && source_changes::changes(plan, &listed).is_none() {
             return Err(changed(dataset, "it has another snapshot, or other columns or partitions, than was planned"));
         }
         Ok(listed)
@@ -201,32 +198,4 @@ impl IcebergSource {
             }
         }
     }
-}
-
-/// The columns and files of the table in the metadata file at `metadata`: a script's source. Whoever runs a script by hand may read
-/// what the process may.
-///
-/// # Errors
-/// What the metadata's reading finds.
-pub(crate) fn table_at(
-    dataset: &TableName,
-    metadata: &str,
-) -> Result<(IcebergFormat, Vec<SourceColumn>, Vec<SourceFile>, String), Failure> {
-    let places = Places::local();
-    let roots = Roots::under(&[Path::new("/").display().to_string()], &places);
-    let mut findings = Findings::new(dataset);
-    let table = Table::read(&roots, metadata, &mut findings);
-    let files = table.as_ref().and_then(|table| DataFiles::of(table, &roots, &mut findings));
-    let mut format = IcebergFormat { metadata: metadata.to_owned(), ..IcebergFormat::default() };
-    let mut checked = Vec::new();
-    if let (Some(table), Some(files)) = (&table, &files) {
-        format.fields.clone_from(&table.fields);
-        checked = check::files(table, files, &roots, &mut format, &mut findings);
-    }
-    let (problems, _) = findings.finish();
-    if let Some(problem) = problems.into_iter().next() {
-        return Err(location::failure(problem));
-    }
-    let table = table.ok_or_else(|| changed(dataset, "its metadata cannot be read"))?;
-    Ok((format, table.columns, checked, table.location.display().to_string()))
 }

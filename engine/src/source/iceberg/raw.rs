@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
-use skein_protocol::problem::Code;
+use skein_model::problem::Code;
 
 use super::super::findings::Findings;
 

@@ -13,10 +13,10 @@ use iceberg::spec::{
     MappedField, NameMapping, NestedField, PrimitiveType, TableMetadata, TableProperties, Transform, Type,
 };
 use serde_json::Value;
-use skein_protocol::hash::Hash256;
-use skein_protocol::inspection::{DescribedBy, Documentation, IcebergField, SourceColumn};
-use skein_protocol::partitioning::{self, PartitionField};
-use skein_protocol::problem::{Code, Problem};
+use skein_model::hash::Hash256;
+use skein_model::inspection::{DescribedBy, Documentation, IcebergField, SourceColumn};
+use skein_model::partitioning::{self, PartitionField};
+use skein_model::problem::{Code, Problem};
 
 use super::{raw, text};
 use crate::iceberg::schema::plan_type;

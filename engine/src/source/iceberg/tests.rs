@@ -12,15 +12,14 @@ use iceberg::spec::{
 };
 use parquet::arrow::{ArrowWriter, PARQUET_FIELD_ID_META_KEY};
 use serde_json::{Value, json};
-use skein_protocol::connection::IcebergTarget;
-use skein_protocol::data_plane::{RegisterRequest, ReplaceRequest, StagedFile, StagedKind};
-use skein_protocol::ids::{Generation, MigrationId};
-use skein_protocol::plan::{BatchInput, PlanTarget, Planned};
+use skein_model::connection::IcebergTarget;
+use skein_model::data_plane::{RegisterRequest, ReplaceRequest, StagedFile, StagedKind};
+use skein_model::ids::{Generation, MigrationId};
+use skein_model::plan::{BatchInput, PlanTarget, Planned};
 use skein_protocol::{planner, policy};
 
 use super::super::read_input;
 use super::*;
-use crate::batch::fixture::hashes;
 use crate::iceberg::{catalog, fixture, stage};
 use crate::io_runtime::IoRuntime;
 
@@ -257,7 +256,7 @@ fn a_file_is_bound_to_its_snapshot_and_another_one_is_a_changed_source() {
     simple(&site);
     let plan = site.plan();
     let listed = site.source.list_files(&plan).unwrap();
-    assert_eq!(machine::source::changes(&plan, &listed), None);
+    assert_eq!(source_changes::changes(&plan, &listed), None);
     // What says nothing of the rows may change.
     site.edit(|metadata| metadata["properties"]["comment"] = json!("new"));
     assert_eq!(site.source.list_files(&plan).unwrap().len(), 1);
@@ -381,7 +380,7 @@ fn files_must_be_those_that_the_manifests_list() {
     std::fs::remove_file(&file).unwrap();
     site.refused(Code::SourceUnreadable, "0.parquet");
     let listed = site.source.list_files(&plan).unwrap();
-    let change = machine::source::changes(&plan, &listed).unwrap();
+    let change = source_changes::changes(&plan, &listed).unwrap();
     assert!(change.to_string().contains("removed: data/0.parquet"), "{change}");
 }
 
@@ -448,29 +447,4 @@ fn a_table_is_listed_once_and_a_missing_one_is_not_found() {
         assert_eq!(site.source.inspect(&missing, target).unwrap_err().code(), Code::NotFound);
     }
     assert_eq!(site.source.list_files(&plan).unwrap_err().code(), Code::SourceChanged);
-}
-
-#[test]
-fn a_plans_script_reads_the_table_through_its_metadata_file() {
-    let site = Site::new();
-    let mut target = fixture::target(&[("n", "bigint"), ("k", "string"), ("at", "timestamptz")]);
-    target.partitioning = vec![fixture::field("k", "identity", "k")];
-    let at = |from: i64| -> ArrayRef {
-        Arc::new(TimestampMicrosecondArray::from_iter_values(from..from + 3).with_timezone("UTC"))
-    };
-    let file = |from: i64| vec![(3, "then", at(from)), (1, "was_n", ints([1, 2, 2]))];
-    site.table(target, vec![(file(-2), vec![json!("it's")]), (file(5), vec![json!(null)])]);
-    // What lies in the folder and is in no manifest is not read.
-    std::fs::write(site.folder.path().join("lake/db/t/data/orphan.parquet"), "no Parquet").unwrap();
-    let run = |rules: &str| {
-        let script = site.plan_with(rules).script;
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let ran = runtime.block_on(crate::script::run_script(&script, 64 << 20));
-        let ran = ran.unwrap_or_else(|failure| panic!("{failure}\n{script}"));
-        concat_batches(&ran.schema, &ran.target).unwrap()
-    };
-    assert_eq!(hashes(&run("")), hashes(&site.rows()));
-    assert_eq!(run("  filter: \"at >= timestamp '1970-01-01 00:00:00' and k is null\"\n").num_rows(), 3);
-    let wall_clock = run("  schema: { cast: [{ column: at, type: timestamp }] }\n");
-    assert_eq!(hashes(&wall_clock), hashes(&site.rows()), "an instant and its wall clock in UTC are hashed alike");
 }

@@ -3,7 +3,7 @@
 //! In: JSON values, types. Out: texts that `partitions::constant` reads as the same value. Not here: where they come from.
 
 use serde_json::Value;
-use skein_protocol::types::DataType;
+use skein_model::types::DataType;
 
 use crate::source::schema::partitions::is_valid;
 

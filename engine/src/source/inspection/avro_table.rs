@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field};
 use serde_json::Value;
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::types::{DataType, StructField};
+use skein_model::problem::{Code, Problem};
+use skein_model::types::{DataType, StructField};
 
 use super::columns::other_decimals;
 use super::seen_files::Tails;

@@ -4,10 +4,10 @@
 
 use std::path::Path;
 
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::inspection::{OtherFormat, SourceColumn, SourceFile, SourceFormat};
-use skein_protocol::shown;
-use skein_protocol::types::DataType;
+use skein_model::evidence::ColumnReading;
+use skein_model::inspection::{OtherFormat, SourceColumn, SourceFile, SourceFormat};
+use skein_model::shown;
+use skein_model::types::DataType;
 
 use super::{Inspector, Seen};
 use crate::dictionaries::TextForm;

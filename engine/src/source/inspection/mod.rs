@@ -13,16 +13,16 @@ pub(crate) mod seen_files;
 mod text_table;
 pub(crate) mod transactional;
 
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::ids::TableName;
-use skein_protocol::inspection::{
+use skein_model::connection::HiveVersion;
+use skein_model::ids::TableName;
+use skein_model::inspection::{
     AvroFormat, DescribedBy, Documentation, OrcFormat, OtherFormat, ParquetFormat, SourceColumn, SourceFile,
     SourceFormat,
 };
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::time::zone::Zone;
-use skein_protocol::transactional::AcidState;
-use skein_protocol::types::DataType;
+use skein_model::problem::{Code, Problem};
+use skein_model::time::zone::Zone;
+use skein_model::transactional::AcidState;
+use skein_model::types::DataType;
 
 use super::HiveSource;
 use super::description::known::keepers::{COPY_TO_PLAIN, ManagedFormat};

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use skein_protocol::inspection::{OtherFormat, SourceFile, SourceFormat};
-use skein_protocol::problem::Code;
-use skein_protocol::types::DataType;
+use skein_model::inspection::{OtherFormat, SourceFile, SourceFormat};
+use skein_model::problem::Code;
+use skein_model::types::DataType;
 
 use super::text_table::Lines;
 use super::{Inspector, Seen, avro_table};
@@ -83,8 +83,7 @@ impl Inspector<'_> {
         let others = formats.into_iter().zip(positions);
         seen.other_formats = others.map(|((format, _), files)| OtherFormat { format, files }).collect();
         findings.note(format!(
-            "{} files belong to partitions with a SerDe or properties of their own, and are read by these, as in Hive; the script reads \
-             all files in the table's format.",
+            "{} files belong to partitions with a SerDe or properties of their own, and are read by these, as in Hive.",
             seen.other_formats.iter().map(|other| other.files.len()).sum::<usize>()
         ));
     }

@@ -4,10 +4,10 @@
 
 use std::path::Path;
 
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::inspection::{BinaryFormat, RecordFormat, SourceFormat};
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::types::DataType;
+use skein_model::connection::HiveVersion;
+use skein_model::inspection::{BinaryFormat, RecordFormat, SourceFormat};
+use skein_model::problem::{Code, Problem};
+use skein_model::types::DataType;
 
 use super::seen_files::source_file;
 use super::text_table::{Columns, Lines, as_strings, note_version, report_unclear};

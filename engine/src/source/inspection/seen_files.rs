@@ -5,8 +5,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use skein_protocol::inspection::SourceFile;
-use skein_protocol::problem::Code;
+use skein_model::inspection::SourceFile;
+use skein_model::problem::Code;
 
 use crate::source::findings::Findings;
 use crate::source::formats::kind::SelfDescribing;

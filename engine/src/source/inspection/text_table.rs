@@ -4,10 +4,10 @@
 
 use std::path::Path;
 
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::inspection::{JsonLinesFormat, OpenCsvFormat, SourceFormat, TextFormat};
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::types::DataType;
+use skein_model::connection::HiveVersion;
+use skein_model::inspection::{JsonLinesFormat, OpenCsvFormat, SourceFormat, TextFormat};
+use skein_model::problem::{Code, Problem};
+use skein_model::types::DataType;
 
 use super::column_order::{self, Cut, Sample};
 use super::seen_files::source_file;

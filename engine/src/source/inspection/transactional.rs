@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use skein_protocol::ids::TableName;
-use skein_protocol::inspection::SourceFile;
-use skein_protocol::problem::Problem;
-use skein_protocol::shown;
-use skein_protocol::transactional::{AcidSnapshot, AcidState, Deletions, RowId};
+use skein_model::ids::TableName;
+use skein_model::inspection::SourceFile;
+use skein_model::problem::Problem;
+use skein_model::shown;
+use skein_model::transactional::{AcidSnapshot, AcidState, Deletions, RowId};
 
 use super::seen_files::source_file;
 use crate::source::description::known::keepers::COPY_TO_PLAIN;

@@ -5,8 +5,8 @@
 use std::collections::HashSet;
 use std::path::Path;
 
-use skein_protocol::problem::Code;
-use skein_protocol::types::DataType;
+use skein_model::problem::Code;
+use skein_model::types::DataType;
 
 use super::Partitions;
 use crate::source::description::known::classes;

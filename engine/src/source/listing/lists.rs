@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::ops::Bound;
 use std::path::{Path, PathBuf};
 
-use skein_protocol::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem};
 
 use super::{MAX_FILES, Walk};
 use crate::source::description::metastore;
@@ -33,8 +33,7 @@ impl Lists {
         let files = self.named.len();
         (files > 0).then(|| {
             format!(
-                "{files} data files are named by lists in the table's folders ({INPUT_FORMAT}), and these are migrated; the script, \
-                 which names the table's folder alone, does not read them."
+                "{files} data files are named by lists in the table's folders ({INPUT_FORMAT}), and these are migrated."
             )
         })
     }

@@ -17,9 +17,9 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use skein_protocol::problem::Code;
-use skein_protocol::transactional::AcidState;
-use skein_protocol::types::DataType;
+use skein_model::problem::Code;
+use skein_model::transactional::AcidState;
+use skein_model::types::DataType;
 
 use super::description::known::keepers::ManagedFormat;
 use super::description::metastore::PlacedPartition;

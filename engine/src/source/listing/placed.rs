@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::path::{Path, PathBuf};
 
-use skein_protocol::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem};
 
 use super::{MAX_FILES, Partitions, Walk};
 use crate::source::description::metastore::{self, PlacedPartition};
@@ -55,8 +55,7 @@ pub(super) fn walk(walk: &mut Walk<'_>, table: &Located, placed: &[PlacedPartiti
     }
     if let (outside, Some(first)) = &seen.outside {
         walk.findings.note(format!(
-            "{outside} partitions lie outside of the table's folder ({first:?}): their rows are migrated, and the script, which \
-             names the table's folder alone, does not read them."
+            "{outside} partitions lie outside of the table's folder ({first:?}): their rows are migrated."
         ));
     }
     let mut beside = Beside::default();

@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use skein_protocol::connection::HiveFiles;
-use skein_protocol::ids::TableName;
-use skein_protocol::problem::Problem;
+use skein_model::connection::HiveFiles;
+use skein_model::ids::TableName;
+use skein_model::problem::Problem;
 use tempfile::TempDir;
 
 use super::*;

@@ -7,9 +7,9 @@ use std::ffi::OsString;
 use std::io;
 use std::path::Path;
 
-use skein_protocol::connection::is_hdfs;
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::transactional::{AcidState, BucketFile, Folder, FolderKind, Uncertain, choose};
+use skein_model::connection::is_hdfs;
+use skein_model::problem::{Code, Problem};
+use skein_model::transactional::{AcidState, BucketFile, Folder, FolderKind, Uncertain, choose};
 
 use super::{Found, Walk};
 use crate::source::description::known::keepers::COPY_TO_PLAIN;

@@ -7,7 +7,7 @@ use std::io;
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
-use skein_protocol::inspection::SourceFile;
+use skein_model::inspection::SourceFile;
 
 use crate::files::Stat;
 

@@ -10,9 +10,9 @@ pub(crate) mod tree;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use skein_protocol::connection::{HiveFiles, HiveMetastore, Relocation, is_object};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::connection::{HiveFiles, HiveMetastore, Relocation, is_object};
+use skein_model::data_plane::Failure;
+use skein_model::problem::{Code, Problem};
 
 use crate::kerberos::KerberosError;
 use places::Places;
@@ -184,7 +184,7 @@ pub(super) fn forbidden(path: &Path) -> Problem {
 
 #[cfg(test)]
 mod tests {
-    use skein_protocol::data_plane::Class;
+    use skein_model::data_plane::Class;
 
     use super::*;
 

@@ -8,9 +8,8 @@ use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Component, Path, PathBuf};
-use std::sync::Arc;
 
-use skein_protocol::connection::{in_store, is_object};
+use skein_model::connection::{in_store, is_object};
 
 use super::fingerprint::Identity;
 use super::tree::Tree;
@@ -56,8 +55,9 @@ pub(crate) fn is_below_its_table(file: &str) -> bool {
 
 impl Places {
     /// The places of this machine alone.
+    #[cfg(test)]
     pub(crate) fn local() -> Self {
-        Self { files: Files::new(Arc::default()) }
+        Self { files: Files::new(std::sync::Arc::default()) }
     }
 
     /// Opens a file, links followed.

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use skein_protocol::ids::TableName;
+use skein_model::ids::TableName;
 
 use super::places::Places;
 

@@ -9,7 +9,7 @@ use std::ops::Bound;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use skein_protocol::problem::Problem;
+use skein_model::problem::Problem;
 
 use super::fingerprint::Identity;
 use super::places::object;

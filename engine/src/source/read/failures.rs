@@ -5,10 +5,10 @@
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::TableName;
-use skein_protocol::inspection::{SourceColumn, SourceFile};
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
+use skein_model::inspection::{SourceColumn, SourceFile};
+use skein_model::problem::{Code, Problem};
 
 use crate::files::Opened;
 use crate::kerberos::KerberosError;

@@ -13,12 +13,12 @@ use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, RecordBatch};
 use arrow::datatypes::SchemaRef;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::ids::TableName;
-use skein_protocol::inspection::{SourceColumn, SourceFile, SourceFormat};
-use skein_protocol::plan::{BatchInput, Plan};
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::evidence::ColumnReading;
+use skein_model::ids::TableName;
+use skein_model::inspection::{SourceColumn, SourceFile, SourceFormat};
+use skein_model::plan::{BatchInput, Plan};
+use skein_model::problem::{Code, Problem};
 
 use super::formats::avro::AvroReader;
 use super::formats::kind::Container;

@@ -10,9 +10,9 @@ use parquet::arrow::ArrowWriter;
 use parquet::data_type::{Int96, Int96Type};
 use parquet::file::properties::WriterProperties;
 use parquet::file::writer::SerializedFileWriter;
-use skein_protocol::ids::ConnectionName;
-use skein_protocol::inspection::{AvroFormat, DescribedBy, JsonLinesFormat, OpenCsvFormat, TextFormat};
-use skein_protocol::plan::PlanSource;
+use skein_model::ids::ConnectionName;
+use skein_model::inspection::{AvroFormat, DescribedBy, JsonLinesFormat, OpenCsvFormat, TextFormat};
+use skein_model::plan::PlanSource;
 use tempfile::TempDir;
 
 use super::*;

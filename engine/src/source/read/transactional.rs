@@ -1,10 +1,10 @@
 //! Reads the delete events of a transactional table. Their files are held against the plan as data files are.
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::TableName;
-use skein_protocol::inspection::SourceFile;
-use skein_protocol::shown;
-use skein_protocol::transactional::AcidSnapshot;
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
+use skein_model::inspection::SourceFile;
+use skein_model::shown;
+use skein_model::transactional::AcidSnapshot;
 
 use super::failures::{decode_failure, open, verify};
 use crate::failure::internal;

@@ -9,8 +9,8 @@ use arrow::array::{Array, ArrayRef, AsArray, RecordBatch, UInt32Array, new_null_
 use arrow::compute::take;
 use arrow::datatypes::{DataType, SchemaRef};
 use arrow::error::ArrowError;
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::inspection::SourceColumn;
+use skein_model::evidence::ColumnReading;
+use skein_model::inspection::SourceColumn;
 
 use super::adapter::{Adapter, RowsContext};
 use super::calendar::WriterCalendar;

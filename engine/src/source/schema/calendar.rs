@@ -7,8 +7,8 @@
 //! What such a writer calls 1500-03-01 is stored as the number of another day; what counts is its label.
 
 use parquet::file::metadata::KeyValue;
-use skein_protocol::time::civil::days_of;
-use skein_protocol::time::zone::{Classes, Zone};
+use skein_model::time::civil::days_of;
+use skein_model::time::zone::{Classes, Zone};
 
 /// Day number of 1582-10-15, the first day of the Gregorian calendar.
 pub(crate) const REFORM_DAY: i32 = -141_427;

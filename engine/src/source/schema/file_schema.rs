@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field, FieldRef, Fields, TimeUnit};
-use skein_protocol::types::{DataType, StructField};
+use skein_model::types::{DataType, StructField};
 
 use super::reading::Reading;
 

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use arrow::array::{Array, AsArray, RecordBatch};
 use arrow::datatypes::{DataType as ArrowType, Date32Type, TimestampMicrosecondType};
-use skein_protocol::time::civil::date_parts;
+use skein_model::time::civil::date_parts;
 
 use super::calendar::REFORM_DAY;
 use super::decoding::DecodeFailure;

@@ -9,9 +9,9 @@ use arrow::array::{
     Int16Array, Int32Array, Int64Array, StringArray, TimestampMicrosecondArray, UInt32Array, new_null_array,
 };
 use arrow::compute::take;
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::inspection::HIVE_NULL_PARTITION;
-use skein_protocol::types::DataType;
+use skein_model::connection::HiveVersion;
+use skein_model::inspection::HIVE_NULL_PARTITION;
+use skein_model::types::DataType;
 
 use super::char_length::pad;
 use super::scalars::{self, Read};

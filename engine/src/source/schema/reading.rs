@@ -2,9 +2,9 @@
 //!
 //! In: formats of plans. Out: [`Reading`]. Not here: what files say themselves (`calendar`), finding columns (`file_schema`).
 
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::inspection::{AvroFormat, OrcFormat, ParquetFormat, SourceFormat};
-use skein_protocol::time::zone::Zone;
+use skein_model::connection::HiveVersion;
+use skein_model::inspection::{AvroFormat, OrcFormat, ParquetFormat, SourceFormat};
+use skein_model::time::zone::Zone;
 
 use super::calendar::Calendar;
 use super::file_schema::FileSchema;

@@ -6,6 +6,7 @@ use skein_protocol::data_plane::{BatchRequest, Failure, StagedFile};
 use skein_protocol::ids::{BatchId, StageNo};
 use skein_protocol::ledger::Entry;
 use skein_protocol::machine::outcome;
+use skein_protocol::problem::Problem;
 
 use super::super::job::{End, JobError, sort};
 use super::Worker;
@@ -19,6 +20,7 @@ impl Worker {
                 tracing::info!(dataset = %self.context.dataset, %batch, %why, "the batch came back untouched");
                 Entry::BatchReturned { fence: self.context.fence, batch, attempt: self.attempt }
             }
+            Err(BatchError::Outdated(problem)) => return self.replan(Some(batch), problem).await,
             Err(BatchError::Failed(failure)) => self.batch_failure(batch, &failure),
             Err(BatchError::Document(error)) => self.batch_failure(batch, &Failure::permanent(sort(error)?)),
         };
@@ -31,6 +33,9 @@ impl Worker {
 
     async fn run_batch(&self, batch: BatchId) -> Result<Entry, BatchError> {
         let plan = self.load_plan().await?;
+        if let Some(problem) = plan.outdated() {
+            return Err(BatchError::Outdated(problem));
+        }
         if let Some(runner) = self.runner {
             let result = self.run_elsewhere(runner, batch).await?;
             let (document, result) = self.core.store(result).await?;
@@ -71,6 +76,7 @@ impl Worker {
 pub(super) enum BatchError {
     /// The other node did not take it.
     Returned(String),
+    Outdated(Problem),
     Failed(Failure),
     Document(DocumentError),
 }

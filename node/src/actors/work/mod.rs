@@ -10,6 +10,7 @@ mod prepare;
 mod publish;
 #[cfg(feature = "defects")]
 mod rebase;
+mod replan;
 mod rest;
 mod validate;
 mod withdraw;

@@ -26,12 +26,16 @@ impl Worker {
             Ok(entry) => self.close(entry).await,
             Err(ValidateError::Failed(failure)) => self.failed(Work::Validate, &failure).await,
             Err(ValidateError::Document(error)) => self.undocumented(Work::Validate, error).await,
+            Err(ValidateError::Outdated(problem)) => self.replan(None, problem).await,
             Err(ValidateError::Later(problem)) => Ok(End::Later(problem)),
         }
     }
 
     async fn judge_staged(&self) -> Result<Entry, ValidateError> {
         let (plan, fence) = (self.load_plan().await?, self.context.fence);
+        if let Some(problem) = plan.outdated() {
+            return Err(ValidateError::Outdated(problem));
+        }
         let hash = self.context.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan")))?;
         // Before anything is written or gathered: it may take long.
         let heard = self.ask_witness(&plan).await?;
@@ -101,6 +105,7 @@ impl Worker {
 }
 
 pub(super) enum ValidateError {
+    Outdated(Problem),
     Failed(Failure),
     Document(DocumentError),
     /// Too much is going on already.

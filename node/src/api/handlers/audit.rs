@@ -37,7 +37,7 @@ const BLOB: &str = "a part of the audit log";
 
 /// A filter that was understood.
 #[derive(Debug, Clone)]
-pub(crate) struct Wanted {
+pub struct Wanted {
     actor: Option<String>,
     actions: Option<BTreeSet<Action>>,
     text: Option<String>,
@@ -46,11 +46,11 @@ pub(crate) struct Wanted {
     oldest_first: bool,
     limit: usize,
     /// The last record of the page before.
-    after: Option<u64>,
+    pub after: Option<u64>,
 }
 
 impl Wanted {
-    pub(crate) fn new(filter: AuditFilter) -> Result<Self, ApiError> {
+    pub fn new(filter: AuditFilter) -> Result<Self, ApiError> {
         let given = |text: Option<String>| text.map(|text| text.trim().to_owned()).filter(|text| !text.is_empty());
         let actions = given(filter.action);
         let actions = actions.map(|text| text.split(',').map(|word| action(word.trim())).collect()).transpose()?;
@@ -135,7 +135,7 @@ impl AuditScope {
 }
 
 /// A page of what is wanted and seen.
-pub(crate) async fn page(core: &Core, rights: &Rights, wanted: &Wanted) -> Result<AuditPage, ApiError> {
+pub async fn page(core: &Core, rights: &Rights, wanted: &Wanted) -> Result<AuditPage, ApiError> {
     // One more than is shown says whether there is more.
     let most = wanted.limit.saturating_add(1);
     let (sight, mut sealed, recent) = core.ledger.read(|state| {
@@ -187,7 +187,7 @@ pub(crate) async fn export(
 }
 
 /// Everything that is wanted and seen, the oldest first, as lines of JSON.
-pub(crate) fn lines(api: &Api, rights: Rights, filter: AuditFilter) -> Result<Response, ApiError> {
+pub fn lines(api: &Api, rights: Rights, filter: AuditFilter) -> Result<Response, ApiError> {
     let oldest_first = Some(filter.oldest_first.unwrap_or(true));
     let wanted = Wanted { limit: SEALED_AT_ONCE, ..Wanted::new(AuditFilter { oldest_first, ..filter })? };
     let core = api.core.clone();

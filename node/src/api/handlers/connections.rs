@@ -92,7 +92,7 @@ pub(crate) async fn check(
 }
 
 /// All connections, without anything secret.
-pub(crate) fn rows(config: &Config) -> Vec<ConnectionRow> {
+pub fn rows(config: &Config) -> Vec<ConnectionRow> {
     let row = |(name, connection): (&ConnectionName, &Connection)| ConnectionRow {
         name: name.clone(),
         kind: connection.kind().to_owned(),
@@ -137,7 +137,7 @@ fn plain(address: &str) -> String {
 }
 
 /// The tables that a connection lists, sorted; as of a moment ago.
-pub(crate) async fn listing(api: &Api, connection: &ConnectionName) -> Result<Listing, Problem> {
+pub async fn listing(api: &Api, connection: &ConnectionName) -> Result<Listing, Problem> {
     let core = &api.core;
     check_connection(&core.config, connection, "source", &SOURCE_KINDS)?;
     let now = core.env.clock.monotonic();
@@ -158,7 +158,7 @@ pub(crate) async fn listing(api: &Api, connection: &ConnectionName) -> Result<Li
 }
 
 /// Tables of a connection that policies migrate or have migrated, of those that the caller sees.
-pub(crate) fn migrated(
+pub fn migrated(
     state: &LedgerState,
     rights: &Rights,
     connection: &ConnectionName,

@@ -52,7 +52,7 @@ pub(crate) async fn list(
 }
 
 /// Which events a filter selects for a caller.
-pub(crate) fn selection(api: &Api, rights: &Rights, filter: &EventFilter) -> Result<Selection, ApiError> {
+pub fn selection(api: &Api, rights: &Rights, filter: &EventFilter) -> Result<Selection, ApiError> {
     let migration = filter.migration.as_deref().filter(|name| !name.is_empty());
     let find = |name| api.core.ledger.read(|state| migrations::find(state, rights, name));
     Ok(Selection {
@@ -74,12 +74,7 @@ fn kinds(given: &str) -> Result<BTreeSet<EventKind>, ApiError> {
 }
 
 /// The events that a filter selects: the first after an index, or the newest.
-pub(crate) fn page(
-    api: &Api,
-    rights: &Rights,
-    selection: &Selection,
-    filter: &EventFilter,
-) -> Result<EventPage, ApiError> {
+pub fn page(api: &Api, rights: &Rights, selection: &Selection, filter: &EventFilter) -> Result<EventPage, ApiError> {
     let limit = paging::limit(filter.limit)?;
     match filter.after {
         Some(after) => Ok(onward(api, rights, selection, (after, filter.before.unwrap_or(u64::MAX)), limit)),

@@ -52,7 +52,7 @@ pub(crate) async fn node(
 }
 
 /// One node with what it owns and works on.
-pub(crate) fn detail(api: &Api, rights: &Rights, name: &str) -> Result<NodeDetail, ApiError> {
+pub fn detail(api: &Api, rights: &Rights, name: &str) -> Result<NodeDetail, ApiError> {
     let row = find(api, name)?;
     let node = row.node;
     let (phases, running) = api.core.ledger.read(|state| {
@@ -83,12 +83,7 @@ pub(crate) async fn drain(
 }
 
 /// Lets a node hand over its work, or take work again.
-pub(crate) async fn drain_node(
-    api: &Api,
-    caller: &Caller,
-    name: &str,
-    request: DrainRequest,
-) -> Result<NodeRow, ApiError> {
+pub async fn drain_node(api: &Api, caller: &Caller, name: &str, request: DrainRequest) -> Result<NodeRow, ApiError> {
     let (node, reason) = (find(api, name)?.node, reason(&request.reason)?);
     source::drain(&api.core, node, request.cancel, &reason, &caller.name).await?;
     find(api, &node.to_string())

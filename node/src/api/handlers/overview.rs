@@ -54,7 +54,7 @@ pub(crate) async fn status(
 }
 
 /// The node at a glance; of one policy's migrations, or of all that `rights` let one see.
-pub(crate) fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> Status {
+pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> Status {
     let up = core.env.clock.monotonic().saturating_sub(core.started);
     let mut status = Status {
         node: core.node,
@@ -186,7 +186,7 @@ pub(crate) async fn policy_schema() -> Json<serde_json::Value> {
     Json(policy::json_schema())
 }
 
-pub(crate) async fn blob(State(api): State<Arc<Api>>, Path(hash): Path<String>) -> Result<Response, ApiError> {
+pub async fn blob(State(api): State<Arc<Api>>, Path(hash): Path<String>) -> Result<Response, ApiError> {
     let hash: Hash256 = hash
         .parse()
         .map_err(|error| ApiError::invalid("the blob", format!("{error}"), "take it from a detail or report"))?;

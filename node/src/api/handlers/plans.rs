@@ -51,21 +51,21 @@ pub(crate) async fn plan(
 }
 
 /// What planning a policy is about.
-pub(crate) struct Planning {
+pub struct Planning {
     core: Arc<Core>,
     policy: Arc<Policy>,
     generation: Generation,
     /// Datasets with their targets that there is something to plan for, sorted.
-    pub(crate) open: Vec<(TableName, TableName)>,
+    pub open: Vec<(TableName, TableName)>,
     /// Datasets that an applied generation has published or is publishing already.
-    pub(crate) settled: u32,
+    pub settled: u32,
     /// Datasets for which the policy changes nothing.
-    pub(crate) unchanged: u32,
+    pub unchanged: u32,
 }
 
 impl Planning {
     /// Selects the datasets of a policy that the caller may apply.
-    pub(crate) async fn of(core: &Arc<Core>, caller: &Caller, policy: Policy) -> Result<Self, ApiError> {
+    pub async fn of(core: &Arc<Core>, caller: &Caller, policy: Policy) -> Result<Self, ApiError> {
         may_apply(core, caller, &policy)?;
         let applied = select(core, caller, &policy).await?;
         let look = |state: &LedgerState| {
@@ -85,10 +85,7 @@ impl Planning {
     }
 
     /// Plans these datasets, several at once, in their order.
-    pub(crate) fn plans(
-        &self,
-        datasets: Vec<(TableName, TableName)>,
-    ) -> impl Stream<Item = PlannedDataset> + Send + use<> {
+    pub fn plans(&self, datasets: Vec<(TableName, TableName)>) -> impl Stream<Item = PlannedDataset> + Send + use<> {
         let (core, policy, generation) = (self.core.clone(), self.policy.clone(), self.generation);
         let at_once = (core.config.slots * INSPECTIONS_PER_SLOT).max(1);
         stream::iter(datasets)
@@ -117,7 +114,7 @@ fn lines(planning: Planning) -> impl Stream<Item = PlanLine> + Send + use<> {
 }
 
 /// Adds a planned dataset to totals.
-pub(crate) fn add(totals: &mut PlanTotals, planned: &PlannedDataset) {
+pub fn add(totals: &mut PlanTotals, planned: &PlannedDataset) {
     totals.seconds += planned.estimated_seconds;
     match &planned.planned {
         Planned::Ready(plan) => {

@@ -59,7 +59,7 @@ pub(crate) async fn apply(
 }
 
 /// Applies a policy, if the caller may.
-pub(crate) async fn apply_for(
+pub async fn apply_for(
     api: &Arc<Api>,
     caller: &Caller,
     policy: &Policy,
@@ -131,7 +131,7 @@ pub(crate) async fn list(
 }
 
 /// Policies by name, page by page.
-pub(crate) fn page(core: &Core, rights: &Rights, filter: PolicyFilter) -> Result<Page<PolicyRow>, ApiError> {
+pub fn page(core: &Core, rights: &Rights, filter: PolicyFilter) -> Result<Page<PolicyRow>, ApiError> {
     let limit = paging::limit(filter.limit)?;
     let labels = paging::labels(filter.label.as_deref())?;
     let text = paging::text(filter.text);
@@ -169,7 +169,7 @@ pub(crate) async fn show(
 }
 
 /// One policy, if it is seen.
-pub(crate) fn detail(core: &Core, rights: &Rights, name: &PolicyName) -> Result<PolicyDetail, ApiError> {
+pub fn detail(core: &Core, rights: &Rights, name: &PolicyName) -> Result<PolicyDetail, ApiError> {
     let found = core.ledger.read(|state| {
         let seen = state.policies().get(name).filter(|record| sees_policy(rights, record));
         seen.map(|record| (policy_row(state, record), generations(state, record), record.policy.document.clone()))

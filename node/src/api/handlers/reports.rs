@@ -57,7 +57,7 @@ pub(crate) async fn table(
 }
 
 /// What became of the migrations that a query is about and `rights` let one see.
-pub(crate) async fn of(core: &Core, rights: &Rights, query: &ReportQuery) -> Result<Summary, ApiError> {
+pub async fn of(core: &Core, rights: &Rights, query: &ReportQuery) -> Result<Summary, ApiError> {
     let time = |what: &str, text: &Option<String>, read: fn(&str) -> Result<u64, String>| {
         let given = text.as_deref().filter(|text| !text.is_empty());
         given.map(read).transpose().map_err(|why| wrong(what, why, "write days as 2026-01-31"))
@@ -114,7 +114,7 @@ async fn proofs(core: &Core, published: Vec<Published>) -> Proofs {
 }
 
 /// The document of a policy, if it still has this generation.
-pub(crate) fn document(core: &Core, name: &PolicyName, generation: Generation) -> Option<Policy> {
+pub fn document(core: &Core, name: &PolicyName, generation: Generation) -> Option<Policy> {
     let document = core.ledger.read(|state| {
         let record = state.policies().get(name).filter(|record| record.generation == generation)?;
         Some(record.policy.document.clone())
@@ -150,7 +150,7 @@ const COLUMNS: [&str; 23] = [
 ];
 
 /// One line for each dataset (RFC 4180).
-pub(crate) fn csv(lines: &[DatasetLine]) -> Result<String, ApiError> {
+pub fn csv(lines: &[DatasetLine]) -> Result<String, ApiError> {
     let failed = |why: String| ApiError::from(Problem::new(Code::Internal, "the table", why, "report this bug"));
     let mut writer = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::new());
     writer.write_record(COLUMNS).map_err(|error| failed(error.to_string()))?;

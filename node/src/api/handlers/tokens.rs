@@ -38,7 +38,7 @@ pub(crate) async fn portals(State(api): State<Arc<Api>>, Extension(caller): Exte
     Json(seen.map(|portal| PortalRow { name: portal.name.clone(), groups: portal.groups.clone() }).collect())
 }
 
-pub(crate) async fn issue(
+pub async fn issue(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
     body: Body,
@@ -92,7 +92,7 @@ fn checked(request: &AccessTokenRequest) -> Result<Rights, ApiError> {
     Ok(Rights { roles: request.roles.clone(), teams })
 }
 
-pub(crate) async fn list(State(api): State<Arc<Api>>) -> Json<Vec<AccessTokenRow>> {
+pub async fn list(State(api): State<Arc<Api>>) -> Json<Vec<AccessTokenRow>> {
     let now = api.core.env.clock.wall_millis();
     let configured = api.core.config.tokens.iter().map(|token| AccessTokenRow {
         sha256: token.sha256,
@@ -137,7 +137,7 @@ fn row(hash: &Hash256, token: &AccessToken, now: u64) -> AccessTokenRow {
     }
 }
 
-pub(crate) async fn revoke(
+pub async fn revoke(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
     Path(named): Path<String>,

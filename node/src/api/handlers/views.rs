@@ -22,7 +22,7 @@ pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(caller): Extensi
 }
 
 /// The views that the caller finds beside a list, by name. The ledger keeps a bounded number of them: no pages are needed.
-pub(crate) fn of(api: &Api, caller: &Caller) -> Vec<ViewRow> {
+pub fn of(api: &Api, caller: &Caller) -> Vec<ViewRow> {
     let mut rows: Vec<ViewRow> = api.core.ledger.read(|state| {
         let found = state.views().iter().filter(|(_, view)| view.is_for(&caller.name, &caller.rights));
         found.map(|(id, view)| row(*id, view, caller)).collect()
@@ -52,7 +52,7 @@ pub(crate) async fn save(
 }
 
 /// Saves a view.
-pub(crate) async fn save_as(api: &Api, caller: &Caller, request: ViewRequest) -> Result<ViewRow, ApiError> {
+pub async fn save_as(api: &Api, caller: &Caller, request: ViewRequest) -> Result<ViewRow, ApiError> {
     let ViewRequest { name, query, audience } = request;
     let name = name.trim().to_owned();
     if name.is_empty() || name.chars().count() > MAX_VIEW_NAME_CHARS || name.chars().any(char::is_control) {
@@ -74,7 +74,7 @@ pub(crate) async fn save_as(api: &Api, caller: &Caller, request: ViewRequest) ->
 }
 
 /// What the query of a list means, without its page; and the query that says no more than that.
-pub(crate) fn understood(caller: &Caller, query: &str) -> Result<(Filter, String), ApiError> {
+pub fn understood(caller: &Caller, query: &str) -> Result<(Filter, String), ApiError> {
     let invalid = |why| ApiError::invalid("the list's query", why, "take it from the address of a list");
     let address = format!("/?{query}").parse().map_err(|_| invalid("it is not a query".to_owned()))?;
     let Query(filter) = Query::<Filter>::try_from_uri(&address).map_err(|error| invalid(error.body_text()))?;
@@ -95,7 +95,7 @@ pub(crate) async fn delete(
 }
 
 /// Deletes a view; what it was.
-pub(crate) async fn delete_one(api: &Api, caller: &Caller, view: ViewId) -> Result<ViewRow, ApiError> {
+pub async fn delete_one(api: &Api, caller: &Caller, view: ViewId) -> Result<ViewRow, ApiError> {
     let found = api.core.ledger.read(|state| state.views().get(&view).cloned());
     let found = found.ok_or_else(|| ApiError::not_found(format!("view {view}"), "list the views"))?;
     found.check_deletion(&caller.name, &caller.rights)?;

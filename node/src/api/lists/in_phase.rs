@@ -22,7 +22,7 @@ type Place = (TableName, Generation, MigrationId);
 
 /// A filter that was understood.
 #[derive(Debug)]
-pub(crate) struct InPhase {
+pub struct InPhase {
     phase: Phase,
     policy: Option<PolicyName>,
     labels: Vec<(String, String)>,
@@ -45,7 +45,7 @@ impl InPhase {
     }
 
     /// What failed for good.
-    pub(crate) fn quarantined(filter: &QuarantineFilter, rights: &Rights) -> Result<Self, ApiError> {
+    pub fn quarantined(filter: &QuarantineFilter, rights: &Rights) -> Result<Self, ApiError> {
         let codes = filter.code.as_deref().unwrap_or_default().split(',').map(str::trim);
         let text = filter.text.as_deref().unwrap_or_default().to_lowercase();
         Ok(Self {
@@ -62,7 +62,7 @@ impl InPhase {
     }
 
     /// Everything that is selected, on all pages, in order.
-    pub(crate) fn all<'a>(&self, state: &'a State) -> Vec<&'a Migration> {
+    pub fn all<'a>(&self, state: &'a State) -> Vec<&'a Migration> {
         let matching = |migration: &&Migration| {
             state.policies().get(&migration.policy).is_some_and(|record| self.matches(record, migration))
         };
@@ -72,7 +72,7 @@ impl InPhase {
     }
 
     /// The page that is wanted, each item in the form that `row` gives it.
-    pub(crate) fn page<R>(&self, state: &State, row: impl Fn(&Migration) -> R) -> Page<R> {
+    pub fn page<R>(&self, state: &State, row: impl Fn(&Migration) -> R) -> Page<R> {
         let all = self.all(state);
         let passed = self.after.as_ref().map_or(0, |(dataset, generation, id)| {
             all.partition_point(|migration| key(migration) <= (dataset, *generation, *id))

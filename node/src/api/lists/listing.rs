@@ -21,16 +21,16 @@ use crate::api::request::paging;
 
 /// A filter that was understood.
 #[derive(Debug)]
-pub(crate) struct Wanted {
+pub struct Wanted {
     conditions: Conditions,
     sort: Sort,
     limit: usize,
-    after: Option<After>,
+    pub after: Option<After>,
 }
 
 /// The last migration of the previous page, and by what it was sorted there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct After {
+pub struct After {
     sort: Sort,
     value: u64,
     id: MigrationId,
@@ -48,7 +48,7 @@ struct Found<'a> {
 type Place = (u64, u32, usize);
 
 impl Wanted {
-    pub(crate) fn new(filter: Filter, rights: &Rights) -> Result<Self, ApiError> {
+    pub fn new(filter: Filter, rights: &Rights) -> Result<Self, ApiError> {
         let order = || {
             let known = SortKey::ALL.map(SortKey::as_str).join(", ");
             paging::wrong(
@@ -84,7 +84,7 @@ impl Wanted {
     }
 
     /// The same, with counts of all that there is.
-    pub(crate) fn page_with_facets<R>(
+    pub fn page_with_facets<R>(
         &self,
         api: &Api,
         row: impl Fn(&State, &Migration) -> R,

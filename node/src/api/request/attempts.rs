@@ -11,13 +11,13 @@ use crate::api::error::ApiError;
 use crate::api::server::serve::Peer;
 
 /// The time in which attempts count.
-pub(crate) const WINDOW_MILLIS: u64 = 60 * 1000;
+pub const WINDOW_MILLIS: u64 = 60 * 1000;
 /// Addresses whose attempts are remembered.
 const ADDRESSES_KEPT: usize = 10_000;
 
 /// Counted attempts by address: when the first was, and how many.
 #[derive(Debug)]
-pub(crate) struct Attempts {
+pub struct Attempts {
     most: u32,
     known: Mutex<BTreeMap<IpAddr, (u64, u32)>>,
 }
@@ -29,7 +29,7 @@ impl Attempts {
     }
 
     /// Refuses an address that has used up its attempts.
-    pub(crate) fn check(&self, from: IpAddr, now: u64) -> Result<(), ApiError> {
+    pub fn check(&self, from: IpAddr, now: u64) -> Result<(), ApiError> {
         let known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         if known.get(&from).is_none_or(|(since, count)| *count < self.most || now >= since + WINDOW_MILLIS) {
             return Ok(());
@@ -39,7 +39,7 @@ impl Attempts {
         Err(error.with_status(StatusCode::TOO_MANY_REQUESTS))
     }
 
-    pub(crate) fn count(&self, from: IpAddr, now: u64) {
+    pub fn count(&self, from: IpAddr, now: u64) {
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         known.retain(|_, (since, _)| now < *since + WINDOW_MILLIS);
         if known.len() < ADDRESSES_KEPT {
@@ -49,6 +49,6 @@ impl Attempts {
 }
 
 /// Where a call comes from. One that came through no socket comes from this machine.
-pub(crate) fn address(peer: Option<Extension<Peer>>) -> IpAddr {
+pub fn address(peer: Option<Extension<Peer>>) -> IpAddr {
     peer.map_or(IpAddr::V4(Ipv4Addr::LOCALHOST), |Extension(Peer(peer))| peer.ip())
 }

@@ -36,35 +36,29 @@ const USES_KEPT: usize = 10_000;
 
 /// Who makes a call: the holder of a token, a person at a portal, or a person who signed in at the identity provider.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Caller {
+pub struct Caller {
     /// As histories name it.
-    pub(crate) name: String,
+    pub name: String,
     /// What it may do.
-    pub(crate) rights: Rights,
+    pub rights: Rights,
     /// When its token ends, milliseconds since 1970.
-    pub(crate) expires_at: Option<u64>,
+    pub expires_at: Option<u64>,
     /// Its token, if the ledger has it.
-    pub(crate) token: Option<Hash256>,
+    pub token: Option<Hash256>,
     /// Its session, if it signed in at the identity provider.
-    pub(crate) session: Option<Hash256>,
+    pub session: Option<Hash256>,
     /// For a person with groups, all their roles. `rights` then says what they see; what they may do in a team is asked of
     /// [`Caller::rights_in`] or [`Caller::rights_for`].
-    pub(crate) grants: Option<Grants>,
+    pub grants: Option<Grants>,
 }
 
 impl Caller {
-    pub(crate) fn new(name: &str, rights: Rights) -> Self {
+    pub fn new(name: &str, rights: Rights) -> Self {
         Self { name: name.to_owned(), rights, expires_at: None, token: None, session: None, grants: None }
     }
 
     /// The person whose session this is at `now` (milliseconds since 1970), with the rights that the present rules give them.
-    pub(crate) fn of_session(
-        session: Hash256,
-        kind: SessionKind,
-        config: &Config,
-        state: &State,
-        now: u64,
-    ) -> Option<Self> {
+    pub fn of_session(session: Hash256, kind: SessionKind, config: &Config, state: &State, now: u64) -> Option<Self> {
         let trust = &config.sign_in.as_ref()?.trust;
         let person = state.access().people().get(&session)?;
         let grants = Grants::of(&trust.groups, &person.groups);
@@ -80,7 +74,7 @@ impl Caller {
     }
 
     /// The caller on a route that needs `permission`.
-    pub(crate) fn authorized(mut self, permission: Permission, what: &str) -> Result<Self, Problem> {
+    pub fn authorized(mut self, permission: Permission, what: &str) -> Result<Self, Problem> {
         self.check(permission, what)?;
         if permission != Permission::Read {
             self.rights = self.rights_for(permission);
@@ -89,7 +83,7 @@ impl Caller {
     }
 
     /// Refuses a caller who has `permission` in no team.
-    pub(crate) fn check(&self, permission: Permission, what: &str) -> Result<(), Problem> {
+    pub fn check(&self, permission: Permission, what: &str) -> Result<(), Problem> {
         match &self.grants {
             None => self.rights.check(permission, what),
             Some(grants) if grants.with(permission).check(permission, what).is_ok() => Ok(()),
@@ -99,7 +93,7 @@ impl Caller {
     }
 
     /// The rights with which the caller has `permission` in `team`.
-    pub(crate) fn rights_in(&self, team: &str, permission: Permission, what: &str) -> Result<&Rights, Problem> {
+    pub fn rights_in(&self, team: &str, permission: Permission, what: &str) -> Result<&Rights, Problem> {
         let Some(grants) = &self.grants else {
             self.rights.check(permission, what)?;
             self.rights.check_team(team, what)?;
@@ -117,7 +111,7 @@ impl Caller {
 
 /// The tokens of this node's own files.
 #[derive(Debug)]
-pub(crate) struct Tokens(Vec<NamedToken>);
+pub struct Tokens(Vec<NamedToken>);
 
 impl Tokens {
     /// Reads the node's token, or makes it at the first start, and adds the configured ones. Blocks.
@@ -169,7 +163,7 @@ impl Tokens {
     }
 
     /// Whose token this is, at this time (milliseconds since 1970).
-    pub(crate) fn holder(&self, token: &str, state: &State, now: u64) -> Result<Caller, ApiError> {
+    pub fn holder(&self, token: &str, state: &State, now: u64) -> Result<Caller, ApiError> {
         if token.len() > MAX_TOKEN_CHARS {
             return Err(refused("its token is too long"));
         }
@@ -218,7 +212,7 @@ fn refused(why: &str) -> ApiError {
 }
 
 /// The text of a new secret.
-pub(crate) fn random(env: &Env) -> String {
+pub fn random(env: &Env) -> String {
     let mut bytes = [0; TOKEN_BYTES];
     env.entropy.fill(&mut bytes);
     Hash256(bytes).to_string()

@@ -22,7 +22,7 @@ pub(crate) const MAX_REASON_CHARS: usize = 1000;
 const MAX_KEY_CHARS: usize = 200;
 
 /// The query of a request's address.
-pub(crate) struct Params<T>(pub(crate) T);
+pub struct Params<T>(pub T);
 
 impl<S: Sync, T: DeserializeOwned> FromRequestParts<S> for Params<T> {
     type Rejection = ApiError;
@@ -80,7 +80,7 @@ pub(crate) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Api
 }
 
 /// A reason in a person's words.
-pub(crate) fn reason(text: &str) -> Result<String, ApiError> {
+pub fn reason(text: &str) -> Result<String, ApiError> {
     let text = text.trim();
     if text.chars().count() > MAX_REASON_CHARS {
         let why = format!("it has more than {MAX_REASON_CHARS} characters");

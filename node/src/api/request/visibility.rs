@@ -15,12 +15,12 @@ use skein_protocol::problem::{Code, Problem};
 use super::auth::Caller;
 
 /// Whether a policy is seen.
-pub(crate) fn sees_policy(rights: &Rights, record: &PolicyRecord) -> bool {
+pub fn sees_policy(rights: &Rights, record: &PolicyRecord) -> bool {
     rights.cover(&record.policy.owner)
 }
 
 /// Whether a migration is seen.
-pub(crate) fn sees(state: &State, rights: &Rights, migration: &Migration) -> bool {
+pub fn sees(state: &State, rights: &Rights, migration: &Migration) -> bool {
     rights.teams.is_none() || state.policies().get(&migration.policy).is_some_and(|record| sees_policy(rights, record))
 }
 

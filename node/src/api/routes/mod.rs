@@ -22,7 +22,6 @@ use skein_protocol::connection::{CheckOptions, CheckStep};
 use skein_protocol::plan::difference::PlanDifference;
 use skein_protocol::policy::Policy;
 
-use super::console::bundle;
 use super::handlers::migrations::{self, actions, approvals, bulk, logs, quarantine};
 use super::handlers::overview::{self, StatusQuery};
 use super::handlers::{audit, connections, events, fleet, messages, plans, policies, reports, views};
@@ -32,7 +31,7 @@ type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
 
 /// What a body is.
 #[derive(Clone, Copy)]
-pub(super) enum Media {
+pub enum Media {
     /// None.
     Nothing,
     /// A JSON document.
@@ -52,7 +51,7 @@ pub(super) enum Media {
 }
 
 /// One route.
-pub(super) struct Route {
+pub struct Route {
     pub(super) method: Method,
     pub(super) path: &'static str,
     pub(super) summary: &'static str,
@@ -65,7 +64,9 @@ pub(super) struct Route {
 }
 
 impl Route {
-    fn get(path: &'static str, summary: &'static str, answer: Media, handler: MethodRouter<Arc<Api>>) -> Self {
+    /// A route that needs the permission to read.
+    #[must_use]
+    pub fn get(path: &'static str, summary: &'static str, answer: Media, handler: MethodRouter<Arc<Api>>) -> Self {
         let (method, query, body) = (Method::GET, None, Media::Nothing);
         Self { method, path, summary, needs: Some(Permission::Read), query, body, answer, handler }
     }
@@ -281,18 +282,6 @@ fn of_reports() -> Vec<Route> {
             get(reports::table),
         )
         .query(of::<ReportQuery>),
-        Route::get(
-            "/v1/migrations/{id}/bundle",
-            "Download the evidence bundle of a migration",
-            Media::File(bundle::ARCHIVE),
-            get(bundle::of_migration),
-        ),
-        Route::get(
-            "/v1/policies/{name}/bundle",
-            "Download the evidence bundle of a policy",
-            Media::File(bundle::ARCHIVE),
-            get(bundle::of_policy),
-        ),
     ]
 }
 

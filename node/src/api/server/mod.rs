@@ -2,5 +2,5 @@
 
 pub(crate) mod certificate;
 mod entrance;
-pub(crate) mod serve;
+pub mod serve;
 mod unencrypted;

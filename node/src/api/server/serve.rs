@@ -34,11 +34,11 @@ const ENDING: Duration = Duration::from_secs(5);
 
 /// Where a request comes from; behind a proxy that is believed, what that says.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Peer(pub(crate) SocketAddr);
+pub struct Peer(pub(crate) SocketAddr);
 
 /// Ends the connection that a request came through, though its answer goes on.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Hangup(Arc<Notify>);
+pub struct Hangup(Arc<Notify>);
 
 impl Hangup {
     /// Ends it.
@@ -49,7 +49,7 @@ impl Hangup {
 
 /// A request came to this node over TLS.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Encrypted;
+pub struct Encrypted;
 
 /// A listening server.
 pub(crate) struct Server {

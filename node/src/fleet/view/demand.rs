@@ -6,7 +6,8 @@ use skein_protocol::scaling;
 
 use crate::core::Core;
 
-pub(crate) fn demand(core: &Core) -> FleetDemand {
+/// The fleet's work, and the size that it calls for.
+pub fn demand(core: &Core) -> FleetDemand {
     let (settings, voters, now) = (core.config.scaling_settings(), core.ledger.raft_view().voters, core.now());
     let enabled = core.config.scaling.is_some();
     core.ledger.read(|state| {

@@ -1,7 +1,7 @@
 //! The fleet as this node sees it, for people: what the ledger says of the members, and what is heard of them.
 
 mod demand;
-pub(crate) mod source;
+pub mod source;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::ledger::RaftView;
 const QUORUM_SILENCE_MILLIS: u64 = 2500;
 
 /// Whether this node can have facts recorded, as far as it knows.
-pub(crate) fn has_quorum(core: &Core) -> bool {
+pub fn has_quorum(core: &Core) -> bool {
     let raft = core.ledger.raft_view();
     match raft.leader {
         None => false,
@@ -33,7 +33,7 @@ pub(crate) fn has_quorum(core: &Core) -> bool {
 }
 
 /// Milliseconds since this node last knew that it was up to date; 0 for a leader with a quorum.
-pub(crate) fn age_millis(core: &Core) -> u64 {
+pub fn age_millis(core: &Core) -> u64 {
     match core.ledger.leader() {
         Some(leader) if leader == core.node && has_quorum(core) => 0,
         _ => core.fleet.session.silence(core.env.clock.monotonic()),
@@ -41,7 +41,7 @@ pub(crate) fn age_millis(core: &Core) -> u64 {
 }
 
 /// The fleet as this node sees it.
-pub(crate) fn view(core: &Core) -> FleetView {
+pub fn view(core: &Core) -> FleetView {
     let (raft, live) = (core.ledger.raft_view(), core.fleet.gossip.live());
     FleetView {
         fleet: core.fleet_name(),

@@ -7,9 +7,9 @@ use skein_protocol::ids::NodeId;
 use skein_protocol::ledger::{Answer, Entry};
 use skein_protocol::problem::Problem;
 
-pub(crate) use super::demand::demand;
+pub use super::demand::demand;
 use crate::core::Core;
-pub(crate) use crate::fleet::{age_millis, has_quorum, history, issue_token, view};
+pub use crate::fleet::{age_millis, has_quorum, history, issue_token, view};
 
 /// The name of the fleet: the beginning of the hash of its authority.
 pub(crate) fn name(core: &Core) -> String {
@@ -31,7 +31,8 @@ pub(crate) async fn remove(core: &Core, node: NodeId, reason: &str, actor: &str)
     record(core, Entry::MemberRemoved { node, reason: reason.to_owned() }, actor).await
 }
 
-pub(crate) async fn record(core: &Core, entry: Entry, actor: &str) -> Result<(), Problem> {
+/// Records a caller's entry; a refusal is an error.
+pub async fn record(core: &Core, entry: Entry, actor: &str) -> Result<(), Problem> {
     match core.ledger.propose(entry, actor).await {
         Ok((_, Answer::Refused(problem))) => Err(problem),
         Ok(_) => Ok(()),

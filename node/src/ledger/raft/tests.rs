@@ -1,8 +1,7 @@
-//! openraft's own suite for storages, over a ledger in memory; golden bytes of what openraft stores.
+//! openraft's own suite for storages, over a ledger in a temporary folder; golden bytes of what openraft stores.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use openraft::testing::{StoreBuilder, Suite};
 use openraft::{BasicNode, CommittedLeaderId, EntryPayload, Membership, StorageIOError, Vote};
@@ -12,9 +11,10 @@ use skein_protocol::wire::{self, Format, Kind};
 
 use super::*;
 use crate::env::NoDataPlane;
+use crate::env::system::SystemEnv;
 use crate::ledger::store::Store;
 use crate::ledger::{FormatInUse, LedgerMetrics};
-use crate::testing::memory::MemoryHost;
+use tempfile::TempDir;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Sum(u64);
@@ -29,13 +29,12 @@ impl Fold for Sum {
     }
 }
 
-#[derive(Default)]
-struct Builder(AtomicU64);
+struct Builder;
 
-impl StoreBuilder<Types<Sum>, LogStore<Sum>, Machine<Sum>, MemoryHost> for Builder {
-    async fn build(&self) -> Result<(MemoryHost, LogStore<Sum>, Machine<Sum>), StorageError> {
-        let host = MemoryHost::new(self.0.fetch_add(1, Ordering::Relaxed));
-        let env = host.env(Arc::new(NoDataPlane));
+impl StoreBuilder<Types<Sum>, LogStore<Sum>, Machine<Sum>, TempDir> for Builder {
+    async fn build(&self) -> Result<(TempDir, LogStore<Sum>, Machine<Sum>), StorageError> {
+        let folder = TempDir::new().unwrap();
+        let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
         let metrics = Arc::new(LedgerMetrics::default());
         let failed = |error| StorageIOError::read(openraft::AnyError::new(&error));
         let (store, stored) = Store::open(&env, "ledger", metrics.clone()).await.map_err(failed)?;
@@ -43,13 +42,13 @@ impl StoreBuilder<Types<Sum>, LogStore<Sum>, Machine<Sum>, MemoryHost> for Build
         format.raise(Format::NEWEST);
         let log = LogStore::new(store.clone(), &stored, format.clone()).map_err(failed)?;
         let view = Arc::new(View::new(None, Vec::new(), format).map_err(failed)?);
-        Ok((host, log, Machine { view, store, blocking: env.blocking.clone(), metrics }))
+        Ok((folder, log, Machine { view, store, blocking: env.blocking.clone(), metrics }))
     }
 }
 
 #[test]
 fn log_and_state_machine_pass_openrafts_suite() {
-    Suite::test_all(Builder::default()).unwrap();
+    Suite::test_all(Builder).unwrap();
 }
 
 fn entry(payload: EntryPayload<Types<Sum>>) -> Entry<Sum> {
@@ -60,9 +59,10 @@ fn position(index: u64) -> LogId {
     LogId::new(CommittedLeaderId::new(2, 9), index)
 }
 
-#[tokio::test(start_paused = true)]
+#[tokio::test]
 async fn entries_that_were_truncated_do_not_come_back_with_the_next_start() {
-    let env = MemoryHost::new(1).env(Arc::new(NoDataPlane));
+    let folder = TempDir::new().unwrap();
+    let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
     assert_eq!(truncation::last_after_it(&env).await.unwrap(), Some(2));
 }
 

@@ -2,10 +2,10 @@
 
 use axum::http::StatusCode;
 use serde_json::json;
-use skein_node::testing::scripted::{Call, Effect, Fault};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::{Code, Problem};
+use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::support::browser::{Answer, Browser, HOST, token};
 use crate::support::site::{Site, policy, simulate, table};

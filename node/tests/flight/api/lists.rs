@@ -2,11 +2,11 @@
 
 use axum::http::{Method, StatusCode};
 use serde_json::{Value, json};
-use skein_node::testing::scripted::{Call, Effect, Fault};
 use skein_protocol::api::{Facets, Filter, SortKey};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::{Code, Problem};
+use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::support::browser::{Browser, HOST, token};
 use crate::support::site::{DAWN, Ground, Site, add_tables, named_policy, simulate, table};

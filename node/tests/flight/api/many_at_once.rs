@@ -6,12 +6,27 @@ use skein_protocol::ledger::Phase;
 
 use super::lists::company;
 use crate::support::browser::{Browser, HOST, token};
-use crate::support::site::simulate;
+use crate::support::site::{Site, simulate};
 
 /// The value of a hidden field of a page.
 fn hidden(page: &str, name: &str) -> String {
     let (_, rest) = page.split_once(&format!("name=\"{name}\" value=\"")).unwrap_or_else(|| panic!("{name}: {page}"));
     rest.split('"').next().unwrap().replace("&amp;", "&")
+}
+
+#[test]
+fn a_preview_tells_the_phases_that_allow_its_action() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 1, 1).await;
+        for (action, phases) in [
+            ("retry", json!(["rolled_back", "paused", "quarantined", "cancelled"])),
+            ("replay", json!(["quarantined"])),
+            ("approve", json!(["approval"])),
+        ] {
+            let preview = site.post("/v1/actions/preview", json!({ "action": action, "filter": {} }).to_string()).await;
+            assert_eq!(preview["allowedPhases"], phases, "{action}");
+        }
+    });
 }
 
 #[test]

@@ -20,7 +20,6 @@ use axum::body::Body;
 use axum::http::{Method, Request, StatusCode};
 use serde_json::{Value, json};
 use skein_node::config::NamedToken;
-use skein_node::testing::scripted::{Call, Effect, Fault};
 use skein_protocol::access::{Rights, Role};
 use skein_protocol::api::ProblemDocument;
 use skein_protocol::data_plane::Failure;
@@ -28,6 +27,7 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::Phase;
 use skein_protocol::plan::Planned;
 use skein_protocol::problem::Code;
+use skein_testing::scripted::{Call, Effect, Fault};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::failures::problem;

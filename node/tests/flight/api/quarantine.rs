@@ -2,10 +2,10 @@
 
 use axum::http::{Method, StatusCode};
 use serde_json::{Value, json};
-use skein_node::testing::scripted::{Call, Effect, Fault};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::Code;
+use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::failures::problem;
 use crate::support::site::{Site, named_policy, policy, simulate, table};

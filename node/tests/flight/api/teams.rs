@@ -3,7 +3,7 @@
 use axum::body::Body;
 use axum::http::{Method, Request, StatusCode};
 use serde_json::{Value, json};
-use skein_node::api::{Needs, places};
+use skein_console::{Needs, places};
 use skein_protocol::access::Role;
 use skein_protocol::ledger::Phase;
 

@@ -2,8 +2,8 @@
 
 use axum::http::StatusCode;
 use serde_json::Value;
-use skein_node::testing::scripted::{Call, Effect, Fault};
 use skein_protocol::ledger::Phase;
+use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::support::browser::{Browser, token};
 use crate::support::site::{Site, policy, simulate};

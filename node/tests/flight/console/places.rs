@@ -1,7 +1,7 @@
 //! Every page and form of the console, as its own table has them: who gets them, from where, and with which headers.
 
 use axum::http::{HeaderMap, Method, StatusCode};
-use skein_node::api::{Needs, Place, places};
+use skein_console::{Needs, Place, places};
 use skein_protocol::access::Role;
 use skein_protocol::ledger::Phase;
 

@@ -10,7 +10,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ring::hmac;
 use ring::signature::KeyPair;
 use serde_json::{Value, json};
-use skein_node::api::{Needs, places};
+use skein_console::{Needs, places};
 use skein_protocol::access::{Permission, Role};
 use skein_protocol::ledger::Phase;
 use tokio::time::sleep;

@@ -10,7 +10,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ring::signature::{Ed25519KeyPair, KeyPair};
 use serde_json::{Value, json};
 use skein_node::config::{Config, parse};
-use skein_node::testing::memory::MemoryOutbound;
+use skein_testing::memory::MemoryOutbound;
 
 use crate::support::browser::{Answer, Browser, HOST, answer};
 use crate::support::site::Site;

@@ -11,11 +11,11 @@ use skein_node::founding;
 use skein_node::host::FileMode;
 use skein_node::ledger::Boot;
 use skein_node::pki::{self, JoinToken};
-use skein_node::testing::memory::{MemoryFabric, MemoryHost};
-use skein_node::testing::scripted::{ScriptedPlane, VirtualClock, World, connections};
 use skein_protocol::ledger::Standing;
 use skein_protocol::rpc::peer::{JoinRequest, Joined, Signed};
 use skein_protocol::wire::{self, Kind};
+use skein_testing::memory::{MemoryFabric, MemoryHost};
+use skein_testing::scripted::{ScriptedPlane, VirtualClock, World, connections};
 
 use super::site::{DAWN, Ground, LONG, Site};
 

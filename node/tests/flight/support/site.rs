@@ -10,12 +10,12 @@ use serde_json::{Value, json};
 use skein_node::config::Config;
 use skein_node::env::Env;
 use skein_node::host::Clock;
-use skein_node::testing::memory::MemoryHost;
-use skein_node::testing::scripted::{ScriptedPlane, VirtualClock, World, connections};
 use skein_node::{Node, NodeError, NodeHandle};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{MigrationId, TableName};
 use skein_protocol::ledger::{Migration, Phase, State};
+use skein_testing::memory::MemoryHost;
+use skein_testing::scripted::{ScriptedPlane, VirtualClock, World, connections};
 use tokio::runtime::{Builder, RngSeed, Runtime};
 use tokio::time::timeout;
 use tower::ServiceExt;
@@ -64,7 +64,7 @@ impl Ground {
     }
 
     pub(crate) async fn start_in(&self, env: Env) -> Result<Site, NodeError> {
-        let node = Node::start(self.config.clone(), env.clone()).await?;
+        let node = Node::start_with(self.config.clone(), env.clone(), skein_console::CONSOLE).await?;
         let token = env.files.read(node.token_file()).unwrap().unwrap();
         let token = String::from_utf8(token).unwrap().trim().to_owned();
         Ok(Site { node, world: self.world.clone(), clock: env.clock, token })

@@ -14,18 +14,46 @@ use crate::ledger::state::{Claim, State};
 use crate::policy::Approval;
 use crate::problem::{Code, Problem};
 
+impl Request {
+    /// Whether a migration in `phase` can allow it. [`State::allows`] has further conditions.
+    #[must_use]
+    pub fn fits(self, phase: Phase) -> bool {
+        match self {
+            Self::Pause if defects::is(Defect::PauseAfterEnd) => true,
+            Self::Pause => phase.is_active() && phase != Phase::RollingBack || phase == Phase::Approval,
+            Self::Resume => phase == Phase::Paused,
+            Self::Cancel => {
+                !matches!(phase, Phase::Committed | Phase::RolledBack | Phase::Cancelled | Phase::RollingBack)
+            }
+            Self::Retry => matches!(phase, Phase::Quarantined | Phase::Paused | Phase::Cancelled | Phase::RolledBack),
+            Self::Rollback => phase == Phase::Committed,
+        }
+    }
+
+    fn verb(self) -> &'static str {
+        match self {
+            Self::Pause => "pause",
+            Self::Resume => "resume",
+            Self::Cancel => "cancel",
+            Self::Retry => "retry",
+            Self::Rollback => "rollback",
+        }
+    }
+}
+
 impl State {
     /// Refuses what a migration's phase, or what became of its target and policy, does not allow.
     ///
     /// # Errors
     /// `WRONG_PHASE` or `TARGET_COLLISION`.
     pub fn allows(&self, migration: &Migration, request: Request) -> Result<(), Problem> {
+        if !request.fits(migration.phase) {
+            return Err(wrong_phase(migration, request.verb()));
+        }
         match request {
-            Request::Pause => pausable(migration),
             Request::Resume => resumable(migration),
-            Request::Cancel => cancellable(migration),
             Request::Retry => self.retryable(migration),
-            Request::Rollback => withdrawable(migration),
+            Request::Pause | Request::Cancel | Request::Rollback => Ok(()),
         }
     }
 
@@ -63,12 +91,10 @@ impl State {
     }
 
     fn retryable(&self, migration: &Migration) -> Result<(), Problem> {
-        let stopped =
-            matches!(migration.phase, Phase::Quarantined | Phase::Paused | Phase::Cancelled | Phase::RolledBack);
         // An open intent must be fulfilled or taken back first: its table may still become visible.
         let open_intent =
             migration.phase == Phase::Paused && migration.intent.is_some() && !defects::is(Defect::RetryDropsIntent);
-        if !stopped || open_intent {
+        if open_intent {
             return Err(wrong_phase(migration, "retry"));
         }
         let record = self.policies.get(&migration.policy);
@@ -110,16 +136,7 @@ fn waits_for(migration: &Migration, hash: &Hash256, what: &str) -> Result<(), Pr
     .of(&migration.dataset))
 }
 
-fn pausable(migration: &Migration) -> Result<(), Problem> {
-    let allowed =
-        migration.phase.is_active() && migration.phase != Phase::RollingBack || migration.phase == Phase::Approval;
-    if allowed || defects::is(Defect::PauseAfterEnd) { Ok(()) } else { Err(wrong_phase(migration, "pause")) }
-}
-
 fn resumable(migration: &Migration) -> Result<(), Problem> {
-    if migration.phase != Phase::Paused {
-        return Err(wrong_phase(migration, "resume"));
-    }
     // Nothing looks at an intended table again before it gets its name. So what differs after its intent (a second look may
     // overtake the answer to the first) must never go on: the name is taken back, and the next run makes another table.
     let problem = migration.problem.as_ref().map(|problem| problem.code);
@@ -133,15 +150,6 @@ fn resumable(migration: &Migration) -> Result<(), Problem> {
         .of(&migration.dataset));
     }
     Ok(())
-}
-
-fn cancellable(migration: &Migration) -> Result<(), Problem> {
-    let ended = matches!(migration.phase, Phase::Committed | Phase::RolledBack | Phase::Cancelled | Phase::RollingBack);
-    if ended { Err(wrong_phase(migration, "cancel")) } else { Ok(()) }
-}
-
-fn withdrawable(migration: &Migration) -> Result<(), Problem> {
-    if migration.phase == Phase::Committed { Ok(()) } else { Err(wrong_phase(migration, "rollback")) }
 }
 
 #[cfg(test)]

@@ -6,8 +6,8 @@ use std::fmt;
 use std::str::FromStr;
 
 use crate::ids::TableName;
+use crate::policy::Glob;
 use crate::policy::error::PolicyCode;
-use crate::policy::selection::Glob;
 use crate::policy::yaml::decode::{BadText, Decode, Decoder};
 use crate::policy::yaml::names::MAX_COLUMN_CHARS;
 use crate::policy::yaml::tree::Node;

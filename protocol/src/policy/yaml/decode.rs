@@ -12,6 +12,7 @@ use super::tree::{Entry, Node, Position, Value};
 use crate::expr::nearest::nearest;
 use crate::expr::{Expression, Kind};
 use crate::policy::error::{Path, PathSegment, PolicyCode, PolicyError};
+pub use crate::text::BadText;
 
 /// Something that a document holds.
 pub(crate) trait Decode: Sized {
@@ -20,27 +21,6 @@ pub(crate) trait Decode: Sized {
 
     /// What stands in for a value that is missing. Checks that follow ignore it.
     fn blank() -> Self;
-}
-
-/// A text that does not have the form that its place needs.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{message}")]
-pub struct BadText {
-    /// What is wrong with it.
-    pub message: String,
-    /// What to write instead, where that is known.
-    pub hint: Option<String>,
-}
-
-impl BadText {
-    pub(crate) fn new(message: impl Into<String>) -> Self {
-        Self { message: message.into(), hint: None }
-    }
-
-    pub(crate) fn hint(mut self, hint: impl Into<String>) -> Self {
-        self.hint = Some(hint.into());
-        self
-    }
 }
 
 /// Reads one document.

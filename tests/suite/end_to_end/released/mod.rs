@@ -7,18 +7,23 @@ mod schema;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use schema::{Comparison, Written};
 use serde_json::Value;
-use skein_tests::{Node, Options, Program, World, free_address};
+use skein_tests::{Node, Options, Program, World, free_address, until};
 use tempfile::TempDir;
 
-const RELEASE: &str = "b38120a";
+/// Release 0.1.
+const FIRST: &str = "b38120a";
+/// Each release, with a table that it published and one that it rolled back.
+const RELEASES: [(&str, &str, &str); 2] =
+    [(FIRST, "music.plays_parquet", "music.plays_text"), ("f315e69", "committed.t0", "plain.t2")];
 /// Where the released node had its folders.
 const FOLDERS: &str = "/srv/skein";
 
-fn file(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("data/released").join(RELEASE).join(name)
+fn file(release: &str, name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("data/released").join(release).join(name)
 }
 
 fn text(path: &Path) -> String {
@@ -33,9 +38,9 @@ fn document(path: &Path) -> Value {
 struct Folders(TempDir);
 
 impl Folders {
-    fn unpacked(archive: &str) -> Self {
+    fn unpacked(release: &str, archive: &str) -> Self {
         let folder = tempfile::tempdir().expect("a folder can be made");
-        let packed = std::fs::File::open(file(archive)).expect("it is shipped");
+        let packed = std::fs::File::open(file(release, archive)).expect("it is shipped");
         let plain = zstd::Decoder::new(packed).expect("it is packed with zstd");
         tar::Archive::new(plain).unpack(folder.path()).expect("it can be unpacked");
         Self(folder)
@@ -81,26 +86,38 @@ fn lost(expected: &Value, found: &Value, at: &str) -> Option<String> {
 
 #[test]
 fn what_a_released_node_stored_opens_and_work_goes_on() {
-    let folders = Folders::unpacked("one-node.tar.zst");
+    for (release, published, rolled_back) in RELEASES {
+        opens_and_goes_on(release, published, rolled_back);
+    }
+}
+
+fn opens_and_goes_on(release: &str, published: &str, rolled_back: &str) {
+    let folders = Folders::unpacked(release, "one-node.tar.zst");
     let node = folders.start("node.yaml", "127.0.0.1:27400", "node");
     for (name, command) in [
         ("expected-list.json", &["list", "--limit", "1000"][..]),
-        ("expected-report.json", &["report", "music.plays_parquet"]),
+        ("expected-report.json", &["report", published]),
         ("expected-policies.json", &["policies"]),
-        ("expected-audit.json", &["audit", "list"]),
+        ("expected-audit.json", &["audit", if release == FIRST { "list" } else { "verify" }]),
     ] {
         let mut expected = document(&folders.path(name));
         if let Some(migration) = expected.get_mut("migration").and_then(Value::as_object_mut) {
             // It grows at each start of the owner.
             migration.remove("epoch");
         }
-        assert_eq!(lost(&expected, &folders.as_before(&node.cli.document(command)), ""), None, "{command:?}");
+        // The addresses of the nodes that were asked.
+        expected.as_object_mut().expect("it is an object").remove("compared");
+        assert_eq!(
+            lost(&expected, &folders.as_before(&node.cli.document(command)), ""),
+            None,
+            "{release}: {command:?}"
+        );
     }
     node.cli.run(&["audit", "verify"]).ended_with(0);
     // Its next run looks at the source anew, which lies elsewhere now.
-    node.cli.act("retry", "music.plays_text");
+    node.cli.act("retry", rolled_back);
     node.cli.rest();
-    let again = node.cli.show("music.plays_text");
+    let again = node.cli.show(rolled_back);
     assert_eq!(
         (again["row"]["run"].as_u64(), again["row"]["phase"].as_str()),
         (Some(2), Some("committed")),
@@ -110,8 +127,26 @@ fn what_a_released_node_stored_opens_and_work_goes_on() {
 }
 
 #[test]
+fn a_plan_of_the_first_release_with_a_check_is_planned_again_when_it_is_resumed() {
+    let folders = Folders::unpacked(FIRST, "one-node.tar.zst");
+    let node = folders.start("node.yaml", "127.0.0.1:27400", "node");
+    let table = "playlists.playlist_0010";
+    let before = node.cli.show(table);
+    node.cli.run(&["resume", table]).ended_with(0);
+    let after = until("its second run has been checked", || {
+        Some(node.cli.show(table)).filter(|now| now["row"]["run"] == 2 && now["row"]["phase"] == "paused")
+    });
+    assert_eq!(after["problem"]["code"], "CHECK_FAILED", "{after:#}");
+    assert_ne!(after["row"]["plan"], before["row"]["plan"]);
+    let history = |detail: &Value| detail["history"].as_array().expect("it is a list").clone();
+    assert!(history(&after).starts_with(&history(&before)), "{after:#}");
+    assert!(after["history"].to_string().contains("the plan of release 0.1 is replaced"), "{after:#}");
+    node.stop();
+}
+
+#[test]
 fn a_released_ledger_with_a_snapshot_opens_after_a_kill() {
-    let folders = Folders::unpacked("with-snapshot.tar.zst");
+    let folders = Folders::unpacked(FIRST, "with-snapshot.tar.zst");
     let node = folders.start("many.yaml", "127.0.0.1:27401", "node-many");
     let expected = document(&folders.path("expected-many.json"));
     assert_eq!(lost(&expected, &node.cli.document(&["list", "--limit", "1000"]), ""), None);
@@ -120,7 +155,7 @@ fn a_released_ledger_with_a_snapshot_opens_after_a_kill() {
 
 #[test]
 fn what_a_released_node_stored_reads_into_types_that_have_grown() {
-    let folders = Folders::unpacked("with-snapshot.tar.zst");
+    let folders = Folders::unpacked(FIRST, "with-snapshot.tar.zst");
     let (folded, proposals) = grown::read(&folders.path("node-many"));
     assert!(folded.index > 0 && folded.state.regions.is_empty());
     let expected = document(&folders.path("expected-many.json"));
@@ -151,19 +186,32 @@ fn programs_find_all_that_a_release_offered_them() {
             .expect("it answers");
         answer.body_mut().read_json().expect("it is JSON")
     };
-    let lost = schema::lost_endpoints(&document(&file("openapi.json")), &today);
-    assert!(lost.is_empty(), "the API:\n{}", lost.join("\n"));
-
-    let shipped = document(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/policy.schema.json"));
-    let released = document(&file("policy.schema.json"));
-    let lost = Comparison::new(&released, &shipped, Written::ByCallers).losses();
-    assert!(lost.is_empty(), "policies:\n{}", lost.join("\n"));
-
+    let policies = document(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/policy.schema.json"));
     let program = Program::CommandLine.path();
-    let (code, printed) = world.readers.run("checks/cli_tree.py", &[program.to_str().expect("it is a text")], "");
-    assert_eq!(code, 0, "{printed}");
-    let today: BTreeSet<&str> = printed.lines().collect();
-    let released = text(&file("cli.txt"));
-    let lost: Vec<&str> = released.lines().filter(|line| !today.contains(line)).collect();
-    assert!(lost.is_empty(), "the command line:\n{}", lost.join("\n"));
+    let (code, commands) = world.readers.run("checks/cli_tree.py", &[program.to_str().expect("it is a text")], "");
+    assert_eq!(code, 0, "{commands}");
+    let commands: BTreeSet<&str> = commands.lines().collect();
+    let mut help = Command::new(Program::Node.path());
+    help.arg("--help");
+    let node_options = offered(&skein_tests::run(help, "").ended_with(0).stdout);
+
+    for (release, ..) in RELEASES {
+        let lost = schema::lost_endpoints(&document(&file(release, "openapi.json")), &today);
+        assert!(lost.is_empty(), "the API of {release}:\n{}", lost.join("\n"));
+        let released = document(&file(release, "policy.schema.json"));
+        let lost = Comparison::new(&released, &policies, Written::ByCallers).losses();
+        assert!(lost.is_empty(), "policies of {release}:\n{}", lost.join("\n"));
+        let released = text(&file(release, "cli.txt"));
+        let lost: Vec<&str> = released.lines().filter(|line| !commands.contains(line)).collect();
+        assert!(lost.is_empty(), "the command line of {release}:\n{}", lost.join("\n"));
+        let released = offered(&text(&file(release, "node-help.txt")));
+        assert!(released.contains("--config") && released.is_subset(&node_options), "{released:?}\n{node_options:?}");
+    }
+}
+
+/// The commands, flags and variables in the help of `skein-node`.
+fn offered(help: &str) -> BTreeSet<String> {
+    let commands = help.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
+    let options = help.split_whitespace().filter(|word| word.starts_with("--") || word.starts_with("SKEIN_"));
+    commands.chain(options).filter(|word| !word.is_empty()).map(str::to_owned).collect()
 }

@@ -11,7 +11,7 @@ use skein_tests::{Readers, Store, policy};
 use crate::cluster::Cluster;
 use hive::{Hive, Tables};
 use lake::Lake;
-use plans::{plan, rows_by_script, rows_by_stripes, source};
+use plans::{plan, rows_by_stripes, source};
 
 const HIVE_3: &str = "3.1.3";
 const HIVE_4: &str = "4.0.1";
@@ -63,9 +63,6 @@ fn everyday(version: &'static str) {
     let shown = hive.tables();
     Lake::of(hive.connection()).migrates(&shown);
     hdfs_gives_the_same_rows(&hive, &shown, &format!("/everyday-{version}"));
-    for table in ["changed", "appended", "converted"] {
-        assert_eq!(rows_by_script(&plan(&hive, table).unwrap()), shown[&format!("default.{table}")]);
-    }
     odd_files::what_cannot_be_read_for_certain_is_refused(&hive);
     odd_files::uncommitted_rows_among_committed_ones_are_left_out(&hive);
     odd_files::a_file_beside_the_deltas_of_an_insert_only_table_is_refused(&mut hive, &shown["default.appended"]);
@@ -129,7 +126,6 @@ fn rare(version: &'static str) {
         assert!(plan.source.files[0].row_groups.len() > 2, "{table}");
         assert!(rows_by_stripes(&plan) == shown[&format!("default.{table}")], "{table}");
     }
-    assert_eq!(rows_by_script(&plan(&hive, "compacted").unwrap()), shown["default.compacted"]);
     duplicates_are_dropped_among_the_shown_rows(&mut hive);
     a_store_gives_the_same_rows(&mut hive, shown, version);
 }

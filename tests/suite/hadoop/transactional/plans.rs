@@ -5,7 +5,6 @@ use std::sync::Arc;
 use arrow::array::RecordBatch;
 use arrow::util::display::array_value_to_string;
 use skein_engine::files::Files;
-use skein_engine::script::run_script;
 use skein_engine::source::{HiveSource, read_input};
 use skein_protocol::ids::{Generation, MigrationId, TableName};
 use skein_protocol::inspection::TargetState;
@@ -44,11 +43,6 @@ pub(super) fn rows_by_stripes(plan: &Plan) -> Vec<String> {
     let rows = printed(&batches);
     assert_eq!(plan.source_rows(), Some(rows.len() as u64));
     rows
-}
-
-pub(super) fn rows_by_script(plan: &Plan) -> Vec<String> {
-    let runtime = tokio::runtime::Runtime::new().unwrap();
-    printed(&runtime.block_on(run_script(&plan.script, 256 << 20)).unwrap().target)
 }
 
 fn printed(batches: &[RecordBatch]) -> Vec<String> {

@@ -5,8 +5,8 @@
 
 use std::collections::HashMap;
 
-use skein_protocol::data_plane::Failure;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::problem::{Code, Problem};
 
 use super::{FoundDuplicates, Identity, Keys, Outcome, Part, Range};
 

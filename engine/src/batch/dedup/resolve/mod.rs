@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 use arrow::array::{ArrayRef, AsArray, FixedSizeBinaryArray, RecordBatch, UInt32Array, UInt64Array};
 use arrow::datatypes::{SchemaRef, UInt32Type, UInt64Type};
-use skein_protocol::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
-use skein_protocol::evidence::{BatchEvidence, RuleCheck};
+use skein_model::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
+use skein_model::evidence::{BatchEvidence, RuleCheck};
 
 use super::distinct::distinct;
 use super::identity::KeyColumns;

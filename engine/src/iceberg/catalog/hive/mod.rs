@@ -11,12 +11,10 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use iceberg::spec::TableMetadata;
-use skein_protocol::connection::{HiveCatalog as Config, Kerberos};
-use skein_protocol::data_plane::{
-    Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced,
-};
-use skein_protocol::ids::TableName;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::connection::{HiveCatalog as Config, Kerberos};
+use skein_model::data_plane::{Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced};
+use skein_model::ids::TableName;
+use skein_model::problem::{Code, Problem};
 
 use super::{Catalog, Known, Listed};
 use crate::failure;

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use skein_protocol::connection::PostgresCatalog as Config;
+use skein_model::connection::PostgresCatalog as Config;
 use tokio_postgres::Client;
 use tokio_postgres_rustls::MakeRustlsConnect;
 

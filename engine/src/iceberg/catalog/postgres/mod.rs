@@ -8,10 +8,10 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use skein_protocol::connection::PostgresCatalog as Config;
-use skein_protocol::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
-use skein_protocol::ids::TableName;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::connection::PostgresCatalog as Config;
+use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
+use skein_model::ids::TableName;
+use skein_model::problem::{Code, Problem};
 use tokio_postgres::{Error, Transaction};
 
 use super::{Catalog, Listed, TABLE_TYPE, of_row};

@@ -11,11 +11,9 @@
 use std::sync::{Arc, Mutex};
 
 use serde::Deserialize;
-use skein_protocol::connection::RestCatalog as Config;
-use skein_protocol::data_plane::{
-    Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced,
-};
-use skein_protocol::ids::TableName;
+use skein_model::connection::RestCatalog as Config;
+use skein_model::data_plane::{Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced};
+use skein_model::ids::TableName;
 
 use super::{Catalog, Known, Listed};
 use crate::files::Files;

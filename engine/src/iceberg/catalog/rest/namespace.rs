@@ -1,7 +1,7 @@
 //! Namespaces of a REST catalog: whether there is one, and making it.
 
 use serde::Deserialize;
-use skein_protocol::data_plane::Failure;
+use skein_model::data_plane::Failure;
 
 use super::client::{Answer, Client, Effect};
 use super::endpoints::Endpoint;

@@ -3,9 +3,9 @@ use std::net::{TcpListener, TcpStream};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 
-use skein_protocol::data_plane::Class;
-use skein_protocol::ids::ConnectionName;
-use skein_protocol::secret::Secret;
+use skein_model::data_plane::Class;
+use skein_model::ids::ConnectionName;
+use skein_model::secret::Secret;
 
 use super::*;
 use crate::files::Vendor;

@@ -11,11 +11,11 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use serde::Deserialize;
-use skein_protocol::connection::{ENDPOINTS, RestCatalog as Config, StorageOptions, in_store};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::ids::TableName;
-use skein_protocol::outgoing::destination;
-use skein_protocol::secret::Secret;
+use skein_model::connection::{ENDPOINTS, RestCatalog as Config, StorageOptions, in_store};
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
+use skein_model::outgoing::destination;
+use skein_model::secret::Secret;
 
 use super::client::{Answer, Client};
 use super::namespace::make_namespace;

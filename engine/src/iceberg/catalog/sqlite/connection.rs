@@ -8,8 +8,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use rusqlite::{Connection, ErrorCode, OpenFlags};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::data_plane::Failure;
+use skein_model::problem::{Code, Problem};
 
 use super::super::SQL_TABLES;
 use crate::failure;

@@ -9,8 +9,8 @@ use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rusqlite::{OptionalExtension, Transaction, TransactionBehavior, params};
-use skein_protocol::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
-use skein_protocol::ids::TableName;
+use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
+use skein_model::ids::TableName;
 
 use super::{Catalog, Listed, TABLE_TYPE, of_row};
 use crate::files::Files;

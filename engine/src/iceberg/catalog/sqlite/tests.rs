@@ -1,7 +1,7 @@
 use std::sync::Arc;
 
-use skein_protocol::data_plane::{Outcome, TombstoneRequest};
-use skein_protocol::ids::{Attempt, ConnectionName, Epoch, Run, TableUuid};
+use skein_model::data_plane::{Outcome, TombstoneRequest};
+use skein_model::ids::{Attempt, ConnectionName, Epoch, Run, TableUuid};
 
 use super::*;
 use crate::iceberg::fixture;
@@ -148,10 +148,7 @@ fn a_file_that_is_no_catalog_is_a_failure_that_did_nothing() {
     std::fs::create_dir(folder.path().join("a")).unwrap();
     std::fs::write(folder.path().join("a/catalog.sqlite"), "x".repeat(5_000)).unwrap();
     let failure = catalog.register(&register("/one", None)).unwrap_err();
-    assert_eq!(
-        (failure.outcome, failure.code()),
-        (Outcome::NotDone, skein_protocol::problem::Code::CatalogUnavailable)
-    );
+    assert_eq!((failure.outcome, failure.code()), (Outcome::NotDone, skein_model::problem::Code::CatalogUnavailable));
 }
 
 #[test]

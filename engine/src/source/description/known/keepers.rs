@@ -3,7 +3,7 @@
 //!
 //! In: properties, classes, names in a folder. Out: [`ManagedFormat`], and the refusal with what to do instead.
 
-use skein_protocol::problem::Code;
+use skein_model::problem::Code;
 
 use super::classes::short;
 use crate::source::description::TableDescription;

@@ -7,7 +7,7 @@
 //! a property that newer or other versions of Hive know may give its rows other values. Names are those of Hive 2.3 to 4.2, of ORC 2.1
 //! and of Parquet 1.15. Hive does not ignore their case, and hands a table's properties to Hadoop's input formats as settings.
 
-use skein_protocol::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem};
 
 use crate::source::description::properties::Properties;
 use crate::source::formats::kind::{Container, Format, RecordSerde, SelfDescribing};

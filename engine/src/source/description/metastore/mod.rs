@@ -8,12 +8,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use sha2::{Digest, Sha256};
-use skein_protocol::connection::{HiveMetastore, HiveVersion};
-use skein_protocol::data_plane::Failure;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::TableName;
-use skein_protocol::inspection::{Documentation, HIVE_NULL_PARTITION, SourceFormat};
-use skein_protocol::problem::{Code, Problem};
+use skein_model::connection::{HiveMetastore, HiveVersion};
+use skein_model::data_plane::Failure;
+use skein_model::hash::Hash256;
+use skein_model::ids::TableName;
+use skein_model::inspection::{Documentation, HIVE_NULL_PARTITION, SourceFormat};
+use skein_model::problem::{Code, Problem};
 
 use super::known::keepers::ManagedFormat;
 use super::known::{self, classes};

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use skein_protocol::types::DataType;
+use skein_model::types::DataType;
 
 use super::*;
 use crate::source::listing::{self, Listing, Partitions};

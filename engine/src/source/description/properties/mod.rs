@@ -52,7 +52,7 @@ mod tests {
     #[test]
     fn properties_may_be_an_object() {
         let properties = parse(&json!({"field.delim": ",", "skip.header.line.count": 1})).unwrap();
-        let format = text_format(&properties, skein_protocol::connection::HiveVersion::Any).unwrap();
+        let format = text_format(&properties, skein_model::connection::HiveVersion::Any).unwrap();
         assert_eq!((format.separators[0], format.skip_header_lines), (b',', 1));
         assert!(parse(&json!(["field.delim"])).is_err());
     }

@@ -3,9 +3,9 @@
 //! In: properties, columns. Out: the readers' settings, or the property that is not supported and would change values.
 //! Not here: reading text (`text`).
 
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::inspection::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat};
-use skein_protocol::types::DataType;
+use skein_model::connection::HiveVersion;
+use skein_model::inspection::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat};
+use skein_model::types::DataType;
 
 use super::Properties;
 

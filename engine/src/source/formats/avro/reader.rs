@@ -9,9 +9,9 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
 use arrow::datatypes::{Field, Fields, Schema, SchemaRef};
 use arrow::error::ArrowError;
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::inspection::{AvroFormat, SourceColumn};
+use skein_model::connection::HiveVersion;
+use skein_model::evidence::ColumnReading;
+use skein_model::inspection::{AvroFormat, SourceColumn};
 
 use super::blocks::{Block, Blocks, rows};
 use super::header::Header;

@@ -12,8 +12,8 @@ use arrow::array::{
 };
 use arrow::buffer::OffsetBuffer;
 use arrow::datatypes::{DataType as ArrowType, FieldRef, Fields};
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::types::DataType;
+use skein_model::evidence::ColumnReading;
+use skein_model::types::DataType;
 
 use super::types::Unit;
 use crate::source::schema::decimals::{Fit, fitted};

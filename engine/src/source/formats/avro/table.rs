@@ -6,8 +6,8 @@
 use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field, FieldRef, Fields, UnionFields, UnionMode};
-use skein_protocol::inspection::AvroFormat;
-use skein_protocol::types::DataType;
+use skein_model::inspection::AvroFormat;
+use skein_model::types::DataType;
 
 use super::resolve::{Resolved, Rules, resolve};
 use super::types::Meaning;

@@ -4,8 +4,8 @@ use std::io::Write;
 
 use arrow::util::display::{ArrayFormatter, FormatOptions};
 use serde_json::{Value, json};
-use skein_protocol::inspection::{AvroFormat, SourceColumn};
-use skein_protocol::types::DataType;
+use skein_model::inspection::{AvroFormat, SourceColumn};
+use skein_model::types::DataType;
 
 use super::defaults::constant;
 use super::header::put_long;
@@ -285,7 +285,7 @@ fn days_before_the_year_1_are_refused_unless_nothing_describes_the_table() {
 
 #[test]
 fn old_days_are_shown_as_the_named_version_of_hive_shows_them_or_refused() {
-    use skein_protocol::connection::HiveVersion::{V2, V3, V4};
+    use skein_model::connection::HiveVersion::{V2, V3, V4};
     let read = |version, logical: &str, days: i64| {
         let (kind, column, value) =
             if logical == "date" { ("int", "a date", days) } else { ("long", "a timestamp", days * 86_400_000) };

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use serde_json::Value;
-use skein_protocol::types::{DataType, StructField};
+use skein_model::types::{DataType, StructField};
 
 use crate::source::schema::avro_schema::{Field, Kind, Logical, Record, Type};
 

@@ -2,8 +2,8 @@
 //!
 //! In: the zone that the stripe names, the plan's. Out: seconds that were counted from the beginning of 2015 there, as local time.
 
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::time::zone::{Classes, Zone};
+use skein_model::connection::HiveVersion;
+use skein_model::time::zone::{Classes, Zone};
 
 use crate::source::schema::decoding::DecodeFailure;
 

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use arrow::array::{Array, ArrowPrimitiveType, AsArray, BooleanArray, RecordBatch};
 use arrow::datatypes::{Int32Type, Int64Type};
 use orc_rust::projection::ProjectionMask;
-use skein_protocol::transactional::{RowId, ValidIds};
+use skein_model::transactional::{RowId, ValidIds};
 
 use super::tail::{HIVE_2_EVENTS, ROW_COLUMN, open};
 use crate::files::Opened;

@@ -10,9 +10,9 @@ use arrow::datatypes::{Field, FieldRef, Fields, Schema, SchemaRef};
 use orc_rust::ArrowReader;
 use orc_rust::projection::ProjectionMask;
 use orc_rust::schema::DataType as OrcType;
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::inspection::{OrcFormat, SourceColumn};
-use skein_protocol::time::zone::Zone;
+use skein_model::evidence::ColumnReading;
+use skein_model::inspection::{OrcFormat, SourceColumn};
+use skein_model::time::zone::Zone;
 
 use super::chunks::Chunks;
 use super::clock::Clock;

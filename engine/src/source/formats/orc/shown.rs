@@ -4,7 +4,7 @@
 
 use arrow::array::{Array, AsArray, RecordBatch};
 use arrow::compute::filter_record_batch;
-use skein_protocol::transactional::RowId;
+use skein_model::transactional::RowId;
 
 use super::events::RowFilter;
 use super::tail::ROW_COLUMN;

@@ -9,8 +9,8 @@ use arrow::array::RecordBatch;
 use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::{ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder};
 use parquet::file::metadata::ParquetMetaData;
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::inspection::{IcebergFormat, ParquetFormat, SourceColumn};
+use skein_model::evidence::ColumnReading;
+use skein_model::inspection::{IcebergFormat, ParquetFormat, SourceColumn};
 
 use super::by_id;
 use super::footer::load;

@@ -8,8 +8,8 @@ use std::borrow::Cow;
 
 use hashbrown::hash_map::Entry;
 use hashbrown::{HashMap, HashSet};
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::inspection::BinaryFormat;
+use skein_model::evidence::ColumnReading;
+use skein_model::inspection::BinaryFormat;
 
 use super::binary_scalars::{StoredDecimal, StoredTimestamp, date};
 use super::input::{Numbers, Result, expect_end, take};

@@ -2,9 +2,9 @@
 //!
 //! In: bytes, the calendar and zone of the plan. Out: the values that Hive shows.
 
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::inspection::BinaryFormat;
-use skein_protocol::time::zone::Classes;
+use skein_model::evidence::ColumnReading;
+use skein_model::inspection::BinaryFormat;
+use skein_model::time::zone::Classes;
 
 use super::input::{Numbers, Result, damaged, take};
 use crate::source::schema::calendar::{day_from_julian, micros_from_julian};

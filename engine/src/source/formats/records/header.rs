@@ -2,7 +2,7 @@
 
 use std::io::{Cursor, Read};
 
-use skein_protocol::shown;
+use skein_model::shown;
 
 use super::input::{Input, Numbers, Result, damaged, length_of};
 use crate::source::formats::kind::Container;

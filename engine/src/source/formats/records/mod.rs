@@ -13,8 +13,8 @@ mod rcfile;
 mod sequence;
 
 use arrow::array::RecordBatch;
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::inspection::{BinaryFormat, RecordFormat, SourceColumn, TextFormat};
+use skein_model::evidence::ColumnReading;
+use skein_model::inspection::{BinaryFormat, RecordFormat, SourceColumn, TextFormat};
 
 use super::kind::Container;
 use super::text::{BatchBuilder, LineParser, MAX_BATCH_BYTES, Record, TextError, decoded};

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
 use arrow::datatypes::SchemaRef;
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::inspection::SourceColumn;
+use skein_model::evidence::ColumnReading;
+use skein_model::inspection::SourceColumn;
 
 use super::columns::TextColumn;
 use crate::types::source_schema;

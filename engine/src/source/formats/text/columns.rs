@@ -16,9 +16,9 @@ use arrow::datatypes::{
 };
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::inspection::TextFormat;
-use skein_protocol::types::DataType;
+use skein_model::evidence::ColumnReading;
+use skein_model::inspection::TextFormat;
+use skein_model::types::DataType;
 
 use super::keys::Key;
 use super::{fields, split, unescape};

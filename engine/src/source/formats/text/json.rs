@@ -10,10 +10,10 @@ use std::borrow::Cow;
 
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::inspection::TextFormat;
-use skein_protocol::types::DataType;
+use skein_model::connection::HiveVersion;
+use skein_model::evidence::ColumnReading;
+use skein_model::inspection::TextFormat;
+use skein_model::types::DataType;
 
 use super::columns::{Length, TextColumn, Unfit, Values};
 use super::json_numbers::{floating, whole};

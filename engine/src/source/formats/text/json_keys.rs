@@ -1,8 +1,8 @@
 //! Which member of a line each column takes, found in one pass over the members.
 
 use hashbrown::HashMap;
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::inspection::SourceColumn;
+use skein_model::connection::HiveVersion;
+use skein_model::inspection::SourceColumn;
 
 use super::json::Place;
 use super::json_tree::Members;
@@ -88,7 +88,7 @@ impl ColumnKeys {
 
 #[cfg(test)]
 mod tests {
-    use skein_protocol::types::DataType;
+    use skein_model::types::DataType;
 
     use super::super::json_tree::parse;
     use super::*;

@@ -2,8 +2,8 @@
 //!
 //! In: values. Out: numbers, and whether they are what was written. Not here: the columns that they go to (`json`).
 
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::types::DataType;
+use skein_model::connection::HiveVersion;
+use skein_model::types::DataType;
 
 use super::json_tree::Json;
 use crate::source::schema::scalars;

@@ -4,7 +4,7 @@
 
 use std::borrow::Cow;
 
-use skein_protocol::inspection::TextFormat;
+use skein_model::inspection::TextFormat;
 
 use super::columns::{Length, TextColumn, Unfit, Values};
 use super::unescape;

@@ -23,9 +23,9 @@ mod rows;
 use std::io::{self, Read};
 
 use arrow::array::RecordBatch;
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::inspection::{JsonLinesFormat, OpenCsvFormat, SourceColumn, TextEncoding, TextFormat};
+use skein_model::connection::HiveVersion;
+use skein_model::evidence::ColumnReading;
+use skein_model::inspection::{JsonLinesFormat, OpenCsvFormat, SourceColumn, TextEncoding, TextFormat};
 
 pub(super) use batch::BatchBuilder;
 use columns::Unfit;

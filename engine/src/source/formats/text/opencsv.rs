@@ -6,7 +6,7 @@
 //! unless it is doubled or escaped; an escape character stands for nothing unless a quote or itself follows it within a field;
 //! a field whose quote is not closed on its line is missing, because Hive's input format ends a record with the line.
 
-use skein_protocol::inspection::OpenCsvFormat;
+use skein_model::inspection::OpenCsvFormat;
 
 use super::fields::near;
 

@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::io::Read;
 
-use skein_protocol::inspection::TextEncoding;
+use skein_model::inspection::TextEncoding;
 
 use super::TextError;
 use super::lines::Lines;

@@ -16,7 +16,7 @@ mod plausible;
 mod sample;
 mod siblings;
 
-use skein_protocol::types::DataType;
+use skein_model::types::DataType;
 
 use matching::{Matching, matching};
 pub(crate) use sample::{Cut, Sample, open_quotes};

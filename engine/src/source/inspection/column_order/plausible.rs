@@ -2,8 +2,8 @@
 //!
 //! In: fields, types. Out: yes or no. Not here: nulls (they fit every type).
 
-use skein_protocol::inspection::TextFormat;
-use skein_protocol::types::DataType;
+use skein_model::inspection::TextFormat;
+use skein_model::types::DataType;
 
 use crate::source::formats::text::{split, unescape};
 use crate::source::schema::scalars::{self, Read};

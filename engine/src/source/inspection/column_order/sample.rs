@@ -5,9 +5,9 @@
 use std::io::Read;
 use std::path::Path;
 
-use skein_protocol::inspection::{OpenCsvFormat, TextFormat};
-use skein_protocol::problem::Problem;
-use skein_protocol::types::DataType;
+use skein_model::inspection::{OpenCsvFormat, TextFormat};
+use skein_model::problem::Problem;
+use skein_model::types::DataType;
 
 use super::plausible::{Strictness, fits};
 use crate::source::formats::text::{self, CsvFields, Lines, split};

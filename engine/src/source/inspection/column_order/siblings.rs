@@ -4,8 +4,8 @@
 
 use std::path::{Path, PathBuf};
 
-use skein_protocol::ids::TableName;
-use skein_protocol::types::DataType;
+use skein_model::ids::TableName;
+use skein_model::types::DataType;
 
 use super::{Hint, Sample};
 use crate::progress::ReadProgress;

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use skein_protocol::connection::HiveFiles;
-use skein_protocol::ids::TableName;
-use skein_protocol::inspection::TextFormat;
+use skein_model::connection::HiveFiles;
+use skein_model::ids::TableName;
+use skein_model::inspection::TextFormat;
 
 use super::*;
 use crate::source::description;

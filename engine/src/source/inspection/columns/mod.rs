@@ -9,9 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use arrow::datatypes::DataType as ArrowType;
-use skein_protocol::inspection::SourceColumn;
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::types::DataType;
+use skein_model::inspection::SourceColumn;
+use skein_model::problem::{Code, Problem};
+use skein_model::types::DataType;
 
 use crate::source::description::DescribedColumn;
 use crate::source::findings::Findings;

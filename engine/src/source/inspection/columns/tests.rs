@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::SchemaDescriptor;
-use skein_protocol::ids::TableName;
+use skein_model::ids::TableName;
 
 use super::*;
 use crate::source::schema::calendar::{Calendar, WriterCalendar};

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use arrow::datatypes::{DataType as ArrowType, TimeUnit};
-use skein_protocol::types::DataType;
+use skein_model::types::DataType;
 
 use super::Alike;
 use crate::source::findings::Findings;

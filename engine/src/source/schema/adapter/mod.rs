@@ -16,9 +16,9 @@ use arrow::datatypes::{
     TimestampMillisecondType, TimestampNanosecondType,
 };
 use arrow::error::ArrowError;
-use skein_protocol::evidence::ColumnReading;
-use skein_protocol::time::zone::{Classes, Zone};
-use skein_protocol::types::DataType;
+use skein_model::evidence::ColumnReading;
+use skein_model::time::zone::{Classes, Zone};
+use skein_model::types::DataType;
 
 use super::calendar::{REFORM_DAY, REFORM_MICROS, WriterCalendar, day_from_julian, micros_from_julian};
 use super::char_length::{limit, pad};

@@ -208,8 +208,8 @@ fn a_text_of_parquet_that_fills_its_char_column_keeps_the_blanks_behind_it() {
 
 #[test]
 fn old_days_of_orc_are_julian_in_hive_2_gregorian_in_hive_3_and_as_named_in_hive_4() {
-    use skein_protocol::connection::HiveVersion;
-    use skein_protocol::inspection::OrcFormat;
+    use skein_model::connection::HiveVersion;
+    use skein_model::inspection::OrcFormat;
     let stored = days_from_civil(1, 1, 1);
     let julian = WriterCalendar { julian_dates: true, ..PROLEPTIC };
     let unnamed = WriterCalendar { is_named: false, ..PROLEPTIC };

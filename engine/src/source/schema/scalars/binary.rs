@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use skein_protocol::connection::HiveVersion;
+use skein_model::connection::HiveVersion;
 
 /// Bytes: base64 where the text can be that (Hive writes it so), else the text itself.
 pub(crate) fn binary(text: &[u8], version: HiveVersion) -> Cow<'_, [u8]> {

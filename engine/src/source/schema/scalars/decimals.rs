@@ -1,6 +1,6 @@
 //! Decimals, by the steps of Hive's own decimal: what it rounds, it rounds here, and at the same places.
 
-use skein_protocol::connection::HiveVersion;
+use skein_model::connection::HiveVersion;
 
 use super::Read;
 

@@ -1,6 +1,6 @@
 //! Tests of single values' text forms. What each version of Hive shows was asked of its own classes.
 
-use skein_protocol::connection::HiveVersion;
+use skein_model::connection::HiveVersion;
 
 use super::*;
 use crate::source::schema::calendar::days_from_civil;

@@ -3,8 +3,8 @@
 //!
 //! Where nobody said which version it was, a value counts if 4 shows one, or if 2 and 3 show the same.
 
-use skein_protocol::connection::HiveVersion;
-use skein_protocol::time::civil::{date_parts, days_of};
+use skein_model::connection::HiveVersion;
+use skein_model::time::civil::{date_parts, days_of};
 
 use super::{DAY_MICROS, Read, all_digits, trimmed};
 use crate::source::schema::calendar::{days_from_civil, hybrid_day, hybrid_days_after, is_julian_leap_day};

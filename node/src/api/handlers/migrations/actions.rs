@@ -38,7 +38,7 @@ pub(crate) async fn act(
 type Asked = (MigrationId, Hash256, Option<Seen>);
 
 /// Does what is asked with migrations that the caller sees.
-pub(crate) async fn act_on(api: &Api, caller: &Caller, request: ActionRequest) -> Result<ActionAnswer, ApiError> {
+pub async fn act_on(api: &Api, caller: &Caller, request: ActionRequest) -> Result<ActionAnswer, ApiError> {
     let named = request.migrations.into_iter().map(|id| (id, Hash256::default(), None));
     let asked = named.chain(request.seen.into_iter().map(seen)).collect();
     let may = |record: &PolicyRecord, _: &Migration| {
@@ -68,7 +68,7 @@ pub(crate) async fn decide(
 }
 
 /// Approves or rejects plans that the caller may decide about.
-pub(crate) async fn decide_on(api: &Api, caller: &Caller, request: DecisionRequest) -> Result<ActionAnswer, ApiError> {
+pub async fn decide_on(api: &Api, caller: &Caller, request: DecisionRequest) -> Result<ActionAnswer, ApiError> {
     let named = request.items.into_iter().map(|item| (item.migration, item.plan, None));
     let asked = named.chain(request.seen.into_iter().map(seen)).collect();
     let mut rules = Rules::default();
@@ -138,12 +138,7 @@ impl Rules {
 }
 
 /// Refuses a caller who may not decide about a policy's plans.
-pub(crate) fn check_decision(
-    caller: &Caller,
-    record: &PolicyRecord,
-    rule: Approval,
-    what: &str,
-) -> Result<(), Problem> {
+pub fn check_decision(caller: &Caller, record: &PolicyRecord, rule: Approval, what: &str) -> Result<(), Problem> {
     let team = &record.policy.owner;
     caller.rights_in(team, Permission::Decide, what)?.check_decision(team, rule.by, what)
 }

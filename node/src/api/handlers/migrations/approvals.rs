@@ -34,16 +34,16 @@ use crate::core::Core;
 const APPROVAL: &str = "approval of a plan";
 
 /// The waiting plans of one policy.
-pub(crate) struct Waiting<'a> {
-    pub(crate) record: &'a PolicyRecord,
+pub struct Waiting<'a> {
+    pub record: &'a PolicyRecord,
     /// What the policy wants of approvals.
-    pub(crate) rule: Approval,
+    pub rule: Approval,
     /// In the order of lists, each with the reason why the caller may not approve it.
-    pub(crate) plans: Vec<(&'a Migration, Option<Problem>)>,
+    pub plans: Vec<(&'a Migration, Option<Problem>)>,
 }
 
 /// What a policy wants of approvals.
-pub(crate) fn rule(record: &PolicyRecord) -> Result<Approval, Problem> {
+pub fn rule(record: &PolicyRecord) -> Result<Approval, Problem> {
     record.approval().map_err(|error| {
         let what = format!("the document of policy {}", record.policy.name);
         Problem::new(Code::Internal, what, error.to_string(), "report this bug")
@@ -51,7 +51,7 @@ pub(crate) fn rule(record: &PolicyRecord) -> Result<Approval, Problem> {
 }
 
 /// All waiting plans that the caller sees and a filter selects (its page is of no matter), by the names of their policies.
-pub(crate) fn waiting<'a>(
+pub fn waiting<'a>(
     state: &'a LedgerState,
     caller: &Caller,
     filter: &ApprovalFilter,
@@ -72,7 +72,7 @@ pub(crate) fn waiting<'a>(
 }
 
 /// How many plans wait for the caller; no more than `most` are counted.
-pub(crate) fn count(state: &LedgerState, caller: &Caller, most: usize) -> usize {
+pub fn count(state: &LedgerState, caller: &Caller, most: usize) -> usize {
     if !caller.rights.has(Permission::Decide) {
         return 0;
     }
@@ -134,7 +134,7 @@ fn place(plain: &str) -> Option<(PolicyName, TableName)> {
 }
 
 /// A waiting plan with everything that one needs to know before looking at it.
-pub(crate) fn row(
+pub fn row(
     state: &LedgerState,
     caller: &Caller,
     waiting: &Waiting<'_>,
@@ -157,7 +157,7 @@ pub(crate) fn row(
 }
 
 /// The plan of one migration, if it waits for an approval.
-pub(crate) fn one(state: &LedgerState, caller: &Caller, id: MigrationId) -> Result<Option<ApprovalRow>, Problem> {
+pub fn one(state: &LedgerState, caller: &Caller, id: MigrationId) -> Result<Option<ApprovalRow>, Problem> {
     let waits = |migration: &&Migration| migration.phase == Phase::Approval;
     let Some(migration) = state.migration(id).filter(waits) else { return Ok(None) };
     let Some(record) = state.policies().get(&migration.policy) else { return Ok(None) };
@@ -187,7 +187,7 @@ pub(crate) async fn compare(
 }
 
 /// A migration's present plan, and the one of its dataset that was approved last before it.
-pub(crate) fn plans(api: &Api, rights: &Rights, name: &str) -> Result<(Hash256, Option<Hash256>), ApiError> {
+pub fn plans(api: &Api, rights: &Rights, name: &str) -> Result<(Hash256, Option<Hash256>), ApiError> {
     api.core.ledger.read(|state| {
         let id = migrations::find(state, rights, name)?;
         let migration = state.migration(id).ok_or_else(|| migrations::none(name))?;
@@ -197,7 +197,7 @@ pub(crate) fn plans(api: &Api, rights: &Rights, name: &str) -> Result<(Hash256, 
 }
 
 /// What changed between two plans.
-pub(crate) async fn compared(core: &Core, before: Hash256, after: Hash256) -> Result<PlanDifference, ApiError> {
+pub async fn compared(core: &Core, before: Hash256, after: Hash256) -> Result<PlanDifference, ApiError> {
     let before: Plan = core.document("the earlier plan", before).await?;
     let after: Plan = core.document("the plan", after).await?;
     Ok(core.compute(move || difference(&before, &after)).await?)

@@ -39,7 +39,7 @@ pub(crate) async fn preview(
 }
 
 /// What an action would do; nothing is recorded.
-pub(crate) fn preview_of(api: &Api, caller: &Caller, request: PreviewRequest) -> Result<Preview, ApiError> {
+pub fn preview_of(api: &Api, caller: &Caller, request: PreviewRequest) -> Result<Preview, ApiError> {
     let PreviewRequest { action, migrations, filter } = request;
     caller.check(action.permission(), action.as_str())?;
     let ids = match filter {
@@ -67,8 +67,14 @@ struct Examination<'a> {
 
 impl Examination<'_> {
     fn of(mut self, ids: &[MigrationId]) -> Preview {
+        let fits = |phase: &Phase| match self.action.action() {
+            _ if self.action == BulkAction::Replay => *phase == Phase::Quarantined,
+            Some(action) => Request::from(action).fits(*phase),
+            None => *phase == Phase::Approval,
+        };
         let mut preview = Preview {
             action: self.action,
+            allowed_phases: Phase::ALL.into_iter().filter(fits).collect(),
             seen: Vec::with_capacity(ids.len()),
             phases: BTreeMap::new(),
             policies: BTreeMap::new(),
@@ -144,7 +150,7 @@ fn refuse(refused: &mut Vec<Refusals>, problem: Problem, dataset: Option<&TableN
 }
 
 /// Does what a preview said, with what is still as it was then.
-pub(crate) async fn carry_out(
+pub async fn carry_out(
     api: &Api,
     caller: &Caller,
     action: BulkAction,

@@ -1,10 +1,10 @@
 //! Migrations: list, show, plan, script, report.
 
-pub(crate) mod actions;
-pub(crate) mod approvals;
-pub(crate) mod bulk;
+pub mod actions;
+pub mod approvals;
+pub mod bulk;
 pub(crate) mod logs;
-pub(crate) mod quarantine;
+pub mod quarantine;
 
 use std::sync::Arc;
 
@@ -46,7 +46,7 @@ pub(crate) async fn facets(
     Ok(Json(Wanted::new(filter, &caller.rights)?.facets(&api)))
 }
 
-pub(crate) async fn show(
+pub async fn show(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
@@ -55,7 +55,7 @@ pub(crate) async fn show(
 }
 
 /// One migration, if it is seen.
-pub(crate) fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationDetail, ApiError> {
+pub fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationDetail, ApiError> {
     let now = api.core.env.clock.wall_millis();
     api.core.ledger.read(|state| {
         let id = find(state, rights, name)?;
@@ -63,7 +63,7 @@ pub(crate) fn detail(api: &Api, rights: &Rights, name: &str) -> Result<Migration
     })
 }
 
-pub(crate) async fn plan(
+pub async fn plan(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
@@ -87,7 +87,7 @@ pub(crate) async fn script(
     Ok(([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], plan.script).into_response())
 }
 
-pub(crate) async fn show_report(
+pub async fn show_report(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
@@ -99,11 +99,7 @@ pub(crate) async fn show_report(
 }
 
 /// The blobs of a migration's plan and refusal.
-pub(crate) fn documents(
-    api: &Api,
-    rights: &Rights,
-    name: &str,
-) -> Result<(Option<Hash256>, Option<Hash256>), ApiError> {
+pub fn documents(api: &Api, rights: &Rights, name: &str) -> Result<(Option<Hash256>, Option<Hash256>), ApiError> {
     api.core.ledger.read(|state| {
         let id = find(state, rights, name)?;
         let migration = state.migration(id).ok_or_else(|| none(name))?;
@@ -112,7 +108,7 @@ pub(crate) fn documents(
 }
 
 /// The migration that is called `name`: by its id, or by its dataset or target, if that is one alone.
-pub(crate) fn find(state: &LedgerState, rights: &Rights, name: &str) -> Result<MigrationId, ApiError> {
+pub fn find(state: &LedgerState, rights: &Rights, name: &str) -> Result<MigrationId, ApiError> {
     find_among(state, rights, name, state.migrations().values().filter(|migration| !state.is_superseded(migration)))
 }
 
@@ -153,7 +149,7 @@ pub(crate) fn find_among<'a>(
     }
 }
 
-pub(crate) fn none(name: &str) -> ApiError {
+pub fn none(name: &str) -> ApiError {
     ApiError::not_found(format!("migration {name}"), "list the migrations")
 }
 

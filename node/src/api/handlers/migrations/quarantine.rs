@@ -45,7 +45,7 @@ pub(crate) async fn causes(
 }
 
 /// What is wanted of the quarantine, alike problems together, the most frequent first; each with its migrations in the order of lists.
-pub(crate) fn by_cause<'a>(state: &'a LedgerState, wanted: &InPhase) -> Vec<(CauseRow, Vec<&'a Migration>)> {
+pub fn by_cause<'a>(state: &'a LedgerState, wanted: &InPhase) -> Vec<(CauseRow, Vec<&'a Migration>)> {
     let mut causes: BTreeMap<Cause, (CauseRow, Vec<&'a Migration>)> = BTreeMap::new();
     for migration in wanted.all(state) {
         let (problem, since) = (problem(migration), migration.changed_at);
@@ -109,7 +109,7 @@ async fn act(api: &Api, caller: &Caller, body: Body, request: Request) -> Result
 }
 
 /// Replays (`Retry`) or discards (`Cancel`) what is asked for and in quarantine.
-pub(crate) async fn act_on(
+pub async fn act_on(
     api: &Api,
     caller: &Caller,
     asked: QuarantineRequest,
@@ -178,7 +178,7 @@ fn problem(migration: &Migration) -> Problem {
 }
 
 /// A quarantined migration with everything about it.
-pub(crate) fn row(state: &LedgerState, migration: &Migration) -> QuarantineRow {
+pub fn row(state: &LedgerState, migration: &Migration) -> QuarantineRow {
     let failed = batches(migration).filter(|(_, batch)| batch.failures > 0 || !batch.deaths.is_empty());
     let failed = failed.map(|(id, batch)| FailedBatch {
         id: id.to_string(),

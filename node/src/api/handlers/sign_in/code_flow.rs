@@ -20,7 +20,7 @@ fn derived(purpose: &str, secret: &str) -> String {
 }
 
 /// The provider's page for the attempt with this secret.
-pub(crate) async fn begin(api: &Api, secret: &str) -> Result<String, ApiError> {
+pub async fn begin(api: &Api, secret: &str) -> Result<String, ApiError> {
     let provider = Provider::of(api).await?;
     let (config, endpoint) = (provider.config, &provider.endpoints.authorization_endpoint);
     let query = form(&[
@@ -37,7 +37,7 @@ pub(crate) async fn begin(api: &Api, secret: &str) -> Result<String, ApiError> {
 }
 
 /// The browser's secret, if the provider's answer belongs to it.
-pub(crate) fn check_state<'a>(secret: Option<&'a str>, state: &str) -> Result<&'a str, Problem> {
+pub fn check_state<'a>(secret: Option<&'a str>, state: &str) -> Result<&'a str, Problem> {
     secret.filter(|secret| derived("state", secret) == state).ok_or_else(|| {
         let why = "this browser did not begin it, began another one since, or took longer than ten minutes";
         Problem::new(Code::Unauthorized, "the sign-in", why, "sign in again")
@@ -45,7 +45,7 @@ pub(crate) fn check_state<'a>(secret: Option<&'a str>, state: &str) -> Result<&'
 }
 
 /// Exchanges the provider's code for a session.
-pub(crate) async fn finish(api: &Api, secret: &str, code: &str) -> Result<Session, ApiError> {
+pub async fn finish(api: &Api, secret: &str, code: &str) -> Result<Session, ApiError> {
     let provider = Provider::of(api).await?;
     let fields = [
         ("grant_type", "authorization_code"),

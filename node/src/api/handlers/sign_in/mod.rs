@@ -1,8 +1,8 @@
 //! Sessions of people who sign in at the identity provider: how they open, and how they end.
 
-pub(crate) mod code_flow;
+pub mod code_flow;
 pub(crate) mod device_flow;
-pub(crate) mod provider;
+pub mod provider;
 mod signature;
 
 use std::sync::Arc;
@@ -34,11 +34,11 @@ use provider::Provider;
 const PROVIDER_ACTOR: &str = "provider:logout";
 
 /// A session that was just opened.
-pub(crate) struct Session {
-    pub(crate) secret: String,
+pub struct Session {
+    pub secret: String,
     pub(crate) name: String,
     /// Milliseconds since 1970.
-    pub(crate) expires_at: u64,
+    pub expires_at: u64,
 }
 
 /// Records a session for checked claims. `attempt` is the secret with which the sign-in began.
@@ -67,7 +67,7 @@ async fn open_session(
 }
 
 /// Ends the session with which the caller calls, if it is one of the identity provider's.
-pub(crate) async fn end_own(api: &Api, caller: &Caller) -> Result<(), ApiError> {
+pub async fn end_own(api: &Api, caller: &Caller) -> Result<(), ApiError> {
     let Some(session) = caller.session else {
         let why = "the caller has a token, not a session of `skein login`";
         return Err(ApiError::invalid("the sign-out", why, "revoke a token with `skein token revoke`"));

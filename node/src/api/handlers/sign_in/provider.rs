@@ -23,7 +23,7 @@ use crate::host::{OutboundAnswer, OutboundCall, OutboundMethod};
 const TIMEOUT: Duration = Duration::from_secs(15);
 const ENDPOINTS_KEPT: Duration = Duration::from_secs(300);
 /// Characters of the provider's own words that are shown.
-pub(crate) const SHOWN_CHARS: usize = 300;
+pub const SHOWN_CHARS: usize = 300;
 
 /// The provider's discovery document.
 #[derive(Debug, Deserialize)]

@@ -11,10 +11,10 @@ use reqwest::{Method, RequestBuilder, Response, StatusCode, Url};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use skein_protocol::connection::RestCatalog as Config;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::outgoing::destination;
-use skein_protocol::problem::{Code, Problem};
+use skein_model::connection::RestCatalog as Config;
+use skein_model::data_plane::Failure;
+use skein_model::outgoing::destination;
+use skein_model::problem::{Code, Problem};
 
 use super::endpoints::{Endpoint, Offered};
 use crate::io_runtime::IoRuntime;

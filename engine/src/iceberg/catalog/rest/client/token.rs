@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use serde::Deserialize;
-use skein_protocol::data_plane::Failure;
-use skein_protocol::secret::Secret;
+use skein_model::data_plane::Failure;
+use skein_model::secret::Secret;
 
 use super::{Answer, Client, Effect, extend};
 

@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field, FieldRef, Fields, TimeUnit};
 use parquet::arrow::PARQUET_FIELD_ID_META_KEY;
-use skein_protocol::inspection::{IcebergField, IcebergFormat, SourceColumn};
-use skein_protocol::types::DataType;
+use skein_model::inspection::{IcebergField, IcebergFormat, SourceColumn};
+use skein_model::types::DataType;
 
 use crate::source::schema::calendar::{WriterCalendar, WriterZone};
 use crate::source::schema::file_schema::FileSchema;

@@ -1,0 +1,58 @@
+//! Input from the user: documents from files or standard input, and confirmations.
+
+use std::io::{IsTerminal, Read, Write};
+use std::path::Path;
+
+use anyhow::{Context, Result, bail};
+use skein_protocol::policy::MAX_DOCUMENT_BYTES as MAX_POLICY_BYTES;
+use skein_protocol::text;
+
+/// A longer file is not read: the longest policy has a sixteenth of it.
+const MAX_DOCUMENT_BYTES: u64 = 4 << 20;
+
+/// Reads a document from a file or, for `-`, from standard input.
+pub(crate) fn read_document(file: &Path) -> Result<String> {
+    let (name, input): (String, Box<dyn Read>) = if file == Path::new("-") {
+        ("standard input".to_owned(), Box::new(std::io::stdin()))
+    } else {
+        let name = file.display().to_string();
+        let opened = std::fs::File::open(file).with_context(|| format!("{name} cannot be read"))?;
+        (name, Box::new(opened))
+    };
+    let mut bytes = Vec::new();
+    let read = input.take(MAX_DOCUMENT_BYTES + 1).read_to_end(&mut bytes);
+    read.with_context(|| format!("{name} cannot be read"))?;
+    if bytes.len() as u64 > MAX_DOCUMENT_BYTES {
+        bail!("{name} has more than {MAX_DOCUMENT_BYTES} bytes; a policy has at most {MAX_POLICY_BYTES}");
+    }
+    text::decode(&bytes).with_context(|| format!("{name} cannot be read"))
+}
+
+/// The same for a policy that a node is going to get: what it would not take is refused here.
+pub(crate) fn read_policy(file: &Path) -> Result<String> {
+    let text = read_document(file)?;
+    if text.len() > MAX_POLICY_BYTES {
+        bail!("{} has {} bytes; a policy has at most {MAX_POLICY_BYTES}", file.display(), text.len());
+    }
+    Ok(text)
+}
+
+/// A document's file in a suggested command: standard input cannot be read twice.
+pub(crate) fn again(file: &Path) -> String {
+    if file == Path::new("-") { "FILE".to_owned() } else { file.display().to_string() }
+}
+
+/// Asks a person on the terminal; without one the answer must be given beforehand.
+pub(crate) fn confirm(question: &str, yes: bool) -> Result<bool> {
+    if yes {
+        return Ok(true);
+    }
+    if !std::io::stdin().is_terminal() {
+        bail!("{question} Cannot ask for confirmation: standard input is not a terminal\nnext: pass --yes to confirm");
+    }
+    eprint!("{} ", crate::output::fitted(&format!("{question} [y/N]")));
+    std::io::stderr().flush()?;
+    let mut answer = String::new();
+    std::io::stdin().read_line(&mut answer)?;
+    Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+}

@@ -1,0 +1,175 @@
+//! Evidence bundles: everything about one migration or one policy, in an archive that outsiders can check.
+//!
+//! In: a name. Out: an archive, migration by migration, so that no more than one is in memory. The ledger is looked at once, at the
+//! beginning; the same ledger gives the same bytes. Not here: packing (`archive`), what is in it (`files`).
+
+mod archive;
+mod files;
+pub(crate) mod pages;
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
+use axum::response::{IntoResponse, Response};
+use futures::stream;
+use skein_protocol::access::Rights;
+use skein_protocol::api::Summary;
+use skein_protocol::ids::PolicyName;
+use skein_protocol::ledger::Migration;
+use skein_protocol::ledger::policies::PolicyRecord;
+use skein_protocol::report::proofs::Adding;
+use skein_protocol::report::summary::{Wanted, summary};
+
+use archive::{Archive, File};
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::{migrations, reports};
+use skein_node::api::request::auth::Caller;
+use skein_node::api::request::visibility::sees_policy;
+use skein_node::core::Core;
+
+/// The media type of an archive.
+pub(crate) const ARCHIVE: &str = "application/gzip";
+/// Most migrations in one bundle: their records are in memory while it is made, some kilobytes each.
+const MAX_MIGRATIONS: usize = 50_000;
+
+pub(crate) async fn of_migration(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Response, ApiError> {
+    migration(&api.core, &caller.rights, &name)
+}
+
+pub(crate) async fn of_policy(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Response, ApiError> {
+    policy(&api.core, &caller.rights, &PolicyName(name))
+}
+
+/// The bundle of one migration, if it is seen.
+pub(crate) fn migration(core: &Arc<Core>, rights: &Rights, name: &str) -> Result<Response, ApiError> {
+    let contents = core.ledger.read(|state| {
+        let id = migrations::find(state, rights, name)?;
+        let migration = state.migration(id).ok_or_else(|| migrations::none(name))?;
+        let record = state.policies().get(&migration.policy).ok_or_else(|| migrations::none(name))?;
+        Ok::<_, ApiError>(Contents::new(format!("skein-{id}"), record, vec![migration.clone()]))
+    })?;
+    Ok(answer(core, contents))
+}
+
+/// The bundle of a policy with its migrations of all generations, if it is seen.
+pub(crate) fn policy(core: &Arc<Core>, rights: &Rights, name: &PolicyName) -> Result<Response, ApiError> {
+    let contents = core.ledger.read(|state| {
+        let record = state.policies().get(name).filter(|record| sees_policy(rights, record));
+        let record = record.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))?;
+        let count = record.migrations.len();
+        if count > MAX_MIGRATIONS {
+            let why = format!("the policy has {count} migrations, and a bundle has {MAX_MIGRATIONS} at most");
+            return Err(ApiError::invalid("the bundle", why, "ask for the bundles of single migrations"));
+        }
+        let all = record.migrations.iter().filter_map(|id| state.migration(*id));
+        let all = all.filter(|one| !state.is_superseded(one)).cloned().collect();
+        let contents = Contents::new(format!("skein-{name}"), record, all);
+        // Until the last thing that happened, and not until now: the same ledger gives the same bytes.
+        let wanted = Wanted { policy: Some(name.clone()), to: contents.latest + 1, ..Wanted::default() };
+        Ok(Contents { summary: Some(summary(state, &wanted, |_| true)), ..contents })
+    })?;
+    Ok(answer(core, contents))
+}
+
+/// What a bundle is made of, as the ledger had it at one moment.
+struct Contents {
+    /// The archive's folder, and its name.
+    name: String,
+    /// When something happened last, milliseconds since 1970.
+    latest: u64,
+    /// The policy's document.
+    document: String,
+    summary: Option<Summary>,
+    migrations: VecDeque<Migration>,
+}
+
+impl Contents {
+    fn new(name: String, record: &PolicyRecord, migrations: Vec<Migration>) -> Self {
+        let happened =
+            migrations.iter().flat_map(|one| one.history.last().map(|item| item.at_millis).max(Some(one.changed_at)));
+        let latest = happened.max().unwrap_or_default().max(record.applied_at);
+        // It was made by a serializer; if it has no YAML form, it is given as it is.
+        let document = serde_json::from_str::<serde_json::Value>(&record.policy.document).ok();
+        let document = document.and_then(|document| serde_yaml_ng::to_string(&document).ok());
+        let document = document.unwrap_or_else(|| record.policy.document.clone());
+        Self { name, latest, document, summary: None, migrations: migrations.into() }
+    }
+}
+
+/// A bundle that is being made.
+struct Work {
+    core: Arc<Core>,
+    /// When something happened last, milliseconds since 1970.
+    latest: u64,
+    /// The policy's document, until it is packed with the guide.
+    document: Option<String>,
+    migrations: VecDeque<Migration>,
+    /// What the evidence of those that are packed says.
+    proofs: Adding,
+    summary: Option<Summary>,
+    archive: Archive,
+}
+
+impl Work {
+    /// The files that come next; none at the end.
+    async fn next(&mut self) -> Result<Option<Vec<File>>, String> {
+        if let Some(document) = self.document.take() {
+            return Ok(Some(files::opening(document)));
+        }
+        if let Some(migration) = self.migrations.pop_front() {
+            return files::of(&self.core, &migration, self.latest, &mut self.proofs).await.map(Some);
+        }
+        let Some(mut summary) = self.summary.take() else { return Ok(None) };
+        let proofs = std::mem::take(&mut self.proofs);
+        summary.proofs = Some(proofs.proofs(|name, generation| reports::document(&self.core, name, generation)));
+        files::summed(&summary).map(Some)
+    }
+}
+
+fn answer(core: &Arc<Core>, contents: Contents) -> Response {
+    let Contents { name, latest, document, summary, migrations } = contents;
+    let headers =
+        [(CONTENT_TYPE, ARCHIVE.to_owned()), (CONTENT_DISPOSITION, format!("attachment; filename=\"{name}.tar.gz\""))];
+    let archive = Archive::new(name, latest / 1000);
+    let (core, document, proofs) = (core.clone(), Some(document), Adding::default());
+    let work = Work { core, latest, document, migrations, proofs, summary, archive };
+    let chunks = stream::try_unfold(Some(work), |work| async move {
+        let Some(work) = work else { return Ok(None) };
+        // Whoever downloads it sees that it broke off; the log says why.
+        step(work).await.inspect_err(|error| tracing::warn!(%error, "an evidence bundle broke off")).map(Some)
+    });
+    (headers, Body::from_stream(chunks)).into_response()
+}
+
+/// Packs until some bytes are ready.
+async fn step(mut work: Work) -> Result<(Vec<u8>, Option<Work>), std::io::Error> {
+    loop {
+        let Some(files) = work.next().await.map_err(std::io::Error::other)? else {
+            return Ok((work.archive.end()?, None));
+        };
+        let mut archive = work.archive;
+        // Hashing and packing take a while.
+        let packing = work.core.compute(move || {
+            let added = archive.add(files);
+            added.map(|()| (archive.ready(), archive))
+        });
+        let (ready, archive) = packing.await.map_err(std::io::Error::other)??;
+        work.archive = archive;
+        if !ready.is_empty() {
+            return Ok((ready, Some(work)));
+        }
+    }
+}

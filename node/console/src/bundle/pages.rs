@@ -1,0 +1,155 @@
+//! Pages that leave the console: as files in evidence bundles, which stand alone.
+//!
+//! In: reports. Out: pages that load nothing but the stylesheet beside them and lead nowhere; the bundles themselves, for a browser
+//! whose visitor is signed in.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::{Path, State};
+use axum::response::Response;
+use maud::{DOCTYPE, Markup, html};
+use skein_protocol::api::{Report, Summary};
+use skein_protocol::evidence::{RowSum, RuleCheck, TableEvidence};
+use skein_protocol::ids::PolicyName;
+use skein_protocol::shown;
+
+use crate::pages::reports;
+use crate::parts::highlight;
+use crate::parts::page::{ErrorPage, badge, explained, facts, time};
+use crate::{Visitor, assets, bundle};
+use skein_node::api::Api;
+
+/// The stylesheet that filed pages load.
+pub(crate) fn style() -> &'static str {
+    assets::STYLE.content
+}
+
+/// The report on a policy's migrations.
+pub(crate) fn filed_summary(summary: &Summary) -> Markup {
+    let title =
+        summary.policy.as_ref().map_or_else(|| "Migrations".to_owned(), |policy| format!("Migrations of {policy}"));
+    page(&title, "style.css", reports::whole(summary, None))
+}
+
+/// The report on one migration.
+pub(crate) fn filed_migration(report: &Report) -> Markup {
+    let title = format!("Report on {}", report.migration.row.dataset);
+    page(&title, "../../style.css", one(report))
+}
+
+fn page(title: &str, style: &str, content: Markup) -> Markup {
+    html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { (title) }
+                link rel="stylesheet" href=(style);
+            }
+            body { main { h1 { (title) } (content) } }
+        }
+    }
+}
+
+fn one(report: &Report) -> Markup {
+    let detail = &report.migration;
+    let row = &detail.row;
+    html! {
+        p.verdict { (report.verdict) }
+        (facts(vec![
+            ("From", html! { (row.dataset) }),
+            ("To", html! { (row.target) }),
+            ("Policy", html! { (row.policy) " generation " (row.generation) }),
+            ("Phase", html! { (badge(row.phase)) " since " (time(row.changed_at)) }),
+            ("Run", html! { (row.run) }),
+            ("Approved", html! { @match &detail.approved {
+                Some((plan, by, at)) => { "plan " code { (plan) } " by " (by) ", " (time(*at)) }
+                None => { "the policy requires no approval, or none was given yet" }
+            } }),
+            ("Published as", html! { @match &detail.metadata_location { Some(location) => code { (location) } None => { "–" } } }),
+            ("Strategy", html! { (report.strategy) }),
+        ]))
+        @if let Some(problem) = &detail.problem { (explained(problem)) }
+        @if let Some(difference) = &report.difference { h2 { "First difference" } p.problem { (difference) } }
+        @if !report.notes.is_empty() { h2 { "Notes of the plan" } ul { @for note in &report.notes { li { (note) } } } }
+        @if let Some(table) = &report.table { (evidence(table)) }
+        (batches(report))
+        @if let Some(proof) = &report.outsider {
+            h2 { "For the legacy cluster" }
+            p { "In Spark, this query must give " (shown::number(proof.rows)) " rows and the sum " code { (proof.sum) } "." }
+            pre.script { code { (highlight::sql(&proof.query)) } }
+        }
+        h2 { "History" }
+        ol { @for item in &detail.history { li { (time(item.at_millis)) " " (item.what) ", by " (item.actor) } } }
+    }
+}
+
+fn evidence(table: &TableEvidence) -> Markup {
+    let sum = |what: &str, rows: &RowSum| html! { tr { th scope="row" { (what) } td.number { (shown::number(rows.rows)) } td { code { (rows.sum) } } } };
+    html! {
+        h2 { "Rows and checksums" }
+        table {
+            thead { tr { th scope="col" { "What" } th.number scope="col" { "Rows" } th scope="col" { "Sum (row128)" } } }
+            tbody {
+                (sum("source, as read", &table.source))
+                @for removed in &table.removed { (sum(&format!("removed by {}", removed.rule), &removed.rows)) }
+                (sum("kept", &table.kept))
+                (sum("expected in the target", &table.expected))
+                (sum("found in the target", &table.found))
+            }
+        }
+        p { (shown::number(table.files)) " data files, of which " (shown::number(table.files_compared)) " were compared with the ledger's record by length and content." }
+        @let checks: Vec<&RuleCheck> = table.partition_read.iter().chain(&table.checks).collect();
+        @if !checks.is_empty() {
+            h2 { "Checks" }
+            ul { @for check in checks { li { @if check.holds { "✓ holds: " } @else { "✕ does not hold: " } (check.rule) ": " (check.checked) @if !check.found.is_empty() { " (" (check.found) ")" } } } }
+        }
+        @let misfits = table.columns.iter().any(|column| column.reading.misfits().is_some());
+        @if !table.columns.is_empty() {
+            h2 { "Columns" }
+            table {
+                thead { tr { th scope="col" { "Column" } th.number scope="col" { "Nulls expected" } th.number scope="col" { "Nulls found" } @if misfits { th scope="col" { "Values that do not fit" } } } }
+                tbody { @for column in &table.columns { tr {
+                    th scope="row" { (column.column) } td.number { (shown::number(column.nulls_expected)) } td.number { (shown::number(column.nulls_found)) }
+                    @if misfits { td { (column.reading.misfits().unwrap_or_default()) } }
+                } } }
+            }
+        }
+    }
+}
+
+fn batches(report: &Report) -> Markup {
+    html! { @if !report.batches.is_empty() {
+        h2 { "Batches" }
+        table {
+            thead { tr {
+                th scope="col" { "Batch" } th.number scope="col" { "Read" } th.number scope="col" { "Kept" } th.number scope="col" { "Found" }
+                th scope="col" { "Expected and found" }
+            } }
+            tbody { @for (id, batch) in &report.batches { tr {
+                th scope="row" { (id) }
+                td.number { (shown::number(batch.source.rows)) } td.number { (shown::number(batch.kept.rows)) } td.number { (shown::number(batch.found.rows)) }
+                td { @if batch.expected == batch.found { "✓ equal" } @else { "✕ different" } }
+            } } }
+        }
+    } }
+}
+
+pub(crate) async fn of_migration(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Result<Response, ErrorPage> {
+    bundle::migration(&api.core, &visitor.caller.rights, &name).map_err(|error| ErrorPage::new(&visitor, error))
+}
+
+pub(crate) async fn of_policy(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Result<Response, ErrorPage> {
+    bundle::policy(&api.core, &visitor.caller.rights, &PolicyName(name))
+        .map_err(|error| ErrorPage::new(&visitor, error))
+}

@@ -1,0 +1,122 @@
+//! The console: pages for people, rendered by the node, and evidence bundles. Every form ends in a handler of the API.
+//!
+//! Pages work without scripts. Where a browser runs them, two vendored libraries bring in what changed since.
+
+mod assets;
+mod bundle;
+mod live;
+mod pages;
+mod parts;
+mod place;
+mod routes;
+mod session;
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::middleware::{from_fn, from_fn_with_state};
+use axum::routing::get;
+use maud::Markup;
+use skein_protocol::access::{Permission, Rights};
+
+use parts::page::ErrorPage;
+pub use place::{Needs, Place};
+use skein_node::api::error::ApiError;
+use skein_node::api::request::auth::Caller;
+use skein_node::api::routes::{Media, Route};
+use skein_node::api::{Api, Frontend};
+
+/// A person who is signed in.
+#[derive(Debug, Clone)]
+pub(crate) struct Visitor {
+    pub(crate) caller: Caller,
+    /// What every form of the session carries, and no other site knows.
+    pub(crate) csrf: String,
+    /// The last entry that was applied when the page was asked for: what comes later makes live parts anew.
+    pub(crate) seen: u64,
+    /// What waits for the visitor.
+    pub(crate) waiting: Waiting,
+}
+
+impl Visitor {
+    /// Whether the visitor has a permission in some team. The fleet and its tokens belong to no team, so they need it for all.
+    fn may(&self, permission: Permission) -> bool {
+        let has = |rights: &Rights| match permission {
+            Permission::Administer => rights.has_for_all(permission),
+            _ => rights.has(permission),
+        };
+        self.caller.grants.as_ref().map_or_else(|| has(&self.caller.rights), |grants| grants.0.iter().any(has))
+    }
+
+    /// Whether the visitor has a permission for what belongs to `team`.
+    fn may_in(&self, team: &str, permission: Permission) -> bool {
+        self.caller.rights_in(team, permission, "").is_ok()
+    }
+
+    /// The visitor as the API's handlers expect the caller of a route that needs `permission`: with the teams for which it holds.
+    fn authorized(&self, permission: Permission, what: &str) -> Result<Self, ErrorPage> {
+        let caller = self.caller.clone().authorized(permission, what);
+        let caller = caller.map_err(|problem| ErrorPage::new(self, ApiError::from(problem)))?;
+        Ok(Self { caller, ..self.clone() })
+    }
+}
+
+/// What waits for a visitor, as the navigation counts it.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Waiting {
+    /// Plans that the visitor may approve.
+    approvals: usize,
+    /// Migrations that failed for good.
+    quarantined: usize,
+}
+
+/// A page, or why there is none.
+type Page = Result<Markup, ErrorPage>;
+
+/// The console, for [`skein_node::Node::start_with`].
+pub const CONSOLE: Frontend = Frontend { pages: router, routes: bundle_routes };
+
+/// Bundles are part of the API, and are made here because they hold pages.
+fn bundle_routes() -> Vec<Route> {
+    vec![
+        Route::get(
+            "/v1/migrations/{id}/bundle",
+            "Download the evidence bundle of a migration",
+            Media::File(bundle::ARCHIVE),
+            get(bundle::of_migration),
+        ),
+        Route::get(
+            "/v1/policies/{name}/bundle",
+            "Download the evidence bundle of a policy",
+            Media::File(bundle::ARCHIVE),
+            get(bundle::of_policy),
+        ),
+    ]
+}
+
+/// The console's routes, as their table says.
+fn router(api: &Arc<Api>) -> Router<Arc<Api>> {
+    let mut all = Router::new();
+    for (place, handler) in routes::all() {
+        let handler = match place.needs {
+            Needs::Nothing => handler,
+            Needs::SignedIn(_) => handler
+                .layer(from_fn(parts::notice::deliver))
+                .layer(from_fn_with_state((api.clone(), place.clone()), session::visit)),
+        };
+        all = all.route(place.path, handler);
+    }
+    // Forms of other sites are refused before anything is read of them. What is no place of the console is answered by the API.
+    all.route_layer(from_fn(session::same_origin))
+}
+
+/// Every page, form and file of the console, and who may ask for it.
+#[must_use]
+pub fn places() -> Vec<Place> {
+    routes::all().into_iter().map(|(place, _)| place).collect()
+}
+
+/// Refuses a page or form that the visitor's token does not allow.
+fn check(visitor: &Visitor, permission: Permission, what: &str) -> Result<(), ErrorPage> {
+    visitor.caller.check(permission, what).map_err(|problem| ErrorPage::new(visitor, ApiError::from(problem)))
+}

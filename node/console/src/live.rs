@@ -1,0 +1,92 @@
+//! Live parts of pages: made anew when something that concerns them happened.
+//!
+//! In: a part of a page, and what it is about. Out: the same part, with what makes a browser that runs scripts follow. Holds: the
+//! console's stream, which says *that* something changed and never what. Not here: how often it says so (`api::streaming`).
+//!
+//! The browser then asks for the same page again and takes over what differs. So a live page shows nothing that the page does not
+//! show without scripts, and there is one place where each thing is drawn.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::Response;
+use maud::{Markup, html};
+use serde::Deserialize;
+use skein_protocol::api::EventFilter;
+use skein_protocol::ids::{MigrationId, PolicyName};
+
+use super::parts::page::{ErrorPage, encoded};
+use super::{Visitor, session};
+use skein_node::api::Api;
+use skein_node::api::handlers::events;
+use skein_node::api::request::extract::Params;
+use skein_node::api::server::serve::Hangup;
+use skein_node::api::streaming::{self, StreamContent, Wanted};
+
+/// What a live part is about: it is made anew only when something of that happened.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum About<'a> {
+    /// Everything that the visitor sees.
+    Everything,
+    /// A policy and its migrations.
+    Policy(&'a PolicyName),
+    /// One migration.
+    Migration(MigrationId),
+    /// Events that a filter selects.
+    Events(&'a EventFilter),
+}
+
+/// Wraps the part of a page that changes by itself. **Once a page**: wrap everything that changes, forms too.
+///
+/// * What somebody typed, ticked or opened stays, and so does the focus, as long as things can be told apart: **give every row of a
+///   table or list an `id` that follows from what it shows** (`id={ "m-" (row.id) }`), and every field one.
+/// * Without scripts it is the part alone. The page is asked for again by its own address, so what it shows must follow from that.
+/// * Nothing in it is read out when it changes. Where people should hear of it, put the sentence into a `role="status"` in there.
+pub(super) fn live(visitor: &Visitor, about: About<'_>, content: Markup) -> Markup {
+    let (policy, migration, kind) = match about {
+        About::Everything => (None, None, None),
+        About::Policy(policy) => (Some(policy.0.clone()), None, None),
+        About::Migration(id) => (None, Some(id.to_string()), None),
+        About::Events(EventFilter { policy, migration, kind, .. }) => {
+            (policy.as_ref().map(|policy| policy.0.clone()), migration.clone(), kind.clone())
+        }
+    };
+    let given = [("policy", policy), ("migration", migration), ("kind", kind)].into_iter();
+    let about: String = given.filter_map(|(name, value)| Some(format!("&{name}={}", encoded(&value?)))).collect();
+    html! {
+        p.connection role="status" data-connection="open" data-lost="Connection lost: this page may be out of date. Reconnecting."
+            data-back="Connected again." {}
+        div #stream hidden hx-swap="none" "hx-sse:connect"={ "/console/events?after=" (visitor.seen) (about) } {}
+        div #live hx-get="" hx-trigger="changed from:#stream" hx-select="#live" hx-swap="outerMorph" "hx-status:4xx"="swap:none"
+            "hx-status:5xx"="swap:none" { (content) }
+    }
+}
+
+/// Where the page stands, and what it is about.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Following {
+    after: u64,
+    policy: Option<PolicyName>,
+    migration: Option<String>,
+    kind: Option<String>,
+}
+
+pub(super) async fn follow(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    hangup: Option<Extension<Hangup>>,
+    headers: HeaderMap,
+    Params(following): Params<Following>,
+) -> Result<Response, ErrorPage> {
+    let Following { after, policy, migration, kind } = following;
+    let filter = EventFilter { policy, migration, kind, ..EventFilter::default() };
+    let oops = |error| ErrorPage::new(&visitor, error);
+    let selection = events::selection(&api, &visitor.caller.rights, &filter).map_err(oops)?;
+    let after = streaming::last_event(&headers).map_err(oops)?.unwrap_or(after);
+    let standing = move |api: &Api| session::visitor(api, &headers).map(|visitor| visitor.caller.rights);
+    let (tells, hangup) = (StreamContent::Changes, hangup.map(|Extension(hangup)| hangup));
+    Ok(streaming::answer(&api, Wanted { tells, selection, after, standing: Box::new(standing), hangup }))
+}

@@ -1,0 +1,147 @@
+//! What people do with migrations: the form's buttons, and what becomes of it.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use maud::{Markup, html};
+use skein_protocol::api::{ActionAnswer, ActionRequest, BulkAction, DecisionRequest, PlanDecision};
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::MigrationId;
+
+use super::bulk::{Words, words};
+use super::migration::Subject;
+use crate::Visitor;
+use crate::parts::back::{self, BACK};
+use crate::parts::confirm::{CONFIRMED, Question};
+use crate::parts::form::{Fields, invalid};
+use crate::parts::notice::{Done, empty_until};
+use crate::parts::page::{ErrorPage, explained, inside};
+use crate::session::check_form;
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::migrations::actions;
+
+/// A form about migrations.
+#[derive(Debug, Default)]
+struct Asked {
+    csrf: String,
+    verb: String,
+    reason: String,
+    /// The page that the form was on.
+    back: String,
+    /// Ids, each perhaps with the plan that was seen.
+    chosen: Vec<(MigrationId, Option<Hash256>)>,
+}
+
+impl Asked {
+    fn read(fields: &Fields) -> Result<Self, ApiError> {
+        fields.only(&["csrf", "verb", "reason", BACK, "chosen", CONFIRMED])?;
+        let chosen = |value: &str| {
+            let (id, plan) = value.split_once(':').map_or((value, None), |(id, plan)| (id, Some(plan)));
+            let id = id.parse().map_err(|_| invalid(format!("{id:?} is not a migration")))?;
+            let plan = plan.map(str::parse).transpose().map_err(|_| invalid(format!("{plan:?} is not a plan")))?;
+            Ok((id, plan))
+        };
+        let text = |name| fields.one(name).to_owned();
+        Ok(Self {
+            csrf: text("csrf"),
+            verb: text("verb"),
+            reason: text("reason"),
+            back: back::address(fields).unwrap_or("/console/migrations").to_owned(),
+            chosen: fields.all("chosen").map(chosen).collect::<Result<_, ApiError>>()?,
+        })
+    }
+
+    /// What it is about: a dataset by its name, if the visitor sees it.
+    fn subject(&self, api: &Api, visitor: &Visitor) -> String {
+        match self.chosen.as_slice() {
+            [(id, _)] => Subject::find(api, visitor, &id.to_string())
+                .map_or_else(|_| "1 migration".to_owned(), |subject| subject.detail.row.dataset.to_string()),
+            several => format!("{} migrations", several.len()),
+        }
+    }
+}
+
+pub(crate) async fn act(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    body: Bytes,
+) -> Result<Response, ErrorPage> {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    let asked = Asked::read(&fields).map_err(oops)?;
+    check_form(&visitor, &asked.csrf)?;
+    // What is in quarantine is replayed from its own page.
+    let verbs = BulkAction::ALL.into_iter().filter(|action| *action != BulkAction::Replay);
+    let verb = verbs.into_iter().find(|action| action.as_str() == asked.verb).ok_or_else(|| {
+        oops(ApiError::invalid("the form", format!("{:?} is not a known action", asked.verb), "press a button"))
+    })?;
+    let Words { button, does, ends } = words(verb);
+    let acting = visitor.authorized(verb.permission(), button)?;
+    // A pause takes nothing away and publishes nothing.
+    if verb != BulkAction::Pause {
+        let title = format!("{button} {}?", asked.subject(&api, &visitor));
+        let (at, address) = ("/console/migrations", "/console/act");
+        let question = Question { at, address, title, does, button, ends, back: &asked.back };
+        if let Some(page) = question.page(&visitor, &fields) {
+            return Ok(page.into_response());
+        }
+    }
+    let answer = carry_out(&api, &acting, verb, &asked).await.map_err(oops)?;
+    let page = || inside(&visitor, "", button, outcome(button, &asked, &answer)).into_response();
+    Ok(back::after(&fields, Done::Action(verb), &answer).unwrap_or_else(page))
+}
+
+async fn carry_out(api: &Api, visitor: &Visitor, verb: BulkAction, asked: &Asked) -> Result<ActionAnswer, ApiError> {
+    let reason = asked.reason.clone();
+    let Some(action) = verb.action() else {
+        let planned = |(migration, plan): &(MigrationId, Option<Hash256>)| {
+            let unplanned = || {
+                let next = "wait until it is planned";
+                ApiError::invalid(format!("migration {migration}"), "it has no plan yet", next)
+            };
+            Ok(PlanDecision { migration: *migration, plan: plan.ok_or_else(unplanned)? })
+        };
+        let items = asked.chosen.iter().map(planned).collect::<Result<_, ApiError>>()?;
+        let request = DecisionRequest { approve: verb == BulkAction::Approve, items, seen: Vec::new(), reason };
+        return actions::decide_on(api, &visitor.caller, request).await;
+    };
+    let migrations = asked.chosen.iter().map(|(id, _)| *id).collect();
+    actions::act_on(api, &visitor.caller, ActionRequest { action, migrations, seen: Vec::new(), reason }).await
+}
+
+fn outcome(name: &str, asked: &Asked, answer: &ActionAnswer) -> Markup {
+    html! {
+        p role="status" { (name) ": done for " (answer.done) " of " (asked.chosen.len()) "." }
+        @if let Some(until) = answer.empty_until { p { (empty_until(until)) } }
+        @for refused in &answer.refused { (explained(&refused.problem)) }
+        p { a.button href=(asked.back) { "Back" } }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_protocol::ids::{Generation, TableName};
+
+    use super::*;
+
+    #[test]
+    fn a_form_is_read_field_by_field() {
+        let id = MigrationId::derive(&"p".into(), Generation(1), &TableName::new("db", "t"));
+        let plan = Hash256::default();
+        let body = format!("csrf=x&verb=approve&reason=all+good%21&chosen={id}%3A{plan}&chosen={id}&back=%2Fconsole");
+        let asked = Asked::read(&Fields::read(body.as_bytes()).unwrap()).unwrap();
+        assert_eq!((asked.csrf.as_str(), asked.verb.as_str(), asked.reason.as_str()), ("x", "approve", "all good!"));
+        assert_eq!((asked.chosen, asked.back.as_str()), (vec![(id, Some(plan)), (id, None)], "/console"));
+    }
+
+    #[test]
+    fn what_is_no_form_is_refused() {
+        for wrong in [&b"chosen=1"[..], b"other=1", b"reason=%zz"] {
+            assert!(Fields::read(wrong).and_then(|fields| Asked::read(&fields)).is_err(), "{wrong:?}");
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! Decisions about plans: what a form says, and what becomes of it.
+//!
+//! What is approved is what was seen: a form names plans by their hashes, and for all plans of a policy one hash over all of them.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use maud::{Markup, html};
+use skein_protocol::access::Permission;
+use skein_protocol::api::{ActionAnswer, ApprovalFilter, BulkAction, DecisionRequest, PlanDecision};
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::PolicyName;
+use skein_protocol::ledger::Migration;
+use skein_protocol::problem::{Code, Problem};
+use skein_protocol::shown;
+
+use super::AT;
+use crate::Visitor;
+use crate::pages::bulk::words;
+use crate::parts::back::{self, BACK};
+use crate::parts::confirm::{CONFIRMED, Question};
+use crate::parts::form::{Fields, invalid};
+use crate::parts::notice::Done;
+use crate::parts::page::{ErrorPage, explained, inside};
+use crate::session::check_form;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::migrations::actions;
+use skein_node::api::handlers::migrations::approvals::{Waiting, waiting};
+use skein_node::api::{Api, MAX_ITEMS};
+
+/// Refusals that an outcome names.
+const SHOWN_REFUSALS: usize = 20;
+
+/// A decision as a form says it.
+struct Decision {
+    approve: bool,
+    /// All plans of a policy that the visitor saw, by their one hash.
+    all: Option<Hash256>,
+    policy: PolicyName,
+    chosen: Vec<PlanDecision>,
+    reason: String,
+}
+
+impl Decision {
+    fn read(fields: &Fields) -> Result<Self, ApiError> {
+        fields.only(&["csrf", "policy", "seen", "chosen", "reason", "verb", BACK, CONFIRMED])?;
+        let (approve, all) = match fields.one("verb") {
+            "approve" => (true, false),
+            "reject" => (false, false),
+            "approve-all" => (true, true),
+            "reject-all" => (false, true),
+            other => return Err(invalid(format!("{other:?} is not a decision"))),
+        };
+        let seen = || {
+            fields.one("seen").parse().map_err(|_| invalid("it does not name the plans that were reviewed".to_owned()))
+        };
+        let chosen = |value: &str| {
+            let (id, plan) = value.split_once(':').unwrap_or((value, ""));
+            let read = || Some(PlanDecision { migration: id.parse().ok()?, plan: plan.parse().ok()? });
+            read().ok_or_else(|| invalid(format!("{value:?} is not a plan")))
+        };
+        Ok(Self {
+            approve,
+            all: if all { Some(seen()?) } else { None },
+            policy: PolicyName(fields.one("policy").to_owned()),
+            chosen: fields.all("chosen").map(chosen).collect::<Result<_, ApiError>>()?,
+            reason: fields.one("reason").to_owned(),
+        })
+    }
+
+    /// The plans that it is about.
+    fn items(self, api: &Api, visitor: &Visitor) -> Result<Vec<PlanDecision>, ApiError> {
+        let Some(seen) = self.all else {
+            return match self.chosen.is_empty() {
+                true => Err(ApiError::invalid("the decision", "no plan is ticked", "go back and tick some")),
+                false => Ok(self.chosen),
+            };
+        };
+        let filter =
+            ApprovalFilter { policy: Some(self.policy.clone()), mine: Some(true), ..ApprovalFilter::default() };
+        let present = api.core.ledger.read(|state| {
+            Ok::<_, ApiError>(waiting(state, &visitor.caller, &filter)?.first().map(items).unwrap_or_default())
+        })?;
+        if hash_of(&present) == seen {
+            return Ok(present);
+        }
+        let why = "the waiting plans have changed since the page was loaded";
+        let problem =
+            Problem::new(Code::PlanChanged, format!("the plans of policy {}", self.policy), why, "look at them again");
+        Err(problem.into())
+    }
+}
+
+/// Waiting plans as a decision names them.
+pub(super) fn items(waiting: &Waiting<'_>) -> Vec<PlanDecision> {
+    let item =
+        |migration: &Migration| Some(PlanDecision { migration: migration.id, plan: migration.plan.as_ref()?.hash });
+    waiting.plans.iter().filter_map(|(migration, _)| item(migration)).collect()
+}
+
+/// One name for all of these plans.
+pub(super) fn hash_of(items: &[PlanDecision]) -> Hash256 {
+    let lines: String = items.iter().map(|item| format!("{}:{}\n", item.migration, item.plan)).collect();
+    Hash256::of(lines.as_bytes())
+}
+
+pub(crate) async fn decide(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    body: Bytes,
+) -> Result<Response, ErrorPage> {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    let decision = Decision::read(&fields).map_err(oops)?;
+    let caller = visitor.authorized(Permission::Decide, "decisions about plans")?.caller;
+    let (approve, reason, policy) = (decision.approve, decision.reason.clone(), decision.policy.clone());
+    let items = decision.items(&api, &visitor).map_err(oops)?;
+    let asked = items.len();
+    let action = if approve { BulkAction::Approve } else { BulkAction::Reject };
+    let (words, back) = (words(action), back::address(&fields).unwrap_or(AT));
+    let question = Question {
+        at: AT,
+        address: AT,
+        title: match asked {
+            1 => format!("{} 1 plan?", words.button),
+            _ => format!("{} {} plans?", words.button, shown::number(asked as u64)),
+        },
+        does: words.does,
+        button: words.button,
+        ends: words.ends,
+        back,
+    };
+    if let Some(page) = question.page(&visitor, &fields) {
+        return Ok(page.into_response());
+    }
+    let mut answer = ActionAnswer::default();
+    for part in items.chunks(MAX_ITEMS) {
+        let request = DecisionRequest { approve, items: part.to_vec(), seen: Vec::new(), reason: reason.clone() };
+        answer.add(actions::decide_on(&api, &caller, request).await.map_err(oops)?);
+    }
+    if let Some(back) = back::after(&fields, Done::Action(action), &answer) {
+        return Ok(back);
+    }
+    let next = next_plan(&api, &visitor, policy).map_err(oops)?;
+    Ok(inside(&visitor, AT, if approve { "Approved" } else { "Rejected" }, outcome(&answer, asked, next, back))
+        .into_response())
+}
+
+/// The way to what waits next: of the same policy, or of any.
+pub(super) fn next_plan(api: &Api, visitor: &Visitor, policy: PolicyName) -> Result<Markup, ApiError> {
+    let of = |policy| ApprovalFilter { policy, mine: Some(true), ..ApprovalFilter::default() };
+    api.core.ledger.read(|state| {
+        for filter in [of(Some(policy)), of(None)] {
+            let all = waiting(state, &visitor.caller, &filter)?;
+            if let Some((migration, _)) = all.first().and_then(|waiting| waiting.plans.first()) {
+                return Ok(
+                    html! { p { a.button.primary href={ (AT) "/" (migration.id) } { "Next: " (migration.dataset) } } },
+                );
+            }
+        }
+        Ok(html! { p { "No other plan waits for you." } })
+    })
+}
+
+fn outcome(answer: &ActionAnswer, asked: usize, next: Markup, back: &str) -> Markup {
+    html! {
+        p role="status" { "Done for " (shown::number(u64::from(answer.done))) " of " (shown::number(asked as u64)) "." }
+        @for refused in answer.refused.iter().take(SHOWN_REFUSALS) { (explained(&refused.problem)) }
+        @if answer.refused.len() > SHOWN_REFUSALS { p { "And " (answer.refused.len() - SHOWN_REFUSALS) " more were refused." } }
+        (next)
+        p { a.button href=(back) { "Back" } }
+    }
+}

@@ -1,0 +1,278 @@
+//! Plans that wait for an approval: what waits for the visitor, what each plan changes, and the decision about one, some or all.
+//!
+//! In: what the API lists. Out: pages. Not here: what a decision's form does (`decide`).
+
+mod decide;
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::{Path, State};
+use axum::http::Uri;
+use maud::{Markup, html};
+use skein_protocol::access::Permission;
+use skein_protocol::api::{ApprovalFilter, ApprovalRow};
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::PolicyName;
+use skein_protocol::plan::Plan;
+use skein_protocol::policy::{Approval, Approver};
+use skein_protocol::shown;
+
+use super::migration::{Subject, changes, whole};
+use crate::parts::back;
+use crate::parts::form::return_key_sends_nothing;
+use crate::parts::notice::Notice;
+use crate::parts::page::{ErrorPage, encoded, inside, time};
+use crate::{Page, Visitor, place};
+pub(crate) use decide::decide;
+use decide::{hash_of, items, next_plan};
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::migrations::approvals::{self, waiting};
+use skein_node::api::request::extract::Params;
+
+/// Where the page stands in the navigation.
+pub(crate) const AT: &str = place::APPROVALS;
+/// Plans of one policy that are shown beside those of others.
+const SHOWN_TOGETHER: usize = 10;
+/// Plans of one policy that are shown alone; all of them can be decided about all the same.
+const SHOWN_ALONE: usize = 500;
+
+/// The waiting plans of one policy, as a page shows them.
+struct Group {
+    policy: PolicyName,
+    team: String,
+    submitted_by: String,
+    rule: Approval,
+    rows: Vec<ApprovalRow>,
+    count: usize,
+    bytes: u64,
+    /// How many had no plan approved before.
+    first: usize,
+    /// Names all of them with their plans.
+    seen: Hash256,
+}
+
+pub(crate) async fn list(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Params(filter): Params<ApprovalFilter>,
+    uri: Uri,
+) -> Page {
+    let decides = visitor.may(Permission::Decide);
+    let mine = filter.mine.unwrap_or(decides);
+    let policy = filter.policy.filter(|policy| !policy.0.is_empty());
+    let most = if policy.is_some() { SHOWN_ALONE } else { SHOWN_TOGETHER };
+    let filter = ApprovalFilter { policy, mine: Some(mine), ..filter };
+    let groups = api.core.ledger.read(|state| {
+        let all = waiting(state, &visitor.caller, &filter)?;
+        Ok(all
+            .iter()
+            .map(|waiting| {
+                let row = |plan| approvals::row(state, &visitor.caller, waiting, plan);
+                let first = waiting.plans.iter().filter(|(migration, _)| state.approved_before(migration).is_none());
+                Group {
+                    policy: waiting.record.policy.name.clone(),
+                    team: waiting.record.policy.owner.clone(),
+                    submitted_by: waiting.record.applied_by.clone(),
+                    rule: waiting.rule,
+                    count: waiting.plans.len(),
+                    bytes: waiting
+                        .plans
+                        .iter()
+                        .filter_map(|(migration, _)| migration.plan.as_ref())
+                        .map(|plan| plan.bytes)
+                        .sum(),
+                    first: first.count(),
+                    seen: hash_of(&items(waiting)),
+                    rows: waiting.plans.iter().take(most).map(row).collect(),
+                }
+            })
+            .collect::<Vec<Group>>())
+    });
+    let groups = groups.map_err(|error: ApiError| ErrorPage::new(&visitor, error))?;
+    let count: usize = groups.iter().map(|group| group.count).sum();
+    let content = html! {
+        (choice(&filter, decides, mine))
+        p role="status" {
+            (shown::number(count as u64)) @if count == 1 { " plan waits" } @else { " plans wait" }
+            @if mine { " for you" } @else if decides { " for others" } @else { " for an approval" } "."
+        }
+        @if groups.is_empty() { div.card.empty { p {
+            @if mine { "Nothing waits for you. A plan comes here when a policy wants an approval and you may give it." }
+            @else { "No plan waits here." }
+        } } }
+        @for group in &groups { (card(&visitor, group, mine, &uri.to_string())) }
+    };
+    Ok(inside(&visitor, AT, "Approvals", content))
+}
+
+/// Whose turn it is, and a search.
+fn choice(filter: &ApprovalFilter, decides: bool, mine: bool) -> Markup {
+    html! {
+        @if decides { nav aria-label="Whose turn" { ul.tabs {
+            li { a href=(AT) aria-current=[mine.then_some("page")] { "For you" } }
+            li { a href={ (AT) "?mine=false" } aria-current=[(!mine).then_some("page")] { "For others" } }
+        } } }
+        form.filter method="get" action=(AT) role="search" {
+            input type="hidden" name="mine" value=(mine);
+            div { label for="text" { "Dataset or policy" } input #text name="text" value=[filter.text.as_deref()]; }
+            div { label for="policy" { "Only policy" } input #policy name="policy" value=[filter.policy.as_ref().map(|policy| policy.0.as_str())]; }
+            button type="submit" { "Search" }
+        }
+    }
+}
+
+/// Who must approve the plans of a team's policy, in a sentence.
+pub(crate) fn who_approves(rule: Approval, team: &str, submitter: Option<&str>) -> String {
+    if !rule.required {
+        return "This policy needs no approval: each table is copied as soon as it is planned.".to_owned();
+    }
+    let (people, administrators) = match rule.count {
+        1 => ("one approver".to_owned(), "an administrator"),
+        count => (format!("{count} approvers"), "administrators"),
+    };
+    let whose = match rule.by {
+        Approver::Owner => format!("of {team}"),
+        Approver::Any => format!("of {team} or of all teams"),
+    };
+    let except = match submitter {
+        _ if !rule.not_by_submitter => String::new(),
+        Some(name) => format!(", not counting {name}"),
+        None => ", not counting you".to_owned(),
+    };
+    format!("Each plan must be approved by {people} {whose} (or {administrators}){except}.")
+}
+
+fn card(visitor: &Visitor, group: &Group, mine: bool, here: &str) -> Markup {
+    let Group { policy, count, first, rows, .. } = group;
+    let all = shown::number(*count as u64);
+    let alone = format!("{AT}?mine={mine}&policy={}", encoded(&policy.0));
+    html! {
+        section.card.waiting aria-label={ "Policy " (policy) } {
+            h2 { a href={ "/console/policies/" (encoded(&policy.0)) } { (policy) } }
+            p {
+                (all) @if *count == 1 { " plan" } @else { " plans" } ", " (shown::bytes(group.bytes)) ". "
+                @if *first == *count { "None of these datasets had a plan approved before." }
+                @else { (shown::number((count - first) as u64)) " had another plan approved before." }
+            }
+            p.hint { "Submitted by " (group.submitted_by) ". " (who_approves(group.rule, &group.team, Some(&group.submitted_by))) }
+            form.ticks method="post" action=(AT) {
+                (return_key_sends_nothing())
+                input type="hidden" name="csrf" value=(visitor.csrf);
+                input type="hidden" name="policy" value=(policy);
+                input type="hidden" name="seen" value=(group.seen);
+                (back::field(here))
+                div.scrolls tabindex="0" role="region" aria-label={ "Plans of " (policy) } { table {
+                    thead { tr {
+                        @if mine { th.tick scope="col" { span.unseen { "Tick" } } }
+                        th scope="col" { "Dataset" } th scope="col" { "What is new" } th scope="col" { "Strategy" } th.number scope="col" { "Rows" }
+                        th.number scope="col" { "Size" } th.number scope="col" { "Notes" } th scope="col" { "Approvals" }
+                    } }
+                    tbody { @for row in rows { (line(row, mine, *count == 1)) } }
+                } }
+                @if rows.len() < *count { p { a href=(alone) { "More of these " (all) " plans" } } }
+                @if mine { (buttons(policy, &all, *count)) }
+            }
+        }
+    }
+}
+
+fn line(waiting: &ApprovalRow, mine: bool, ticked: bool) -> Markup {
+    let row = &waiting.row;
+    let plan = row.plan.unwrap_or_default();
+    html! { tr {
+        @if mine { td.tick { input type="checkbox" name="chosen" value={ (row.id) ":" (plan) } checked[ticked] aria-label={ "Tick " (row.dataset) }; } }
+        th scope="row" { a href={ (AT) "/" (row.id) } { (row.dataset) } @if row.target != row.dataset { br; small { "to " (row.target) } } }
+        td data-label="What is new" { @if waiting.approved_before.is_some() { "changed since an approval" } @else { "the first plan" } }
+        td data-label="Strategy" { @if let Some(strategy) = &row.strategy { (strategy) } }
+        td.number data-label="Rows" { @match row.rows_planned { Some(rows) => { (shown::number(rows)) } None => { "–" } } }
+        td.number data-label="Size" { (shown::bytes(row.bytes)) }
+        td.number data-label="Notes" { (waiting.notes) }
+        td.wrap data-label="Approvals" { (given(waiting)) @if let Some(refused) = &waiting.refused { p.hint { (refused.why) } } }
+    } }
+}
+
+/// Who has approved a plan so far.
+fn given(waiting: &ApprovalRow) -> Markup {
+    html! {
+        (waiting.given.len()) " of " (waiting.wanted)
+        @for one in &waiting.given { br; small { (one.by) ", " (time(one.at_millis)) } }
+    }
+}
+
+fn buttons(policy: &PolicyName, all: &str, count: usize) -> Markup {
+    let field = format!("reason-{}", encoded(&policy.0));
+    html! { div.row.decide {
+        div.grows { label for=(field) { "Comment, for the history" } input id=(field) name="reason" maxlength="1000"; }
+        button.primary.if-ticked type="submit" name="verb" value="approve" { "Approve " span.ticked { "ticked" } }
+        button.danger.if-ticked type="submit" name="verb" value="reject" { "Reject " span.ticked { "ticked" } }
+        @if count > 1 {
+            button.unless-ticked type="submit" name="verb" value="approve-all" { "Approve all " (all) }
+            button.danger.unless-ticked type="submit" name="verb" value="reject-all" { "Reject all " (all) }
+        }
+    } }
+}
+
+/// One plan, with what it changes, for whoever decides about it.
+pub(crate) async fn review(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Page {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let Subject { detail, waiting } = Subject::find(&api, &visitor, &name).map_err(oops)?;
+    let row = &detail.row;
+    // Whoever has just decided about this plan goes on with the next one.
+    let next = Notice::pending().map(|_| next_plan(&api, &visitor, row.policy.clone())).transpose().map_err(oops)?;
+    let next = html! { @if let Some(next) = next { (next) } };
+    let Some(waiting) = waiting else {
+        let content = html! {
+            p { "No plan of this dataset waits for an approval: it is in phase " (row.phase.as_str().replace('_', " ")) "." }
+            p { a href={ "/console/migrations/" (row.id) } { "Look at the migration" } " or " a href=(AT) { "at what waits" } }
+            (next)
+        };
+        return Ok(inside(&visitor, AT, &row.dataset.to_string(), content));
+    };
+    let present = row.plan.unwrap_or_default();
+    let plan: Plan = api.core.document("the plan", present).await.map_err(|error| oops(error.into()))?;
+    let difference = match waiting.approved_before {
+        Some(before) => Some(approvals::compared(&api.core, before, present).await.map_err(oops)?),
+        None => None,
+    };
+    let content = html! {
+        (next)
+        section.card aria-label="Decide" {
+            p { "Plan " code { (present.short()) } " of policy " a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } ", applied by " (waiting.submitted_by) "." }
+            p { "Approvals: " (given(&waiting)) }
+            (decision(&visitor, &waiting))
+        }
+        h2 { "Since the last approval" }
+        @match &difference {
+            Some(difference) => { (changes(difference)) }
+            None => { p.notice { "This is the first plan of the dataset: nothing of it was approved before, so all of it is new." } }
+        }
+        h2 { "The whole plan" }
+        (whole(&plan))
+    };
+    Ok(inside(&visitor, AT, &format!("Review {}", row.dataset), content))
+}
+
+fn decision(visitor: &Visitor, waiting: &ApprovalRow) -> Markup {
+    let row = &waiting.row;
+    html! {
+        @if let Some(refused) = &waiting.refused { p.hint { "You cannot approve it: " (refused.why) ". " (refused.next) "." } }
+        @if waiting.refused.is_none() || waiting.may_reject { form method="post" action=(AT) {
+            (return_key_sends_nothing())
+            input type="hidden" name="csrf" value=(visitor.csrf);
+            input type="hidden" name="policy" value=(row.policy);
+            (back::field(&format!("{AT}/{}", row.id)))
+            input type="hidden" name="chosen" value={ (row.id) ":" (row.plan.unwrap_or_default()) };
+            div.row {
+                div.grows { label for="reason" { "Comment, for the history" } input #reason name="reason" maxlength="1000"; }
+                @if waiting.refused.is_none() { button.primary type="submit" name="verb" value="approve" { "Approve" } }
+                @if waiting.may_reject { button.danger type="submit" name="verb" value="reject" { "Reject" } }
+            }
+        } }
+    }
+}

@@ -1,0 +1,183 @@
+//! The audit log: who changed what, when and why, with filters in the address.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::State;
+use axum::http::HeaderValue;
+use axum::http::header::CONTENT_DISPOSITION;
+use axum::response::Response;
+use maud::{Markup, html};
+use skein_protocol::api::{AuditFilter, AuditPage};
+use skein_protocol::audit::{Action, Head, Record};
+use skein_protocol::shown;
+
+use crate::parts::page::{ErrorPage, encoded, inside, local_time};
+use crate::{Page, Visitor};
+use skein_node::api::Api;
+use skein_node::api::handlers::audit::{self, Wanted};
+use skein_node::api::request::extract::Params;
+
+/// Where the page is.
+const PLACE: &str = "/console/audit";
+/// Records on a page of the console: a few screens.
+const ON_A_PAGE: u32 = 50;
+
+pub(crate) async fn list(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Params(filter): Params<AuditFilter>,
+) -> Page {
+    let filter = AuditFilter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
+    let oops = |error| ErrorPage::new(&visitor, error);
+    let wanted = Wanted::new(filter.clone()).map_err(oops)?;
+    let page = audit::page(&api.core, &visitor.caller.rights, &wanted).await.map_err(oops)?;
+    let head = api.core.ledger.read(|state| state.audit().head());
+    let content = html! { (search(&filter)) (table(&filter, &page)) (proof(&filter, head)) };
+    Ok(inside(&visitor, PLACE, "Audit", content))
+}
+
+/// Everything that the filter selects, as a file.
+pub(crate) async fn export(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Params(filter): Params<AuditFilter>,
+) -> Result<Response, ErrorPage> {
+    let lines = audit::lines(&api, visitor.caller.rights.clone(), filter);
+    let mut response = lines.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let file = HeaderValue::from_static("attachment; filename=\"audit.jsonl\"");
+    response.headers_mut().insert(CONTENT_DISPOSITION, file);
+    Ok(response)
+}
+
+/// An action in words.
+fn words(action: Action) -> String {
+    action.as_str().replace('_', " ")
+}
+
+/// What an action does to what runs, as a colour and a sign.
+fn badge(action: Action) -> Markup {
+    let (kind, sign) = match action {
+        Action::PolicyApplied | Action::Resumed | Action::Retried | Action::NodeRestored => ("runs", "▶"),
+        Action::PlansApproved => ("good", "✓"),
+        Action::PlansRejected | Action::Cancelled | Action::NodeRemoved => ("bad", "✕"),
+        Action::Paused | Action::NodeDrained => ("held", "‖"),
+        Action::RolledBack => ("back", "↶"),
+        Action::TokenIssued | Action::JoinTokenIssued | Action::NodeAdmitted => ("asks", "+"),
+        Action::TokenRevoked | Action::JoinTokenRevoked => ("asks", "−"),
+        Action::SignedIn => ("waits", "→"),
+        Action::SignedOut => ("over", "←"),
+    };
+    html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (words(action)) } }
+}
+
+fn search(filter: &AuditFilter) -> Markup {
+    let AuditFilter { actor, action, text, since, until, oldest_first, .. } = filter;
+    let chosen = action.as_deref().unwrap_or_default();
+    html! {
+        form.filter method="get" action=(PLACE) role="search" {
+            div { label for="text" { "Subject or reason" } input #text type="search" name="text" value=[text.as_deref()]; }
+            div { label for="actor" { "Who" } input #actor name="actor" value=[actor.as_deref()]; }
+            div {
+                label for="action" { "What" }
+                select #action name="action" {
+                    option value="" { "everything" }
+                    @for one in Action::ALL { option value=(one.as_str()) selected[one.as_str() == chosen] { (words(*one)) } }
+                    // Several, or one that is written by hand.
+                    @if chosen.contains(',') { option value=(chosen) selected { (chosen.replace('_', " ")) } }
+                }
+            }
+            div { label for="since" { "From" } input #since type="date" name="since" value=[since.as_deref()]; }
+            div { label for="until" { "To" } input #until type="date" name="until" value=[until.as_deref()]; }
+            div {
+                label for="order" { "Order" }
+                select #order name="oldestFirst" {
+                    option value="false" { "newest first" }
+                    option value="true" selected[*oldest_first == Some(true)] { "oldest first" }
+                }
+            }
+            button type="submit" { "Search" }
+            a href=(PLACE) { "Clear" }
+        }
+    }
+}
+
+fn table(filter: &AuditFilter, page: &AuditPage) -> Markup {
+    html! {
+        @if page.items.is_empty() {
+            p.empty role="status" {
+                @if page.next.is_some() { "Nothing yet: earlier records were not searched." } @else { "No change matches." }
+            }
+        } @else {
+            div.scrolls tabindex="0" role="region" aria-label="Changes" { table {
+                thead { tr {
+                    th scope="col" { "When" } th scope="col" { "Who" } th scope="col" { "What" } th scope="col" { "Subject" }
+                    th scope="col" { "Why" } th.number scope="col" { "Record" }
+                } }
+                tbody { @for record in &page.items { (line(filter, record)) } }
+            } }
+        }
+        nav.pages aria-label="Pages" {
+            @if filter.cursor.is_some() { a href=(address(PLACE, filter, None)) { "First page" } }
+            @if let Some(next) = &page.next { a rel="next" href=(address(PLACE, filter, Some(next))) { "Next page" } }
+        }
+    }
+}
+
+fn line(filter: &AuditFilter, record: &Record) -> Markup {
+    let by = AuditFilter { actor: Some(record.actor.clone()), ..filter.clone() };
+    html! {
+        tr {
+            td data-label="When" { (local_time(record.at_millis)) }
+            th scope="row" { a href=(address(PLACE, &by, None)) { (record.actor) } }
+            td data-label="What" { (badge(record.action)) }
+            td.wrap data-label="Subject" {
+                @match &record.policy {
+                    Some(policy) => { a href={ "/console/policies/" (encoded(&policy.0)) } { (record.subject) } }
+                    None => { (record.subject) }
+                }
+                @if record.migrations > 0 {
+                    " " small { (shown::number(u64::from(record.migrations))) @if record.migrations == 1 { " migration" } @else { " migrations" } }
+                }
+            }
+            td.wrap data-label="Why" { (record.reason) }
+            td.number data-label="Record" { (record.sequence) " " small { code { (record.hash.short()) } } }
+        }
+    }
+}
+
+/// How one makes sure that all of this is true.
+fn proof(filter: &AuditFilter, head: Head) -> Markup {
+    html! {
+        ul.links {
+            li { a href=(address("/console/audit/export", filter, None)) download { "Download what is selected (JSON lines)" } }
+            li { a href="/console/audit/export" download { "Download all" } }
+        }
+        details {
+            summary { "Was anything altered?" }
+            p { "Each record has the hash of the one before, so the newest one vouches for all. Now it is record "
+                (shown::number(head.sequence)) " with the hash" }
+            p { code { (head.hash) } }
+            p { "Keep this hash to check later that no record was altered or removed: "
+                code { "skein audit verify --head " (head.hash) } }
+        }
+    }
+}
+
+/// The address of a page of records.
+fn address(place: &str, filter: &AuditFilter, cursor: Option<&str>) -> String {
+    let AuditFilter { actor, action, text, since, until, oldest_first, limit: _, cursor: _ } = filter;
+    let oldest_first = oldest_first.filter(|first| *first).map(|first| first.to_string());
+    let all = [
+        ("text", text.as_deref()),
+        ("actor", actor.as_deref()),
+        ("action", action.as_deref()),
+        ("since", since.as_deref()),
+        ("until", until.as_deref()),
+        ("oldestFirst", oldest_first.as_deref()),
+        ("cursor", cursor),
+    ];
+    let given = all.into_iter().filter_map(|(name, value)| Some((name, value.filter(|value| !value.is_empty())?)));
+    let query: Vec<String> = given.map(|(name, value)| format!("{name}={}", encoded(value))).collect();
+    if query.is_empty() { place.to_owned() } else { format!("{place}?{}", query.join("&")) }
+}

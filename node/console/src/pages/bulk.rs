@@ -1,0 +1,302 @@
+//! Many migrations at once: what was ticked, or all that match; first a page that says what would be done, then exactly that.
+//!
+//! The page holds every migration as it was seen. What has moved on by the time that somebody confirms is left alone and named.
+
+use std::collections::BTreeMap;
+use std::str::FromStr;
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use maud::{Markup, html};
+use skein_protocol::api::{ActionAnswer, BulkAction, Preview, PreviewRequest, Refusals, RefusedAction, Seen};
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::{MigrationId, Run, TableName};
+use skein_protocol::ledger::Phase;
+use skein_protocol::problem::Problem;
+use skein_protocol::shown;
+
+use crate::parts::back::{self, BACK};
+use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
+use crate::parts::notice::{Done, empty_until};
+use crate::parts::page::{ErrorPage, badge, code, encoded, inside};
+use crate::session::check_form;
+use crate::{Page, Visitor};
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::migrations::bulk;
+use skein_node::api::handlers::views;
+
+/// Longest form: a hundred thousand migrations, each with its plan.
+pub(crate) const MAX_FORM_BYTES: usize = 12 << 20;
+/// Policies that a preview counts one by one.
+const MAX_POLICIES: usize = 20;
+/// Reasons that an outcome tells, each with its migrations.
+const MAX_REASONS: usize = 30;
+/// Migrations that it names for each.
+const MAX_NAMED: usize = 100;
+/// Where all of this belongs in the navigation.
+const AT: &str = "/console/migrations";
+
+/// A button, a sentence that says what it does, and whether it ends something.
+pub(crate) struct Words {
+    pub(crate) button: &'static str,
+    pub(crate) does: &'static str,
+    pub(crate) ends: bool,
+}
+
+pub(crate) fn words(action: BulkAction) -> Words {
+    let (button, does, ends) = match action {
+        BulkAction::Approve => (
+            "Approve",
+            "Each plan runs as it is now, and its table is published when all checks hold. Another plan would need another approval.",
+            false,
+        ),
+        BulkAction::Reject => ("Reject", "Each migration is cancelled. Nothing was published.", true),
+        BulkAction::Pause => ("Pause", "No new batches start; finished batches are kept.", false),
+        BulkAction::Resume => {
+            ("Resume", "Each continues where it stopped, and its table is published when all checks pass.", false)
+        }
+        BulkAction::Retry => {
+            ("Retry", "Each restarts from the beginning, and its table is published when all checks pass.", false)
+        }
+        BulkAction::Replay => ("Replay", "Each quarantined migration restarts from the beginning.", false),
+        BulkAction::Cancel => {
+            ("Cancel", "Each is cancelled; a table that is being published is rolled back first.", true)
+        }
+        BulkAction::Rollback => (
+            "Roll back",
+            "Published targets are rolled back, if they are still what was published; for some minutes readers may find empty tables in \
+             their place. The sources were never touched.",
+            true,
+        ),
+    };
+    Words { button, does, ends }
+}
+
+/// Whether the visitor can do anything with many migrations.
+pub(crate) fn may_choose(visitor: &Visitor) -> bool {
+    BulkAction::ALL.iter().any(|action| visitor.may(action.permission()))
+}
+
+/// What can be done with those that are ticked, or with all that match. Stands in the list's form, and is seen once something is ticked.
+pub(crate) fn bar(visitor: &Visitor, total: u64) -> Markup {
+    let may = |action: &BulkAction| visitor.may(action.permission());
+    html! {
+        fieldset.bulk.if-ticked {
+            legend.unseen { "Act on" }
+            label.choice for="which-ticked" { input #which-ticked type="radio" name="which" value="ticked" checked; span.ticked { "ticked" } }
+            label.choice for="which-all" { input #which-all type="radio" name="which" value="all"; "all " (shown::number(total)) " that match" }
+            span.buttons { @for action in BulkAction::ALL.into_iter().filter(may) {
+                button.danger[words(action).ends] type="submit" name="action" value=(action.as_str()) { (words(action).button) "…" }
+            } }
+        }
+    }
+}
+
+fn action(fields: &Fields) -> Result<BulkAction, ApiError> {
+    let name = fields.one("action");
+    let found = BulkAction::ALL.into_iter().find(|action| action.as_str() == name);
+    found.ok_or_else(|| invalid(format!("{name:?} is not a known action")))
+}
+
+/// The page that says what would be done.
+pub(crate) async fn preview(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>, body: Bytes) -> Page {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    fields.only(&["csrf", "query", "which", "chosen", "action", BACK]).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    let action = action(&fields).map_err(oops)?;
+    let (filter, query) = views::understood(&visitor.caller, fields.one("query")).map_err(oops)?;
+    let request = match fields.one("which") {
+        "all" => PreviewRequest { action, migrations: Vec::new(), filter: Some(filter) },
+        _ => {
+            let id = |text: &str| text.parse().map_err(|_| invalid(format!("{text:?} is not a migration")));
+            let migrations = fields.all("chosen").map(id).collect::<Result<Vec<_>, _>>().map_err(oops)?;
+            if migrations.is_empty() {
+                let next = "go back and tick some, or choose all that match";
+                return Err(oops(ApiError::invalid("the form", "nothing is ticked", next)));
+            }
+            PreviewRequest { action, migrations, filter: None }
+        }
+    };
+    let preview = bulk::preview_of(&api, &visitor.caller, request).map_err(oops)?;
+    let (count, words) = (preview.seen.len() as u64, words(action));
+    let title = match count {
+        0 => format!("{}: nothing to do", words.button),
+        1 => format!("{} 1 migration?", words.button),
+        _ => format!("{} {} migrations?", words.button, shown::number(count)),
+    };
+    let back = origin(&fields, &query);
+    let content = html! {
+        @if count > 0 {
+            form.card.question method="post" action="/console/bulk/confirm" {
+                p { (words.does) @if preview.bytes > 0 { " Their sources have " (shown::bytes(preview.bytes)) "." } }
+                (return_key_sends_nothing())
+                (back::field(&back))
+                input type="hidden" name="csrf" value=(visitor.csrf);
+                input type="hidden" name="query" value=(query);
+                input type="hidden" name="action" value=(action.as_str());
+                input type="hidden" name="seen" value=(written(&preview.seen));
+                div { label for="reason" { "Reason, for the history" } input.wide #reason name="reason" maxlength="1000"; }
+                p.row {
+                    button.(if words.ends { "danger primary" } else { "primary" }) type="submit" { (words.button) " " (shown::number(count)) }
+                    a href=(back) { "Back, without doing anything" }
+                }
+            }
+            (touched(&preview))
+        } @else {
+            p.notice role="status" { "None of them allows it now." }
+            p { a href=(back) { "Back" } }
+        }
+        (left_alone(&preview.refused))
+    };
+    Ok(inside(&visitor, AT, &title, content))
+}
+
+/// The page of the list that a form was on.
+fn origin(fields: &Fields, query: &str) -> String {
+    back::address(fields).map_or_else(|| format!("{AT}?{query}"), str::to_owned)
+}
+
+fn touched(preview: &Preview) -> Markup {
+    let mut policies: Vec<_> = preview.policies.iter().collect();
+    policies.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
+    let others = policies.len().saturating_sub(MAX_POLICIES);
+    let unnamed = preview.seen.len().saturating_sub(preview.datasets.len()) as u64;
+    html! {
+        div.columns {
+            section.card {
+                h2 { "Where they are now" }
+                ul.phases { @for (phase, count) in &preview.phases { li { (badge(*phase)) " " (shown::number(*count)) } } }
+            }
+            section.card {
+                h2 { "Whose they are" }
+                ul.plain-list { @for (policy, count) in policies.iter().take(MAX_POLICIES) {
+                    li { a href={ "/console/policies/" (encoded(&policy.0)) } { (policy) } ": " (shown::number(**count)) }
+                } }
+                @if others > 0 { p.hint { "and " (others) " policies more" } }
+            }
+        }
+        details open[preview.datasets.len() <= MAX_POLICIES] {
+            summary { "Datasets" }
+            (named(&preview.datasets))
+            @if unnamed > 0 { p.hint { "and " (shown::number(unnamed)) " more" } }
+        }
+    }
+}
+
+fn named(datasets: &[TableName]) -> Markup {
+    html! { ul.names { @for dataset in datasets { li { (dataset) } } } }
+}
+
+fn left_alone(refused: &[Refusals]) -> Markup {
+    let count: u64 = refused.iter().map(|refusals| refusals.count).sum();
+    html! {
+        @if count > 0 {
+            h2 { "Left alone: " (shown::number(count)) }
+            div.scrolls tabindex="0" role="region" aria-label="Left alone" { table {
+                thead { tr { th.number scope="col" { "Migrations" } th scope="col" { "Why" } th scope="col" { "What helps" } th scope="col" { "For example" } } }
+                tbody { @for refusals in refused { tr {
+                    td.number data-label="Migrations" { (shown::number(refusals.count)) }
+                    td.wrap data-label="Why" { (code(refusals.problem.code)) " " (refusals.problem.why) }
+                    td.wrap data-label="What helps" { (refusals.problem.next) }
+                    td.wrap data-label="For example" { @for dataset in &refusals.datasets { (dataset) " " } }
+                } } }
+            } }
+        }
+    }
+}
+
+/// Does what the page said.
+pub(crate) async fn confirm(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    body: Bytes,
+) -> Result<Response, ErrorPage> {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    fields.only(&["csrf", "query", "action", "seen", "reason", BACK]).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    let action = action(&fields).map_err(oops)?;
+    let caller = visitor.authorized(action.permission(), words(action).button)?.caller;
+    let (_, query) = views::understood(&visitor.caller, fields.one("query")).map_err(oops)?;
+    let seen = read(fields.one("seen")).ok_or_else(|| oops(invalid("it names no migrations".to_owned())))?;
+    let answer = bulk::carry_out(&api, &caller, action, &seen, fields.one("reason")).await.map_err(oops)?;
+    Ok(back::after(&fields, Done::Action(action), &answer).unwrap_or_else(|| {
+        let content = outcome(&api, &answer, seen.len(), &origin(&fields, &query));
+        inside(&visitor, AT, words(action).button, content).into_response()
+    }))
+}
+
+fn outcome(api: &Api, answer: &ActionAnswer, asked: usize, back: &str) -> Markup {
+    let kind = if answer.refused.is_empty() { "notice good" } else { "notice" };
+    let mut reasons: BTreeMap<(&str, &str), (&Problem, Vec<&RefusedAction>)> = BTreeMap::new();
+    for refused in &answer.refused {
+        let problem = &refused.problem;
+        let same = reasons.entry((problem.code.as_str(), &problem.why)).or_insert((problem, Vec::new()));
+        same.1.push(refused);
+    }
+    let name = |refused: &RefusedAction| {
+        let dataset = refused.problem.dataset.clone();
+        dataset.or_else(|| api.core.ledger.read(|state| Some(state.migration(refused.migration)?.dataset.to_string())))
+    };
+    html! {
+        p.(kind) role="status" { "Done for " (shown::number(u64::from(answer.done))) " of " (shown::number(asked as u64)) "." }
+        @if let Some(until) = answer.empty_until { p { (empty_until(until)) } }
+        p { a.button href=(back) { "Back to the list" } }
+        @if !reasons.is_empty() { h2 { "Left alone" } }
+        @for (problem, all) in reasons.values().take(MAX_REASONS) {
+            section.card {
+                p { (code(problem.code)) " " (problem.why) ". " (problem.next) "." }
+                ul.names { @for refused in all.iter().take(MAX_NAMED) {
+                    li { a href={ (AT) "/" (refused.migration) } { (name(refused).unwrap_or_else(|| refused.migration.to_string())) } }
+                } }
+                @if all.len() > MAX_NAMED { p.hint { "and " (all.len() - MAX_NAMED) " more" } }
+            }
+        }
+        @if reasons.len() > MAX_REASONS { p.hint { "and others, for " (reasons.len() - MAX_REASONS) " further reasons" } }
+    }
+}
+
+/// Migrations as they were seen, in one field: thousands of fields would make the page several times as long.
+fn written(seen: &[Seen]) -> String {
+    let one = |seen: &Seen| {
+        let plan = seen.plan.map(|plan| format!("-{plan}")).unwrap_or_default();
+        format!("{}-{}-{}{plan}", seen.migration.0.simple(), seen.run, seen.phase)
+    };
+    seen.iter().map(one).collect::<Vec<_>>().join(".")
+}
+
+/// What [`written`] wrote.
+fn read(text: &str) -> Option<Vec<Seen>> {
+    let one = |text: &str| {
+        let mut parts = text.split('-');
+        let migration = MigrationId::from_str(parts.next()?).ok()?;
+        let (run, phase) = (Run(parts.next()?.parse().ok()?), parts.next()?);
+        let phase = Phase::ALL.into_iter().find(|known| known.as_str() == phase)?;
+        let plan = parts.next().map(Hash256::from_str).transpose().ok()?;
+        parts.next().is_none().then_some(Seen { migration, run, phase, plan })
+    };
+    text.split('.').map(one).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_protocol::ids::Generation;
+
+    use super::*;
+
+    #[test]
+    fn what_was_seen_survives_a_form() {
+        let id = |table| MigrationId::derive(&"p".into(), Generation(1), &TableName::new("db", table));
+        let one = Seen { migration: id("a"), run: Run(1), phase: Phase::RollingBack, plan: None };
+        let other = Seen { migration: id("b"), run: Run(12), phase: Phase::Approval, plan: Some(Hash256::of(b"plan")) };
+        assert_eq!(read(&written(&[one, other])), Some(vec![one, other]));
+        for wrong in ["", ".", "a-1-queued", &format!("{}-1-none", id("a")), &written(&[one]).replace('1', "x")] {
+            assert_eq!(read(wrong), None, "{wrong}");
+        }
+    }
+}

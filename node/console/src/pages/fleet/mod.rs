@@ -1,0 +1,181 @@
+//! The first page: what needs a person, how far everything is, how busy the nodes are.
+
+mod attention;
+mod demand;
+mod moves;
+pub(crate) mod node;
+mod welcome;
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::State;
+use maud::{Markup, html};
+use skein_protocol::access::Permission;
+use skein_protocol::api::{FleetHistory, FleetView, HistoryQuery, HistorySpan, NodeRow, Status, Usage};
+use skein_protocol::ledger::{Phase, Standing};
+use skein_protocol::shown;
+
+use crate::live::{About, live};
+use crate::parts::chart::{self, Axes, Line};
+use crate::parts::nodes::NodeNames;
+use crate::parts::page::{ErrorPage, badge, inside, local_time, progress};
+use crate::{Page, Visitor};
+use moves::moves;
+use skein_node::api::Api;
+use skein_node::api::handlers::overview;
+use skein_node::api::request::extract::Params;
+use skein_node::fleet::view::source;
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Params(query): Params<HistoryQuery>,
+) -> Page {
+    let (view, status) = (source::view(&api.core), overview::status_of(&api.core, None, &visitor.caller.rights));
+    let past = source::history(&api.core, query.span);
+    let names = NodeNames::read(&api);
+    let moved = moves(&api, &visitor.caller.rights, &names).map_err(|error| ErrorPage::new(&visitor, error))?;
+    let demand = api.core.config.scaling.is_some().then(|| source::demand(&api.core));
+    let trouble = demand.as_ref().and_then(|demand| demand.trouble.as_deref());
+    let is_new = status.policies == 0;
+    let content = html! {
+        (attention::alarms(&view, &names, trouble))
+        @match attention::needs(&api, &visitor.caller.rights, &view, &status, &names) {
+            Some(needs) => { (needs) }
+            None => { @if view.quorum && trouble.is_none() && !is_new { div.notice.good { p { "✓ Nothing needs a person." } } } }
+        }
+        @if is_new { (welcome::welcome(&api, &visitor)) } @else {
+            (tiles(&view, &status, &names, api.core.now()))
+            div.columns {
+                section.card aria-labelledby="progress" { h2 #progress { "Migrations" } (by_phase(&status)) }
+                section.card aria-labelledby="usage" { h2 #usage { "Slots in use" } (usage(&past)) }
+            }
+        }
+        @if let Some(demand) = &demand { (demand::card(demand, query.span, api.core.now())) }
+        (nodes(&visitor, &view, &past, &names))
+        (moved)
+    };
+    Ok(inside(&visitor, "/console", "Fleet", live(&visitor, About::Everything, content)))
+}
+
+fn tiles(view: &FleetView, status: &Status, names: &NodeNames, now: u64) -> Markup {
+    let all: u32 = status.phases.values().sum();
+    let committed = status.phases.get(&Phase::Committed).copied().unwrap_or_default();
+    let active: Vec<&NodeRow> = view.nodes.iter().filter(|row| row.standing == Standing::Active).collect();
+    let slots: u64 = active.iter().map(|row| u64::from(row.slots)).sum();
+    let busy: u64 = active.iter().filter_map(|row| row.slots_busy).map(u64::from).sum();
+    let number = |number: u32| shown::number(u64::from(number));
+    html! {
+        dl.tiles {
+            div { dt { "Committed" } dd { (number(committed)) small { "of " (number(all)) " migrations" } } }
+            div { dt { "Time left" } dd { @match status.ends_in_seconds {
+                Some(seconds) => { (shown::seconds(seconds)) small { "until about " (local_time(now + seconds * 1000)) } }
+                None => { "–" small { "nothing is running" } }
+            } } }
+            div { dt { "Rows read" } dd { (shown::number(status.rows_in)) small { "of " (shown::number(status.rows_planned)) " by the footers" } } }
+            div { dt { "Written" } dd { (shown::bytes(status.bytes_out)) small { (shown::number(status.rows_removed)) " rows removed by rules" } } }
+            div { dt { "Slots in use" } dd { (shown::number(busy)) small { "of " (shown::number(slots)) " on " (active.len()) @if active.len() == 1 { " node" } @else { " nodes" } } } }
+            div { dt { "Quorum" } dd { @if view.quorum { "✓ yes" } @else { "✕ no" } small { @match view.leader {
+                Some(leader) => { "led by node " (names.of(leader)) }
+                None => { "an election is under way" }
+            } } } }
+        }
+    }
+}
+
+fn by_phase(status: &Status) -> Markup {
+    html! {
+        @if status.phases.is_empty() { p { "There are none yet. " a href="/console/policies" { "Policies" } " make them." } } @else {
+            (chart::stacked("Migrations by phase", &chart::of_phases(&status.phases)))
+            ul.phases.below { @for (phase, count) in &status.phases { li {
+                a href={ "/console/migrations?phase=" (phase.as_str()) } { (badge(*phase)) " " (shown::number(u64::from(*count))) }
+            } } }
+            p.below { "Batches: " (progress(status.batches_done, status.batches, "batches")) }
+        }
+    }
+}
+
+fn usage(past: &FleetHistory) -> Markup {
+    let slots = greatest(&past.fleet);
+    html! {
+        ul.segments aria-label="How far back" { @for span in HistorySpan::ALL { li {
+            a href={ "/console?span=" (span.as_str()) } aria-current=[(span == past.span).then_some("true")] { (words(span)) }
+        } } }
+        @if past.at.len() < 2 { p.empty { "This node has not collected enough data yet." } } @else {
+            (chart::lines(
+                &format!("Slots in use over the {}: {}", words(past.span), said(&past.fleet)),
+                &Axes { most: slots, top: format!("{slots:.0}"), ends: [past.at.first(), past.at.last()].map(Option::<&u64>::copied) },
+                &[
+                    Line { name: "in use".to_owned(), kind: "runs", values: past.fleet.busy.clone(), filled: true },
+                    Line { name: "all".to_owned(), kind: "waits", values: past.fleet.slots.clone(), filled: false },
+                ],
+            ))
+            p.hint { "Filled area: slots in use. Dashed line: all slots. " (said(&past.fleet)) "." }
+        }
+    }
+}
+
+fn words(span: HistorySpan) -> &'static str {
+    match span {
+        HistorySpan::Minutes => "last 15 minutes",
+        HistorySpan::Hours => "last 4 hours",
+        HistorySpan::Days => "last 3 days",
+    }
+}
+
+/// The most slots that there were; at least one.
+fn greatest(usage: &Usage) -> f64 {
+    usage.slots.iter().flatten().fold(1.0, |most: f64, slots| most.max(*slots))
+}
+
+/// What a chart of the usage shows, in a sentence.
+fn said(usage: &Usage) -> String {
+    let sum = |values: &[Option<f64>]| values.iter().flatten().sum::<f64>();
+    let (busy, slots) = (sum(&usage.busy), sum(&usage.slots));
+    let most = usage.busy.iter().flatten().fold(0.0, |most: f64, busy| most.max(*busy));
+    if slots == 0.0 {
+        return "nothing was heard".to_owned();
+    }
+    format!("{:.0} % of the slots were in use on average, at most {most:.0} at once", busy / slots * 100.0)
+}
+
+fn nodes(visitor: &Visitor, view: &FleetView, past: &FleetHistory, names: &NodeNames) -> Markup {
+    let drains = visitor.may(Permission::Administer);
+    let members = view.nodes.iter().filter(|row| row.standing != Standing::Removed);
+    html! {
+        h2 { "Nodes" }
+        div.scrolls tabindex="0" role="region" aria-label="Nodes" { table.dense {
+            thead { tr {
+                th scope="col" { "Node" } th scope="col" { "Standing" } th scope="col" { "Ledger" } th scope="col" { "Slots in use" }
+                th scope="col" { (words(past.span)) } th.number scope="col" { "Waiting work" } th.number scope="col" { "Migrations" }
+                th scope="col" { "Version" }
+                @if drains { th scope="col" { span.unseen { "Change" } } }
+            } }
+            tbody { @for row in members { (line(visitor, row, past, names, drains)) } }
+        } }
+        p.hint { "As node " (names.of(view.answered_by)) " sees it." }
+    }
+}
+
+fn line(visitor: &Visitor, row: &NodeRow, past: &FleetHistory, names: &NodeNames, drains: bool) -> Markup {
+    let used = past.nodes.iter().find(|one| one.node == row.node).map(|one| &one.usage);
+    html! {
+        tr id={ "n-" (row.node) } {
+            th scope="row" { (names.link(row.node)) br; small { (row.api) } }
+            td data-label="Standing" { (node::standing(row)) @if !row.note.is_empty() { br; small { (row.note) } } }
+            td data-label="Ledger" { (row.role.as_str()) }
+            td data-label="Slots in use" { @match row.slots_busy {
+                Some(busy) => { (progress(u64::from(busy), u64::from(row.slots), "slots")) }
+                None => { "not heard of" }
+            } }
+            td data-label=(words(past.span)) { @if let Some(usage) = used.filter(|_| past.at.len() > 1) {
+                (chart::spark(&said(usage), greatest(usage), &Line { name: String::new(), kind: "runs", values: usage.busy.clone(), filled: true }))
+            } }
+            td.number data-label="Waiting work" { @match row.backlog_seconds { Some(backlog) => { (shown::seconds(backlog)) } None => { "–" } } }
+            td.number data-label="Migrations" { (row.owned) @if row.unstarted > 0 { br; small { (row.unstarted) " to take" } } }
+            td data-label="Version" { (row.version) @if !row.zone.is_empty() { br; small { "zone " (row.zone) } } }
+            @if drains { td.action { (node::button(visitor, row, names, &format!("/console?span={}", past.span.as_str()))) } }
+        }
+    }
+}

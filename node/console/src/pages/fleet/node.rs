@@ -1,0 +1,182 @@
+//! One node: what it is, what it works on, and the buttons that make it hand over its work or take some again.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::response::{IntoResponse, Response};
+use maud::{Markup, html};
+use skein_protocol::access::Permission;
+use skein_protocol::api::{DrainRequest, MigrationRow, NodeDetail, NodeRow};
+use skein_protocol::ledger::Standing;
+use skein_protocol::shown;
+
+use crate::live::{About, live};
+use crate::parts::back::{self, BACK};
+use crate::parts::chart;
+use crate::parts::confirm::{CONFIRMED, Question};
+use crate::parts::form::{Fields, return_key_sends_nothing};
+use crate::parts::nodes::NodeNames;
+use crate::parts::notice::Done;
+use crate::parts::page::{ErrorPage, badge, facts, inside, progress, time};
+use crate::session::check_form;
+use crate::{Page, Visitor};
+use skein_node::api::Api;
+use skein_node::api::handlers::fleet;
+
+/// Where a node stands, with a sign and a colour that mean the same.
+pub(crate) fn standing(row: &NodeRow) -> Markup {
+    let (kind, sign) = match row.standing {
+        _ if row.is_silent() => ("bad", "✕"),
+        Standing::Active if row.draining => ("held", "‖"),
+        Standing::Active => ("good", "✓"),
+        Standing::Expired => ("bad", "✕"),
+        Standing::Admitted => ("waits", "○"),
+        Standing::Left | Standing::Removed => ("over", "–"),
+    };
+    html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (row.standing_word()) } }
+}
+
+/// The button for an administrator: a node is drained, or takes work again.
+pub(crate) fn button(visitor: &Visitor, row: &NodeRow, names: &NodeNames, here: &str) -> Markup {
+    let (name, cancel) = if row.draining { ("Take work again", "true") } else { ("Drain", "false") };
+    html! {
+        @if !matches!(row.standing, Standing::Removed) {
+            form method="post" action={ "/console/nodes/" (row.node) "/drain" } {
+                input type="hidden" name="csrf" value=(visitor.csrf);
+                input type="hidden" name="cancel" value=(cancel);
+                (back::field(here))
+                button type="submit" aria-label={ (name) ": node " (names.of(row.node)) } { (name) }
+            }
+        }
+    }
+}
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Page {
+    let detail = fleet::detail(&api, &visitor.caller.rights, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
+    let NodeDetail { row, phases, running } = &detail;
+    let content = html! {
+        div.card { (summary(row)) }
+        @if visitor.may(Permission::Administer) { (change(&visitor, row)) }
+        h2 { "What it owns" }
+        @if phases.is_empty() { p { "No active migrations." } } @else {
+            (chart::stacked("Its migrations by phase", &chart::of_phases(phases)))
+            ul.phases.below { @for (phase, count) in phases { li {
+                a href={ "/console/migrations?owner=" (row.node) "&phase=" (phase.as_str()) } { (badge(*phase)) " " (shown::number(u64::from(*count))) }
+            } } }
+        }
+        (working(running))
+    };
+    let title = format!("Node {}", NodeNames::read(&api).of(row.node));
+    Ok(inside(&visitor, "/console", &title, live(&visitor, About::Everything, content)))
+}
+
+fn summary(row: &NodeRow) -> Markup {
+    let heard = match row.last_heard_millis {
+        Some(millis) if millis < 1000 => "a moment ago".to_owned(),
+        Some(millis) => format!("{} ago", shown::seconds(millis / 1000)),
+        None => "not by this node".to_owned(),
+    };
+    let said = |text: &str| if text.is_empty() { "–".to_owned() } else { text.to_owned() };
+    facts(vec![
+        ("Standing", standing(row)),
+        ("In the ledger", html! { (row.role.as_str()) }),
+        (
+            "Slots in use",
+            html! { @match row.slots_busy {
+                Some(busy) => { (progress(u64::from(busy), u64::from(row.slots), "slots")) }
+                None => { "not heard of; it has " (row.slots) }
+            } },
+        ),
+        (
+            "Waiting work",
+            html! { @match row.backlog_seconds { Some(backlog) => { (shown::seconds(backlog)) } None => { "–" } } },
+        ),
+        ("Heard", html! { (heard) }),
+        ("Number", html! { (row.node) }),
+        ("API", html! { (said(&row.api)) }),
+        ("For other nodes", html! { (said(&row.address)) }),
+        ("Zone", html! { (said(&row.zone)) }),
+        ("Version", html! { (said(&row.version)) }),
+        ("Note", html! { (said(&row.note)) }),
+    ])
+}
+
+fn change(visitor: &Visitor, row: &NodeRow) -> Markup {
+    html! {
+        @if row.standing != Standing::Removed {
+            form method="post" action={ "/console/nodes/" (row.node) "/drain" } {
+                (return_key_sends_nothing())
+                input type="hidden" name="csrf" value=(visitor.csrf);
+                h2 { "Before a long shutdown" }
+                div.row {
+                    div { label for="reason" { "Reason" } input #reason name="reason" maxlength="1000"; }
+                    @if row.draining {
+                        button type="submit" name="cancel" value="true" { "Take work again" }
+                    } @else {
+                        button type="submit" name="cancel" value="false" { "Drain: hand over all work" }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn working(running: &[MigrationRow]) -> Markup {
+    html! {
+        @if !running.is_empty() {
+            h2 { "What it works on" }
+            div.scrolls tabindex="0" role="region" aria-label="Migrations under work" { table {
+                thead { tr {
+                    th scope="col" { "Dataset" } th scope="col" { "Phase" } th scope="col" { "Batches" } th.number scope="col" { "Rows read" } th scope="col" { "Changed" }
+                } }
+                tbody { @for row in running { tr {
+                    th scope="row" { a href={ "/console/migrations/" (row.id) } { (row.dataset) } }
+                    td data-label="Phase" { (badge(row.phase)) }
+                    td data-label="Batches" { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) }
+                    td.number data-label="Rows read" { (shown::number(row.rows_in)) }
+                    td data-label="Changed" { (time(row.changed_at)) }
+                } } }
+            } }
+        }
+    }
+}
+
+pub(crate) async fn drain(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+    body: Bytes,
+) -> Result<Response, ErrorPage> {
+    let oops = |error| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    fields.only(&["csrf", "cancel", "reason", BACK, CONFIRMED]).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    let caller = visitor.authorized(Permission::Administer, "draining a node")?.caller;
+    let request = DrainRequest { cancel: fields.one("cancel") == "true", reason: fields.one("reason").to_owned() };
+    let node = fleet::detail(&api, &visitor.caller.rights, &name).map_err(oops)?.row.node;
+    let own = format!("/console/nodes/{node}");
+    let back = back::address(&fields).unwrap_or(&own);
+    if !request.cancel {
+        let question = Question {
+            at: "/console",
+            address: &format!("{own}/drain"),
+            title: format!("Drain node {}?", NodeNames::read(&api).of(node)),
+            does: "It hands over all its work to the other nodes, and takes no new work until draining is cancelled.",
+            button: "Drain",
+            ends: true,
+            back,
+        };
+        if let Some(page) = question.page(&visitor, &fields) {
+            return Ok(page.into_response());
+        }
+    }
+    let done = if request.cancel { Done::Restored } else { Done::Drained };
+    fleet::drain_node(&api, &caller, &name, request).await.map_err(oops)?;
+    Ok(done.once().at(back))
+}

@@ -1,0 +1,328 @@
+//! The evidence: what was expected, what was found, and where the two differ; differences first.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::{Path, State};
+use maud::{Markup, html};
+use skein_protocol::api::{MigrationDetail, Report};
+use skein_protocol::evidence::{BatchEvidence, ColumnEvidence, Difference, RowSum, RuleCheck, TableEvidence};
+use skein_protocol::hash::Hash256;
+use skein_protocol::witness::{Pair, Testimony, pairs};
+use skein_protocol::{report as sentences, shown};
+
+use super::Subject;
+use crate::parts::highlight;
+use crate::parts::page::ErrorPage;
+use crate::{Page, Visitor};
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::migrations;
+use skein_node::api::{Api, report};
+
+pub(crate) async fn report(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Page {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let subject = Subject::find(&api, &visitor, &name).map_err(oops)?;
+    let migration = api.core.ledger.read(|state| state.migration(subject.detail.row.id).cloned());
+    let migration = migration.ok_or_else(|| oops(migrations::none(&name)))?;
+    let report = report::report(&api.core, &migration).await.map_err(|error| oops(error.into()))?;
+    Ok(subject.page(&visitor, "/report", evidence(&report)))
+}
+
+fn evidence(report: &Report) -> Markup {
+    html! {
+        p.verdict { (report.verdict) }
+        ul.links { li { a href={ (super::AT) "/" (report.migration.row.id) "/bundle" } { "Evidence bundle (.tar.gz)" } } }
+        @if let Some(difference) = &report.difference { (first(difference, &report.migration)) }
+        // What was assumed says how far all below can be trusted.
+        @if !report.notes.is_empty() { h2 { "Notes" } ul { @for note in &report.notes { li { (note) } } } }
+        @if let Some(table) = &report.table {
+            h2 { "The whole table" }
+            (compared("Evidence of the table", of_table(table)))
+            (accounts(table))
+            (columns(&table.columns))
+            @if let Some(testimony) = &table.witness { (witness(testimony)) }
+        }
+        @if !report.batches.is_empty() {
+            h2 { "Batches" }
+            (batches(report))
+        } @else if report.table.is_none() { p.empty { "No batch is done yet, so there is no evidence." } }
+        @if let Some(proof) = &report.outsider {
+            h2 { "For the legacy cluster" }
+            p { "This query must give " (shown::number(proof.rows)) " rows and the sum " code { (proof.sum) } "." }
+            pre.script tabindex="0" { code { (highlight::sql(&proof.query)) } }
+        }
+        @if !report.readers.is_empty() {
+            h2 { "Read it yourself" }
+            @for hint in &report.readers { h3 { (hint.reader) } pre.script tabindex="0" { code { (hint.command) } } }
+        }
+        h2 { "Undo" }
+        p { (report.undo) }
+    }
+}
+
+/// What made the migration pause.
+fn first(difference: &Difference, detail: &MigrationDetail) -> Markup {
+    html! {
+        div.problem {
+            p { strong {
+                "The first difference: "
+                @match difference.batch { Some(batch) => { "batch " (batch) } None => { "the whole table" } }
+                @if let Some(column) = &difference.column { ", column " code { (column) } }
+            } }
+            p { (difference.compared) ": expected " strong { (difference.expected) } ", found " strong { (difference.found) } }
+            @if let Some(blob) = detail.difference { p { (raw("Its evidence, as it was recorded", blob)) } }
+        }
+    }
+}
+
+fn raw(what: &str, blob: Hash256) -> Markup {
+    html! { a href={ "/console/blobs/" (blob) } { (what) } }
+}
+
+/// Two things that must be equal.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Compared {
+    what: String,
+    expected: String,
+    found: String,
+    /// How they differ; absent where they are equal.
+    difference: Option<String>,
+}
+
+impl Compared {
+    fn rows(what: &str, expected: u64, found: u64) -> Self {
+        let difference = (expected != found).then(|| apart(expected, found));
+        Self { what: what.to_owned(), expected: shown::number(expected), found: shown::number(found), difference }
+    }
+
+    fn sums(what: &str, expected: &RowSum, found: &RowSum) -> Self {
+        let difference = (expected.sum != found.sum).then(|| "another sum".to_owned());
+        Self { what: what.to_owned(), expected: expected.sum.to_string(), found: found.sum.to_string(), difference }
+    }
+
+    fn check(check: &RuleCheck) -> Self {
+        let found = if check.holds { "true".to_owned() } else { check.found.clone() };
+        let difference = (!check.holds).then(|| "does not hold".to_owned());
+        Self { what: format!("{}: {}", check.rule, check.checked), expected: "true".to_owned(), found, difference }
+    }
+}
+
+/// How many more or fewer there are than there should be.
+fn apart(expected: u64, found: u64) -> String {
+    if found > expected {
+        format!("{} too many", shown::number(found - expected))
+    } else {
+        format!("{} missing", shown::number(expected - found))
+    }
+}
+
+fn of_table(table: &TableEvidence) -> Vec<Compared> {
+    let removed: u64 = table.removed.iter().map(|removed| removed.rows.rows).sum();
+    let mut all = vec![
+        Compared::rows("rows read = rows kept and removed", table.source.rows, table.kept.rows + removed),
+        Compared::rows("rows kept = rows read back from the target", table.expected.rows, table.found.rows),
+        Compared::rows("rows kept = rows in the table's manifests", table.kept.rows, table.manifest_rows),
+        Compared::rows("rows kept = rows in the snapshot's summary", table.kept.rows, table.summary_rows),
+        Compared::sums("checksum of the values (row128)", &table.expected, &table.found),
+    ];
+    all.extend(table.file_differences.iter().map(|sentence| Compared {
+        what: "staged files = the ledger's record".to_owned(),
+        expected: "equal".to_owned(),
+        found: sentence.clone(),
+        difference: Some("another file".to_owned()),
+    }));
+    all.extend(table.partition_read.iter().chain(&table.checks).map(Compared::check));
+    all
+}
+
+fn of_batch(batch: &BatchEvidence) -> Vec<Compared> {
+    let removed: u64 = batch.removed.iter().map(|removed| removed.rows.rows).sum();
+    let mut all =
+        vec![Compared::rows("rows read = rows kept and removed", batch.source.rows, batch.kept.rows + removed)];
+    all.extend(batch.footer_rows.map(|rows| Compared::rows("rows promised = rows read", rows, batch.source.rows)));
+    all.push(Compared::rows("rows kept = rows read back", batch.expected.rows, batch.found.rows));
+    if batch.summed {
+        all.push(Compared::sums("checksum of the values", &batch.expected, &batch.found));
+        all.push(Compared::sums("checksum of unchanged columns", &batch.lossless_source, &batch.lossless_target));
+    }
+    all.extend(batch.rules.iter().map(Compared::check));
+    all
+}
+
+/// Comparisons with the different ones first.
+fn compared(what: &str, mut all: Vec<Compared>) -> Markup {
+    all.sort_by_key(|one| one.difference.is_none());
+    html! {
+        div.scrolls tabindex="0" role="region" aria-label=(what) { table {
+            thead { tr { th scope="col" { "What is compared" } th scope="col" { "Expected" } th scope="col" { "Found" } th scope="col" { "Difference" } } }
+            tbody { @for one in &all { tr.del[one.difference.is_some()] {
+                th.wrap scope="row" { (one.what) }
+                td data-label="Expected" { code { (one.expected) } } td data-label="Found" { code { (one.found) } }
+                td data-label="Difference" { (verdict(one.difference.as_deref())) }
+            } } }
+        } }
+    }
+}
+
+fn verdict(difference: Option<&str>) -> Markup {
+    html! { @match difference {
+        None => { span.fate.good { span aria-hidden="true" { "✓ " } "equal" } }
+        Some(difference) => { span.fate.bad { span aria-hidden="true" { "✕ " } (difference) } }
+    } }
+}
+
+/// Where the rows of the source went.
+fn accounts(table: &TableEvidence) -> Markup {
+    html! {
+        h3 { "Where the rows went" }
+        dl.facts {
+            div { dt { "Read from the source" } dd { (shown::number(table.source.rows)) } }
+            @for removed in &table.removed { div { dt { "Removed by " (removed.rule) } dd { (shown::number(removed.rows.rows)) } } }
+            div { dt { "Kept" } dd { (shown::number(table.kept.rows)) } }
+            div { dt { "Found in the target" } dd { (shown::number(table.found.rows)) } }
+        }
+    }
+}
+
+/// The first thing in which a column differs.
+fn column_difference(column: &ColumnEvidence) -> Option<String> {
+    if column.nulls_expected != column.nulls_found {
+        return Some(format!("nulls: {}", apart(column.nulls_expected, column.nulls_found)));
+    }
+    let least = (column.min_expected != column.min_found).then_some("another least value");
+    let greatest = (column.max_expected != column.max_found).then_some("another greatest value");
+    least.or(greatest).map(str::to_owned)
+}
+
+fn columns(columns: &[ColumnEvidence]) -> Markup {
+    let mut sorted: Vec<(&ColumnEvidence, Option<String>)> =
+        columns.iter().map(|column| (column, column_difference(column))).collect();
+    sorted.sort_by_key(|(_, difference)| difference.is_none());
+    let pair = |expected: &Option<String>, found: &Option<String>| {
+        let text = |value: &Option<String>| value.clone().unwrap_or_else(|| "–".to_owned());
+        if expected == found { text(found) } else { format!("{}, expected {}", text(found), text(expected)) }
+    };
+    let misfits = columns.iter().any(|column| column.reading.misfits().is_some());
+    html! { @if !sorted.is_empty() {
+        h2 { "Columns" }
+        div.scrolls tabindex="0" role="region" aria-label="Evidence of columns" { table {
+            thead { tr {
+                th scope="col" { "Column" } th.number scope="col" { "Nulls expected" } th.number scope="col" { "Nulls found" }
+                th scope="col" { "Least" } th scope="col" { "Greatest" }
+                @if misfits { th scope="col" { "Values that do not fit" } }
+                th scope="col" { "Difference" }
+            } }
+            tbody { @for (column, difference) in &sorted { tr.del[difference.is_some()] {
+                th scope="row" { (column.column) }
+                td.number data-label="Nulls expected" { (shown::number(column.nulls_expected)) } td.number data-label="Nulls found" { (shown::number(column.nulls_found)) }
+                td data-label="Least" { (pair(&column.min_expected, &column.min_found)) } td data-label="Greatest" { (pair(&column.max_expected, &column.max_found)) }
+                @if misfits { td.wrap data-label="Values that do not fit" { (column.reading.misfits().unwrap_or_default()) } }
+                td data-label="Difference" { (verdict(difference.as_deref())) }
+            } } }
+        } }
+    } }
+}
+
+/// What the legacy engine itself computed, beside what was found.
+fn witness(testimony: &Testimony) -> Markup {
+    let rows = Compared::rows("rows", testimony.expected.rows, testimony.found.rows);
+    let columns = testimony.expected.columns.iter().zip(&testimony.found.columns);
+    let pairs = columns.flat_map(|(expected, found)| {
+        let compared = pairs(expected, found).into_iter();
+        compared.map(|Pair { what, expected, found: here }| Compared {
+            what: format!("{}: {what}", found.column),
+            difference: (expected != here).then(|| format!("another {what}")),
+            expected,
+            found: here,
+        })
+    });
+    html! {
+        h2 { "Witness" }
+        p { (sentences::witness(testimony)) }
+        @if testimony.unanswered.is_none() {
+            (compared("What the legacy engine computed", std::iter::once(rows).chain(pairs).collect()))
+            p { "The query" @if testimony.queries > 1 { ", the first of " (testimony.queries) } ":" }
+            pre.script tabindex="0" { code { (highlight::sql(&testimony.query)) } }
+        }
+    }
+}
+
+fn batches(report: &Report) -> Markup {
+    let known = |id: &str| report.migration.batches.iter().find(|row| row.id == id);
+    let differing = |batch: &BatchEvidence| {
+        let all = of_batch(batch).into_iter().filter_map(|one| Some(format!("{}: {}", one.what, one.difference?)));
+        let columns =
+            batch.columns.iter().filter_map(|one| Some(format!("{}: {}", one.column, column_difference(one)?)));
+        all.chain(columns).collect::<Vec<String>>()
+    };
+    let mut sorted: Vec<(&String, &BatchEvidence, Vec<String>)> =
+        report.batches.iter().map(|(id, batch)| (id, batch, differing(batch))).collect();
+    sorted.sort_by_key(|(_, _, differences)| Reverse(!differences.is_empty()));
+    html! {
+        div.scrolls tabindex="0" role="region" aria-label="Evidence of batches" { table {
+            thead { tr {
+                th scope="col" { "Batch" } th.number scope="col" { "Read" } th.number scope="col" { "Kept" }
+                th.number scope="col" { "Expected" } th.number scope="col" { "Found" } th scope="col" { "Difference" } th scope="col" { "Recorded" }
+            } }
+            tbody { @for (id, batch, differences) in &sorted { tr.del[!differences.is_empty()] {
+                th scope="row" { (id) }
+                td.number data-label="Read" { (shown::number(batch.source.rows)) } td.number data-label="Kept" { (shown::number(batch.kept.rows)) }
+                td.number data-label="Expected" { (shown::number(batch.expected.rows)) } td.number data-label="Found" { (shown::number(batch.found.rows)) }
+                td.wrap data-label="Difference" {
+                    @if differences.is_empty() { (verdict(None)) }
+                    @for difference in differences { p { (verdict(Some(difference))) } }
+                }
+                td data-label="Recorded" { @if let Some(blob) = known(id).and_then(|row| row.evidence).or(report.migration.difference.filter(|_| !differences.is_empty())) {
+                    (raw(&format!("evidence of {id}"), blob))
+                } }
+            } } }
+        } }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_protocol::evidence::Sum128;
+
+    use super::*;
+
+    #[test]
+    fn differences_come_first_and_say_how_far_apart_it_is() {
+        let sum = |rows, sum| RowSum { rows, sum: Sum128(sum) };
+        let batch = BatchEvidence {
+            footer_rows: Some(5),
+            source: sum(5, 9),
+            kept: sum(5, 9),
+            expected: sum(5, 9),
+            found: sum(4, 7),
+            summed: true,
+            ..BatchEvidence::default()
+        };
+        let said: Vec<String> = of_batch(&batch).into_iter().filter_map(|one| one.difference).collect();
+        assert_eq!(said, ["1 missing", "another sum"]);
+        let page = compared("x", of_batch(&batch)).into_string();
+        let (missing, equal) = (page.find("1 missing"), page.find("equal</span>"));
+        assert!(missing.is_some() && missing < equal, "{page}");
+    }
+
+    #[test]
+    fn a_column_says_the_first_thing_in_which_it_differs() {
+        let column = ColumnEvidence {
+            column: "a".to_owned(),
+            nulls_expected: 1,
+            nulls_found: 3,
+            max_expected: Some("9".to_owned()),
+            max_found: Some("8".to_owned()),
+            ..ColumnEvidence::default()
+        };
+        assert_eq!(column_difference(&column).as_deref(), Some("nulls: 2 too many"));
+        let column = ColumnEvidence { nulls_found: 1, ..column };
+        assert_eq!(column_difference(&column).as_deref(), Some("another greatest value"));
+        assert_eq!(column_difference(&ColumnEvidence { max_found: Some("9".to_owned()), ..column }), None);
+    }
+}

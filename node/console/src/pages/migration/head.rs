@@ -1,0 +1,142 @@
+//! The head of a migration's pages: where it is, what it waits for, what one can do.
+
+use maud::{Markup, html};
+use skein_protocol::access::Permission;
+use skein_protocol::api::{Action, MigrationDetail};
+use skein_protocol::ledger::Phase;
+use skein_protocol::shown;
+
+use super::Subject;
+use crate::Visitor;
+use crate::parts::back;
+use crate::parts::form::return_key_sends_nothing;
+use crate::parts::nodes::NodeNames;
+use crate::parts::notice::empty_until;
+use crate::parts::page::{badge, encoded, explained, facts, progress, time};
+
+/// Something that a visitor can do: what the form says, its name, the button's class.
+type Verb = (&'static str, &'static str, &'static str);
+
+/// `tab` is what follows the migration's address: an action leads back there.
+pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
+    let detail = &subject.detail;
+    let row = &detail.row;
+    html! {
+        section.card.standing aria-label="Where it is" {
+            p.verdict role="status" { (badge(row.phase)) " " (standing(detail)) }
+            @if row.batches > 0 && row.phase != Phase::Committed {
+                p { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) " batches" (pace(detail)) }
+            }
+            @if let Some(problem) = &detail.problem { (explained(problem)) }
+            (actions(visitor, subject, tab))
+        }
+    }
+}
+
+/// Where it is, in a sentence.
+fn standing(detail: &MigrationDetail) -> Markup {
+    let row = &detail.row;
+    html! {
+        @match (&detail.waits_for, row.phase) {
+            (Some(what), _) => { "Waits for " (what) "." }
+            (None, Phase::Committed) => { "Published as " (row.target) "." }
+            (None, Phase::RolledBack) => { "Rolled back: the rows of " (row.target) " are gone, the source was never touched." }
+            (None, Phase::Cancelled) => { "Ended: no row is visible, the source was never touched." }
+            (None, Phase::Preparation) => { "The source is inspected and a plan is made." }
+            (None, Phase::Execution) => { "Rows are copied; nothing is visible yet." }
+            (None, Phase::Validation) => { "All batches are done; the whole table is checked before anybody sees it." }
+            (None, Phase::Commit) => { "Checked without a difference; " (row.target) " is being published." }
+            (None, Phase::RollingBack) => { (row.target) " is being rolled back." }
+            (None, _) => { "Continues automatically." }
+        }
+        @if let Some(until) = detail.empty_until { " " (empty_until(until)) }
+        @if let Some(from) = row.from { " It was in phase " (from.as_str().replace('_', " ")) "." }
+        " " small { "Changed " (time(row.changed_at)) }
+    }
+}
+
+/// How fast it goes, said as the estimate that it is.
+fn pace(detail: &MigrationDetail) -> Markup {
+    html! { @if let Some(pace) = &detail.pace {
+        ", " (shown::number(pace.rows_per_second)) " rows a second. About " (shown::seconds(pace.remaining_seconds))
+        " left at the current rate."
+    } }
+}
+
+/// The buttons that the migration's phase and the visitor's rights allow, the next step first.
+fn actions(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
+    let (row, verbs) = (&subject.detail.row, verbs(visitor, subject));
+    let chosen = row.plan.map_or_else(|| row.id.to_string(), |plan| format!("{}:{plan}", row.id));
+    let others = subject.waiting.as_ref().and_then(|waiting| waiting.refused.as_ref());
+    html! {
+        @if let Some(refused) = others.filter(|_| visitor.may(Permission::Decide)) {
+            p.hint { "You cannot approve it: " (refused.why) "." }
+        }
+        @if subject.waiting.is_some() {
+            p { a href={ "/console/approvals/" (row.id) } { "Review what the plan changes" } }
+        }
+        @if !verbs.is_empty() {
+            form method="post" action="/console/act" {
+                (return_key_sends_nothing())
+                input type="hidden" name="csrf" value=(visitor.csrf);
+                (back::field(&format!("{}/{}{tab}", super::AT, row.id)))
+                input type="hidden" name="chosen" value=(chosen);
+                div.row {
+                    div.grows { label for="reason" { "Comment, for the history" } input #reason name="reason" maxlength="1000"; }
+                    @for (verb, name, class) in verbs { button type="submit" name="verb" value=(verb) class=(class) { (name) } }
+                }
+            }
+        }
+    }
+}
+
+fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
+    let mut verbs = Vec::new();
+    if let Some(waiting) = &subject.waiting {
+        if waiting.refused.is_none() {
+            verbs.push(("approve", "Approve", "primary"));
+        }
+        if waiting.may_reject {
+            verbs.push(("reject", "Reject", "danger"));
+        }
+    }
+    if visitor.may_in(&subject.detail.row.team, Permission::Operate) {
+        let ended = matches!(subject.detail.row.phase, Phase::Cancelled | Phase::RolledBack);
+        verbs.extend(subject.detail.allowed.iter().map(|action| match action {
+            Action::Pause => ("pause", "Pause", ""),
+            Action::Resume => ("resume", "Resume", "primary"),
+            Action::Retry if ended => ("retry", "Migrate again", ""),
+            Action::Retry => ("retry", "Retry", ""),
+            Action::Cancel => ("cancel", "Cancel", "danger"),
+            Action::Rollback => ("rollback", "Roll back", "danger"),
+        }));
+    }
+    verbs
+}
+
+/// What it is, beside where it is.
+pub(super) fn facts_of(detail: &MigrationDetail, names: &NodeNames) -> Markup {
+    let row = &detail.row;
+    let mut all = vec![
+        ("Target", html! { (row.target) }),
+        (
+            "Policy",
+            html! { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } " generation " (row.generation) },
+        ),
+        ("Rows read", progress(row.rows_in, row.rows_planned.unwrap_or(row.rows_in), "rows")),
+        ("Rows written", html! { (shown::number(row.rows_out)) }),
+        ("Size of the source", html! { (shown::bytes(row.bytes)) }),
+        ("Run", html! { (row.run) }),
+        ("Node", html! { (names.link(detail.owner)) " (epoch " (detail.epoch) ")" }),
+    ];
+    if let Some(strategy) = &row.strategy {
+        all.push(("Strategy", html! { (strategy) }));
+    }
+    if let Some((plan, by, at)) = &detail.approved {
+        all.push(("Approved", html! { "plan " code { (plan.short()) } " by " (by) ", " (time(*at)) }));
+    }
+    if let Some(location) = &detail.metadata_location {
+        all.push(("Published as", html! { code { (location) } }));
+    }
+    facts(all)
+}

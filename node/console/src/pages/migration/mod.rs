@@ -1,0 +1,157 @@
+//! One migration: where it is and what one can do, above a tab for each thing that one may want to see of it.
+//!
+//! In: the record, plan and report that the API gives. Out: pages. Each tab has an address of its own.
+
+mod evidence;
+mod head;
+mod log;
+mod plan;
+mod raw;
+mod schema;
+mod timeline;
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::{Path, State};
+use maud::{Markup, html};
+use skein_protocol::api::{ApprovalRow, BatchRow, MigrationDetail};
+use skein_protocol::ledger::migration::HistoryItem;
+use skein_protocol::shown;
+
+use crate::live::{About, live};
+use crate::parts::nodes::NodeNames;
+use crate::parts::page::{ErrorPage, badge, code, inside, local_time};
+use crate::{Page, Visitor};
+pub(crate) use plan::{changes, whole};
+pub(crate) use raw::{blob, document};
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::migrations::{self, approvals};
+
+/// Where migrations stand in the navigation.
+const AT: &str = "/console/migrations";
+/// The tabs: what follows the migration's address, and their names.
+const TABS: [(&str, &str); 5] =
+    [("", "Overview"), ("/plan", "Plan and script"), ("/report", "Evidence"), ("/logs", "Logs"), ("/json", "JSON")];
+
+/// A migration as a visitor sees it.
+pub(crate) struct Subject {
+    pub(crate) detail: MigrationDetail,
+    /// Its plan, if that waits for an approval.
+    pub(crate) waiting: Option<ApprovalRow>,
+}
+
+impl Subject {
+    /// The migration that is called `name`, if the visitor sees it.
+    pub(crate) fn find(api: &Api, visitor: &Visitor, name: &str) -> Result<Self, ApiError> {
+        let detail = migrations::detail(api, &visitor.caller.rights, name)?;
+        let waiting = api.core.ledger.read(|state| approvals::one(state, &visitor.caller, detail.row.id))?;
+        Ok(Self { detail, waiting })
+    }
+
+    /// The page of a tab.
+    fn page(&self, visitor: &Visitor, tab: &str, content: Markup) -> Markup {
+        let row = &self.detail.row;
+        let name = TABS.iter().find(|(known, _)| *known == tab).map_or("", |(_, name)| *name);
+        let title = if tab.is_empty() { row.dataset.to_string() } else { format!("{}: {name}", row.dataset) };
+        let about = About::Migration(row.id);
+        let tabs = html! {
+            nav aria-label="About this migration" { ul.tabs { @for (place, name) in TABS {
+                li { a href={ (AT) "/" (row.id) (place) } aria-current=[(place == tab).then_some("page")] { (name) } }
+            } } }
+        };
+        // Plans and evidence are read as they were when the page was asked for; where the migration is, changes above them.
+        let content = match tab {
+            "" => live(visitor, about, html! { (head::head(visitor, self, tab)) (tabs) (content) }),
+            _ => html! { (live(visitor, about, head::head(visitor, self, tab))) (tabs) (content) },
+        };
+        inside(visitor, AT, &title, content)
+    }
+}
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Page {
+    let subject = Subject::find(&api, &visitor, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
+    let (detail, now) = (&subject.detail, api.core.env.clock.wall_millis());
+    let names = NodeNames::read(&api);
+    let content = html! {
+        div.card { (head::facts_of(detail, &names)) }
+        (timeline::timeline(detail, &names, now))
+        (batches(&detail.batches, &names, now))
+        (history(&detail.history))
+    };
+    Ok(subject.page(&visitor, "", content))
+}
+
+fn batches(rows: &[BatchRow], names: &NodeNames, now: u64) -> Markup {
+    // What needs a person comes first, then what goes on.
+    let mut sorted: Vec<&BatchRow> = rows.iter().collect();
+    let rank = |row: &BatchRow| match (row.state.as_str(), row.failures > 0 || row.problem.is_some()) {
+        ("done", false) => 3,
+        ("done", true) => 2,
+        (_, true) => 0,
+        (_, false) => 1,
+    };
+    sorted.sort_by_key(|row| rank(row));
+    html! {
+        h2 { "Batches" }
+        @if rows.is_empty() { p { "None yet: they are made by the plan." } } @else {
+            div.scrolls tabindex="0" role="region" aria-label="Batches" { table {
+                thead { tr {
+                    th scope="col" { "Batch" } th scope="col" { "State" } th scope="col" { "Node" }
+                    th scope="col" { "Began" } th.number scope="col" { "Took" } th.number scope="col" { "Failures" }
+                    th.number scope="col" { "Rows read" } th.number scope="col" { "Removed" } th.number scope="col" { "Written" }
+                    th.number scope="col" { "Size" } th scope="col" { "Last failure" }
+                } }
+                tbody { @for row in sorted { tr id={ "batch-" (row.id) } {
+                    th scope="row" { (row.id) }
+                    td data-label="State" { (state(row)) }
+                    td data-label="Node" { @if let Some(node) = row.node { (names.of(node)) } }
+                    td data-label="Began" { @if let Some(began) = row.started_at { (local_time(began)) } }
+                    td.number data-label="Took" { @if let Some(began) = row.started_at { (lasted(row, began, now)) } }
+                    td.number data-label="Failures" { (row.failures) }
+                    td.number data-label="Rows read" { (shown::number(row.rows_in)) }
+                    td.number data-label="Removed" { (shown::number(row.rows_removed)) }
+                    td.number data-label="Written" { (shown::number(row.rows_out)) }
+                    td.number data-label="Size" { (shown::bytes(row.bytes_out)) }
+                    td.wrap data-label="Last failure" { @if let Some(problem) = &row.problem { (code(problem.code)) " " (problem.why) } }
+                } } }
+            } }
+        }
+    }
+}
+
+/// How long a batch took, or takes so far.
+fn lasted(row: &BatchRow, began: u64, now: u64) -> Markup {
+    let end = row.ended_at.filter(|_| row.state == "done");
+    html! { (shown::took(end.unwrap_or(now).saturating_sub(began))) @if end.is_none() { " so far" } }
+}
+
+/// A batch's state with a sign and a colour.
+fn state(row: &BatchRow) -> Markup {
+    let (kind, sign) = match (row.state.as_str(), row.failures) {
+        ("done", _) => ("good", "✓"),
+        ("running", _) => ("runs", "▶"),
+        (_, 0) => ("waits", "○"),
+        _ => ("bad", "✕"),
+    };
+    html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (row.state) } }
+}
+
+fn history(items: &[HistoryItem]) -> Markup {
+    html! {
+        h2 { "Who did what" }
+        ol.history reversed { @for item in items.iter().rev() { li id={ "entry-" (item.index) } {
+            (local_time(item.at_millis)) " " (badge(item.phase)) " " span { (item.what) " " small { "run " (item.run) ", by " (item.actor) ", entry " (item.index) } }
+        } } }
+    }
+}
+
+pub(crate) use evidence::report;
+pub(crate) use log::log;
+pub(crate) use plan::plan;
+pub(crate) use raw::json;

@@ -1,0 +1,78 @@
+//! The documents behind the pages, as the API gives them: for programs, and for whoever reports a defect.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::{Path, State};
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use maud::html;
+use serde::Serialize;
+use skein_protocol::problem::{Code, Problem};
+
+use super::{AT, Subject};
+use crate::parts::highlight;
+use crate::parts::page::ErrorPage;
+use crate::{Page, Visitor};
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::{migrations, overview};
+use skein_node::api::request::auth::Caller;
+
+/// Longest part of a document that a page shows; all of it is behind a link.
+const SHOWN_BYTES: usize = 100_000;
+
+pub(crate) async fn json(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Page {
+    let subject = Subject::find(&api, &visitor, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
+    let row = &subject.detail.row;
+    let text = pretty(&subject.detail).map_err(|error| ErrorPage::new(&visitor, error))?;
+    let shown = &text[..text.floor_char_boundary(SHOWN_BYTES)];
+    let content = html! {
+        ul.links {
+            @for (document, name, there) in [
+                ("migration", "The migration", true),
+                ("plan", "Its plan", row.plan.is_some()),
+                ("report", "Its report with the evidence", true),
+            ] { @if there { li { a href={ (AT) "/" (row.id) "/json/" (document) } { (name) } } } }
+        }
+        p.hint { "The same as " code { "GET /v1/migrations/" (row.id) } " of the API, or " code { "skein show " (row.id) " -o json" } "." }
+        pre.script tabindex="0" { code { (highlight::json(shown)) } }
+        @if shown.len() < text.len() { p { "The first link has the whole document." } }
+    };
+    Ok(subject.page(&visitor, "/json", content))
+}
+
+/// One of the documents, whole.
+pub(crate) async fn document(
+    state: State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path((name, document)): Path<(String, String)>,
+) -> Result<Response, ErrorPage> {
+    let (caller, path) = (Extension::<Caller>(visitor.caller.clone()), Path(name));
+    let text = match document.as_str() {
+        "migration" => migrations::show(state, caller, path).await.and_then(|found| pretty(&found.0)),
+        "plan" => migrations::plan(state, caller, path).await.and_then(|found| pretty(&found.0)),
+        "report" => migrations::show_report(state, caller, path).await.and_then(|found| pretty(&found.0)),
+        other => Err(ApiError::not_found(format!("the document {other}"), "ask for migration, plan or report")),
+    };
+    let text = text.map_err(|error| ErrorPage::new(&visitor, error))?;
+    Ok(([(header::CONTENT_TYPE, "application/json")], text).into_response())
+}
+
+/// Evidence as it was recorded, by its hash.
+pub(crate) async fn blob(
+    state: State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    hash: Path<String>,
+) -> Result<Response, ErrorPage> {
+    overview::blob(state, hash).await.map_err(|error| ErrorPage::new(&visitor, error))
+}
+
+fn pretty(document: &impl Serialize) -> Result<String, ApiError> {
+    serde_json::to_string_pretty(document)
+        .map_err(|error| Problem::new(Code::Internal, "the document", error.to_string(), "report this bug").into())
+}

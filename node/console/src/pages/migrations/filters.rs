@@ -1,0 +1,236 @@
+//! What stands above the list of migrations: the search, what can be chosen with its counts, saved views.
+//!
+//! Everything that is chosen is a link to the same list with one value more or less: no script, and an address that can be sent to others.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::response::Redirect;
+use maud::{Markup, html};
+use skein_protocol::api::{Facet, FacetName, FacetValue, Facets, Filter, ViewRequest, ViewRow, split_values};
+use skein_protocol::ledger::views::Audience;
+use skein_protocol::shown;
+
+use super::address;
+use crate::Visitor;
+use crate::parts::form::{Fields, invalid};
+use crate::parts::nodes::NodeNames;
+use crate::parts::page::ErrorPage;
+use crate::session::check_form;
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::views;
+
+/// Values in a facet's menu: whoever looks for one of more than these types its name.
+const MAX_VALUES: usize = 60;
+
+/// What people call a value of a facet.
+fn named(names: &NodeNames, facet: FacetName, value: &str) -> String {
+    match facet {
+        FacetName::Owner => names.of_text(value),
+        FacetName::Phase => value.replace('_', " "),
+        _ => value.to_owned(),
+    }
+}
+
+fn title(facet: FacetName) -> &'static str {
+    match facet {
+        FacetName::State => "State",
+        FacetName::Phase => "Phase",
+        FacetName::Team => "Team",
+        FacetName::Policy => "Policy",
+        FacetName::Strategy => "Strategy",
+        FacetName::Connection => "Connection",
+        FacetName::Label => "Label",
+        FacetName::Code => "Problem",
+        FacetName::Owner => "Node",
+    }
+}
+
+/// The search, a menu for each facet, and the saved views.
+pub(crate) fn toolbar(
+    visitor: &Visitor,
+    filter: &Filter,
+    facets: &Facets,
+    names: &NodeNames,
+    saved: &[ViewRow],
+) -> Markup {
+    // The tabs are the states.
+    let facets = facets.facets.iter().filter(|facet| facet.name != FacetName::State && !facet.values.is_empty());
+    html! {
+        div.toolbar {
+            (search(filter))
+            button.filters-button type="button" popovertarget="facets" { "Filters" }
+            div #facets popover {
+                @for facet in facets { (menu(filter, facet, names)) }
+                (saved_views(visitor, filter, saved))
+            }
+        }
+    }
+}
+
+fn search(filter: &Filter) -> Markup {
+    let others = Filter { text: None, ..filter.clone() }.parameters();
+    html! {
+        form.search method="get" action="/console/migrations" role="search" {
+            @for (name, value) in &others { input type="hidden" name=(name) value=(value); }
+            input #text type="search" name="text" value=[filter.text.as_deref()] aria-label="Names, labels, problems" placeholder="Names, labels, problems";
+            button type="submit" { "Search" }
+        }
+    }
+}
+
+fn menu(filter: &Filter, facet: &Facet, names: &NodeNames) -> Markup {
+    let values = &facet.values[..facet.values.len().min(MAX_VALUES)];
+    let omitted = facet.more + (facet.values.len() - values.len()) as u64;
+    html! {
+        details.menu.chosen[values.iter().any(|value| value.chosen)] id={ "facet-" (title(facet.name)) } name="facet" {
+            summary { (title(facet.name)) }
+            div.facet {
+                @if facet.name == FacetName::Label { (labels(filter, values)) } @else {
+                    ul { @for value in values { li { (choice(filter, facet.name, value, &named(names, facet.name, &value.value))) } } }
+                }
+                @if omitted > 0 { p.hint { (shown::number(omitted)) " others: search for their names." } }
+            }
+        }
+    }
+}
+
+/// Labels, key by key.
+fn labels(filter: &Filter, values: &[FacetValue]) -> Markup {
+    let mut keys: BTreeMap<&str, Vec<(&FacetValue, &str)>> = BTreeMap::new();
+    for value in values {
+        let (key, name) = value.value.split_once('=').unwrap_or((&value.value, ""));
+        keys.entry(key).or_default().push((value, if name.is_empty() { "(empty)" } else { name }));
+    }
+    html! { @for (key, values) in &keys {
+        h2 { "Label " (key) }
+        ul { @for (value, name) in values { li { (choice(filter, FacetName::Label, value, name)) } } }
+    } }
+}
+
+fn choice(filter: &Filter, facet: FacetName, value: &FacetValue, name: &str) -> Markup {
+    html! {
+        a href=(address(&filter.toggled(facet, &value.value), None)) aria-current=[value.chosen.then_some("true")] {
+            span { @if value.chosen { span aria-hidden="true" { "✓ " } } (name) }
+            " " span.count { (shown::number(value.count)) }
+        }
+    }
+}
+
+/// Everything that is asked for, each to be taken away.
+pub(crate) fn chosen(filter: &Filter, names: &NodeNames) -> Markup {
+    let mut all: Vec<(String, String)> = Vec::new();
+    for facet in FacetName::ALL.into_iter().filter(|facet| *facet != FacetName::State) {
+        for value in filter.of(facet).map(split_values).unwrap_or_default() {
+            let there = filter.toggled(facet, &value);
+            all.push((format!("{}: {}", title(facet), named(names, facet, &value)), address(&there, None)));
+        }
+    }
+    if let Some(text) = filter.text.as_deref().filter(|text| !text.trim().is_empty()) {
+        all.push((format!("“{text}”"), address(&Filter { text: None, ..filter.clone() }, None)));
+    }
+    if filter.superseded == Some(true) {
+        all.push(("Superseded too".to_owned(), address(&Filter { superseded: None, ..filter.clone() }, None)));
+    }
+    html! {
+        @if !all.is_empty() {
+            ul.chips.chosen aria-label="Chosen filters" {
+                @for (name, there) in &all {
+                    li { a href=(there) { span.unseen { "Remove filter " } (name) span aria-hidden="true" { "×" } } }
+                }
+                @if all.len() > 1 { li { a.all href="/console/migrations" { "Remove all" } } }
+            }
+        }
+    }
+}
+
+fn saved_views(visitor: &Visitor, filter: &Filter, saved: &[ViewRow]) -> Markup {
+    let query = filter.query();
+    let teams = visitor.caller.rights.teams.iter().flatten();
+    html! {
+        details #facet-views.menu name="facet" { summary { "Views" } div.facet {
+            @if !saved.is_empty() { ul { @for view in saved {
+                li id={ "view-" (view.id) } {
+                    a href={ "/console/migrations?" (view.query) } aria-current=[(view.query == query).then_some("true")] {
+                        span { (view.name) } small { (audience(&view.audience)) }
+                    }
+                    @if view.deletable {
+                        form method="post" action={ "/console/views/" (view.id) "/delete" } {
+                            input type="hidden" name="csrf" value=(visitor.csrf);
+                            input type="hidden" name="query" value=(query);
+                            button.plain type="submit" aria-label={ "Delete view " (view.name) } { "×" }
+                        }
+                    }
+                }
+            } } }
+            details #save-view {
+                summary { "Save this view" }
+                form.stack method="post" action="/console/views" {
+                    input type="hidden" name="csrf" value=(visitor.csrf);
+                    input type="hidden" name="query" value=(query);
+                    div { label for="view-name" { "Name" } input #view-name name="name" required maxlength="60"; }
+                    div {
+                        label for="view-audience" { "Who finds it" }
+                        select #view-audience name="audience" {
+                            option value="own" { "only I" }
+                            @for team in teams { option value={ "team:" (team) } { "team " (team) } }
+                            @if visitor.caller.rights.teams.is_none() { option value="all" { "everybody" } }
+                        }
+                    }
+                    button type="submit" { "Save" }
+                }
+            }
+        } }
+    }
+}
+
+fn audience(audience: &Audience) -> String {
+    match audience {
+        Audience::Own => String::new(),
+        Audience::Team(team) => format!("team {team}"),
+        Audience::All => "everybody".to_owned(),
+    }
+}
+
+/// Saves a view, and shows it.
+pub(crate) async fn save(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    body: Bytes,
+) -> Result<Redirect, ErrorPage> {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    fields.only(&["csrf", "query", "name", "audience"]).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    let audience = match fields.one("audience") {
+        "own" => Audience::Own,
+        "all" => Audience::All,
+        other => match other.strip_prefix("team:") {
+            Some(team) => Audience::Team(team.to_owned()),
+            None => return Err(oops(invalid(format!("a view cannot be shared with {other:?}")))),
+        },
+    };
+    let (name, query) = (fields.one("name").to_owned(), fields.one("query").to_owned());
+    let view = views::save_as(&api, &visitor.caller, ViewRequest { name, query, audience }).await.map_err(oops)?;
+    Ok(Redirect::to(&format!("/console/migrations?{}", view.query)))
+}
+
+/// Deletes a view, and shows the same list again.
+pub(crate) async fn delete(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(id): Path<u64>,
+    body: Bytes,
+) -> Result<Redirect, ErrorPage> {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    fields.only(&["csrf", "query"]).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    let (_, query) = views::understood(&visitor.caller, fields.one("query")).map_err(oops)?;
+    views::delete_one(&api, &visitor.caller, id).await.map_err(oops)?;
+    Ok(Redirect::to(&format!("/console/migrations?{query}")))
+}

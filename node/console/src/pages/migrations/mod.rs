@@ -1,0 +1,185 @@
+//! The list of migrations: what is shown and in what order is in its address.
+//!
+//! Not here: filters above the list (`filters`), what is done with those that are ticked (`bulk`).
+
+pub(crate) mod filters;
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::State;
+use maud::{Markup, html};
+use skein_protocol::api::{
+    FacetName, Facets, Filter, ListState, MigrationRow, Page as Rows, Sort, SortKey, split_values,
+};
+use skein_protocol::ids::PolicyName;
+use skein_protocol::ledger::{Migration, State as LedgerState};
+use skein_protocol::shown;
+
+use super::bulk;
+use crate::live::{About, live};
+use crate::parts::back;
+use crate::parts::form::return_key_sends_nothing;
+use crate::parts::nodes::NodeNames;
+use crate::parts::page::{ErrorPage, badge, code, counted, encoded, inside, time};
+use crate::{Page, Visitor};
+use skein_node::api::Api;
+use skein_node::api::handlers::views;
+use skein_node::api::lists::listing::Wanted;
+use skein_node::api::request::extract::Params;
+use skein_node::api::rows::migration_row;
+
+/// Migrations on a page of the console: a few screens.
+const ON_A_PAGE: u32 = 50;
+/// Characters of a problem's text in the list; its page has the whole.
+const PROBLEM_CHARS: usize = 110;
+
+/// A migration as the list shows it.
+struct Line {
+    row: MigrationRow,
+    /// Why it stands still.
+    why: Option<String>,
+}
+
+pub(crate) async fn list(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Params(filter): Params<Filter>,
+) -> Page {
+    let oops = |error| ErrorPage::new(&visitor, error);
+    let filter = Filter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
+    let wanted = Wanted::new(filter.clone(), &visitor.caller.rights).map_err(oops)?;
+    let (rows, facets) = wanted.page_with_facets(&api, line).map_err(oops)?;
+    let names = NodeNames::read(&api);
+    // Where one policy is asked for, the others may change as they like.
+    let policy = match split_values(filter.of(FacetName::Policy).unwrap_or_default()).as_slice() {
+        [policy] => Some(PolicyName(policy.clone())),
+        _ => None,
+    };
+    let content = live(
+        &visitor,
+        policy.as_ref().map_or(About::Everything, About::Policy),
+        html! {
+            (tabs(&filter, &facets))
+            (filters::toolbar(&visitor, &filter, &facets, &names, &views::of(&api, &visitor.caller)))
+            (filters::chosen(&filter, &names))
+            (table(&visitor, &filter, &rows))
+        },
+    );
+    Ok(inside(&visitor, "/console/migrations", "Migrations", content))
+}
+
+fn line(state: &LedgerState, migration: &Migration) -> Line {
+    let why = migration.problem.as_ref().map(|problem| shown::shortened(&problem.why, PROBLEM_CHARS));
+    Line { row: migration_row(state, migration), why }
+}
+
+/// All, and those of each state. A phase is a part of a state, so it is left behind.
+fn tabs(filter: &Filter, facets: &Facets) -> Markup {
+    let states = facets.facets.iter().find(|facet| facet.name == FacetName::State);
+    let count = |state: &str| {
+        let counts = states.into_iter().flat_map(|facet| &facet.values);
+        counts.filter(|value| state.is_empty() || value.value == state).map(|value| value.count).sum::<u64>()
+    };
+    let name = |state| match state {
+        ListState::Active => "Active",
+        ListState::Attention => "Waiting for people",
+        ListState::Completed => "Completed",
+    };
+    let states = ListState::ALL.map(|state| (state.as_str(), name(state)));
+    let at = filter.of(FacetName::State).unwrap_or_default();
+    html! {
+        nav.states aria-label="States" { ul.tabs { @for (state, name) in std::iter::once(("", "All")).chain(states) {
+            @let there = Filter { state: Some(state.to_owned()), phase: None, ..filter.clone() };
+            li { a href=(address(&there, None)) aria-current=[(state == at).then_some("true")] {
+                (name) " " span.count { (shown::number(count(state))) }
+            } }
+        } } }
+    }
+}
+
+fn table(visitor: &Visitor, filter: &Filter, rows: &Rows<Line>) -> Markup {
+    let chooses = bulk::may_choose(visitor);
+    let sort = filter.sort.as_deref().and_then(|sort| sort.parse().ok()).unwrap_or_default();
+    let head = |name, key, most_first| column(filter, sort, name, key, most_first);
+    html! {
+        @if rows.items.is_empty() { p.card.empty { "No migrations match. " a href="/console/migrations" { "Show all migrations" } } } @else {
+            form #chosen.ticks method="post" action="/console/bulk" {
+                (return_key_sends_nothing())
+                input type="hidden" name="csrf" value=(visitor.csrf);
+                input type="hidden" name="query" value=(filter.query());
+                (back::field(&address(filter, filter.cursor.as_deref())))
+                div.scrolls tabindex="0" role="region" aria-label="Migrations" { table.migrations {
+                    thead { tr {
+                        @if chooses { th.tick scope="col" { span.unseen { "Tick" } input #tick-page.scripted type="checkbox" data-tick-all aria-label="Tick all on this page"; } }
+                        (head("Dataset", SortKey::Dataset, false)) (head("Phase", SortKey::Phase, false))
+                        (head("Problem", SortKey::Code, false)) (head("Batches", SortKey::Progress, true))
+                        (head("Rows", SortKey::Rows, true)) (head("Size", SortKey::Size, true))
+                        (head("Policy", SortKey::Policy, false))
+                        (head("Changed", SortKey::Changed, true))
+                    } }
+                    tbody { @for line in &rows.items { (row(line, chooses)) } }
+                } }
+                @if chooses { (bulk::bar(visitor, rows.total)) }
+            }
+        }
+        nav.pages aria-label="Pages" {
+            p role="status" { (counted(rows.total, "migration", "migrations")) }
+            @if filter.cursor.is_some() { a href=(address(filter, None)) { "First page" } }
+            @if let Some(next) = &rows.next { a rel="next" href=(address(filter, Some(next))) { "Next page" } }
+        }
+    }
+}
+
+/// A column's head, which sorts by it; once more, and the other way round.
+fn column(filter: &Filter, sort: Sort, name: &str, key: SortKey, most_first: bool) -> Markup {
+    let here = sort.key == key;
+    let next = Sort { key, descending: if here { !sort.descending } else { most_first } };
+    let there = Filter { sort: Some(next.to_string()), ..filter.clone() };
+    let (order, mark) = if sort.descending { ("descending", "▼") } else { ("ascending", "▲") };
+    let number = matches!(key, SortKey::Rows | SortKey::Size);
+    html! {
+        th.number[number] scope="col" aria-sort=[here.then_some(order)] {
+            a href=(address(&there, None)) { (name) @if here { span aria-hidden="true" { " " (mark) } } }
+        }
+    }
+}
+
+/// One line high, so that a laptop shows twenty. What has no room in it is in a cell's title, and on the migration's page.
+fn row(line: &Line, chooses: bool) -> Markup {
+    let Line { row, why } = line;
+    let from = row.from.map(|from| format!("from {}", from.as_str().replace('_', " ")));
+    html! {
+        tr id={ "m-" (row.id) } {
+            @if chooses { td.tick { input id={ "tick-" (row.id) } type="checkbox" name="chosen" value=(row.id) aria-label={ "Tick " (row.dataset) }; } }
+            th scope="row" title={ (row.dataset) " to " (row.target) } {
+                a href={ "/console/migrations/" (row.id) } { (row.dataset) } @if row.target != row.dataset { " " small { "to " (row.target) } }
+            }
+            td.phase title=[from] { (badge(row.phase)) }
+            td.why title=[why] { @if let Some(problem) = row.problem { (code(problem)) @if let Some(why) = why { " " small { (why) } } } }
+            td.batches data-label="Batches" { @if row.batches > 0 {
+                progress value=(row.batches_done) max=(row.batches) aria-hidden="true" {} (row.batches_done) "/" (row.batches)
+            } }
+            td.number data-label="Rows" { @if let Some(rows) = row.rows_planned { (shown::number(rows)) } }
+            td.number data-label="Size" { @if row.bytes > 0 { (shown::bytes(row.bytes)) } }
+            td.policy data-label="Policy" title={ (row.policy) " of " (row.team) } { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } }
+            td.changed { (time(row.changed_at)) }
+        }
+    }
+}
+
+/// The address of a list with this filter, from this place on.
+pub(crate) fn address(filter: &Filter, cursor: Option<&str>) -> String {
+    let mut query = filter.query();
+    let mut add = |name: &str, value: &str| {
+        query.push_str(if query.is_empty() { "" } else { "&" });
+        query.push_str(&format!("{name}={}", encoded(value)));
+    };
+    if let Some(limit) = filter.limit.filter(|limit| *limit != ON_A_PAGE) {
+        add("limit", &limit.to_string());
+    }
+    if let Some(cursor) = cursor {
+        add("cursor", cursor);
+    }
+    if query.is_empty() { "/console/migrations".to_owned() } else { format!("/console/migrations?{query}") }
+}

@@ -1,0 +1,337 @@
+//! The columns of one migration, side by side and to be changed. What is changed becomes rules in its policy, for this dataset alone
+//! or for all; one sees which, and whom else it touches, before it is applied.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::{Markup, html};
+use similar::{ChangeTag, TextDiff};
+use skein_protocol::access::Permission;
+use skein_protocol::data_plane::InspectRequest;
+use skein_protocol::ids::{Generation, MigrationId, TableName};
+use skein_protocol::inspection::Inspection;
+use skein_protocol::ledger::{Migration, Phase, State as LedgerState};
+use skein_protocol::policy::{Addition, ColumnWish, Draft, GENERAL_RULES};
+use skein_protocol::problem::{Code, Problem};
+use skein_protocol::shown;
+
+use super::preview;
+use super::sheet::Sheet;
+use crate::parts::form::{Fields, invalid};
+use crate::parts::highlight;
+use crate::parts::page::{ErrorPage, explained, inside};
+use crate::session::check_form;
+use crate::{Page, Visitor};
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::plans::Planning;
+use skein_node::api::handlers::{migrations, policies};
+use skein_node::api::request::extract::reason;
+
+/// Rows for new columns: more are added by applying these, or in the policy itself.
+const NEW_COLUMNS: usize = 2;
+/// Lines that are shown before and after changed ones.
+const CONTEXT: usize = 3;
+
+/// A migration whose columns are looked at.
+struct Subject {
+    migration: Migration,
+    /// The policy's document as it is, without what is meant anyway.
+    text: String,
+    generation: Generation,
+    inspection: Inspection,
+}
+
+impl Subject {
+    async fn find(api: &Arc<Api>, visitor: &Visitor, name: &str) -> Result<Self, ApiError> {
+        let found = api.core.ledger.read(|state| {
+            let id = migrations::find(state, &visitor.caller.rights, name)?;
+            let migration = state.migration(id).cloned().ok_or_else(|| migrations::none(name))?;
+            let record = state.policies().get(&migration.policy).ok_or_else(|| migrations::none(name))?;
+            Ok::<_, ApiError>((migration, record.generation))
+        });
+        let (migration, generation) = found?;
+        if migration.is_settled() {
+            let (what, why) =
+                (format!("the mapping of {}", migration.dataset), "the table is published, or about to be");
+            return Err(Problem::new(Code::WrongPhase, what, why, "roll the migration back first").into());
+        }
+        let text = super::document(api, visitor, &migration.policy)?;
+        let sheet = Sheet::new(text.clone());
+        let request = InspectRequest {
+            connection: sheet.shown("spec.source.connection").as_str().into(),
+            dataset: migration.dataset.clone(),
+            target_connection: migration.target_connection.clone(),
+            target: migration.target.clone(),
+        };
+        let inspection = api.core.act(|plane| plane.inspect(request)).await.map_err(|failure| failure.problem)?;
+        Ok(Self { migration, text, generation, inspection })
+    }
+
+    /// What the rules say of each column of the source.
+    fn wishes(&self) -> Vec<ColumnWish> {
+        let draft = Draft::read(&self.text).unwrap_or_default();
+        let place = draft.rules_of(&self.migration.dataset);
+        self.inspection.columns.iter().map(|column| draft.wish_of(&place, &column.name)).collect()
+    }
+
+    /// The document with what the form wishes.
+    fn changed(&self, form: &Form) -> Result<String, ApiError> {
+        let mut draft = Draft::read(&self.text).map_err(ApiError::policy)?;
+        let dataset = &self.migration.dataset;
+        let places = match form.alone {
+            true => vec![draft.own_rules_of(dataset)],
+            // A dataset with rules of its own follows the general ones only if it is told to.
+            false => BTreeSet::from([GENERAL_RULES.to_owned(), draft.rules_of(dataset)]).into_iter().collect(),
+        };
+        let columns = self.inspection.columns.iter().zip(self.wishes()).zip(&form.wishes);
+        let wishes: Vec<_> =
+            columns.filter(|((_, now), wish)| now != *wish).map(|((column, _), wish)| (column, wish)).collect();
+        let known = draft.additions_of(&draft.rules_of(dataset));
+        for place in &places {
+            wishes.iter().for_each(|(column, wish)| draft.wish(place, &column.name, wish, !form.alone));
+            form.added
+                .iter()
+                .filter(|addition| !known.contains(addition))
+                .for_each(|one| draft.add(place, one, !form.alone));
+        }
+        let before = Draft::read(&self.text).map_err(ApiError::policy)?;
+        // Rules of its own that are those of all are no change.
+        let same = draft.rules(&draft.rules_of(dataset)) == before.rules(&before.rules_of(dataset));
+        Ok(if same { before.write() } else { draft.write() })
+    }
+}
+
+/// What the page's form says.
+struct Form {
+    wishes: Vec<ColumnWish>,
+    added: Vec<Addition>,
+    /// For this dataset alone.
+    alone: bool,
+}
+
+impl Form {
+    fn of(subject: &Subject) -> Self {
+        let draft = Draft::read(&subject.text).unwrap_or_default();
+        let mut added = draft.additions_of(&draft.rules_of(&subject.migration.dataset));
+        added.resize(added.len() + NEW_COLUMNS, Addition::default());
+        Self { wishes: subject.wishes(), added, alone: true }
+    }
+
+    fn read(fields: &Fields, subject: &Subject) -> Result<Self, ApiError> {
+        let said = |name: &str, index: usize| fields.one(&format!("{name}-{index}")).trim().to_owned();
+        let columns = subject.inspection.columns.iter().zip(subject.wishes()).enumerate();
+        let wish = |(index, (column, now)): (usize, (&skein_protocol::inspection::SourceColumn, ColumnWish))| {
+            if said("column", index) != column.name {
+                return Err(invalid("the table's columns have changed".to_owned()));
+            }
+            let documented = subject.inspection.documentation.columns.get(&column.name).map_or("", String::as_str);
+            let doc = said("doc", index);
+            // What the source says of a column needs no rule.
+            let doc = if doc == documented { now.doc.filter(|known| *known == doc) } else { Some(doc) };
+            let name = Some(said("name", index)).filter(|name| *name != column.name).unwrap_or_default();
+            Ok(ColumnWish { name, data_type: said("type", index), doc, dropped: !said("dropped", index).is_empty() })
+        };
+        Ok(Self {
+            wishes: columns.map(wish).collect::<Result<_, _>>()?,
+            added: (0..)
+                .take_while(|index| fields.has(&format!("new-{index}")))
+                .map(|index| Addition {
+                    was: said("new-was", index),
+                    name: said("new", index),
+                    data_type: said("new-type", index),
+                    value: said("new-value", index),
+                })
+                .collect(),
+            alone: fields.one("for") != "all",
+        })
+    }
+}
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Page {
+    let visitor = visitor.authorized(Permission::Operate, "a change of a mapping")?;
+    let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| ErrorPage::new(&visitor, error))?;
+    Ok(page(&visitor, &subject, &Form::of(&subject), html! {}))
+}
+
+pub(crate) async fn change(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+    body: Bytes,
+) -> Result<Response, ErrorPage> {
+    let visitor = visitor.authorized(Permission::Operate, "a change of a mapping")?;
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
+    let form = Form::read(&fields, &subject).map_err(oops)?;
+    let sheet = Sheet::new(subject.changed(&form).map_err(oops)?);
+    let seen = fields.one("generation") == subject.generation.to_string();
+    let outcome = match &sheet.policy {
+        Some(policy) if fields.one("go") == "apply" && seen => {
+            let why = reason(fields.one("reason")).map_err(oops)?;
+            match policies::apply_for(&api, &visitor.caller, policy, None, why).await {
+                Ok(_) => {
+                    let id = api.core.ledger.read(|state| newest(state, &subject.migration));
+                    return Ok(Redirect::to(&format!("/console/migrations/{id}")).into_response());
+                }
+                Err(error) => explained(&error.into_problem()),
+            }
+        }
+        _ => html! {},
+    };
+    let explain = |error: ApiError| explained(&error.into_problem());
+    let (others, plan) = match &sheet.policy {
+        // What changes nothing is planned as it was.
+        Some(policy) if sheet.text != subject.text => {
+            match Planning::of(&api.core, &visitor.caller, policy.clone()).await {
+                Ok(planning) => {
+                    let plan = preview::plan_of(&planning, &subject.migration.dataset.to_string()).await;
+                    (others(&api, &subject.migration, &planning), plan.unwrap_or_else(explain))
+                }
+                Err(error) => (html! {}, explain(error)),
+            }
+        }
+        _ => (html! {}, html! {}),
+    };
+    let content = html! {
+        (outcome)
+        @if !seen { p.notice role="status" { "Somebody changed the policy in the meantime. This is the result of your changes on top of theirs." } }
+        (consequences(&subject, &sheet, &others))
+        (plan)
+    };
+    Ok(page(&visitor, &subject, &form, content).into_response())
+}
+
+fn page(visitor: &Visitor, subject: &Subject, form: &Form, outcome: Markup) -> Markup {
+    let migration = &subject.migration;
+    let content = html! {
+        p { a href={ "/console/migrations/" (migration.id) } { "Back to the migration" } }
+        form.mapping-form method="post" action={ "/console/migrations/" (migration.id) "/mapping" } autocomplete="off" {
+            input type="hidden" name="csrf" value=(visitor.csrf);
+            input type="hidden" name="generation" value=(subject.generation);
+            (columns(subject, form))
+            (scope(subject, form))
+            div.row { button type="submit" name="go" value="preview" { "Show what changes" } }
+            div #outcome { (outcome) }
+        }
+    };
+    inside(visitor, "/console/migrations", &format!("Mapping of {}", migration.dataset), content)
+}
+
+fn columns(subject: &Subject, form: &Form) -> Markup {
+    let documented = |name: &str| subject.inspection.documentation.columns.get(name).map_or("", String::as_str);
+    let label = |what: &str, name: &str| format!("{what} of {name}");
+    html! {
+        datalist #types { @for name in super::rules::TYPES { option value=(name) {} } }
+        div.scrolls tabindex="0" role="region" aria-label="Columns to change" { table {
+            thead { tr {
+                th scope="col" { "Source" } th scope="col" { "Type" } th scope="col" { "Name in the new table" } th scope="col" { "Type, if it changes" }
+                th scope="col" { "What it is" } th scope="col" { "Leave out" }
+            } }
+            tbody {
+                @for (index, (column, wish)) in subject.inspection.columns.iter().zip(&form.wishes).enumerate() { tr {
+                    th scope="row" { (column.name) @if column.partition { br; small { "partition" } } input type="hidden" name={ "column-" (index) } value=(column.name); }
+                    td data-label="Type" { code { (column.data_type) } }
+                    td data-label="Name in the new table" { input name={ "name-" (index) } value=(if wish.name.is_empty() { &column.name } else { &wish.name }) aria-label=(label("Name", &column.name)); }
+                    td data-label="Type, if it changes" { input name={ "type-" (index) } value=(wish.data_type) list="types" aria-label=(label("New type", &column.name)); }
+                    td data-label="What it is" { input name={ "doc-" (index) } value=(wish.doc.as_deref().unwrap_or(documented(&column.name))) aria-label=(label("Meaning", &column.name)); }
+                    td data-label="Leave out" { input type="checkbox" name={ "dropped-" (index) } value="true" checked[wish.dropped] aria-label={ "Leave out " (column.name) }; }
+                } }
+                @for (index, addition) in form.added.iter().enumerate() { tr {
+                    th scope="row" { @if addition.was.is_empty() { "new column" } @else { "added" } input type="hidden" name={ "new-was-" (index) } value=(addition.was); }
+                    td {}
+                    td data-label="Name in the new table" { input name={ "new-" (index) } value=(addition.name) aria-label={ "Name of added column " (index + 1) }; }
+                    td data-label="Type, if it changes" { input name={ "new-type-" (index) } value=(addition.data_type) list="types" aria-label={ "Type of added column " (index + 1) }; }
+                    td { input name={ "new-value-" (index) } value=(addition.value) placeholder="value in all rows: null" aria-label={ "Value of added column " (index + 1) }; }
+                    td { @if !addition.was.is_empty() { small { "clear its name" } } }
+                } }
+            }
+        } }
+    }
+}
+
+fn scope(subject: &Subject, form: &Form) -> Markup {
+    let policy = &subject.migration.policy;
+    html! {
+        fieldset.card {
+            legend { "For which tables" }
+            label.choice { input type="radio" name="for" value="this" checked[form.alone]; span { "for " (subject.migration.dataset) " alone" } }
+            label.choice { input type="radio" name="for" value="all" checked[!form.alone]; span { "for all tables of " (policy) " that have such columns" } }
+        }
+    }
+}
+
+/// The migration that stands for a dataset now: a change that changes nothing leaves the one that there was.
+fn newest(state: &LedgerState, migration: &Migration) -> MigrationId {
+    let all = state.policies().get(&migration.policy).into_iter().flat_map(|record| record.migrations.iter().rev());
+    let mut of_dataset = all.filter(|id| state.migration(**id).is_some_and(|one| one.dataset == migration.dataset));
+    of_dataset.next().copied().unwrap_or(migration.id)
+}
+
+/// What becomes of the policy's other tables.
+fn others(api: &Api, migration: &Migration, planning: &Planning) -> Markup {
+    let anew: BTreeSet<&TableName> =
+        planning.open.iter().map(|(dataset, _)| dataset).filter(|dataset| **dataset != migration.dataset).collect();
+    let works = api.core.ledger.read(|state| {
+        let works = [Phase::Execution, Phase::Validation].into_iter().flat_map(|phase| state.in_phase(phase));
+        works.filter(|one| one.policy == migration.policy && anew.contains(&one.dataset)).count()
+    });
+    html! {
+        @if anew.is_empty() { p { "The policy's other tables stay as they are." } } @else {
+            p { (shown::number(anew.len() as u64)) " other tables of the policy are also planned again, and need new approvals"
+                @if works > 0 { "; " (shown::number(works as u64)) " of them are running and will restart" } "." }
+        }
+    }
+}
+
+/// What the policy would say, and what becomes of its tables.
+fn consequences(subject: &Subject, sheet: &Sheet, others: &Markup) -> Markup {
+    let policy = &subject.migration.policy;
+    html! {
+        h2 { "What changes in the policy" }
+        @if sheet.text == subject.text { p role="status" { "Nothing." } } @else {
+            (difference(&subject.text, &sheet.text))
+            @for error in &sheet.errors {
+                div.problem role="alert" { p { strong { (error.code) } " " (error.message) } @if let Some(hint) = &error.hint { p.next { (hint) } } }
+            }
+            @if sheet.policy.is_some() {
+                div.notice {
+                    p { "This makes generation " (subject.generation.next()) " of " strong { (policy) } ". The table gets a new plan, which has to be approved." }
+                    (others)
+                }
+                div.row {
+                    div.grows { label for="reason" { "Reason, for the history" } input #reason name="reason" maxlength="1000"; }
+                    button.primary type="submit" name="go" value="apply" { "Apply" }
+                }
+            }
+        }
+    }
+}
+
+fn difference(before: &str, after: &str) -> Markup {
+    let diff = TextDiff::from_lines(before, after);
+    html! {
+        pre.script tabindex="0" role="region" aria-label="Changed lines of the policy" { code {
+            @for (number, part) in diff.grouped_ops(CONTEXT).iter().enumerate() {
+                @if number > 0 { "…\n" }
+                @for change in part.iter().flat_map(|op| diff.iter_changes(op)) {
+                    @match change.tag() {
+                        ChangeTag::Equal => { "  " (highlight::yaml(change.value())) }
+                        ChangeTag::Delete => { span.del { "- " (change.value()) } }
+                        ChangeTag::Insert => { span.add { "+ " (change.value()) } }
+                    }
+                }
+            }
+        } }
+    }
+}

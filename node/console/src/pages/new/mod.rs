@@ -1,0 +1,371 @@
+//! *New migration*: from the tables of a connection to a submitted policy, by form, in YAML, or in turns.
+//!
+//! In: a form that carries the document. Out: the same form with the document changed, checked and planned; at the end the API's
+//! own `apply`. Holds: the steps. Not here: what fields mean in the document (`protocol::policy::Draft`).
+
+pub(crate) mod mapping;
+mod parts;
+mod preview;
+mod rules;
+mod sheet;
+mod side;
+mod tables;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Extension;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::{IntoResponse, Response};
+use maud::{Markup, html};
+use serde::Deserialize;
+use skein_protocol::access::Permission;
+use skein_protocol::data_plane::InspectRequest;
+use skein_protocol::ids::{ConnectionName, PolicyName, TableName};
+use skein_protocol::policy::Draft;
+use skein_protocol::problem::{Code, Problem};
+use tokio::time::timeout;
+
+use crate::parts::form::Fields;
+use crate::parts::notice::{Done, Notice};
+use crate::parts::page::{ErrorPage, encoded, explained, inside};
+use crate::session::check_form;
+use crate::{Page, Visitor};
+use rules::Known;
+use sheet::Sheet;
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::{connections, policies};
+use skein_node::api::request::extract::{Params, reason};
+use skein_node::api::request::visibility::sees_policy;
+use tables::Tables;
+
+/// Where this is in the navigation.
+const AT: &str = "/console/new";
+/// Whoever writes rules is helped by the columns of a table, but does not wait for them longer than this.
+const SAMPLE_WAIT: Duration = Duration::from_secs(3);
+
+/// What the person looks at.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum WizardPage {
+    Tables,
+    Rules,
+    Preview,
+    /// The document as it is.
+    Yaml,
+}
+
+/// The steps in their order, as the page names them.
+const STEPS: [(WizardPage, &str, &str); 3] = [
+    (WizardPage::Tables, "tables", "Tables"),
+    (WizardPage::Rules, "rules", "Rules"),
+    (WizardPage::Preview, "preview", "Plan and submit"),
+];
+
+impl WizardPage {
+    fn read(text: &str) -> Option<Self> {
+        let known = STEPS.iter().find(|(_, name, _)| *name == text).map(|(step, ..)| *step);
+        known.or((text == "yaml").then_some(Self::Yaml))
+    }
+
+    fn as_str(self) -> &'static str {
+        STEPS.iter().find(|(step, ..)| *step == self).map_or("yaml", |(_, name, _)| name)
+    }
+}
+
+/// With what one begins.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct Begin {
+    /// A policy that is changed.
+    policy: Option<String>,
+}
+
+/// The first page.
+pub(crate) async fn open(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Params(begin): Params<Begin>,
+) -> Page {
+    let visitor = visitor.authorized(Permission::Operate, "a new migration")?;
+    let sheet = match begin.policy {
+        Some(name) => {
+            Sheet::new(document(&api, &visitor, &PolicyName(name)).map_err(|error| ErrorPage::new(&visitor, error))?)
+        }
+        None => Sheet::new(begun(&api, &visitor).write()),
+    };
+    let form = Turn { api: &api, visitor: &visitor, fields: Fields::default() };
+    form.page(WizardPage::Tables, sheet, None).await
+}
+
+/// A document that says what is known already.
+fn begun(api: &Api, visitor: &Visitor) -> Draft {
+    let mut draft = Draft::default();
+    draft.set("apiVersion", "skein/v1");
+    draft.set("kind", "MigrationPolicy");
+    if let Some(team) =
+        visitor.caller.rights.teams.as_ref().filter(|teams| teams.len() == 1).and_then(|teams| teams.first())
+    {
+        draft.set("metadata.owner", team);
+    }
+    let rows = connections::rows(&api.core.config);
+    // Hive is what people leave; Iceberg is where they go.
+    let source = rows.iter().find(|row| !row.target).or(rows.iter().find(|row| row.source));
+    let target = rows.iter().find(|row| row.target && Some(&row.name) != source.map(|source| &source.name));
+    draft.set("spec.source.connection", source.map_or("", |row| &row.name.0));
+    draft.set("spec.target.connection", target.map_or("", |row| &row.name.0));
+    draft
+}
+
+/// The document of an applied policy, without what is meant anyway.
+fn document(api: &Api, visitor: &Visitor, name: &PolicyName) -> Result<String, ApiError> {
+    let rights = &visitor.caller.rights;
+    let found = api.core.ledger.read(|state| {
+        let seen = state.policies().get(name).filter(|record| sees_policy(rights, record));
+        seen.map(|record| record.policy.document.clone())
+    });
+    let text = found.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))?;
+    let policy = skein_protocol::policy::parse(&text).map_err(ApiError::policy)?;
+    let draft = Draft::of(&policy).map_err(|error| {
+        Problem::new(Code::Internal, format!("policy {name}"), error.to_string(), "report this bug")
+    })?;
+    Ok(draft.write())
+}
+
+/// A form was sent: by a button, or by a script while somebody types, which wants what changed and nothing else.
+pub(crate) async fn turn(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Result<Response, ErrorPage> {
+    let visitor = visitor.authorized(Permission::Operate, "a new migration")?;
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    let mut sheet = Sheet::read(&fields).map_err(oops)?;
+    let step = WizardPage::read(fields.one("step")).unwrap_or(WizardPage::Tables);
+    let turn = Turn { api: &api, visitor: &visitor, fields };
+    if step == WizardPage::Tables {
+        turn.choose(&mut sheet).await;
+    }
+    if headers.contains_key("hx-request") {
+        return Ok(turn.part(step, &sheet).await.into_response());
+    }
+    match turn.fields.one("go") {
+        "submit" => turn.submit(sheet).await,
+        go => turn.page(WizardPage::read(go).unwrap_or(step), sheet, None).await.map(IntoResponse::into_response),
+    }
+}
+
+/// One request about a document.
+struct Turn<'a> {
+    api: &'a Arc<Api>,
+    visitor: &'a Visitor,
+    fields: Fields,
+}
+
+impl Turn<'_> {
+    /// Turns what was ticked into patterns, and gives a migration without a name one.
+    async fn choose(&self, sheet: &mut Sheet) {
+        let tables = Tables::new(self.api, self.visitor, sheet, &self.fields).await;
+        let shown = Sheet::new(self.fields.one("document").replace("\r\n", "\n"));
+        tables.choose(sheet, &self.fields, &tables::selection(&shown).unwrap_or_default());
+        if let Some(first) = tables.first(sheet).filter(|_| sheet.shown("metadata.name").is_empty()) {
+            let name = self.free_name(&first);
+            sheet.change(|draft| draft.set("metadata.name", &name));
+        }
+    }
+
+    /// A name that no policy has.
+    fn free_name(&self, first: &TableName) -> String {
+        let plain = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '-' };
+        let database: String = first.database.chars().map(plain).take(40).collect();
+        let name = format!("{}-to-iceberg", database.trim_matches('-')).trim_matches('-').to_owned();
+        let names = (1_u32..).map(|number| if number == 1 { name.clone() } else { format!("{name}-{number}") });
+        let is_free = |name: &String| {
+            !self.api.core.ledger.read(|state| state.policies().contains_key(&PolicyName(name.clone())))
+        };
+        names.take(1000).find(is_free).unwrap_or(name)
+    }
+
+    /// Applies the policy. Whatever hinders that is told with the document still there.
+    async fn submit(&self, sheet: Sheet) -> Result<Response, ErrorPage> {
+        let Some(policy) = &sheet.policy else {
+            return self.page(WizardPage::Preview, sheet, None).await.map(IntoResponse::into_response);
+        };
+        let why = reason(self.fields.one("reason")).map_err(|error| ErrorPage::new(self.visitor, error))?;
+        match policies::apply_for(self.api, &self.visitor.caller, policy, None, why).await {
+            Ok(answer) => {
+                let done = if answer.changed { Done::Submitted } else { Done::Unchanged };
+                let notice = Notice { count: answer.created, ..done.once() };
+                Ok(notice.at(&format!("/console/policies/{}", encoded(&answer.policy.0))))
+            }
+            Err(error) => {
+                let problem = error.into_problem();
+                self.page(WizardPage::Preview, sheet, Some(&problem)).await.map(IntoResponse::into_response)
+            }
+        }
+    }
+
+    /// A page with the form.
+    async fn page(&self, wanted: WizardPage, sheet: Sheet, problem: Option<&Problem>) -> Page {
+        // A form shows no document that it could not give back as it is; a plan needs one without errors.
+        let step = match wanted {
+            WizardPage::Tables | WizardPage::Rules | WizardPage::Preview if sheet.draft.is_none() => WizardPage::Yaml,
+            WizardPage::Preview
+                if sheet.policy.is_none() && sheet.errors.iter().any(|error| error.path.starts_with("spec.source")) =>
+            {
+                WizardPage::Tables
+            }
+            WizardPage::Preview if sheet.policy.is_none() => WizardPage::Rules,
+            step => step,
+        };
+        let held_up = step != wanted;
+        let content = match step {
+            WizardPage::Tables => {
+                let tables = Tables::new(self.api, self.visitor, &sheet, &self.fields).await;
+                tables::step(&sheet, &connections::rows(&self.api.core.config), &tables)
+            }
+            WizardPage::Rules => rules::step(&sheet, &self.known(&sheet).await),
+            WizardPage::Preview => self.preview(&sheet).await,
+            WizardPage::Yaml => yaml(&sheet),
+        };
+        let content = html! {
+            @if held_up { div.problem role="alert" {
+                p { strong { "The document has errors." } " Each is shown below its line; correct them, then continue." }
+            } }
+            @if let Some(problem) = problem { (explained(problem)) }
+            (content)
+        };
+        Ok(inside(self.visitor, AT, "New migration", self.frame(step, &sheet, content)))
+    }
+
+    fn frame(&self, step: WizardPage, sheet: &Sheet, content: Markup) -> Markup {
+        let next = match step {
+            WizardPage::Tables => Some(WizardPage::Rules),
+            WizardPage::Rules | WizardPage::Yaml => Some(WizardPage::Preview),
+            WizardPage::Preview => None,
+        };
+        let named = |wanted: WizardPage| STEPS.iter().find(|(step, ..)| *step == wanted);
+        html! {
+            form #sheet method="post" action=(AT) autocomplete="off" {
+                input type="hidden" name="csrf" value=(self.visitor.csrf);
+                input type="hidden" name="step" value=(step.as_str());
+                @if step != WizardPage::Yaml { (carried(sheet)) }
+                // The first button is the one that the return key presses.
+                button.unseen type="submit" tabindex="-1" { "Check" }
+                ol.steps { @for (number, (other, name, title)) in STEPS.iter().enumerate() { li {
+                    button type="submit" name="go" value=(name) aria-current=[(*other == step).then_some("step")] { span.count { (number + 1) } " " (title) }
+                } } }
+                div.beside {
+                    div.stack {
+                        (content)
+                        @if let Some((_, name, title)) = next.and_then(named) {
+                            div.row.onward {
+                                button.primary type="submit" name="go" value=(name) { "Next: " (title) }
+                                // The team is the one rule without a default.
+                                @if step == WizardPage::Tables && !sheet.shown("metadata.owner").is_empty() {
+                                    button type="submit" name="go" value="preview" { "Skip to the plan" }
+                                }
+                            }
+                        }
+                    }
+                    aside #side.card aria-label="The policy's document" { (side::side(sheet, step == WizardPage::Yaml)) }
+                }
+            }
+        }
+    }
+
+    /// What changed on the page since it was made.
+    async fn part(&self, step: WizardPage, sheet: &Sheet) -> Markup {
+        let part = self.fields.one("part");
+        if part == "plans" {
+            let Some(policy) = &sheet.policy else { return html! {} };
+            return match preview::advance(self.api, self.visitor, (sheet, policy), &self.fields).await {
+                Ok(found) => preview::progress(&found, self.slots()),
+                Err(error) => explained(&error.into_problem()),
+            };
+        }
+        if self.fields.has("look") {
+            return self.looked(sheet).await;
+        }
+        let side = html! { hx-partial hx-target="#side" { (side::side(sheet, step == WizardPage::Yaml)) } };
+        if part == "tables" {
+            let tables = Tables::new(self.api, self.visitor, sheet, &self.fields).await;
+            return html! { (tables::list(sheet, &tables)) (side) hx-partial hx-target="#document" hx-swap="outerHTML" { (carried(sheet)) } };
+        }
+        let counted = if step == WizardPage::Tables {
+            tables::changed(sheet, &Tables::new(self.api, self.visitor, sheet, &self.fields).await)
+        } else {
+            html! {}
+        };
+        html! { (side) (counted) (rules::changed(sheet, &self.fields)) }
+    }
+
+    async fn preview(&self, sheet: &Sheet) -> Markup {
+        let Some(policy) = &sheet.policy else { return html! {} };
+        match preview::advance(self.api, self.visitor, (sheet, policy), &self.fields).await {
+            Ok(found) => {
+                let plan = if self.fields.has("look") {
+                    self.looked(sheet).await
+                } else {
+                    html! {}
+                };
+                preview::step(&found, policy, self.slots(), plan)
+            }
+            Err(error) => explained(&error.into_problem()),
+        }
+    }
+
+    /// The plan that was asked for.
+    async fn looked(&self, sheet: &Sheet) -> Markup {
+        let Some(policy) = &sheet.policy else { return html! {} };
+        let name = Some(self.fields.one("look")).filter(|name| !name.is_empty()).unwrap_or(self.fields.one("other"));
+        let plan = preview::look(self.api, self.visitor, policy, name).await;
+        plan.unwrap_or_else(|error| explained(&error.into_problem()))
+    }
+
+    /// Batches that the fleet runs at once.
+    fn slots(&self) -> u32 {
+        self.api.core.ledger.read(|state| state.active().map(|member| member.seat.slots).sum())
+    }
+
+    async fn known(&self, sheet: &Sheet) -> Known {
+        let tables = Tables::new(self.api, self.visitor, sheet, &self.fields).await;
+        let sample = tables.first(sheet);
+        let teams = self.visitor.caller.rights.teams.as_ref().map(|teams| teams.iter().cloned().collect());
+        let mut known =
+            Known { connections: connections::rows(&self.api.core.config), teams, sample, columns: Vec::new() };
+        let Some(dataset) = known.sample.clone() else { return known };
+        let request = InspectRequest {
+            connection: ConnectionName(sheet.shown("spec.source.connection")),
+            target_connection: ConnectionName(sheet.shown("spec.target.connection")),
+            target: dataset.clone(),
+            dataset,
+        };
+        // Without them one writes names by heart; that is no reason to show no form.
+        if let Ok(Ok(inspection)) = timeout(SAMPLE_WAIT, self.api.core.act(|plane| plane.inspect(request))).await {
+            known.columns = inspection.columns;
+        }
+        known
+    }
+}
+
+/// The document as the form carries it.
+fn carried(sheet: &Sheet) -> Markup {
+    html! { input #document type="hidden" name="document" value=(sheet.text); }
+}
+
+fn yaml(sheet: &Sheet) -> Markup {
+    let lines = sheet.text.lines().count().clamp(20, 60);
+    html! {
+        section.card hx-post=(AT) hx-target="#side" hx-trigger="input delay:300ms" hx-sync="this:replace" {
+            label for="document" { "The policy in YAML" }
+            textarea #document name="document" rows=(lines) spellcheck="false" wrap="off" { "\n" (sheet.text) }
+            p.hint { "The steps above show the same document as a form. What the form does not know stays as it is." }
+        }
+    }
+}

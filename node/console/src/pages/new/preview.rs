@@ -1,0 +1,249 @@
+//! The last step: what the policy would do, planned a part at a time, so that nobody waits for all of it; and the button that submits it.
+//!
+//! What was found so far travels with the form. Nothing is recorded.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::StreamExt;
+use maud::{Markup, html};
+use serde::{Deserialize, Serialize};
+use skein_protocol::api::{PlanTotals, PlannedDataset};
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::TableName;
+use skein_protocol::plan::Planned;
+use skein_protocol::policy::Policy;
+use skein_protocol::problem::Problem;
+use skein_protocol::shown;
+
+use super::sheet::Sheet;
+use crate::Visitor;
+use crate::pages::approvals::who_approves;
+use crate::pages::migration;
+use crate::parts::form::Fields;
+use crate::parts::page::{explained, facts};
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::plans::{Planning, add};
+
+/// One request plans for about so long: a page that comes later feels stuck.
+const LONGEST: Duration = Duration::from_secs(2);
+/// Datasets that one request plans at most, however fast it goes: who has seen enough goes on soon.
+const MOST: usize = 200;
+/// Datasets that are planned beside each other before the clock is looked at.
+const AT_ONCE: usize = 16;
+/// Datasets whose plans are offered to look into; any other is found by its name.
+const SHOWN: usize = 12;
+/// Kinds of problems that are told apart: each has a cure of its own.
+const MAX_KINDS: usize = 30;
+/// Datasets that are named of each kind.
+const NAMED: usize = 5;
+
+/// What was found so far.
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
+pub(super) struct Found {
+    /// The document that it is about.
+    document: Hash256,
+    /// The last dataset that was planned.
+    last: Option<TableName>,
+    /// All datasets that there is something to plan for.
+    open: u32,
+    totals: PlanTotals,
+    problems: Vec<Kind>,
+    lines: Vec<Line>,
+}
+
+/// Datasets that are refused for the same reason.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+struct Kind {
+    first: Problem,
+    count: u32,
+    datasets: Vec<TableName>,
+}
+
+/// A dataset that was planned.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+struct Line {
+    dataset: TableName,
+    target: Option<TableName>,
+    /// None for one that is refused.
+    size: Option<(u64, u64)>,
+}
+
+impl Found {
+    fn of(fields: &Fields, document: Hash256) -> Self {
+        let known = serde_json::from_str(fields.one("found")).ok().filter(|found: &Self| found.document == document);
+        known.unwrap_or(Self { document, ..Self::default() })
+    }
+
+    fn planned(&self) -> u32 {
+        self.totals.ready + self.totals.refused
+    }
+
+    fn is_whole(&self) -> bool {
+        self.planned() >= self.open
+    }
+
+    fn note(&mut self, planned: PlannedDataset) {
+        add(&mut self.totals, &planned);
+        let (dataset, target, size) = match planned.planned {
+            Planned::Ready(plan) => {
+                let size = (plan.source_rows().unwrap_or_default(), plan.source_bytes());
+                (plan.source.dataset, Some(plan.target.name), Some(size))
+            }
+            Planned::Refused(refusal) => {
+                for problem in refusal.problems {
+                    self.refuse(&refusal.dataset, problem);
+                }
+                (refusal.dataset, refusal.target, None)
+            }
+        };
+        if self.lines.len() < SHOWN {
+            self.lines.push(Line { dataset: dataset.clone(), target, size });
+        }
+        self.last = Some(dataset);
+    }
+
+    fn refuse(&mut self, dataset: &TableName, problem: Problem) {
+        let same = |kind: &Kind| {
+            (kind.first.code, &kind.first.what, &kind.first.next) == (problem.code, &problem.what, &problem.next)
+        };
+        if let Some(place) = self.problems.iter().position(same) {
+            let kind = &mut self.problems[place];
+            kind.count += 1;
+            if kind.datasets.len() < NAMED {
+                kind.datasets.push(dataset.clone());
+            }
+        } else if self.problems.len() < MAX_KINDS {
+            self.problems.push(Kind { first: problem, count: 1, datasets: vec![dataset.clone()] });
+        }
+    }
+}
+
+/// Plans a part of what is left.
+pub(super) async fn advance(
+    api: &Arc<Api>,
+    visitor: &Visitor,
+    (sheet, policy): (&Sheet, &Policy),
+    fields: &Fields,
+) -> Result<Found, ApiError> {
+    let planning = Planning::of(&api.core, &visitor.caller, policy.clone()).await?;
+    let mut found = Found::of(fields, Hash256::of(sheet.text.as_bytes()));
+    found.open = u32::try_from(planning.open.len()).unwrap_or(u32::MAX);
+    (found.totals.settled, found.totals.unchanged) = (planning.settled, planning.unchanged);
+    let left = planning.open.iter().filter(|(dataset, _)| found.last.as_ref().is_none_or(|last| dataset > last));
+    let left: Vec<_> = left.cloned().collect();
+    let clock = &api.core.env.clock;
+    let until = clock.monotonic() + LONGEST;
+    for part in left[..left.len().min(MOST)].chunks(AT_ONCE) {
+        let plans: Vec<PlannedDataset> = planning.plans(part.to_vec()).collect().await;
+        plans.into_iter().for_each(|planned| found.note(planned));
+        if clock.monotonic() >= until {
+            break;
+        }
+    }
+    Ok(found)
+}
+
+/// The plan of one dataset.
+pub(super) async fn look(api: &Arc<Api>, visitor: &Visitor, policy: &Policy, name: &str) -> Result<Markup, ApiError> {
+    plan_of(&Planning::of(&api.core, &visitor.caller, policy.clone()).await?, name).await
+}
+
+/// The plan of one of the datasets that there is something to plan for.
+pub(super) async fn plan_of(planning: &Planning, name: &str) -> Result<Markup, ApiError> {
+    let Some(wanted) = planning.open.iter().find(|(dataset, _)| dataset.to_string() == name.trim()) else {
+        let why = "the policy does not select it, changes nothing for it, or has published it already";
+        return Err(ApiError::invalid(format!("the plan of {name}"), why, "name one of the selected tables"));
+    };
+    let mut plans = std::pin::pin!(planning.plans(vec![wanted.clone()]));
+    let planned = plans.next().await.map(|planned| planned.planned);
+    Ok(html! {
+        h2 { "Plan of " (wanted.0) }
+        @match planned {
+            Some(Planned::Ready(plan)) => { (migration::whole(&plan)) }
+            Some(Planned::Refused(refusal)) => { @for problem in &refusal.problems { (explained(problem)) } }
+            None => {}
+        }
+    })
+}
+
+/// How far planning is, and what was found.
+pub(super) fn progress(found: &Found, slots: u32) -> Markup {
+    let totals = &found.totals;
+    let number = |number: u32| html! { (shown::number(u64::from(number))) };
+    // A fleet without a slot is one that is just starting.
+    let time = totals.seconds / u64::from(slots.max(1));
+    html! {
+        input type="hidden" name="found" value=(serde_json::to_string(found).unwrap_or_default());
+        p role="status" {
+            @if found.is_whole() && found.open == 1 { "The table is planned." }
+            @else if found.is_whole() { "All " (number(found.open)) " tables are planned." } @else {
+                progress value=(found.planned()) max=(found.open) aria-label="Planned" {}
+                " " (number(found.planned())) " of " (number(found.open)) " tables are planned. You need not wait for the others."
+            }
+        }
+        @if !found.is_whole() {
+            div hx-post="/console/new" hx-vals="{\"part\":\"plans\",\"go\":\"preview\"}" hx-target="#plans" hx-trigger="load" {
+                noscript { button type="submit" name="go" value="preview" { "Plan some more" } }
+            }
+        }
+        (facts(vec![
+            ("Can be migrated", html! { strong { (number(totals.ready)) } }),
+            ("Cannot", html! { @if totals.refused > 0 { strong { "✕ " (number(totals.refused)) } } @else { "none" } }),
+            ("Published already", number(totals.settled)),
+            ("Stay as they are", html! { (number(totals.unchanged)) @if totals.unchanged > 0 { " " small { "nothing changes for them" } } }),
+            ("Rows", html! { (shown::number(totals.rows)) }),
+            ("Size", html! { (shown::bytes(totals.bytes)) }),
+            ("Estimated time", html! { (shown::seconds(time)) " " small { "with the fleet's " (slots) " slots" } }),
+        ]))
+        @for kind in &found.problems {
+            (explained(&kind.first))
+            p.hint { "So with " (shown::number(u64::from(kind.count))) " of them: "
+                @for (place, name) in kind.datasets.iter().enumerate() { @if place > 0 { ", " } (name) }
+                @if kind.count as usize > kind.datasets.len() { ", …" }
+            }
+        }
+    }
+}
+
+/// The whole step.
+pub(super) fn step(found: &Found, policy: &Policy, slots: u32, plan: Markup) -> Markup {
+    html! {
+        section.card { h2 { "What would happen" } div #plans { (progress(found, slots)) } }
+        section.card {
+            h2 { "Submit" }
+            p { "Each table gets a plan of its own, and the source is never changed. " (who_approves(policy.spec.approval, &policy.metadata.owner, None)) }
+            div.row {
+                div.grows { label for="reason" { "Reason, for the history" } input #reason name="reason" maxlength="1000"; }
+                button.primary type="submit" name="go" value="submit" { "Submit" }
+            }
+        }
+        section.card {
+            h2 { "Plans to review" }
+            div.scrolls tabindex="0" role="region" aria-label="Plans" { table {
+                thead { tr { th scope="col" { "Table" } th scope="col" { "Plan" } th scope="col" { "Becomes" } th.number scope="col" { "Rows" } th.number scope="col" { "Size" } } }
+                tbody { @for line in &found.lines { tr {
+                    th scope="row" { (line.dataset) }
+                    td data-label="Plan" { (opener(&line.dataset)) }
+                    td data-label="Becomes" { @if let Some(target) = &line.target { (target) } }
+                    @match line.size {
+                        Some((rows, bytes)) => { td.number data-label="Rows" { (shown::number(rows)) } td.number data-label="Size" { (shown::bytes(bytes)) } }
+                        None => { td colspan="2" { "✕ refused" } }
+                    }
+                } } }
+            } }
+            div.row {
+                div { label for="other" { "Another table" } input #other name="other" placeholder="database.table"; }
+                button type="submit" name="look" value="" hx-post="/console/new" hx-target="#plan" { "Show its plan" }
+            }
+            div #plan { (plan) }
+        }
+    }
+}
+
+fn opener(dataset: &TableName) -> Markup {
+    html! {
+        button type="submit" name="look" value=(dataset) aria-label={ "Show the plan of " (dataset) } hx-post="/console/new" hx-target="#plan" { "Show" }
+    }
+}

@@ -1,0 +1,292 @@
+//! The second step: what happens to the tables on their way. What is seldom needed is folded, and open where something is said.
+
+use std::collections::BTreeSet;
+
+use maud::{Markup, html};
+use skein_protocol::api::ConnectionRow;
+use skein_protocol::ids::TableName;
+use skein_protocol::inspection::SourceColumn;
+use skein_protocol::policy::{Field, NameTemplate};
+
+use super::parts::{Look, MISSING, hint, id, listed, only, rule, select, text, tick, wrong};
+use super::sheet::Sheet;
+use crate::parts::form::Fields;
+
+/// Lists of rules that the form shows with room for one more.
+const LISTS: [&str; 7] = [
+    "spec.target.partitioning",
+    "spec.schema.add",
+    "spec.schema.rename",
+    "spec.schema.cast",
+    "spec.schema.drop",
+    "spec.clean",
+    "spec.validate.checks",
+];
+/// Types that columns can get, the usual ones first.
+pub(super) const TYPES: [&str; 11] = [
+    "string",
+    "bigint",
+    "int",
+    "double",
+    "decimal(18,2)",
+    "date",
+    "timestamp",
+    "timestamptz",
+    "boolean",
+    "float",
+    "binary",
+];
+/// Ways of partitioning that need no number, and two that do.
+const TRANSFORMS: [(&str, &str); 7] = [
+    ("identity", "its value"),
+    ("day", "day"),
+    ("month", "month"),
+    ("year", "year"),
+    ("hour", "hour"),
+    ("bucket[16]", "16 buckets"),
+    ("truncate[4]", "its first 4 characters"),
+];
+
+/// What the form knows besides the document.
+#[derive(Debug, Default)]
+pub(super) struct Known {
+    pub(super) connections: Vec<ConnectionRow>,
+    /// The teams for which the person may apply policies; none: any.
+    pub(super) teams: Option<Vec<String>>,
+    /// One of the selected tables.
+    pub(super) sample: Option<TableName>,
+    /// Its columns, where they could be had soon.
+    pub(super) columns: Vec<SourceColumn>,
+}
+
+pub(super) fn step(sheet: &Sheet, known: &Known) -> Markup {
+    html! {
+        @if let Some(sample) = &known.sample { input type="hidden" name="sample" value=(sample); }
+        datalist #types { @for name in TYPES { option value=(name) {} } }
+        datalist #columns { @for column in &known.columns { option value=(column.name) { (column.data_type) } } }
+        datalist #teams { @for team in known.teams.iter().flatten() { option value=(team) {} } }
+        div.stack hx-post="/console/new" hx-target="#side" hx-trigger="input delay:400ms, change delay:100ms" hx-sync="this:replace" {
+            (name(sheet, known))
+            (target(sheet, known))
+            (columns(sheet, known))
+            (rows(sheet))
+            (checks(sheet))
+            (approval(sheet))
+            (order(sheet))
+        }
+    }
+}
+
+fn folded(title: &str, about: &str, open: bool, content: Markup) -> Markup {
+    html! { details.card open[open] { summary { strong { (title) } " " small { (about) } } (content) } }
+}
+
+fn name(sheet: &Sheet, known: &Known) -> Markup {
+    let look = match known.teams.as_deref() {
+        Some([_]) | None => hint("They approve the plans."),
+        Some(_) => Look { hint: "One of your teams; they approve the plans.", ..listed("teams") },
+    };
+    html! {
+        section.card {
+            h2 { "Name and team" }
+            div.columns {
+                (text(sheet, "metadata.name", "Name of this migration", hint("Lower-case letters, digits and hyphens.")))
+                (text(sheet, "metadata.owner", "Team", look))
+            }
+            (text(sheet, "metadata.description", "What it is for", Look { lines: Some(2), ..Look::default() }))
+        }
+    }
+}
+
+fn target(sheet: &Sheet, known: &Known) -> Markup {
+    let targets = known.connections.iter().filter(|connection| connection.target);
+    let words: Vec<(&str, &str)> =
+        targets.map(|connection| (connection.name.0.as_str(), connection.name.0.as_str())).collect();
+    let list = "spec.target.partitioning";
+    let fields = [("keep", "as the source is"), ("none", "not at all"), ("fields", "by the columns below")];
+    html! {
+        section.card {
+            h2 { "Where they go" }
+            div.columns {
+                (select(sheet, "spec.target.connection", "Connection", &words))
+                div {
+                    (text(sheet, "spec.target.name", "Names of the new tables", hint("{database} and {table} stand for the old names.")))
+                    p.hint #example { (example(sheet, known.sample.as_ref())) }
+                }
+            }
+            (select(sheet, list, "Partitioned", &fields))
+            (only("if-partitioned", html! { div #rows-spec-target-partitioning { @for index in 0..=sheet.len(list) { (row(sheet, list, index)) } } }))
+        }
+    }
+}
+
+/// What changed since the form was made: what is wrong with each field, and room for one more rule where there is none left.
+pub(super) fn changed(sheet: &Sheet, fields: &Fields) -> Markup {
+    let names: BTreeSet<&str> = fields.pairs().map(|(name, _)| name).filter(|name| Field::at(name).is_some()).collect();
+    let sample = fields.one("sample").parse().ok();
+    html! {
+        @for name in &names { hx-partial hx-target={ "#wrong-" (id(name)) } { (sheet.faults(name)) } }
+        @if fields.has("sample") { hx-partial hx-target="#example" { (example(sheet, sample.as_ref())) } }
+        @for list in LISTS {
+            @let rows = names.iter().filter_map(|name| name.strip_prefix(list)?.strip_prefix('[')?.split_once(']')?.0.parse::<usize>().ok());
+            @if let Some(last) = rows.max().filter(|last| is_used(fields, &format!("{list}[{last}]."))) {
+                hx-partial hx-target={ "#rows-" (id(list)) } hx-swap="beforeend" { (row(sheet, list, last + 1)) }
+            }
+        }
+    }
+}
+
+/// Whether somebody has written into a rule; what is chosen from words says nothing alone.
+fn is_used(fields: &Fields, rule: &str) -> bool {
+    let mut said = fields
+        .pairs()
+        .filter(|(name, _)| name.starts_with(rule) && Field::at(name).is_some_and(|field| field.default.is_empty()));
+    said.any(|(_, text)| !text.trim().is_empty())
+}
+
+/// What the naming template makes of a table.
+pub(super) fn example(sheet: &Sheet, sample: Option<&TableName>) -> Markup {
+    let made = sheet.shown("spec.target.name").parse::<NameTemplate>().ok().zip(sample);
+    html! { @if let Some((template, sample)) = made { (sample) " becomes " strong { (template.render(sample)) } } }
+}
+
+fn columns(sheet: &Sheet, known: &Known) -> Markup {
+    let lists = [
+        ("spec.schema.add", "New columns"),
+        ("spec.schema.rename", "Renamed columns"),
+        ("spec.schema.cast", "Columns with a new type"),
+        ("spec.schema.drop", "Dropped columns"),
+    ];
+    let content = html! {
+        @if let Some(sample) = known.sample.as_ref().filter(|_| !known.columns.is_empty()) {
+            details { summary { "Columns of " (sample) }
+                ul.chips { @for column in &known.columns { li.chip { code { (column.name) } small { (column.data_type) } } } }
+            }
+        }
+        @for (list, title) in lists {
+            fieldset { legend { (title) }
+                div id={ "rows-" (id(list)) } { @for index in 0..=sheet.len(list) { (row(sheet, list, index)) } }
+            }
+        }
+    };
+    folded("Columns", "add, rename, change types, leave out", sheet.says(&["spec.schema"]), content)
+}
+
+fn rows(sheet: &Sheet) -> Markup {
+    let list = "spec.clean";
+    let content = html! {
+        (text(sheet, "spec.filter", "Keep only rows for which this holds", Look { hint: "An SQL expression over the columns of the source.", example: "country is not null and plays >= 0", lines: Some(2), list: None }))
+        fieldset { legend { "Duplicates" }
+            p.hint { "Rules are applied in order." }
+            div #rows-spec-clean { @for index in 0..=sheet.len(list) { (row(sheet, list, index)) } }
+        }
+    };
+    folded("Rows", "leave some out, remove duplicates", sheet.says(&["spec.filter", list]), content)
+}
+
+fn checks(sheet: &Sheet) -> Markup {
+    let list = "spec.validate.checks";
+    let content = html! {
+        p.hint { "Counts and checksums are always compared. Add further checks that must pass before a table is published." }
+        div #rows-spec-validate-checks { @for index in 0..=sheet.len(list) { (row(sheet, list, index)) } }
+        div.columns {
+            (only("if-deduplicated", text(sheet, "spec.validate.tolerances.removedRowsPercent", "Maximum duplicates, % of the rows", hint("More than that stops the migration."))))
+            (only("if-filtered", text(sheet, "spec.validate.tolerances.filteredRowsPercent", "Maximum rows removed by the filter, %", hint("More than that stops the migration."))))
+            (text(sheet, "spec.validate.tolerances.onlyNulls", "Columns that may become empty", Look { hint: "Where no value fits the column's type, Hive shows nulls. One per line.", example: "music.plays.rating", lines: Some(2), list: None }))
+        }
+    };
+    folded("Checks", "what the new tables must satisfy", sheet.says(&[list, "spec.validate.tolerances"]), content)
+}
+
+fn approval(sheet: &Sheet) -> Markup {
+    let who = [("owner", "the team's approvers"), ("any", "any approver")];
+    let content = html! {
+        (tick(sheet, "spec.approval.required", "People approve each plan before anything is moved", ("true", "false")))
+        (only("if-approved", html! {
+            div.columns {
+                (select(sheet, "spec.approval.by", "Who", &who))
+                (text(sheet, "spec.approval.count", "How many people", Look::default()))
+            }
+            (tick(sheet, "spec.approval.notBySubmitter", "The submitter may not approve", ("true", "false")))
+        }))
+    };
+    folded("Approval", "who approves the plans", sheet.says(&["spec.approval"]), content)
+}
+
+fn order(sheet: &Sheet) -> Markup {
+    let content = html! {
+        div.columns {
+            (text(sheet, "spec.run.priority", "Priority", hint("0 to 100; higher runs first.")))
+            (text(sheet, "metadata.labels", "Labels", Look { hint: "One per line.", example: "wave=3", lines: Some(2), list: None }))
+            (text(sheet, "spec.run.after", "After these migrations", Look { hint: "Names, one per line: nothing is moved before they are done.", lines: Some(2), ..Look::default() }))
+            (text(sheet, "spec.run.maxParallel", "Maximum parallel batches", hint("Empty: no limit.")))
+            (text(sheet, "spec.run.attempts", "Attempts at a batch", Look::default()))
+            (text(sheet, "spec.run.memory", "Memory of a batch", Look { example: "512MiB", ..Look::default() }))
+        }
+    };
+    folded(
+        "Order and limits",
+        "priority, labels, how much at once",
+        sheet.says(&["spec.run", "metadata.labels"]),
+        content,
+    )
+}
+
+/// The fields of one rule of a list.
+pub(super) fn row(sheet: &Sheet, list: &str, index: usize) -> Markup {
+    let at = |key: &str| format!("{list}[{index}].{key}");
+    let field = |key: &str, label: &str, look: Look<'_>| text(sheet, &at(key), label, look);
+    let missing = || select(sheet, &at("ifMissing"), "If the column is missing", &MISSING);
+    let exists = || select(sheet, &at("ifExists"), "If the column already exists", &MISSING);
+    let (first, others) = match list {
+        "spec.target.partitioning" => (
+            field("column", "Column of the new table", listed("columns")),
+            select(sheet, &at("transform"), "By", &TRANSFORMS),
+        ),
+        "spec.schema.add" => (
+            field("name", "Name", Look::default()),
+            html! {
+                (field("type", "Type", listed("types")))
+                (field("default", "Value in all rows", Look { example: "null", ..Look::default() }))
+                (field("doc", "What it is", Look::default())) (exists())
+            },
+        ),
+        "spec.schema.rename" => (
+            field("from", "Name now", listed("columns")),
+            html! { (field("to", "New name", Look::default())) (missing()) },
+        ),
+        "spec.schema.cast" => (
+            field("column", "Column", listed("columns")),
+            html! { (field("type", "New type", listed("types"))) (missing()) },
+        ),
+        "spec.schema.drop" => (field("column", "Column", listed("columns")), missing()),
+        "spec.validate.checks" => (
+            field("name", "Name", Look { example: "every playlist has an id", ..Look::default() }),
+            html! { (field("sql", "Must be true", Look { example: "count_if(playlist_id is null) = 0", ..Look::default() })) (missing()) },
+        ),
+        _ => return duplicates(sheet, list, index),
+    };
+    rule(sheet, list, index, html! { (first) (only("if-begun", others)) (wrong(sheet, &format!("{list}[{index}]"))) })
+}
+
+/// A rule about duplicates is one of two kinds; a new one can become either.
+fn duplicates(sheet: &Sheet, list: &str, index: usize) -> Markup {
+    let at = |key: &str| format!("{list}[{index}].{key}");
+    let is_new = index >= sheet.len(list);
+    let (exact, key) = (sheet.says(&[&at("dropDuplicates")]), sheet.says(&[&at("keepOne")]));
+    let lines = |hint, example| Look { hint, example, lines: Some(2), list: None };
+    let fields = html! {
+        @if exact || is_new {
+            (tick(sheet, &at("dropDuplicates"), "Of rows that are equal in every column, keep one", ("exact", "")))
+        }
+        @if key || is_new {
+            (text(sheet, &at("keepOne.key"), if is_new { "Or keep one row of each" } else { "Keep one row of each" }, lines("Columns, one per line.", "playlist_id")))
+            (only("if-begun", html! {
+                (text(sheet, &at("keepOne.orderBy"), "The first in this order", lines("One column on each line. Empty: any, but the same each time.", "updated_at desc")))
+                (select(sheet, &at("keepOne.ifMissing"), "Where a column is missing", &MISSING))
+            }))
+        }
+        (wrong(sheet, &format!("{list}[{index}]")))
+    };
+    rule(sheet, list, index, fields)
+}

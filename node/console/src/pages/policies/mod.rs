@@ -1,0 +1,186 @@
+//! Policies: the list with how far each is, and one with its generations and its document.
+
+mod next;
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::{Path, State};
+use maud::{Markup, html};
+use skein_protocol::access::Permission;
+use skein_protocol::api::{GenerationRow, Page as Rows, PolicyDetail, PolicyFilter, PolicyRow};
+use skein_protocol::ids::PolicyName;
+use skein_protocol::ledger::Phase;
+use skein_protocol::shown;
+
+use crate::live::{About, live};
+use crate::parts::page::{ErrorPage, badge, encoded, facts, inside, time};
+use crate::parts::{chart, highlight};
+use crate::{Page, Visitor};
+use skein_node::api::Api;
+use skein_node::api::handlers::policies;
+use skein_node::api::request::extract::Params;
+
+/// Where policies stand in the navigation.
+const AT: &str = "/console/policies";
+/// Policies on a page of the console.
+const ON_A_PAGE: u32 = 50;
+
+pub(crate) async fn list(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Params(filter): Params<PolicyFilter>,
+) -> Page {
+    let filter = PolicyFilter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
+    let rows = policies::page(&api.core, &visitor.caller.rights, filter.clone());
+    let rows = rows.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let content = html! {
+        form.filter method="get" action=(AT) role="search" {
+            div { label for="text" { "Policy or team" } input #text name="text" type="search" value=[filter.text.as_deref()]; }
+            div { label for="label" { "Label" } input #label name="label" placeholder="wave=3" value=[filter.label.as_deref()]; }
+            button type="submit" { "Search" }
+            a href=(AT) { "Clear" }
+        }
+        (live(&visitor, About::Everything, table(&rows)))
+        nav.pages aria-label="Pages" {
+            @if filter.cursor.is_some() { a href=(address(&filter, None)) { "First page" } }
+            @if let Some(next) = &rows.next { a rel="next" href=(address(&filter, Some(next))) { "Next page" } }
+        }
+    };
+    Ok(inside(&visitor, AT, "Policies", content))
+}
+
+/// The address of the list with this filter, from this place on.
+fn address(filter: &PolicyFilter, cursor: Option<&str>) -> String {
+    let limit = filter.limit.filter(|limit| *limit != ON_A_PAGE).map(|limit| limit.to_string());
+    let all = [
+        ("text", filter.text.as_deref()),
+        ("label", filter.label.as_deref()),
+        ("limit", limit.as_deref()),
+        ("cursor", cursor),
+    ];
+    let given = all.into_iter().filter_map(|(name, value)| Some((name, value.filter(|value| !value.is_empty())?)));
+    let query: Vec<String> = given.map(|(name, value)| format!("{name}={}", encoded(value))).collect();
+    if query.is_empty() { AT.to_owned() } else { format!("{AT}?{}", query.join("&")) }
+}
+
+fn table(rows: &Rows<PolicyRow>) -> Markup {
+    html! {
+        p role="status" { (shown::number(rows.total)) @if rows.total == 1 { " policy" } @else { " policies" } }
+        @if rows.items.is_empty() {
+            p.card.empty { "No policy is here that you can see. New migration makes one, and so does " code { "skein apply policy.yaml" } "." }
+        } @else {
+            div.scrolls tabindex="0" role="region" aria-label="Policies" { table.policies {
+                thead { tr {
+                    th scope="col" { "Policy" } th scope="col" { "Team" } th scope="col" { "Migrations" } th scope="col" { "Labels" }
+                    th.number scope="col" { "Priority" } th scope="col" { "Applied" }
+                } }
+                tbody { @for row in &rows.items { tr id={ "p-" (row.name) } {
+                    th scope="row" { a href={ (AT) "/" (encoded(&row.name.0)) } { (row.name) } br; small { "generation " (row.generation) } }
+                    td data-label="Team" { (row.owner) }
+                    td.far data-label="Migrations" { (far(row)) }
+                    td data-label="Labels" { @for (key, value) in &row.labels { code { (key) "=" (value) } " " } }
+                    td.number data-label="Priority" { (row.priority) }
+                    td data-label="Applied" { (time(row.applied_at)) br; small { "by " (row.applied_by) } }
+                } } }
+            } }
+        }
+    }
+}
+
+/// How far the migrations of a policy are.
+fn far(row: &PolicyRow) -> Markup {
+    let parts = chart::of_phases(&row.phases);
+    let all: u32 = row.phases.values().sum();
+    let done = row.phases.get(&Phase::Committed).copied().unwrap_or_default();
+    html! {
+        (chart::stacked(&format!("Migrations of {}", row.name), &parts))
+        small { (shown::number(u64::from(done))) " of " (shown::number(u64::from(all))) " committed" (troubles(row)) }
+    }
+}
+
+/// What of a policy needs a person; each leads to a list that says why.
+fn troubles(row: &PolicyRow) -> Markup {
+    let all = [(Phase::Approval, "to approve"), (Phase::Paused, "paused"), (Phase::Quarantined, "quarantined")];
+    html! { @for (phase, what) in all { @if let Some(count) = row.phases.get(&phase).filter(|count| **count > 0) {
+        ", " a href=(listed(row, phase)) { (shown::number(u64::from(*count))) " " (what) }
+    } } }
+}
+
+/// The address of a policy's migrations in one phase.
+fn listed(row: &PolicyRow, phase: Phase) -> String {
+    format!("/console/migrations?policy={}&phase={}", encoded(&row.name.0), phase.as_str())
+}
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Page {
+    let detail = policies::detail(&api.core, &visitor.caller.rights, &PolicyName(name));
+    let PolicyDetail { row, generations, document } = detail.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let next = next::card(&api, &visitor, &row).map_err(|problem| ErrorPage::new(&visitor, problem.into()))?;
+    // What has no YAML form is shown as it is.
+    let document = serde_yaml_ng::to_string(&document).unwrap_or_else(|_| document.to_string());
+    let content = html! {
+        (next)
+        div.columns {
+            section.card { (migrations(&row)) }
+            section.card {
+                h2 { "About" }
+                (summary(&row))
+                ul.links {
+                    li { a href={ "/console/reports?policy=" (encoded(&row.name.0)) } { "Report" } }
+                    li { a href={ (AT) "/" (encoded(&row.name.0)) "/bundle" } { "Evidence bundle (.tar.gz)" } }
+                }
+            }
+        }
+        (history(&generations))
+        h2 { "Document" }
+        @if visitor.may_in(&row.owner, Permission::Operate) { p { a.button href={ "/console/new?policy=" (encoded(&row.name.0)) } { "Change it" } } }
+        pre.script tabindex="0" { code { (highlight::yaml(&document)) } }
+    };
+    Ok(inside(&visitor, AT, &row.name.0, live(&visitor, About::Policy(&row.name), content)))
+}
+
+fn summary(row: &PolicyRow) -> Markup {
+    facts(vec![
+        ("Team", html! { (row.owner) }),
+        ("Generation", html! { (row.generation) }),
+        ("Applied", html! { (time(row.applied_at)) " by " (row.applied_by) }),
+        ("Priority", html! { (row.priority) }),
+        (
+            "Labels",
+            html! { @if row.labels.is_empty() { "none" } @for (key, value) in &row.labels { code { (key) "=" (value) } " " } },
+        ),
+    ])
+}
+
+fn migrations(row: &PolicyRow) -> Markup {
+    let (parts, of) = (chart::of_phases(&row.phases), format!("/console/migrations?policy={}", encoded(&row.name.0)));
+    html! {
+        h2 { "Migrations" }
+        @if parts.is_empty() { p { "It has none." } } @else {
+            (chart::stacked("Migrations by phase", &parts))
+            ul.phases.below { @for (phase, count) in &row.phases {
+                li { a href=(listed(row, *phase)) { (badge(*phase)) " " (shown::number(u64::from(*count))) } }
+            } }
+            p { a href=(of) { "All of them in a list" } }
+        }
+    }
+}
+
+fn history(generations: &[GenerationRow]) -> Markup {
+    html! {
+        h2 { "Generations" }
+        div.scrolls tabindex="0" role="region" aria-label="Generations" { table {
+            thead { tr { th scope="col" { "Generation" } th scope="col" { "Applied" } th scope="col" { "By" } th.number scope="col" { "New migrations" } } }
+            tbody { @for row in generations { tr {
+                th scope="row" { (row.generation) }
+                td data-label="Applied" { (time(row.applied_at)) }
+                td data-label="By" { (row.applied_by.as_deref().unwrap_or("not known any more")) }
+                td.number data-label="New migrations" { (shown::number(u64::from(row.created))) }
+            } } }
+        } }
+    }
+}

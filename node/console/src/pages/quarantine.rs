@@ -1,0 +1,315 @@
+//! What failed for good, by its causes: three hundred failures of one cause are one line that opens.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::Uri;
+use axum::response::{IntoResponse, Response};
+use maud::{Markup, html};
+use skein_protocol::access::Permission;
+use skein_protocol::api::{
+    ActionAnswer, BulkAction, CauseRow, Page as Rows, QuarantineFilter, QuarantineRequest, QuarantineRow,
+};
+use skein_protocol::ids::MigrationId;
+use skein_protocol::ledger::entry::Request;
+use skein_protocol::shown;
+
+use super::bulk::words;
+use crate::parts::back::{self, BACK};
+use crate::parts::confirm::{CONFIRMED, Question};
+use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
+use crate::parts::nodes::NodeNames;
+use crate::parts::notice::Done;
+use crate::parts::page::{ErrorPage, code, encoded, explained, inside, time};
+use crate::session::check_form;
+use crate::{Page, Visitor, place};
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::migrations::quarantine;
+use skein_node::api::lists::in_phase::InPhase;
+use skein_node::api::request::extract::Params;
+
+/// Where the page stands in the navigation.
+pub(crate) const AT: &str = place::QUARANTINE;
+/// Migrations of one cause that are shown beside other causes.
+const SHOWN_TOGETHER: usize = 5;
+/// Migrations of one cause that are shown alone, on a page.
+const ON_A_PAGE: u32 = 50;
+/// Causes that are shown: after the first dozens they are of one migration each.
+const SHOWN_CAUSES: usize = 100;
+/// Failures within this time are told as one moment.
+const AT_ONCE_MILLIS: u64 = 60 * 1000;
+/// Refusals that an outcome names.
+const SHOWN_REFUSALS: usize = 20;
+
+pub(crate) async fn list(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Params(filter): Params<QuarantineFilter>,
+    uri: Uri,
+) -> Page {
+    let filter = filled(filter);
+    let alone = filter.cause.is_some();
+    let found = api.core.ledger.read(|state| {
+        let wanted = InPhase::quarantined(
+            &QuarantineFilter { limit: Some(ON_A_PAGE), ..filter.clone() },
+            &visitor.caller.rights,
+        )?;
+        let causes = quarantine::by_cause(state, &wanted);
+        let (number, count) = (causes.len(), causes.iter().map(|(cause, _)| u64::from(cause.count)).sum::<u64>());
+        let shown = causes.into_iter().take(SHOWN_CAUSES).map(|(cause, all)| {
+            let page = if alone {
+                wanted.page(state, |migration| quarantine::row(state, migration))
+            } else {
+                let items =
+                    all.into_iter().take(SHOWN_TOGETHER).map(|migration| quarantine::row(state, migration)).collect();
+                Rows { items, total: u64::from(cause.count), next: None }
+            };
+            (cause, page)
+        });
+        Ok((number, count, shown.collect::<Vec<_>>()))
+    });
+    let (causes, count, with_rows) = found.map_err(|error: ApiError| ErrorPage::new(&visitor, error))?;
+    let (names, here) = (NodeNames::read(&api), uri.to_string());
+    let content = html! {
+        (search(&filter))
+        p role="status" {
+            (shown::number(count)) @if count == 1 { " migration" } @else { " migrations" } " failed permanently, of "
+            (causes) @if causes == 1 { " cause" } @else { " causes" } "."
+        }
+        @if count == 0 { p.card.empty {
+            @if alone || !conditions(&filter).is_empty() { "Nothing in quarantine matches. " a href=(AT) { "Show all of it" } }
+            @else { "Nothing is in quarantine. What keeps failing comes here, with everything that is known about it." }
+        } }
+        @for (cause, page) in &with_rows {
+            details.card.cause open[alone || causes == 1] {
+                summary { (headline(cause)) }
+                (opened(&visitor, &filter, cause, &page.items, &names, &here))
+                @if u64::from(cause.count) > page.items.len() as u64 {
+                    nav.pages aria-label={ "Pages of cause " (cause.key) } {
+                        @if alone {
+                            @if filter.cursor.is_some() { a href=(address(&filter, &cause.key, None)) { "First page" } }
+                            @if let Some(next) = &page.next { a rel="next" href=(address(&filter, &cause.key, Some(next))) { "Next page" } }
+                        } @else { a href=(address(&filter, &cause.key, None)) { "All " (shown::number(u64::from(cause.count))) " of this cause" } }
+                    }
+                }
+            }
+        }
+        @if causes > SHOWN_CAUSES { p { "The first " (SHOWN_CAUSES) " causes are shown; the search finds the others." } }
+    };
+    Ok(inside(&visitor, AT, "Quarantine", content))
+}
+
+/// A filter without the fields that a form sends empty.
+fn filled(filter: QuarantineFilter) -> QuarantineFilter {
+    let some = |value: Option<String>| value.filter(|value| !value.is_empty());
+    let policy = filter.policy.filter(|policy| !policy.0.is_empty());
+    let QuarantineFilter { code, cause, label, text, limit, cursor, .. } = filter;
+    QuarantineFilter {
+        policy,
+        code: some(code),
+        cause: some(cause),
+        label: some(label),
+        text: some(text),
+        limit,
+        cursor,
+    }
+}
+
+fn search(filter: &QuarantineFilter) -> Markup {
+    html! {
+        form.filter method="get" action=(AT) role="search" {
+            div { label for="text" { "Dataset" } input #text name="text" value=[filter.text.as_deref()]; }
+            div { label for="policy" { "Policy" } input #policy name="policy" value=[filter.policy.as_ref().map(|policy| policy.0.as_str())]; }
+            div { label for="code" { "Code" } input #code name="code" value=[filter.code.as_deref()]; }
+            button type="submit" { "Search" }
+            a href=(AT) { "Clear" }
+        }
+    }
+}
+
+/// A cause in one line.
+fn headline(cause: &CauseRow) -> Markup {
+    html! {
+        strong.count { (shown::number(u64::from(cause.count))) span.unseen { " times " } }
+        " " code { (cause.code) } " " (cause.why)
+        " " small { @if cause.last - cause.first >= AT_ONCE_MILLIS { "first " (time(cause.first)) ", last " } (time(cause.last)) }
+    }
+}
+
+fn opened(
+    visitor: &Visitor,
+    filter: &QuarantineFilter,
+    cause: &CauseRow,
+    rows: &[QuarantineRow],
+    names: &NodeNames,
+    here: &str,
+) -> Markup {
+    let may = visitor.may(Permission::Operate);
+    let policies = cause.policies.iter().map(|(policy, count)| format!("{policy} ({count})")).collect::<Vec<_>>();
+    html! {
+        p.next { strong { "What to do: " } (cause.example.next) ". " a href={ "/console/errors/" (cause.code) } { "About " (cause.code) } }
+        p.hint { "Policies: " (policies.join(", ")) }
+        form.ticks method="post" action=(AT) {
+            (return_key_sends_nothing())
+            input type="hidden" name="csrf" value=(visitor.csrf);
+            input type="hidden" name="cause" value=(cause.key);
+            input type="hidden" name="count" value=(cause.count);
+            (back::field(here))
+            @for (name, value) in conditions(filter) { input type="hidden" name=(name) value=(value); }
+            div.scrolls tabindex="0" role="region" aria-label={ "Migrations of cause " (cause.key) } { table {
+                thead { tr {
+                    @if may { th.tick scope="col" { span.unseen { "Tick" } } }
+                    th scope="col" { "Dataset" } th scope="col" { "Failed in" } th scope="col" { "Why" } th scope="col" { "Batches that failed" } th scope="col" { "Failed" }
+                } }
+                tbody { @for row in rows { (line(row, names, may, cause.count == 1)) } }
+            } }
+            @if may { (buttons(cause)) }
+        }
+    }
+}
+
+fn line(row: &QuarantineRow, names: &NodeNames, may: bool, ticked: bool) -> Markup {
+    let about = &row.row;
+    html! { tr {
+        @if may { td.tick { input type="checkbox" name="chosen" value=(about.id) checked[ticked] aria-label={ "Tick " (about.dataset) }; } }
+        th scope="row" { a href={ "/console/migrations/" (about.id) } { (about.dataset) } br; small { (about.policy) ", run " (about.run) } }
+        td data-label="Failed in" { @if let Some(from) = about.from { (from.as_str().replace('_', " ")) } br; small { "node " (names.of(about.owner)) } }
+        td.wrap data-label="Why" { (row.problem.what) ": " (row.problem.why) }
+        td.wrap data-label="Batches that failed" { @for batch in &row.batches { p {
+            (batch.id) ", " (batch.failures) " of " (row.attempts) " attempts"
+            @if let Some(problem) = &batch.problem { ", " (code(problem.code)) }
+            @if !batch.deaths.is_empty() { ", took down " (batch.deaths.len()) " nodes" }
+        } } }
+        td data-label="Failed" { (time(row.since)) }
+    } }
+}
+
+fn buttons(cause: &CauseRow) -> Markup {
+    let (field, all) = (format!("reason-{}", cause.key), shown::number(u64::from(cause.count)));
+    html! {
+        p.hint { "A replay plans again and begins with the first batch. What is discarded ends as cancelled and can be retried later." }
+        div.row.decide {
+            div.grows { label for=(field) { "Reason, for the history" } input id=(field) name="reason" maxlength="1000"; }
+            button.primary.if-ticked type="submit" name="verb" value="replay" { "Replay " span.ticked { "ticked" } }
+            button.danger.if-ticked type="submit" name="verb" value="discard" { "Discard " span.ticked { "ticked" } }
+            @if cause.count > 1 {
+                button.unless-ticked type="submit" name="verb" value="replay-all" { "Replay all " (all) }
+                button.danger.unless-ticked type="submit" name="verb" value="discard-all" { "Discard all " (all) }
+            }
+        }
+    }
+}
+
+/// The conditions of a filter beside the cause, by their names.
+fn conditions(filter: &QuarantineFilter) -> Vec<(&'static str, String)> {
+    let policy = filter.policy.as_ref().map(|policy| policy.0.clone());
+    let all = [
+        ("policy", policy),
+        ("code", filter.code.clone()),
+        ("label", filter.label.clone()),
+        ("text", filter.text.clone()),
+    ];
+    all.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+}
+
+/// The address of one cause, from this place on.
+fn address(filter: &QuarantineFilter, cause: &str, cursor: Option<&str>) -> String {
+    let rest = conditions(filter).into_iter().map(|(name, value)| format!("&{name}={}", encoded(&value)));
+    let cursor = cursor.map(|cursor| format!("&cursor={cursor}")).unwrap_or_default();
+    format!("{AT}?cause={}{}{cursor}", encoded(cause), rest.collect::<String>())
+}
+
+pub(crate) async fn act(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    body: Bytes,
+) -> Result<Response, ErrorPage> {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    let (request, name, all) = match fields.one("verb") {
+        "replay" => (Request::Retry, "Replayed", false),
+        "discard" => (Request::Cancel, "Discarded", false),
+        "replay-all" => (Request::Retry, "Replayed", true),
+        "discard-all" => (Request::Cancel, "Discarded", true),
+        other => return Err(oops(invalid(format!("{other:?} is not a known action")))),
+    };
+    let acting = visitor.authorized(Permission::Operate, "work on the quarantine")?;
+    let asked = asked(&fields, all).map_err(oops)?;
+    if let (Request::Cancel, Some(filter)) = (request, &asked.filter) {
+        still(&api, &visitor, filter, fields.one("count")).map_err(oops)?;
+    }
+    if let Some(page) = question(&fields, request, &asked).page(&visitor, &fields) {
+        return Ok(page.into_response());
+    }
+    let answer = quarantine::act_on(&api, &acting.caller, asked, request).await.map_err(oops)?;
+    let done = if request == Request::Cancel { Done::Discarded } else { Done::Action(BulkAction::Replay) };
+    let page = || inside(&visitor, AT, name, outcome(&answer, back::address(&fields).unwrap_or(AT))).into_response();
+    Ok(back::after(&fields, done, &answer).unwrap_or_else(page))
+}
+
+fn question<'a>(fields: &'a Fields, request: Request, asked: &QuarantineRequest) -> Question<'a> {
+    let (button, action) = match request {
+        Request::Cancel => ("Discard", BulkAction::Cancel),
+        _ => ("Replay", BulkAction::Replay),
+    };
+    let words = words(action);
+    let count = match asked.migrations.len() {
+        0 => format!("all {} migrations of this cause", fields.one("count")),
+        1 => "1 migration".to_owned(),
+        count => format!("{count} migrations"),
+    };
+    let title = format!("{button} {count}?");
+    let back = back::address(fields).unwrap_or(AT);
+    Question { at: AT, address: AT, title, does: words.does, button, ends: words.ends, back }
+}
+
+/// Refuses to discard other migrations than the page counted.
+fn still(api: &Api, visitor: &Visitor, filter: &QuarantineFilter, seen: &str) -> Result<(), ApiError> {
+    let wanted = InPhase::quarantined(filter, &visitor.caller.rights)?;
+    let present = api.core.ledger.read(|state| wanted.all(state).len());
+    if seen.parse() == Ok(present) {
+        return Ok(());
+    }
+    let why = format!("this cause now has {present} migrations, but the page showed {seen:?}");
+    Err(ApiError::invalid("the discard", why, "look at them again"))
+}
+
+/// What a form is about: what is chosen, or all of a cause.
+fn asked(fields: &Fields, all: bool) -> Result<QuarantineRequest, ApiError> {
+    let conditions = ["policy", "code", "label", "text"];
+    fields
+        .only(&[&["csrf", "verb", "reason", "cause", "count", "chosen", BACK, CONFIRMED][..], &conditions].concat())?;
+    let reason = fields.one("reason").to_owned();
+    if all {
+        let given = |name| Some(fields.one(name).to_owned()).filter(|value: &String| !value.is_empty());
+        let filter = QuarantineFilter {
+            policy: given("policy").map(skein_protocol::ids::PolicyName),
+            code: given("code"),
+            cause: Some(given("cause").ok_or_else(|| invalid("it names no cause".to_owned()))?),
+            label: given("label"),
+            text: given("text"),
+            ..QuarantineFilter::default()
+        };
+        return Ok(QuarantineRequest { filter: Some(filter), reason, ..QuarantineRequest::default() });
+    }
+    let id = |text: &str| text.parse().map_err(|_| invalid(format!("{text:?} is not a migration")));
+    let migrations = fields.all("chosen").map(id).collect::<Result<Vec<MigrationId>, ApiError>>()?;
+    if migrations.is_empty() {
+        return Err(ApiError::invalid("the request", "no migration is ticked", "go back and tick some"));
+    }
+    Ok(QuarantineRequest { migrations, reason, ..QuarantineRequest::default() })
+}
+
+fn outcome(answer: &ActionAnswer, back: &str) -> Markup {
+    let all = u64::from(answer.done) + answer.refused.len() as u64;
+    html! {
+        p role="status" { "Done for " (shown::number(u64::from(answer.done))) " of " (shown::number(all)) "." }
+        @for refused in answer.refused.iter().take(SHOWN_REFUSALS) { (explained(&refused.problem)) }
+        @if answer.refused.len() > SHOWN_REFUSALS { p { "And " (answer.refused.len() - SHOWN_REFUSALS) " more were refused." } }
+        p { a.button href=(back) { "Back to the quarantine" } }
+    }
+}

@@ -1,0 +1,346 @@
+//! Reports: what became of migrations in a period, for whoever reads it on a screen, prints it, or files it.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::State;
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
+use axum::response::{IntoResponse, Response};
+use maud::{Markup, html};
+use skein_protocol::access::Rights;
+use skein_protocol::api::{DatasetLine, Failures, OverTime, Proofs, ReportQuery, Summary, Totals};
+use skein_protocol::ledger::Phase;
+use skein_protocol::shown;
+
+use crate::parts::chart::{self, Axes, Part};
+use crate::parts::page::{ErrorPage, badge, code, encoded, inside, local_time};
+use crate::{Page, Visitor};
+use skein_node::api::Api;
+use skein_node::api::handlers::reports;
+use skein_node::api::request::extract::Params;
+use skein_node::api::request::visibility::sees_policy;
+
+/// Where reports stand in the navigation.
+const AT: &str = "/console/reports";
+/// Datasets that a page lists; files have all of them. More would be a page of many megabytes and a hundred sheets.
+const MAX_SHOWN: usize = 3000;
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Params(query): Params<ReportQuery>,
+) -> Page {
+    let rights = &visitor.caller.rights;
+    let summary = reports::of(&api.core, rights, &query).await.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let content = html! {
+        (form(&query, &names(&api, rights)))
+        p.screen-only {
+            a.button href=(address("/console/reports.csv", &query)) { "As a table (CSV)" } " "
+            a.button href=(address("/console/reports.json", &query)) { "As JSON" } " "
+            @if let Some(policy) = &summary.policy {
+                a.button href={ "/console/policies/" (encoded(&policy.0)) "/bundle" } { "Evidence bundle" }
+            }
+        }
+        (whole(&summary, Some(&query)))
+    };
+    Ok(inside(&visitor, AT, "Reports", content))
+}
+
+pub(crate) async fn json(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Params(query): Params<ReportQuery>,
+) -> Result<Response, ErrorPage> {
+    let oops = |error| ErrorPage::new(&visitor, error);
+    let summary = reports::of(&api.core, &visitor.caller.rights, &query).await.map_err(oops)?;
+    let headers =
+        [(CONTENT_TYPE, "application/json"), (CONTENT_DISPOSITION, "attachment; filename=\"skein-report.json\"")];
+    Ok((headers, axum::Json(summary)).into_response())
+}
+
+pub(crate) async fn csv(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Params(query): Params<ReportQuery>,
+) -> Result<Response, ErrorPage> {
+    let oops = |error| ErrorPage::new(&visitor, error);
+    let query = ReportQuery { details: Some(false), ..query };
+    let summary = reports::of(&api.core, &visitor.caller.rights, &query).await.map_err(oops)?;
+    let headers =
+        [(CONTENT_TYPE, "text/csv; charset=utf-8"), (CONTENT_DISPOSITION, "attachment; filename=\"skein-report.csv\"")];
+    Ok((headers, reports::csv(&summary.datasets).map_err(oops)?).into_response())
+}
+
+/// Policies and teams that the form offers: more than this nobody looks through.
+const MAX_OFFERED: usize = 500;
+
+/// What the form offers: the policies that are seen, and their teams.
+fn names(api: &Api, rights: &Rights) -> (Vec<String>, BTreeSet<String>) {
+    api.core.ledger.read(|state| {
+        let seen = state.policies().values().filter(|record| sees_policy(rights, record)).take(MAX_OFFERED);
+        seen.map(|record| (record.policy.name.0.clone(), record.policy.owner.clone())).unzip()
+    })
+}
+
+fn form(query: &ReportQuery, (policies, teams): &(Vec<String>, BTreeSet<String>)) -> Markup {
+    html! {
+        datalist #policies { @for name in policies { option value=(name) {} } }
+        datalist #teams { @for name in teams { option value=(name) {} } }
+        form.filter method="get" action=(AT) {
+            div { label for="policy" { "Policy" } input #policy name="policy" list="policies" value=[query.policy.as_ref().map(|policy| policy.0.as_str())]; }
+            div { label for="team" { "Team" } input #team name="team" list="teams" value=[query.team.as_deref()]; }
+            div { label for="from" { "First day" } input #from name="from" type="date" value=[day(query.from.as_deref())]; }
+            div { label for="to" { "Last day" } input #to name="to" type="date" value=[day(query.to.as_deref())]; }
+            button.primary type="submit" { "Show" }
+            a href=(AT) { "Everything until now" }
+        }
+    }
+}
+
+/// The day of a day or moment, as the browser's field takes it.
+fn day(text: Option<&str>) -> Option<&str> {
+    text.and_then(|text| text.get(..10))
+}
+
+/// The address of something that is about the same.
+fn address(at: &str, query: &ReportQuery) -> String {
+    let all = [
+        ("policy", query.policy.as_ref().map(|policy| policy.0.as_str())),
+        ("team", query.team.as_deref()),
+        ("from", query.from.as_deref()),
+        ("to", query.to.as_deref()),
+        ("details", query.details.map(|details| if details { "true" } else { "false" })),
+    ];
+    let given = all.into_iter().filter_map(|(name, value)| Some((name, value.filter(|value| !value.is_empty())?)));
+    let given: Vec<String> = given.map(|(name, value)| format!("{name}={}", encoded(value))).collect();
+    if given.is_empty() { at.to_owned() } else { format!("{at}?{}", given.join("&")) }
+}
+
+/// A report; without a `query` it stands alone, in a file, and leads nowhere.
+pub(crate) fn whole(summary: &Summary, query: Option<&ReportQuery>) -> Markup {
+    let totals = &summary.totals;
+    html! {
+        p.about { (about(summary)) }
+        @if totals.phases.is_empty() {
+            p.card.empty { "No migration ended or ran in this period." }
+        } @else {
+            p.verdict { (verdict(totals)) }
+            (tiles(totals))
+            div.columns {
+                section.card { h2 { "What became of them" }
+                    @let parts = of_phases(totals);
+                    (chart::stacked("Migrations", &parts)) (chart::legend(&parts))
+                }
+                @if summary.over_time.steps.len() > 1 {
+                    section.card { h2 { "Over time" } (course(&summary.over_time)) }
+                }
+                @if !summary.failures.is_empty() { section.card { h2 { "Why some failed" } (failures(&summary.failures)) } }
+            }
+            (proofs(summary, query))
+            (policies(summary, query.is_some()))
+            (datasets(summary, query.is_some()))
+        }
+    }
+}
+
+fn about(summary: &Summary) -> String {
+    let whose = match (&summary.policy, &summary.team) {
+        (Some(policy), _) => format!("Policy {policy}"),
+        (None, Some(team)) => format!("Policies of {team}"),
+        (None, None) => "All policies".to_owned(),
+    };
+    let from =
+        summary.from.map_or_else(|| "from the beginning".to_owned(), |from| format!("from {}", shown::time(from)));
+    format!("{whose}, {from} until {}.", shown::time(summary.to))
+}
+
+fn count(totals: &Totals, phase: Phase) -> u64 {
+    totals.phases.get(&phase).copied().unwrap_or_default()
+}
+
+fn verdict(totals: &Totals) -> String {
+    let published = count(totals, Phase::Committed);
+    let tables = if published == 1 { "table was" } else { "tables were" };
+    let proven = if totals.proven == published {
+        "each was read back and equals its source under its plan".to_owned()
+    } else {
+        format!("{} of them were read back and equal their sources under their plans", shown::number(totals.proven))
+    };
+    if published == 0 {
+        "No table was published.".to_owned()
+    } else {
+        format!("{} {tables} published; {proven}.", shown::number(published))
+    }
+}
+
+fn tiles(totals: &Totals) -> Markup {
+    let number = shown::number;
+    let took = &totals.durations;
+    html! {
+        dl.tiles {
+            div { dt { "Published" } dd { (number(count(totals, Phase::Committed))) } }
+            div { dt { "Rolled back" } dd { (number(count(totals, Phase::RolledBack))) } }
+            div { dt { "Failed" } dd { (number(count(totals, Phase::Quarantined))) } }
+            div { dt { "Differences found" } dd { (number(totals.differences)) small { "each stopped its migration" } } }
+            div { dt { "Rows published" } dd { (number(totals.rows_written)) small { "of " (number(totals.rows_read)) " read" } } }
+            div { dt { "Rows removed" } dd { (number(totals.rows_removed)) small { "by rules" } } }
+            div { dt { "Written" } dd { (shown::bytes(totals.bytes_written)) small { "from " (shown::bytes(totals.bytes_read)) ", in " (number(totals.files)) " files" } } }
+            div { dt { "Time of a table" } dd { (shown::seconds(took.median_seconds)) small { "median; longest " (shown::seconds(took.longest_seconds)) ", together " (shown::seconds(took.total_seconds)) } } }
+        }
+    }
+}
+
+fn of_phases(totals: &Totals) -> Vec<Part> {
+    let small = |(phase, count): (&Phase, &u64)| (*phase, u32::try_from(*count).unwrap_or(u32::MAX));
+    chart::of_phases(&totals.phases.iter().map(small).collect())
+}
+
+fn course(course: &OverTime) -> Markup {
+    let part = |name: &str, value, kind| Part { name: name.to_owned(), value, kind };
+    let columns: Vec<Vec<Part>> = course
+        .steps
+        .iter()
+        .map(|step| {
+            vec![
+                part("published", step.committed, "good"),
+                part("rolled back", step.rolled_back, "back"),
+                part("failed", step.failed, "bad"),
+            ]
+        })
+        .collect();
+    let sum = |of: fn(&skein_protocol::api::Ends) -> u64| course.steps.iter().map(of).sum::<u64>();
+    let all = [
+        part("published", sum(|step| step.committed), "good"),
+        part("rolled back", sum(|step| step.rolled_back), "back"),
+        part("failed", sum(|step| step.failed), "bad"),
+    ];
+    let most = columns.iter().map(|parts| parts.iter().map(|part| part.value).sum::<u64>()).max().unwrap_or_default();
+    let step = shown::seconds(course.step_seconds);
+    let axes = Axes {
+        most: most as f64,
+        top: shown::number(most),
+        ends: [course.steps.first(), course.steps.last()].map(|step| step.map(|step| step.at)),
+    };
+    html! {
+        (chart::columns(&format!("Ends of migrations in steps of {step}, at most {most} in one"), &axes, &columns))
+        (chart::legend(&all))
+        p.hint { "Each bar: " (step) "." }
+    }
+}
+
+fn failures(failures: &[Failures]) -> Markup {
+    let part = |one: &Failures| Part {
+        name: one
+            .code
+            .map_or_else(|| "retried since: the code is not known any more".to_owned(), |code| code.to_string()),
+        value: one.migrations,
+        kind: "bad",
+    };
+    chart::bars(&failures.iter().map(part).collect::<Vec<_>>(), shown::number)
+}
+
+fn proofs(summary: &Summary, query: Option<&ReportQuery>) -> Markup {
+    html! {
+        @match (&summary.proofs, query) {
+            (Some(proofs), _) if proofs.tables + proofs.missing > 0 => { (proven(proofs)) }
+            (None, Some(query)) => {
+                h2 { "Rules and checks" }
+                p.screen-only {
+                    "What each rule removed and what was compared stands in the documents of " (shown::number(summary.totals.proven)) " tables. "
+                    a href=(address(AT, &ReportQuery { details: Some(true), ..query.clone() })) { "Read them" }
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+fn proven(proofs: &Proofs) -> Markup {
+    html! {
+        h2 { "Rules and checks" }
+        @if proofs.missing > 0 {
+            p.notice { "The evidence of " (shown::number(proofs.missing)) " tables could not be read now, and is missing here." }
+        }
+        @if let Some(nulled) = &proofs.nulled {
+            p { (shown::number(nulled.values)) " values of " (shown::number(nulled.tables)) " tables do not fit their columns' types and are null, as Hive shows them; the tables' own reports say which columns." }
+        }
+        div.columns {
+            div.scrolls tabindex="0" role="region" aria-label="What was compared" { table.dense {
+                thead { tr { th scope="col" { "Compared, and found equal" } th.number scope="col" { "Tables" } } }
+                tbody { @for one in &proofs.checks { tr {
+                    td { (one.check) } td.number data-label="Tables" { (shown::number(one.tables)) @if one.tables < proofs.tables { " of " (shown::number(proofs.tables)) } }
+                } } }
+            } }
+            @if !proofs.removed.is_empty() {
+                div.scrolls tabindex="0" role="region" aria-label="Rows removed by rules" { table.dense {
+                    thead { tr { th scope="col" { "Rule" } th scope="col" { "Policy" } th.number scope="col" { "Tables" } th.number scope="col" { "Rows removed" } } }
+                    tbody { @for one in &proofs.removed { tr {
+                        td data-label="Rule" { code { (one.rule) } @if let Some(what) = &one.what { br; small { (what) } } }
+                        td data-label="Policy" { (one.policy) br; small { "generation " (one.generation) } }
+                        td.number data-label="Tables" { (shown::number(one.tables)) } td.number data-label="Rows removed" { (shown::number(one.rows)) }
+                    } } }
+                } }
+            }
+        }
+    }
+}
+
+fn policies(summary: &Summary, links: bool) -> Markup {
+    html! {
+        @if summary.policies.len() > 1 {
+            h2 { "By policy" }
+            div.scrolls tabindex="0" role="region" aria-label="By policy" { table.dense {
+                thead { tr {
+                    th scope="col" { "Policy" } th scope="col" { "Team" } th.number scope="col" { "Published" } th.number scope="col" { "Rolled back" }
+                    th.number scope="col" { "Failed" } th.number scope="col" { "Differences" } th.number scope="col" { "Rows published" } th.number scope="col" { "Removed" }
+                    th.number scope="col" { "Written" } th.number scope="col" { "Median time" }
+                } }
+                tbody { @for one in &summary.policies { tr {
+                    th scope="row" { @if links { a href={ (AT) "?policy=" (encoded(&one.policy.0)) } { (one.policy) } } @else { (one.policy) } }
+                    td data-label="Team" { (one.team) }
+                    @for (phase, label) in [(Phase::Committed, "Published"), (Phase::RolledBack, "Rolled back"), (Phase::Quarantined, "Failed")] { td.number data-label=(label) { (shown::number(count(&one.totals, phase))) } }
+                    td.number data-label="Differences" { (shown::number(one.totals.differences)) }
+                    td.number data-label="Rows published" { (shown::number(one.totals.rows_written)) } td.number data-label="Removed" { (shown::number(one.totals.rows_removed)) }
+                    td.number data-label="Written" { (shown::bytes(one.totals.bytes_written)) } td.number data-label="Median time" { (shown::seconds(one.totals.durations.median_seconds)) }
+                } } }
+            } }
+        }
+    }
+}
+
+fn datasets(summary: &Summary, links: bool) -> Markup {
+    let listed = if links { MAX_SHOWN } else { usize::MAX };
+    let more = summary.datasets.len().saturating_sub(listed) as u64 + summary.left_out;
+    html! {
+        h2 { "By dataset" }
+        div.scrolls tabindex="0" role="region" aria-label="By dataset" { table.dense {
+            thead { tr {
+                th scope="col" { "Dataset" } th scope="col" { "Came to" } th scope="col" { "At" } th.number scope="col" { "Rows read" }
+                th.number scope="col" { "Removed" } th.number scope="col" { "Published" } th.number scope="col" { "Written" } th.number scope="col" { "Time" }
+                th scope="col" { "Approved by" }
+            } }
+            tbody { @for line in summary.datasets.iter().take(listed) { (dataset(line, links)) } }
+        } }
+        @if more > 0 { p { (shown::number(more)) " more are counted above; the files list up to " (shown::number(summary.datasets.len() as u64)) "." } }
+    }
+}
+
+fn dataset(line: &DatasetLine, links: bool) -> Markup {
+    let moved =
+        |value: fn(&skein_protocol::api::Moved) -> String| line.moved.as_ref().map_or_else(|| "–".to_owned(), value);
+    html! { tr {
+        th scope="row" {
+            @if links { a href={ "/console/migrations/" (line.migration) } { (line.dataset) } } @else { (line.dataset) }
+            @if line.target != line.dataset { br; small { "to " (line.target) } }
+        }
+        td data-label="Came to" { (badge(line.phase)) @if let Some(problem) = line.problem { " " (code(problem)) } }
+        td data-label="At" { (local_time(line.since)) }
+        td.number data-label="Rows read" { (moved(|moved| shown::number(moved.rows_read))) }
+        td.number data-label="Removed" { (moved(|moved| shown::number(moved.rows_removed))) }
+        td.number data-label="Published" { (moved(|moved| shown::number(moved.rows_written))) }
+        td.number data-label="Written" { (moved(|moved| shown::bytes(moved.bytes_written))) }
+        td.number data-label="Time" { @match line.seconds { Some(seconds) => { (shown::seconds(seconds)) } None => { "–" } } }
+        td data-label="Approved by" { (line.approved_by.as_deref().unwrap_or("–")) }
+    } }
+}

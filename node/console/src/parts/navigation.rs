@@ -1,0 +1,94 @@
+//! The header of every page: where one can go, how much waits there, and who is signed in.
+
+use maud::{Markup, html};
+use skein_protocol::access::Permission::{self, Administer, Operate, Read};
+
+use super::page::MOST_COUNTED;
+use crate::{Visitor, place};
+
+/// A page that every page leads to.
+struct Section {
+    address: &'static str,
+    name: &'static str,
+    needs: Permission,
+    /// An SVG path in a square of 16.
+    icon: &'static str,
+}
+
+const fn section(address: &'static str, name: &'static str, needs: Permission, icon: &'static str) -> Section {
+    Section { address, name, needs, icon }
+}
+
+/// What begins something, what goes on now, and what is kept.
+const GROUPS: [&[Section]; 3] = [
+    &[section("/console/new", "New migration", Operate, "M8 3v10M3 8h10")],
+    &[
+        section("/console", "Fleet", Read, "M2 2h5v5H2zM9 2h5v5H9zM2 9h5v5H2zM9 9h5v5H9z"),
+        section("/console/migrations", "Migrations", Read, "M2 4h12M2 8h12M2 12h12"),
+        section(place::APPROVALS, "Approvals", Read, "M8 2a6 6 0 100 12A6 6 0 008 2zM5.5 8l2 2 3-4"),
+        section(place::QUARANTINE, "Quarantine", Read, "M8 2l6.5 11.5h-13zM8 6.5v3M8 11.5v.1"),
+        section("/console/policies", "Policies", Read, "M3.5 2h6l3 3v9h-9zM6 8h4M6 11h4"),
+    ],
+    &[
+        section("/console/reports", "Reports", Read, "M3 14V8M8 14V2M13 14V6"),
+        section("/console/activity", "Activity", Read, "M1.5 8h3l2-5 3 10 2-5h3"),
+        section("/console/audit", "Audit", Read, "M8 2a6 6 0 100 12A6 6 0 008 2zM8 5v3l2 2"),
+        section("/console/tokens", "Tokens", Administer, "M5 8a3 3 0 100 6 3 3 0 000-6zM7.2 8.8L13.5 2.5M11 5l2 2"),
+    ],
+];
+
+/// `at` is the address of the section that the page belongs to.
+pub(super) fn header(visitor: &Visitor, at: &str) -> Markup {
+    html! {
+        header {
+            a.name href="/console" { (logo()) "Skein" }
+            // A popover opens and closes without scripts. On a wide screen the stylesheet shows it all the time.
+            button.menu-button type="button" popovertarget="menu" { (icon("M2 4h12M2 8h12M2 12h12")) "Menu" }
+            div #menu popover {
+                nav aria-label="Main" { @for group in GROUPS { ul {
+                    @for section in group.iter().filter(|section| visitor.may(section.needs)) { li {
+                        a href=(section.address) aria-current=[(section.address == at).then_some("page")] {
+                            (icon(section.icon)) (section.name) (waits(visitor, section.address))
+                        }
+                    } }
+                } } }
+                form.who method="post" action="/console/sign-out" {
+                    input type="hidden" name="csrf" value=(visitor.csrf);
+                    p { strong { (visitor.caller.name) } (roles(visitor)) }
+                    button type="submit" { "Sign out" }
+                }
+            }
+        }
+    }
+}
+
+/// The link to the section above the title of a page within it.
+pub(super) fn parent(at: &str, title: &str) -> Markup {
+    let section = GROUPS.into_iter().flatten().find(|section| section.address == at && section.name != title);
+    html! { @if let Some(section) = section { a.parent href=(section.address) { (section.name) } } }
+}
+
+/// Geese in flight.
+pub(super) fn logo() -> Markup {
+    html! { svg viewBox="0 0 34 22" aria-hidden="true" { path d="M2 13l4 3 5-5M12 6l5 4 5-5M23 13l5 3 4-5" {} } }
+}
+
+fn icon(path: &str) -> Markup {
+    html! { svg.icon viewBox="0 0 16 16" aria-hidden="true" { path d=(path) {} } }
+}
+
+fn roles(visitor: &Visitor) -> Markup {
+    let all = visitor.caller.grants.as_ref().map_or(std::slice::from_ref(&visitor.caller.rights), |grants| &grants.0);
+    html! { @for rights in all { " " small { (rights) } } }
+}
+
+/// How many things wait at a place.
+fn waits(visitor: &Visitor, place: &str) -> Markup {
+    let (count, kind) = match place {
+        place::APPROVALS => (visitor.waiting.approvals, "asks"),
+        place::QUARANTINE => (visitor.waiting.quarantined, "bad"),
+        _ => (0, ""),
+    };
+    let more = if count >= MOST_COUNTED { "+" } else { "" };
+    html! { @if count > 0 { " " span.count.(kind) { (count) (more) span.unseen { " waiting" } } } }
+}

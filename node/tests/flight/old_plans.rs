@@ -1,0 +1,62 @@
+//! Plans of release 0.1 with a filter or a check are replaced before any work is done by them.
+
+use skein_node::ledger::Ledger;
+use skein_protocol::hash::canonical_json;
+use skein_protocol::ledger::entry::Request;
+use skein_protocol::ledger::{Answer, Entry, Phase, State};
+use skein_protocol::machine::outcome;
+use skein_protocol::plan::{Dialect, Plan, Planned};
+use skein_testing::scripted::Call;
+
+use crate::support::site::{DAWN, Ground, Site, add_tables, policy, simulate};
+
+/// A node whose ledger has an approved plan for the table `a`, as release 0.1 left it.
+async fn upgraded(rules: &str) -> Site {
+    let ground = Ground::new(7);
+    add_tables(&ground.world, &["a"], 4, 3);
+    let site = ground.start(DAWN).await.unwrap();
+    site.apply(&policy(&format!("{rules}\n  approval: {{ required: true }}"))).await;
+    site.until_phase("a", Phase::Approval).await;
+    let (id, hash) = site.look("a", |one| (one.id, one.plan.as_ref().unwrap().hash));
+    site.node.stop().await.unwrap();
+
+    let ledger = Ledger::<State>::open(&ground.env(DAWN), ground.config.ledger.clone()).await.unwrap();
+    let record = async |entry| assert_eq!(ledger.propose(entry, "0.1").await.unwrap().1, Answer::Applied);
+    let plan: Plan = serde_json::from_slice(&ledger.blobs().get(hash).await.unwrap().unwrap()).unwrap();
+    let old = Plan { dialect: Dialect::DataFusion, ..plan };
+    let hash = ledger.blobs().put(canonical_json(&old).unwrap().into_bytes()).await.unwrap();
+    for request in [Request::Pause, Request::Retry] {
+        record(Entry::Requested { migrations: vec![id], request, reason: String::new() }).await;
+    }
+    let fence = ledger.read(|state| state.migration(id).unwrap().fence());
+    record(Entry::PreparationStarted(vec![fence])).await;
+    record(outcome::prepared(fence, &Planned::Ready(Box::new(old)), hash)).await;
+    record(Entry::Approved { items: vec![(id, hash)], reason: "before the upgrade".to_owned() }).await;
+    ledger.shutdown().await.unwrap();
+    drop(ledger);
+    ground.start(DAWN + 1000).await.unwrap()
+}
+
+#[test]
+fn an_old_plan_with_an_expression_is_planned_again_once_and_needs_a_new_approval() {
+    for rules in ["  filter: id >= 0", "  validate: { checks: [{ sql: count(*) > 0 }] }"] {
+        simulate(async {
+            let site = upgraded(rules).await;
+            site.until_phase("a", Phase::Approval).await;
+            assert_eq!((site.look("a", |one| one.run.0), site.world.calls(Call::RunBatch)), (3, 0));
+            let history = site.history("a").join("\n");
+            assert!(history.contains("before the upgrade") && history.contains("release 0.1"), "{history}");
+            site.approve("a").await;
+            site.until_committed().await;
+        });
+    }
+}
+
+#[test]
+fn an_old_plan_without_expressions_runs_as_it_was_approved() {
+    simulate(async {
+        let site = upgraded("").await;
+        site.until_committed().await;
+        assert_eq!(site.look("a", |one| one.run.0), 2);
+    });
+}

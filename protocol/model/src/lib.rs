@@ -1,0 +1,25 @@
+//! The model that engine and control plane share: types, expressions, connections, plans, evidence and the trait `DataPlane`.
+//!
+//! It knows no policy, ledger or API, so a change of those does not rebuild the engine.
+
+pub mod connection;
+pub mod data_plane;
+pub mod defects;
+pub mod evidence;
+pub mod expr;
+pub mod glob;
+pub mod hash;
+pub mod ids;
+pub mod inspection;
+pub mod outgoing;
+pub mod partitioning;
+pub mod plan;
+pub mod problem;
+pub mod random;
+pub mod secret;
+pub mod shown;
+pub mod text;
+pub mod time;
+pub mod transactional;
+pub mod types;
+pub mod witness;

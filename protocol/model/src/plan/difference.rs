@@ -1,0 +1,322 @@
+//! What changed from one plan of a dataset to another: for whoever approves the second.
+//!
+//! In: two plans. Out: [`PlanDifference`]. Names of migrations and numbers of generations are no difference: every plan has its own.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use similar::{ChangeTag, TextDiff};
+
+use super::{Conversion, OrderBy, Origin, Plan, Rule, TargetColumn};
+use crate::hash::Hash256;
+use crate::partitioning::PartitionField;
+
+/// Equal lines that are shown before and after changed ones.
+const CONTEXT_LINES: usize = 3;
+
+/// What differs between two plans.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PlanDifference {
+    /// The earlier plan.
+    pub before: Hash256,
+    /// The later one.
+    pub after: Hash256,
+    /// Settings, columns, rules and checks that are not the same, in this order.
+    pub changes: Vec<PlanChange>,
+    /// How much the earlier plan moves.
+    pub size_before: PlanSize,
+    /// How much the later one moves.
+    pub size_after: PlanSize,
+    /// Parts of the script with changed lines, each with some equal lines round them.
+    pub script: Vec<Vec<ScriptLine>>,
+}
+
+impl PlanDifference {
+    /// Whether both plans do the same in the same way, whatever the source holds by now.
+    #[must_use]
+    pub fn is_same(&self) -> bool {
+        self.changes.is_empty() && self.script.is_empty()
+    }
+}
+
+/// A part of a plan that changed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PlanChange {
+    /// What it is a part of.
+    pub part: PlanPart,
+    /// Its name.
+    pub name: String,
+    /// What it was; absent if it is new.
+    pub before: Option<String>,
+    /// What it is; absent if it is gone.
+    pub after: Option<String>,
+}
+
+/// Parts of a plan that are compared one by one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum PlanPart {
+    /// Strategy, locations, partitioning and the like.
+    Setting,
+    /// A column of the source.
+    SourceColumn,
+    /// A column of the target.
+    TargetColumn,
+    /// A rule that removes rows.
+    Rule,
+    /// What is compared afterwards.
+    Check,
+    /// A loss, widening or assumption.
+    Note,
+}
+
+impl PlanPart {
+    /// The part in words.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Setting => "setting",
+            Self::SourceColumn => "column of the source",
+            Self::TargetColumn => "column of the target",
+            Self::Rule => "rule",
+            Self::Check => "check",
+            Self::Note => "note",
+        }
+    }
+}
+
+/// How much a plan moves.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PlanSize {
+    /// Source files.
+    pub files: u64,
+    /// Rows by the footers, where they tell.
+    pub rows: Option<u64>,
+    /// Bytes of the source.
+    pub bytes: u64,
+    /// Batches of all stages.
+    pub batches: u64,
+}
+
+/// A line of a script.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ScriptLine {
+    /// What became of it.
+    pub fate: Fate,
+    /// Its number in the earlier script, from 1.
+    pub before: Option<u32>,
+    /// Its number in the later script, from 1.
+    pub after: Option<u32>,
+    /// The line, without its end.
+    pub text: String,
+}
+
+/// What became of a line.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum Fate {
+    /// It is in both.
+    Kept,
+    /// It is gone.
+    Removed,
+    /// It is new.
+    Added,
+}
+
+impl Fate {
+    /// The sign that stands before such a line.
+    #[must_use]
+    pub fn sign(self) -> char {
+        match self {
+            Self::Kept => ' ',
+            Self::Removed => '-',
+            Self::Added => '+',
+        }
+    }
+}
+
+/// What changed from `before` to `after`.
+#[must_use]
+pub fn difference(before: &Plan, after: &Plan) -> PlanDifference {
+    let mut changes = Vec::new();
+    let mut compare = |part, before, after| changes.extend(changed(part, before, after));
+    compare(PlanPart::Setting, settings(before), settings(after));
+    compare(PlanPart::Setting, order_of_columns(before, after), order_of_columns(after, before));
+    compare(PlanPart::SourceColumn, source_columns(before), source_columns(after));
+    compare(PlanPart::TargetColumn, target_columns(before), target_columns(after));
+    compare(PlanPart::Rule, rules(before), rules(after));
+    compare(PlanPart::Check, checks(before), checks(after));
+    compare(PlanPart::Note, notes(before), notes(after));
+    PlanDifference {
+        before: before.hash(),
+        after: after.hash(),
+        changes,
+        size_before: size(before),
+        size_after: size(after),
+        script: script(before, after),
+    }
+}
+
+/// Parts by their names, in their order.
+type Parts = Vec<(String, String)>;
+
+/// Those that are gone or differ, then those that are new.
+fn changed(part: PlanPart, before: Parts, after: Parts) -> Vec<PlanChange> {
+    let mut new: BTreeMap<&String, &String> = after.iter().map(|(name, value)| (name, value)).collect();
+    let mut changes = Vec::new();
+    for (name, was) in &before {
+        let now = new.remove(name);
+        if now != Some(was) {
+            let (name, before, after) = (name.clone(), Some(was.clone()), now.cloned());
+            changes.push(PlanChange { part, name, before, after });
+        }
+    }
+    let added = after.iter().filter(|(name, _)| new.contains_key(name));
+    changes.extend(added.map(|(name, now)| PlanChange {
+        part,
+        name: name.clone(),
+        before: None,
+        after: Some(now.clone()),
+    }));
+    changes
+}
+
+fn settings(plan: &Plan) -> Parts {
+    let (source, target) = (&plan.source, &plan.target);
+    let all = [
+        ("strategy", format!("{}: {}", plan.strategy.kind.as_str(), plan.strategy.reason)),
+        ("source", format!("{} in {}", source.dataset, source.connection)),
+        ("location of the source", source.location.clone()),
+        ("format of the source", source.format_names()),
+        ("target", format!("{} in {}", target.name, target.connection)),
+        ("location of the target", target.location.clone()),
+        ("format version", target.format_version.to_string()),
+        ("partitioning", list(&target.partitioning, partition_field)),
+        ("order of rows", list(&target.sort, order)),
+        ("compression", format!("zstd {}", target.zstd_level)),
+        ("size of files", format!("{} bytes", target.file_bytes)),
+        ("undo", plan.undo.clone()),
+    ];
+    let properties = target.properties.iter().map(|(name, value)| (format!("property {name}"), value.clone()));
+    all.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(properties).collect()
+}
+
+/// The order of a plan's target columns, those left out that the other plan does not have: they are told one by one.
+fn order_of_columns(plan: &Plan, other: &Plan) -> Parts {
+    let both = |name: &&str| other.target.columns.iter().any(|column| column.name == **name);
+    let names: Vec<&str> = plan.target.columns.iter().map(|column| column.name.as_str()).filter(both).collect();
+    vec![("order of columns".to_owned(), names.join(", "))]
+}
+
+fn list<T>(items: &[T], text: impl Fn(&T) -> String) -> String {
+    if items.is_empty() { "none".to_owned() } else { items.iter().map(text).collect::<Vec<_>>().join(", ") }
+}
+
+fn partition_field(field: &PartitionField) -> String {
+    format!("{}({})", field.transform, field.column)
+}
+
+fn order(order: &OrderBy) -> String {
+    let direction = if order.descending { "descending" } else { "ascending" };
+    let nulls = if order.nulls_first { "first" } else { "last" };
+    format!("{} {direction}, nulls {nulls}", order.column)
+}
+
+fn source_columns(plan: &Plan) -> Parts {
+    let column = |column: &crate::inspection::SourceColumn| {
+        let partition = if column.partition { ", from folder names" } else { "" };
+        (column.name.clone(), format!("{}{partition}", column.data_type))
+    };
+    plan.source.columns.iter().map(column).collect()
+}
+
+fn target_columns(plan: &Plan) -> Parts {
+    plan.target.columns.iter().map(|column| (column.name.clone(), described(column))).collect()
+}
+
+/// A column's type, where its values come from, and what happens to them.
+fn described(column: &TargetColumn) -> String {
+    let origin = match &column.origin {
+        Origin::Source { column } => format!("from {column}"),
+        Origin::Constant { value: Some(value) } => format!("always {value:?}"),
+        Origin::Constant { value: None } => "always null".to_owned(),
+    };
+    let change = match &column.conversion {
+        Conversion::Same | Conversion::Add => "",
+        Conversion::Widen => ", a wider type",
+        Conversion::Cast { why } => &format!(", cast: {why}"),
+        Conversion::TrimPadding => ", without padding",
+    };
+    let doc = column.doc.as_ref().map(|doc| format!("; {doc}")).unwrap_or_default();
+    format!("{}, {origin}{change}{doc}", column.data_type)
+}
+
+fn rules(plan: &Plan) -> Parts {
+    let rule = |rule: &Rule| match rule {
+        Rule::Filter { sql } => format!("keeps rows where {sql}"),
+        Rule::DropExactDuplicates => "keeps one of equal rows".to_owned(),
+        Rule::KeepOne { key, order: by } => {
+            format!("keeps the first row of each {}, by {}", key.join(", "), list(by, order))
+        }
+    };
+    plan.rules.iter().map(|planned| (planned.id.clone(), rule(&planned.rule))).collect()
+}
+
+fn checks(plan: &Plan) -> Parts {
+    let checks = &plan.checks;
+    let percent = |most: Option<f64>| most.map_or_else(|| "any".to_owned(), |most| format!("at most {most} %"));
+    let switch = |on: bool| if on { "compared" } else { "not compared" }.to_owned();
+    let all = [
+        ("counts of each batch", switch(checks.batch_count)),
+        ("checksums of each batch", switch(checks.batch_checksum)),
+        ("counts of the table", switch(checks.final_count)),
+        ("checksums of the table", switch(checks.final_checksum)),
+        ("null counts", switch(checks.nulls)),
+        ("least and greatest values", switch(checks.min_max)),
+        ("the sum for outsiders", switch(checks.spark64)),
+        ("rows removed by cleaning", percent(checks.removed_rows_percent)),
+        ("rows removed by the filter", percent(checks.filtered_rows_percent)),
+    ];
+    let sql = checks.sql.iter().map(|check| (check.name.clone(), check.sql.clone()));
+    let nulls =
+        checks.only_nulls.iter().map(|column| (format!("values of {column}"), "may all become null".to_owned()));
+    all.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(nulls).chain(sql).collect()
+}
+
+fn notes(plan: &Plan) -> Parts {
+    plan.notes.iter().map(|note| (note.clone(), String::new())).collect()
+}
+
+fn size(plan: &Plan) -> PlanSize {
+    PlanSize {
+        files: plan.source.files.len() as u64,
+        rows: plan.source_rows(),
+        bytes: plan.source_bytes(),
+        batches: plan.stages.iter().map(|stage| stage.batches.len() as u64).sum(),
+    }
+}
+
+fn script(before: &Plan, after: &Plan) -> Vec<Vec<ScriptLine>> {
+    // The header names the generation, which is another one each time.
+    let generation = |plan: &Plan| format!(", generation {}\n", plan.generation);
+    let earlier = before.script.replacen(&generation(before), &generation(after), 1);
+    let diff = TextDiff::from_lines(earlier.as_str(), after.script.as_str());
+    let number = |index: Option<usize>| index.and_then(|index| u32::try_from(index + 1).ok());
+    let line = |change: similar::Change<&str>| ScriptLine {
+        fate: match change.tag() {
+            ChangeTag::Equal => Fate::Kept,
+            ChangeTag::Delete => Fate::Removed,
+            ChangeTag::Insert => Fate::Added,
+        },
+        before: number(change.old_index()),
+        after: number(change.new_index()),
+        text: change.value().trim_end_matches(['\n', '\r']).to_owned(),
+    };
+    let parts = diff.grouped_ops(CONTEXT_LINES).into_iter();
+    parts.map(|part| part.iter().flat_map(|op| diff.iter_changes(op)).map(line).collect()).collect()
+}

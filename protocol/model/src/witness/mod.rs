@@ -1,0 +1,21 @@
+//! The witness: the legacy engine computes itself what its table holds, and must come to the same as the new one.
+//!
+//! In: a plan, what batches computed, what the engine answered. Out: queries in the engine's dialect, [`Facts`], the first difference.
+//! Holds: every decision about it. Not here: asking (the engine's `hiveserver2`), computing over record batches (the engine's `checksum`).
+//!
+//! [`Scope`] says which rows and columns are compared, and where this side finds them: batches and queries both follow it, so they speak
+//! of the same. `dialect` has the expressions, which must give what `docs/witness.md` says of each type.
+
+mod dialect;
+mod query;
+mod spark_forms;
+mod spark_query;
+
+pub use crate::evidence::testimonies::facts::{ColumnFacts, Facts, found};
+pub use crate::evidence::testimonies::testimony::{Answer, COMPARED, Pair, Testimony, first_difference, pairs};
+pub use crate::evidence::testimonies::value::{MAX_SHOWN, Value, has_bounds, has_sum, scale_of};
+pub use crate::plan::witness_scope::{Column, Place, Rows, Scope, Witnessed};
+pub use dialect::has_hive_text;
+pub use query::{Query, queries};
+pub use spark_forms::spark_comparable;
+pub use spark_query::spark_query;

@@ -1,0 +1,119 @@
+//! Renders a plan as Spark SQL that builds the same table without Skein. The engine never runs it, so it is a second opinion.
+//! Where Spark cannot do the same, a comment says so.
+
+mod source;
+mod spark_sql;
+mod target;
+
+use crate::expr::{Expression, Kind, quote_identifier as name, quote_text};
+use crate::plan::{OrderBy, Plan, PlannedRule, Rule};
+use crate::types::DataType;
+use crate::witness::spark_comparable;
+use spark_sql::{Script, contains, order_term};
+
+/// The view of the source's rows.
+const SOURCE: &str = "skein_source";
+
+/// Functions that Spark lacks or computes otherwise, with the difference.
+const OTHERWISE: [(&str, &str); 6] = [
+    ("greatest", "skips nulls, where Hive and Skein give null"),
+    ("least", "skips nulls, where Hive and Skein give null"),
+    ("substr", "differs for a position before the start, and for characters beyond U+FFFF"),
+    ("replace", "differs when the string to find is empty"),
+    ("array_contains", "gives null, not false, without a match in an array that has a null"),
+    ("trunc", "takes no numbers"),
+];
+
+/// The whole script of `plan`.
+#[must_use]
+pub fn render(plan: &Plan) -> String {
+    let mut script = Script::default();
+    header(&mut script, plan);
+    let external_table = source::declare(&mut script, plan);
+    let mut rows = SOURCE.to_owned();
+    for (number, rule) in (1..).zip(&plan.rules) {
+        let view = format!("skein_rule_{number}");
+        apply_rule(&mut script, plan, rule, &rows, &view);
+        rows = view;
+    }
+    let table = target::write(&mut script, plan, &rows);
+    checks(&mut script, plan, &table);
+    if let Some(external_table) = external_table {
+        script.section("The table is external: its files stay.");
+        script.statement(&format!("DROP TABLE {external_table}"));
+    }
+    script.section(&format!("Rollback of the table that Skein publishes: {}", plan.undo));
+    script.finish()
+}
+
+fn header(script: &mut Script, plan: &Plan) {
+    script.comment(&format!("{} -> {}", plan.source.dataset, plan.target.name));
+    script.comment(&format!("policy {}, generation {}", plan.policy, plan.generation));
+    script.comment(&format!("strategy: {}: {}", plan.strategy.kind.as_str(), plan.strategy.reason));
+    for note in &plan.notes {
+        script.comment(&format!("note: {note}"));
+    }
+    script.section("Spark SQL with Iceberg's extensions. `skein docs script` shows how to run it.");
+    // Without the first, Spark would replace `${…}` inside strings.
+    for setting in ["variable.substitute=false", "ansi.enabled=false", "session.timeZone=UTC"] {
+        script.statement(&format!("SET spark.sql.{setting}"));
+    }
+}
+
+/// Declares `view` as the rows of `from` that the rule keeps.
+fn apply_rule(script: &mut Script, plan: &Plan, planned: &PlannedRule, from: &str, view: &str) {
+    let query = match &planned.rule {
+        Rule::Filter { sql } => {
+            script.section(&format!("{}: keeps the rows for which the condition is true.", planned.id));
+            note_functions(script, sql, Kind::Row);
+            format!("SELECT * FROM {from} WHERE {sql}")
+        }
+        Rule::DropExactDuplicates => {
+            script.section(&format!("{}: keeps one of equal rows.", planned.id));
+            let all: Vec<String> = plan.source.columns.iter().map(|column| column.name.clone()).collect();
+            first_of_each(script, plan, from, &all, &[])
+        }
+        Rule::KeepOne { key, order } => {
+            script.section(&format!("{}: keeps the first row of each key.", planned.id));
+            script.difference("among rows that tie in this order it keeps any; Skein decides by their checksums");
+            first_of_each(script, plan, from, key, order)
+        }
+    };
+    script.statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {view} AS\n{query}"));
+}
+
+fn first_of_each(script: &mut Script, plan: &Plan, from: &str, key: &[String], order: &[OrderBy]) -> String {
+    let columns = &plan.source.columns;
+    let key: Vec<_> = columns.iter().filter(|column| key.contains(&column.name)).collect();
+    if key.iter().any(|column| contains(&column.data_type, |part| matches!(part, DataType::Float | DataType::Double))) {
+        script.difference("it takes 0.0 and -0.0 for the same value; Skein keeps them apart");
+    }
+    let key: Vec<String> = key.iter().map(|column| spark_comparable(&name(&column.name), &column.data_type)).collect();
+    let order: Vec<String> = order.iter().map(order_term).collect();
+    let order = if order.is_empty() { "1".to_owned() } else { order.join(", ") };
+    let all: Vec<String> = columns.iter().map(|column| name(&column.name)).collect();
+    let mut rank = "skein_rank".to_owned();
+    while columns.iter().any(|column| column.name.eq_ignore_ascii_case(&rank)) {
+        rank.push('_');
+    }
+    let window = format!("ROW_NUMBER() OVER (PARTITION BY {} ORDER BY {order})", key.join(", "));
+    format!("SELECT {} FROM (\n  SELECT *, {window} AS {rank}\n  FROM {from}\n) WHERE {rank} = 1", all.join(", "))
+}
+
+fn note_functions(script: &mut Script, sql: &str, kind: Kind) {
+    let expression = Expression::of_plan(sql, kind).expect("the planner has parsed it");
+    for (function, difference) in OTHERWISE.iter().filter(|(function, _)| expression.calls(function)) {
+        script.difference(&format!("its {function}() {difference}"));
+    }
+}
+
+fn checks(script: &mut Script, plan: &Plan, table: &str) {
+    script.section("Checks. Skein also compares checksums of every batch.");
+    script.statement(&format!("SELECT 'rows in the source' AS `check`, count(*) AS `found` FROM {SOURCE}"));
+    script.statement(&format!("SELECT 'rows in the target' AS `check`, count(*) AS `found` FROM {table}"));
+    for check in &plan.checks.sql {
+        note_functions(script, &check.sql, Kind::Aggregate);
+        let label = quote_text(&check.name);
+        script.statement(&format!("SELECT {label} AS `check`, ({}) AS `holds` FROM {table}", check.sql));
+    }
+}

@@ -1,0 +1,179 @@
+//! The part of a script that shows Spark the source's rows: by the table's name where a catalog has it, else from its files.
+
+use super::SOURCE;
+use super::spark_sql::{Script, contains, lines, properties, table_name, type_name};
+use crate::expr::{quote_identifier as name, quote_text};
+use crate::inspection::{
+    DescribedBy, HIVE_NULL_PARTITION, OpenCsvFormat, RecordFormat, SourceColumn, SourceFormat, TextFormat,
+};
+use crate::plan::{Plan, PlanSource};
+use crate::types::DataType;
+
+/// Declares the view [`SOURCE`]. Returns the external table that the script has to drop at its end, if it made one.
+pub(super) fn declare(script: &mut Script, plan: &Plan) -> Option<String> {
+    let source = &plan.source;
+    let mut external = None;
+    let from = match &source.described_by {
+        DescribedBy::Iceberg { snapshot, .. } => {
+            script.section(&format!("The source, in an Iceberg catalog that Spark calls {}.", source.connection));
+            let version = snapshot.as_ref().map(|id| format!(" VERSION AS OF {}", quote_text(id)));
+            table_name(&source.connection.0, &source.dataset) + &version.unwrap_or_default()
+        }
+        DescribedBy::Metastore { .. } | DescribedBy::TransactionalMetastore { .. } => {
+            script.section("The source, in the Hive Metastore that Spark is connected to.");
+            note_differences(script, source);
+            table_name("spark_catalog", &source.dataset)
+        }
+        DescribedBy::Description | DescribedBy::Footers => {
+            script.section("The source's files. Values of partition columns come from the names of folders.");
+            note_differences(script, source);
+            if source.files.iter().any(|file| file.path.starts_with('/') || file.path.contains("://")) {
+                script.difference("it does not read the files that are stored outside the table's folder");
+            }
+            if !source.other_formats.is_empty() {
+                script.difference("it reads all partitions in the table's format, although some have their own");
+            }
+            match hive_storage(&source.format) {
+                Some(storage) => external.insert(external_table(script, source, &storage)).clone(),
+                None => files_view(script, source),
+            }
+        }
+    };
+    let is_hive = !matches!(source.described_by, DescribedBy::Iceberg { .. });
+    let values = lines(source.columns.iter().map(|column| value(column, is_hive)));
+    script.statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {SOURCE} AS\nSELECT\n{values}\nFROM {from}"));
+    external
+}
+
+/// The column as Hive shows it.
+fn value(column: &SourceColumn, is_hive: bool) -> String {
+    let plain = name(&column.name);
+    let mut value = plain.clone();
+    if is_hive && column.partition && type_name(&column.data_type, "timestamp") == "string" {
+        value = format!("nullif({value}, {})", quote_text(HIVE_NULL_PARTITION));
+    }
+    // Spark fails to insert a column that it remembers as char or varchar into one of strings. A function makes it forget.
+    match &column.data_type {
+        DataType::Char { length } => value = format!("rpad({value}, {length}, ' ')"),
+        DataType::Varchar { length } => value = format!("left({value}, {length})"),
+        nested if contains(nested, |part| matches!(part, DataType::Char { .. } | DataType::Varchar { .. })) => {
+            value = format!("if({value} IS NULL, NULL, {value})");
+        }
+        _ => {}
+    }
+    if value == plain { plain } else { format!("{value} AS {plain}") }
+}
+
+fn note_differences(script: &mut Script, source: &PlanSource) {
+    if source.described_by.acid().is_some() {
+        script.difference("it reads a transactional table only through a connector, such as Hive Warehouse Connector");
+    }
+    let (skipped_lines, zone, by_position) = match &source.format {
+        SourceFormat::Text(format) => (format.skip_header_lines + format.skip_footer_lines, None, false),
+        SourceFormat::OpenCsv(format) => (format.skip_header_lines + format.skip_footer_lines, None, false),
+        SourceFormat::JsonLines(format) => (format.skip_header_lines + format.skip_footer_lines, None, false),
+        SourceFormat::Parquet(format) => (0, format.writer_time_zone.as_ref(), format.by_position),
+        SourceFormat::Orc(format) => (0, format.writer_time_zone.as_ref(), format.positional_levels > 0),
+        SourceFormat::Avro(format) => (0, format.writer_time_zone.as_ref(), false),
+        SourceFormat::SequenceFile(RecordFormat::Binary(format))
+        | SourceFormat::RcFile(RecordFormat::Binary(format)) => (0, format.writer_time_zone.as_ref(), false),
+        SourceFormat::SequenceFile(_) | SourceFormat::RcFile(_) | SourceFormat::Iceberg(_) => (0, None, false),
+    };
+    if skipped_lines > 0 {
+        script.difference("it reads the header and footer lines that Hive and Skein skip as rows");
+    }
+    if let Some(zone) = zone.filter(|zone| !zone.is_utc()) {
+        script.difference(&format!("it shows stored instants in UTC; Skein shows them in their writer's zone, {zone}"));
+    }
+    if by_position {
+        script.difference("it finds columns by name; Hive and Skein find this table's by position");
+    }
+}
+
+fn declarations<'a>(columns: impl Iterator<Item = &'a SourceColumn>) -> String {
+    let declaration =
+        |column: &SourceColumn| format!("{} {}", name(&column.name), type_name(&column.data_type, "timestamp"));
+    format!("(\n{}\n)", lines(columns.map(declaration)))
+}
+
+/// The location under the scheme that Hadoop has a file system for.
+fn location(source: &PlanSource) -> String {
+    quote_text(&match source.location.strip_prefix("s3://") {
+        Some(rest) => format!("s3a://{rest}"),
+        None if source.location.starts_with('/') => format!("file:{}", source.location),
+        None => source.location.clone(),
+    })
+}
+
+fn files_view(script: &mut Script, source: &PlanSource) -> String {
+    let (view, columns, format) = ("skein_files", declarations(source.columns.iter()), source.format.name());
+    let path = location(source);
+    script
+        .statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {view} {columns} USING {format} OPTIONS (path {path})"));
+    view.to_owned()
+}
+
+/// Without `IF NOT EXISTS`, so that the script stops before it could read or drop another table of this name.
+fn external_table(script: &mut Script, source: &PlanSource, storage: &str) -> String {
+    let plain = source.dataset.to_string().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+    let table = format!("spark_catalog.default.skein_files_{plain}");
+    let columns = |partition: bool| source.columns.iter().filter(move |column| column.partition == partition);
+    let is_partitioned = columns(true).next().is_some();
+    let mut sql = format!("CREATE EXTERNAL TABLE {table} {}", declarations(columns(false)));
+    if is_partitioned {
+        sql += &format!(" PARTITIONED BY {}", declarations(columns(true)));
+    }
+    script.statement(&format!("{sql}\n{storage}\nLOCATION {}", location(source)));
+    if is_partitioned {
+        script.statement(&format!("MSCK REPAIR TABLE {table}"));
+    }
+    table
+}
+
+/// The storage clauses of a Hive table, for formats that Spark reads only through Hive's classes.
+fn hive_storage(format: &SourceFormat) -> Option<String> {
+    const SERDES: &str = "org.apache.hadoop.hive.serde2";
+    let (container, rows) = match format {
+        SourceFormat::Parquet(_) | SourceFormat::Orc(_) | SourceFormat::Iceberg(_) => return None,
+        SourceFormat::Avro(format) => {
+            let schema = format.schema.clone().map(|schema| properties([("avro.schema.literal", schema)]));
+            return Some(
+                schema.map_or("STORED AS AVRO".to_owned(), |all| format!("STORED AS AVRO TBLPROPERTIES {all}")),
+            );
+        }
+        SourceFormat::Text(format) => ("TEXTFILE", RecordFormat::Text(format.clone())),
+        SourceFormat::OpenCsv(format) => ("TEXTFILE", RecordFormat::OpenCsv(format.clone())),
+        SourceFormat::JsonLines(format) => ("TEXTFILE", RecordFormat::Json(format.clone())),
+        SourceFormat::SequenceFile(rows) => ("SEQUENCEFILE", rows.clone()),
+        SourceFormat::RcFile(rows) => ("RCFILE", rows.clone()),
+    };
+    let (class, settings) = match (&rows, container) {
+        (RecordFormat::Text(format), "RCFILE") => (format!("{SERDES}.columnar.ColumnarSerDe"), delimited(format)),
+        (RecordFormat::Text(format), _) => (format!("{SERDES}.lazy.LazySimpleSerDe"), delimited(format)),
+        (RecordFormat::Binary(_), "RCFILE") => (format!("{SERDES}.columnar.LazyBinaryColumnarSerDe"), Vec::new()),
+        (RecordFormat::Binary(_), _) => (format!("{SERDES}.lazybinary.LazyBinarySerDe"), Vec::new()),
+        (RecordFormat::OpenCsv(format), _) => (format!("{SERDES}.OpenCSVSerde"), quoted(format)),
+        (RecordFormat::Json(_), _) => ("org.apache.hive.hcatalog.data.JsonSerDe".to_owned(), Vec::new()),
+    };
+    let settings =
+        if settings.is_empty() { String::new() } else { format!(" WITH SERDEPROPERTIES {}", properties(settings)) };
+    Some(format!("ROW FORMAT SERDE '{class}'{settings}\nSTORED AS {container}"))
+}
+
+/// The properties of LazySimpleSerDe. It reads a delimiter that is a number as a signed byte.
+fn delimited(format: &TextFormat) -> Vec<(&'static str, String)> {
+    let code = |byte: &u8| byte.cast_signed().to_string();
+    // Hive 2, whose classes Spark has, misspells the second.
+    let keys = ["field.delim", "colelction.delim", "mapkey.delim"];
+    let mut all: Vec<_> = keys.into_iter().zip(format.separators.iter().map(code)).collect();
+    all.extend(format.escape.as_ref().map(|escape| ("escape.delim", code(escape))));
+    all.push(("serialization.null.format", format.null_text.clone()));
+    all.extend(format.last_column_takes_rest.then(|| ("serialization.last.column.takes.rest", "true".to_owned())));
+    all.extend((!format.encoding.is_utf8()).then(|| ("serialization.encoding", format.encoding.name().to_owned())));
+    all
+}
+
+fn quoted(format: &OpenCsvFormat) -> Vec<(&'static str, String)> {
+    let all = [("separatorChar", format.separator), ("quoteChar", format.quote), ("escapeChar", format.escape)];
+    all.map(|(key, byte)| (key, char::from(byte).to_string())).into()
+}

@@ -1,0 +1,157 @@
+//! Spark runs the scripts of plans with Iceberg's own implementation, and must get the tables that Skein published.
+
+use std::path::Path;
+
+use serde_json::{Value, json};
+use skein_tests::{Node, Options, World};
+
+use crate::site::Metastore;
+
+/// Sources by connection, with the rules of their policies. `legacy` is the metastore, `files` the folders of
+/// `tests/data/legacy`, and `skein` the lake itself.
+const CASES: [(&str, &str, &str); 11] = [
+    ("legacy", "hub.every_parquet", "filter: \"id > 20 and (word is null or word like 'g%') and day < date '1971-01-01'\""),
+    ("legacy", "hub.every_orc", "clean: [{ dropDuplicates: exact }]"),
+    (
+        "legacy",
+        "hub.plays",
+        "filter: \"country is null or flag <> 'f3'\"
+  clean:
+    - dropDuplicates: exact
+    - keepOne: { key: [country, flag], orderBy: [{ column: word, direction: desc, nulls: first }, { column: id }] }
+  validate: { checks: [{ name: \"it's whole\", sql: \"count(distinct id) <= count(*) and sum(fee) <> 0 and max(flag) > 'f'\" }] }",
+    ),
+    (
+        "legacy",
+        "hub.plays",
+        r#"schema:
+    add:
+      - { name: note, type: string, default: "it's ${x}; -- \\" }
+      - { name: since, type: timestamp, default: "2024-01-31T12:00:00" }
+      - { name: nothing, type: "array<float>" }
+    rename: [{ from: word, to: "a `name`" }]
+    drop: [big]
+    types: { char: trim }"#,
+    ),
+    (
+        "legacy",
+        "hub.every_parquet",
+        r#"schema:
+    cast:
+      - { column: hour, type: int }
+      - { column: at, type: string }
+      - { column: fee, type: "decimal(10,1)" }
+      - { column: big, type: double }
+      - { column: day, type: timestamp }
+      - { column: live, type: int }"#,
+    ),
+    ("skein", "script_0.every_parquet", "filter: \"at >= timestamp '1969-12-01 00:00:00'\""),
+    ("files", "radio.airings", "schema: { types: { timestamp: timestamptz } }"),
+    ("files", "radio.codes", ""),
+    ("legacy", "scripted.nested", ""),
+    ("files", "radio.airings_text", ""),
+    ("files", "radio.airings_opencsv", ""),
+];
+/// The full size adds these tables of `files`, for the other formats.
+const FORMATS: [&str; 10] = [
+    "radio.airings_orc",
+    "radio.airings_avro",
+    "radio.airings_pipe",
+    "radio.airings_json",
+    "radio.airings_rc",
+    "radio.airings_rc_text",
+    "radio.airings_seq",
+    "radio.airings_seq_binary",
+    "radio.later_orc",
+    "radio.towns",
+];
+/// The first case also has a layout of its own.
+const LAYOUT: &str = ", partitioning: [{ column: id, transform: \"bucket[2]\" }, { column: day, transform: year }], \
+                      sortBy: [{ column: big, direction: desc }], tableProperties: { comment: \"it's\", team: a }";
+
+#[test]
+fn spark_gets_the_published_table_from_the_script_of_each_kind_of_rule_and_source() {
+    let (metastore, world) = (Metastore::shared(), World::empty());
+    let fixture = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/legacy");
+    let further = json!({
+        "files": { "kind": "hive-files", "warehouse": fixture.join("warehouse"), "description": fixture.join("metastore.json") },
+        "skein": { "kind": "iceberg", "catalogFile": world.catalog(), "warehouse": world.lake() },
+    });
+    let node =
+        world.start_with(&Options { legacy: Some(metastore.source()), further: Some(further), ..Options::default() });
+    for (key, value) in [
+        ("lake", "org.apache.iceberg.spark.SparkCatalog".to_owned()),
+        ("lake.type", "hadoop".to_owned()),
+        ("lake.warehouse", format!("file://{}/by-spark", world.root().display())),
+        ("skein", "org.apache.iceberg.spark.SparkCatalog".to_owned()),
+        ("skein.type", "jdbc".to_owned()),
+        ("skein.uri", format!("jdbc:sqlite:{}", world.catalog().display())),
+        ("skein.warehouse", format!("file://{}", world.lake().display())),
+        ("skein.jdbc.schema-version", "V1".to_owned()),
+    ] {
+        metastore.run(&format!("SET `spark.sql.catalog.{key}`={value}"));
+    }
+    metastore.run("CREATE DATABASE scripted LOCATION 'file:{folder}/warehouse/scripted.db'");
+    metastore.run("CREATE TABLE scripted.nested (a ARRAY<VARCHAR(4)>, s STRUCT<x:CHAR(2)>) STORED AS PARQUET");
+    metastore.run("INSERT INTO scripted.nested VALUES (ARRAY('q', NULL), NAMED_STRUCT('x', 'y')), (NULL, NULL)");
+    let formats = FORMATS.iter().filter(|_| skein_tests::is_full()).map(|table| ("files", *table, ""));
+    let mut wrong = Vec::new();
+    for (number, (connection, dataset, rules)) in CASES.into_iter().chain(formats).enumerate() {
+        let (table, script) = migrated(&node, number, connection, dataset, rules);
+        if let Err(why) = run(metastore, &script).and_then(|()| compare(metastore, &table)) {
+            wrong.push(format!("{why}\n{script}"));
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
+}
+
+/// Migrates one table; returns the name of its target and its script.
+fn migrated(node: &Node, number: usize, connection: &str, dataset: &str, rules: &str) -> (String, String) {
+    let layout = if number == 0 { LAYOUT } else { "" };
+    let policy = format!("script-{number}");
+    node.cli.apply(&format!(
+        "apiVersion: skein/v1
+kind: MigrationPolicy
+metadata: {{ name: {policy}, owner: team-music }}
+spec:
+  source: {{ connection: {connection}, include: [{dataset}] }}
+  target: {{ connection: lake, name: \"script_{number}.{{table}}\"{layout} }}
+  approval: {{ required: false }}
+  {rules}
+"
+    ));
+    let row = node.cli.document(&["list", "--policy", &policy])["items"][0].clone();
+    let id = row["id"].as_str().expect("it has an id");
+    node.cli.expect(id, "committed", "");
+    let target = row["target"].as_str().expect("it has a target").to_owned();
+    (target, node.cli.run(&["show", id, "--script"]).ended_with(0).stdout)
+}
+
+/// Runs each statement; the script's own checks must hold.
+fn run(metastore: &Metastore, script: &str) -> Result<(), String> {
+    for statement in
+        script.split(";\n").filter(|text| text.lines().any(|line| !line.is_empty() && !line.starts_with("--")))
+    {
+        let answer = metastore.ask(statement);
+        if !answer.is_array() || (statement.contains("AS `holds`") && answer[0][1] != true) {
+            return Err(format!("{statement}\ngives {answer}"));
+        }
+    }
+    Ok(())
+}
+
+fn compare(metastore: &Metastore, table: &str) -> Result<(), String> {
+    let times =
+        "map('timestampFormat', 'yyyy-MM-dd HH:mm:ss.SSSSSS', 'timestampNTZFormat', 'yyyy-MM-dd HH:mm:ss.SSSSSS')";
+    let read = |catalog: &str| -> Result<Vec<Value>, String> {
+        let rows = metastore
+            .ask(&format!("SELECT to_json(struct(*), {times}), typeof(struct(*)) FROM {catalog}.{table} ORDER BY 1"));
+        rows.as_array().filter(|rows| !rows.is_empty()).cloned().ok_or_else(|| format!("{catalog}.{table}: {rows}"))
+    };
+    let (skein, spark) = (read("skein")?, read("lake")?);
+    if skein == spark {
+        return Ok(());
+    }
+    let first = skein.iter().zip(&spark).find(|(one, other)| one != other);
+    Err(format!("{table}: Skein has {} rows, Spark {}; the first that differ: {first:?}", skein.len(), spark.len()))
+}
