@@ -3,6 +3,9 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
+use skein_protocol::expr::quote_identifier;
+use skein_protocol::plan::PlanTarget;
+use skein_protocol::witness::spark_comparable;
 use skein_tests::{Node, Options, World};
 
 use crate::site::Metastore;
@@ -97,16 +100,16 @@ fn spark_gets_the_published_table_from_the_script_of_each_kind_of_rule_and_sourc
     let formats = FORMATS.iter().filter(|_| skein_tests::is_full()).map(|table| ("files", *table, ""));
     let mut wrong = Vec::new();
     for (number, (connection, dataset, rules)) in CASES.into_iter().chain(formats).enumerate() {
-        let (table, script) = migrated(&node, number, connection, dataset, rules);
-        if let Err(why) = run(metastore, &script).and_then(|()| compare(metastore, &table)) {
+        let (target, script) = migrated(&node, number, connection, dataset, rules);
+        if let Err(why) = run(metastore, &script).and_then(|()| compare(metastore, &target)) {
             wrong.push(format!("{why}\n{script}"));
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
 }
 
-/// Migrates one table; returns the name of its target and its script.
-fn migrated(node: &Node, number: usize, connection: &str, dataset: &str, rules: &str) -> (String, String) {
+/// Migrates one table; returns its target and its script.
+fn migrated(node: &Node, number: usize, connection: &str, dataset: &str, rules: &str) -> (PlanTarget, String) {
     let layout = if number == 0 { LAYOUT } else { "" };
     let policy = format!("script-{number}");
     node.cli.apply(&format!(
@@ -123,7 +126,8 @@ spec:
     let row = node.cli.document(&["list", "--policy", &policy])["items"][0].clone();
     let id = row["id"].as_str().expect("it has an id");
     node.cli.expect(id, "committed", "");
-    let target = row["target"].as_str().expect("it has a target").to_owned();
+    let target = node.cli.document(&["show", id, "--plan"])["planned"]["ready"]["target"].clone();
+    let target = serde_json::from_value(target).expect("it is a plan's target");
     (target, node.cli.run(&["show", id, "--script"]).ended_with(0).stdout)
 }
 
@@ -140,12 +144,18 @@ fn run(metastore: &Metastore, script: &str) -> Result<(), String> {
     Ok(())
 }
 
-fn compare(metastore: &Metastore, table: &str) -> Result<(), String> {
+fn compare(metastore: &Metastore, target: &PlanTarget) -> Result<(), String> {
+    let table = &target.name;
+    // The entries of a map have no order.
+    let values =
+        target.columns.iter().map(|column| spark_comparable(&quote_identifier(&column.name), &column.data_type));
+    let values = values.collect::<Vec<_>>().join(", ");
     let times =
         "map('timestampFormat', 'yyyy-MM-dd HH:mm:ss.SSSSSS', 'timestampNTZFormat', 'yyyy-MM-dd HH:mm:ss.SSSSSS')";
     let read = |catalog: &str| -> Result<Vec<Value>, String> {
-        let rows = metastore
-            .ask(&format!("SELECT to_json(struct(*), {times}), typeof(struct(*)) FROM {catalog}.{table} ORDER BY 1"));
+        let rows = metastore.ask(&format!(
+            "SELECT to_json(struct({values}), {times}), typeof(struct(*)) FROM {catalog}.{table} ORDER BY 1"
+        ));
         rows.as_array().filter(|rows| !rows.is_empty()).cloned().ok_or_else(|| format!("{catalog}.{table}: {rows}"))
     };
     let (skein, spark) = (read("skein")?, read("lake")?);
