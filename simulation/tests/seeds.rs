@@ -31,9 +31,9 @@ fn said(output: &Output) -> String {
 
 #[test]
 fn many_fleets_lose_nothing_come_to_an_end_and_repeat_themselves() {
-    // Some seeds run twice and must have the same history; each kind of fault must take effect so often.
-    let (seeds, twice, demand) = (sized("40", "1000"), sized("3", "30"), sized("1", "200"));
-    let output = simulate(&["run", "--seeds", seeds, "--twice", twice, "--demand", demand]);
+    // Some seeds run twice and must have the same history. Only the full size has enough seeds to demand every kind of fault.
+    let size: &[&str] = sized(&["--seeds=40", "--twice=3"], &["--seeds=1000", "--twice=30", "--demand=200"]);
+    let output = simulate(&[&["run"], size].concat());
     println!("{}", said(&output));
     assert!(output.status.success());
 }
@@ -52,7 +52,7 @@ fn disks_that_lie_about_syncs_are_caught() {
 
 #[test]
 fn fleets_that_scale_lose_no_batch_keep_their_quorum_and_stay_within_their_limit() {
-    let (seeds, demand) = (sized("6", "100"), sized("0", "2"));
-    let output = simulate(&["run", "--from", "1000000000", "--seeds", seeds, "--twice", "3", "--demand", demand]);
+    let size: &[&str] = sized(&["--seeds=6"], &["--seeds=100", "--demand=2"]);
+    let output = simulate(&[&["run", "--from=1000000000", "--twice=3"], size].concat());
     assert!(output.status.success(), "{}", said(&output));
 }
