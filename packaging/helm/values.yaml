@@ -42,6 +42,8 @@ workers:
 scaling:
   # Who sets the workers' replicas: skein, keda or hpa.
   by: skein
+  # With `by: keda`, its version in quotes. By default the one on its CustomResourceDefinition, else "2.18".
+  kedaVersion: ""
   # Further keys of the section `scaling`.
   settings:
     finishWithin: 3h

@@ -11,7 +11,7 @@ use crate::generators::files::{Made, Writer};
 use crate::lines::fewer;
 use crate::site::{Site, everybody, other_types};
 use crate::skein::Read;
-use crate::table::Table;
+use crate::table::{ORC, PARQUET, Table};
 
 /// Most attempts at making one input smaller.
 const ATTEMPTS: usize = 300;
@@ -25,9 +25,23 @@ enum Outcome {
     Same,
     /// The judge fails, and another version reads the file without contradicting Skein.
     JudgeFails,
+    /// No version reads the file, and Skein shows its plain values.
+    Unjudged,
+    /// The judge fails, and Skein refuses.
+    BothFail,
     Refused(String),
     /// How the two disagree, in words that are the same for files that are alike.
     Differs(String),
+}
+
+/// Whether Hive stumbles over its own classes where the stored values are plain: Parquet partitions of a narrower type, and text as
+/// bytes or bytes as text. Spark and Impala read those, and so does Skein.
+fn is_read_beyond_hive(table: &Table, why: &str) -> bool {
+    let has_bytes = why.contains("BytesWritable") || table.columns.iter().any(|(_, text)| text.contains("binary"));
+    (table.classes == PARQUET && why.contains("ClassCastException") && (has_bytes || !table.partitions.is_empty()))
+        || (table.classes == ORC
+            && has_bytes
+            && (why.contains("NullPointerException") || why.contains("DICTIONARY_V2")))
 }
 
 /// Skein must read as the judge does. Of SequenceFile and RCFile it may refuse only what Hive shows in one way or another by the rows before.
@@ -42,9 +56,11 @@ fn outcome(site: &mut Site, arrow: &mut ArrowWriter, made: &Made) -> Result<Outc
         (Ok(_), Read::Refused(why)) if !may_refuse(&why) => {
             Outcome::Differs(format!("Skein refuses: {}", general(&why)))
         }
+        (Err(_), Read::Refused(_)) => Outcome::BothFail,
         (_, Read::Refused(why)) => Outcome::Refused(why),
         (Err(_), Read::Rows { rows, .. }) if site.is_shown_by_any(&made.table, &rows) => Outcome::JudgeFails,
         (Err(_), Read::Rows { .. }) if site.agrees_with_another_version(&made.table) => Outcome::JudgeFails,
+        (Err(why), Read::Rows { .. }) if is_read_beyond_hive(&made.table, &why) => Outcome::Unjudged,
         (Err(why), Read::Rows { .. }) => Outcome::Differs(format!("Hive fails: {}", general(&why))),
         (Ok(hive), Read::Rows { types, rows }) => {
             match (other_types(&row_type, &types), hive.iter().zip(&rows).find(|(theirs, own)| theirs != own)) {
@@ -67,8 +83,12 @@ pub(crate) fn compare(findings: &mut Findings, site: &mut Site, arrow: &mut Arro
         }
         Err(why) => return findings.remark(format!("were not written: {}", general(&why))),
         Ok(Outcome::Refused(why)) => return findings.refuses_table(&why, made.rows.len()),
+        Ok(Outcome::BothFail) => return findings.remark(format!("fail in {judge}, and are refused")),
         Ok(Outcome::Same) => {}
         Ok(Outcome::JudgeFails) => findings.remark(format!("fail in {judge}, and were judged by another version")),
+        Ok(Outcome::Unjudged) => {
+            findings.remark("fail in every version, and are read as other engines read them".to_owned())
+        }
         Ok(Outcome::Differs(found)) => {
             let kind = format!("{} {found}", made.table.serde_name());
             findings.differs(kind, || smallest(site, arrow, made.clone(), &Outcome::Differs(found)));
@@ -126,7 +146,11 @@ fn smallest(site: &mut Site, arrow: &mut ArrowWriter, mut made: Made, wanted: &O
     let mut rows = made.rows.clone();
     fewer(&mut rows, |rows| still(site, &Made { rows: rows.to_vec(), ..made.clone() }));
     made.rows = rows;
-    for index in (0..made.columns.len()).rev().filter(|_| made.columns.len() > 1).collect::<Vec<_>>() {
+    for index in (0..made.columns.len())
+        .rev()
+        .filter(|_| made.columns.len() > 1 && made.table.partitions.is_empty())
+        .collect::<Vec<_>>()
+    {
         let mut less = made.clone();
         let gone = less.columns.remove(index);
         less.rows.iter_mut().for_each(|row| {

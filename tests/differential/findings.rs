@@ -14,6 +14,15 @@ const TRIES: usize = 5;
 /// Longest reason that is told.
 const MOST_CHARACTERS: usize = 200;
 
+/// Words of refusals where Hive shows something else than the file holds. They are right, and do not count against the limit.
+const GARBAGE: [&str; 5] = [
+    "Hive shows an unrelated value",
+    "Hive shows in another year or on another day",
+    "does not always tell them apart",
+    "keeps or drops by the lines before",
+    "milliseconds do not fit into microseconds",
+];
+
 /// What was found.
 #[derive(Debug, Default)]
 pub(crate) struct Findings {
@@ -42,11 +51,27 @@ struct Kind {
 impl Findings {
     /// A row is refused.
     pub(crate) fn refuses_row(&mut self, why: &str) {
-        *self.refused_rows.entry(general(why)).or_default() += 1;
+        if !self.is_garbage(why) {
+            *self.refused_rows.entry(general(why)).or_default() += 1;
+        }
     }
 
-    /// A table of so many rows is refused.
+    fn is_garbage(&mut self, why: &str) -> bool {
+        let words = GARBAGE.iter().find(|words| why.contains(**words));
+        words.inspect(|words| self.remark(format!("or rows are refused where Hive shows garbage: {words}"))).is_some()
+    }
+
+    /// The percentage of refused rows among those that Hive reads.
+    pub(crate) fn refused_percent(&self) -> f64 {
+        let refused = self.refused_rows.values().sum::<u64>() + self.rows_of_refused_tables;
+        100.0 * refused as f64 / (self.rows + refused).max(1) as f64
+    }
+
+    /// A table of so many rows is refused, although Hive reads it.
     pub(crate) fn refuses_table(&mut self, why: &str, rows: usize) {
+        if self.is_garbage(why) {
+            return;
+        }
         *self.refused_tables.entry(general(why)).or_default() += 1;
         self.rows_of_refused_tables += rows as u64;
     }
@@ -77,7 +102,7 @@ impl Findings {
     /// Everything, for people.
     pub(crate) fn report(&self) -> String {
         let refused = self.refused_rows.values().sum::<u64>() + self.rows_of_refused_tables;
-        let share = 100.0 * refused as f64 / (self.rows + refused).max(1) as f64;
+        let share = self.refused_percent();
         let mut text = format!("{} rows compared, {refused} more refused ({share:.2} %)\n", self.rows);
         for (what, reasons) in [("rows", &self.refused_rows), ("tables", &self.refused_tables)] {
             for (why, count) in reasons {

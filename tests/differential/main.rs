@@ -23,7 +23,7 @@ use arrow_writer::ArrowWriter;
 use findings::Findings;
 use generators::files::{self, Made};
 use generators::text::{self, Text};
-use generators::{json, records};
+use generators::{json, records, serdes};
 use hive::{Hive, VERSIONS};
 use site::Site;
 
@@ -66,7 +66,8 @@ fn compare(
     let report = findings.report();
     eprintln!("{report}");
     assert!(findings.agree(), "Hive shows other values: see above");
-    assert!(findings.rows > tried / 3, "so many refusals prove nothing: see above");
+    assert!(findings.refused_percent() <= 2.0, "Hive reads more than 2 % of the rows that Skein refuses: see above");
+    assert!(findings.rows > tried / 4, "so many refusals prove nothing: see above");
 }
 
 fn compare_lines(seed: u64, generator: fn(&mut Random) -> Text) {
@@ -103,6 +104,37 @@ fn open_csv_serde_shows_what_skein_reads() {
 #[test]
 fn json_serde_shows_what_skein_reads() {
     compare_lines(3, json::json);
+}
+
+#[test]
+fn regex_serde_shows_what_skein_reads() {
+    compare_lines(12, serdes::regex);
+}
+
+#[test]
+fn multi_delimit_serde_shows_what_skein_reads() {
+    compare(&SITE, 13, ROWS_OF_FILES, |findings, site, random| {
+        // Before Hive 4 the class is in another jar, and Maven has none of 2.3.10.
+        site.judge = 2;
+        let text = serdes::long_separators(random);
+        lines::compare(findings, site, &text);
+        text.lines.len()
+    });
+}
+
+#[test]
+fn timestamp_formats_show_what_skein_reads() {
+    compare_lines(14, serdes::own_timestamps);
+}
+
+#[test]
+fn other_encodings_show_what_skein_reads() {
+    compare_lines(15, serdes::encoded);
+}
+
+#[test]
+fn altered_tables_show_what_skein_reads() {
+    compare_files(16, files::altered);
 }
 
 #[test]

@@ -60,15 +60,15 @@ fn altered(random: &mut Random, table: &Table) -> Text {
     if table.classes == CSV { text::csv_of(random, types.len()) } else { text::lazy_of(random, &types) }
 }
 
-/// How the two disagree: the rows' order says nothing.
-fn disagreement(site: &mut Site, parted: &Parted) -> Result<Option<String>, String> {
+/// How the two disagree: the rows' order says nothing. An error is Skein's refusal, with its reason if Hive reads the table.
+fn disagreement(site: &mut Site, parted: &Parted) -> Result<Option<String>, Option<String>> {
     lay(site, parted);
     let shown = site.shown(&parted.table, false).remove(0);
     let row_type = shown.row_type.clone().unwrap_or_default();
     let hive: Result<Vec<_>, _> = shown.row_type.and_then(|_| shown.rows.into_iter().collect());
-    Ok(match (hive, site.read_by_metastore(&parted.table)) {
+    Ok(match (hive, site.read(&parted.table)) {
         (_, Read::Panicked) => Some("Skein panics".to_owned()),
-        (_, Read::Refused(why)) => return Err(why),
+        (hive, Read::Refused(why)) => return Err(hive.is_ok().then_some(why)),
         (Ok(_), Read::Rows { types, .. }) if other_types(&row_type, &types).is_some() => other_types(&row_type, &types),
         (Err(_), Read::Rows { rows, .. }) if site.is_shown_by_any(&parted.table, &rows) => None,
         (Err(why), Read::Rows { .. }) => Some(format!("Hive fails: {}", general(&why))),
@@ -87,11 +87,10 @@ fn disagreement(site: &mut Site, parted: &Parted) -> Result<Option<String>, Stri
 
 /// Reads `parted` with both; the answer is its number of lines.
 pub(crate) fn compare(findings: &mut Findings, site: &mut Site, parted: Parted) -> usize {
-    // The later versions want half of their server's libraries before they read a partition.
-    site.judge = 0;
     let count = parted.lines.iter().map(Vec::len).sum();
     match disagreement(site, &parted) {
-        Err(why) => findings.refuses_table(&why, count),
+        Err(None) => findings.remark("fail in Hive, and are refused".to_owned()),
+        Err(Some(why)) => findings.refuses_table(&why, count),
         Ok(None) => findings.rows += count as u64,
         Ok(Some(found)) => {
             findings.rows += count as u64;

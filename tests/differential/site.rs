@@ -75,6 +75,9 @@ impl Site {
 
     /// What Skein reads of them.
     pub(crate) fn read(&mut self, table: &Table) -> Read {
+        if !table.partitions.is_empty() {
+            return self.read_by_metastore(table);
+        }
         self.asked += 1;
         let description = self.folder.path().join("description.json");
         std::fs::write(&description, table.description(&self.files())).expect("the description can be written");
@@ -82,7 +85,7 @@ impl Site {
     }
 
     /// What Skein reads of them when a metastore describes the table.
-    pub(crate) fn read_by_metastore(&mut self, table: &Table) -> Read {
+    fn read_by_metastore(&mut self, table: &Table) -> Read {
         self.asked += 1;
         let folder = self.files();
         let port = self.hives[0].serve(table, &folder);
@@ -109,7 +112,7 @@ pub(crate) fn everybody(site: &mut Site, table: &Table) -> String {
     for (versions, says) in answers {
         let _ = write!(text, "\n  Hive   {says}   ({versions})");
     }
-    let read = if table.partitions.is_empty() { site.read(table) } else { site.read_by_metastore(table) };
+    let read = site.read(table);
     let _ = write!(text, "\n  Skein  {}   (hiveVersion {})", skein_says(&read), site.hives[site.judge].version);
     text
 }

@@ -94,6 +94,13 @@ class Chart(unittest.TestCase):
             strict = ["--dry-run=server", "--validate=strict", "--warnings-as-errors"]
             self.assertIn("servicemonitor", run("kubectl", "create", *strict, "--filename=-", stdin=manifests))
 
+    def test_keda_gets_the_modes_of_authentication_that_its_version_understands(self):
+        for version, mode in (("2.17", "bearer"), ("2.18", "bearer,tls")):
+            values = ["--set", "image.repository=skein,scaling.by=keda", "--set-string", f"scaling.kedaVersion={version}"]
+            manifests = run("helm", "template", "skein", CHART, *values)
+            self.assertIn(f"authMode: {mode}\n", manifests)
+            self.assertEqual("parameter: cert," in manifests, "tls" in mode)
+
     def test_the_fleet_scales_its_deployment_and_survives_an_upgrade_and_the_loss_of_all_pods(self):
         self.install("default-values")
         self.grow_and_shrink(core=3)

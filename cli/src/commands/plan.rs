@@ -150,11 +150,11 @@ fn refused_row(refusal: &Refusal) -> Vec<Cell> {
 
 /// The last line.
 pub(crate) fn summary(totals: &PlanTotals) -> String {
-    let PlanTotals { ready, refused, settled, unchanged, rows, bytes, seconds } = totals;
+    let PlanTotals { ready, refused, settled, unchanged, rows, uncounted, bytes, seconds, .. } = totals;
     let mut text = format!(
-        "\n{} to migrate ({} rows, {}, about {} of one slot)",
+        "\n{} to migrate ({}, {}, about {} of one slot)",
         output::bold(&output::counted((*ready).into(), "dataset", "datasets")),
-        output::number(*rows),
+        skein_protocol::shown::rows_but(*rows, *uncounted),
         output::bytes(*bytes),
         output::seconds(*seconds)
     );

@@ -51,14 +51,14 @@ macro_rules! functions {
     ($($name:ident($($argument:ty),*);)*) => {
         pub(crate) struct Api {
             $(pub(crate) $name: unsafe extern "C" fn(*mut u32, $($argument),*) -> u32,)*
-            _library: Library,
+            pub(crate) library: Library,
         }
 
         fn load() -> Result<Api, libloading::Error> {
             // SAFETY: the signatures are those of `gssapi.h` and `gssapi_ext.h`, and the library stays loaded beside them.
             unsafe {
                 let library = Library::new(LIBRARY)?;
-                Ok(Api { $($name: *library.get(stringify!($name))?,)* _library: library })
+                Ok(Api { $($name: *library.get(stringify!($name))?,)* library })
             }
         }
     };

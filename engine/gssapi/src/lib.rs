@@ -181,6 +181,34 @@ impl std::fmt::Debug for Context {
     }
 }
 
+/// Destroys a ticket cache in memory, and says whether that worked. Contexts that were begun with it go on.
+#[must_use]
+pub fn destroy_cache(name: &str) -> bool {
+    type Init = unsafe extern "C" fn(*mut Handle) -> i32;
+    type Resolve = unsafe extern "C" fn(Handle, *const std::ffi::c_char, *mut Handle) -> i32;
+    type Destroy = unsafe extern "C" fn(Handle, Handle) -> i32;
+    type Free = unsafe extern "C" fn(Handle);
+    let (Ok(api), Ok(name)) = (Api::get(), CString::new(name)) else { return false };
+    // SAFETY: these are the signatures of krb5.h, whose library the loaded one depends on. Each handle is released once.
+    unsafe {
+        let (Ok(init), Ok(resolve), Ok(destroy), Ok(free)) = (
+            api.library.get::<Init>("krb5_init_context"),
+            api.library.get::<Resolve>("krb5_cc_resolve"),
+            api.library.get::<Destroy>("krb5_cc_destroy"),
+            api.library.get::<Free>("krb5_free_context"),
+        ) else {
+            return false;
+        };
+        let (mut context, mut cache) = (null_mut(), null_mut());
+        if init(&mut context) != 0 {
+            return false;
+        }
+        let destroyed = resolve(context, name.as_ptr(), &mut cache) == 0 && destroy(context, cache) == 0;
+        free(context);
+        destroyed
+    }
+}
+
 fn import(api: &Api, principal: &str) -> Result<Handle, Error> {
     let (mut minor, mut name) = (0, null_mut());
     // SAFETY: `principal` outlives the call, which copies it.

@@ -1,7 +1,6 @@
 //! `spark64`: Spark's `xxhash64(c1, c2, …)`, the proof that an outsider can repeat on the legacy cluster.
 //!
 //! In: batches. Out: a hash a row, or their sum. Holds: what Spark 3.5 feeds to XXH64 for each type.
-//! Not here: the query (the model's `witness::spark_query`), the order of map entries (`spark_order`).
 //!
 //! Each value is hashed with the hash of what came before it as the seed, 42 at first. A null changes
 //! nothing. Spark refuses to hash maps; both sides hash `sort_array(map_entries(m))` in their place.

@@ -1,7 +1,6 @@
 //! The engine: the one implementation of `DataPlane` that moves bytes.
 //!
 //! In: a node's connections, requests. Out: answers of the parts that do the work. Holds: open catalogs and sources, counters.
-//! Not here: the work itself (`source`, `batch`, `iceberg`, `checks`).
 //!
 //! Everything that blocks runs on threads of the runtime that are made for it. A caller that goes away stops its work
 //! between two record batches. A panic in the work becomes a failure of that call alone.

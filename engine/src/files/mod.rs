@@ -19,6 +19,7 @@ use xxhash_rust::xxh3::Xxh3;
 use folders::Folders;
 
 mod connector;
+mod environment;
 mod folders;
 mod hdfs;
 mod objects;

@@ -20,6 +20,7 @@ use object_store::{
 use skein_model::connection::{Connection, StorageOptions, in_store, published};
 
 use super::connector::Connector;
+use super::environment;
 use super::vended::{self, Vended, VendedStores, Vendor};
 use crate::io_runtime::IoRuntime;
 
@@ -249,9 +250,21 @@ pub(super) fn client(
     let (scheme, _) = ObjectStoreScheme::parse(&url)
         .map_err(|error| object_store::Error::Generic { store: "location", source: Box::new(error) })?;
     let retry = RetryConfig { max_retries: RETRIES, retry_timeout: RETRY_FOR, ..RetryConfig::default() };
+    let is_vended = vended.is_some();
     macro_rules! build {
-        ($builder:expr) => {{
+        ($builder:expr, $prefix:literal) => {{
             let mut builder = $builder.with_url(root).with_retry(retry).with_http_connector(Connector);
+            let variables = std::env::vars_os()
+                .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
+            let inherited = environment::options($prefix, variables, options, is_vended);
+            for (name, value) in
+                inherited.map_err(|why| object_store::Error::Generic { store: "environment", source: why.into() })?
+            {
+                // Other programs have variables with this prefix, too.
+                if let Ok(key) = name.parse() {
+                    builder = builder.with_config(key, value);
+                }
+            }
             for (name, value) in options {
                 builder = builder.with_config(name.to_ascii_lowercase().parse()?, value.expose());
             }
@@ -265,10 +278,10 @@ pub(super) fn client(
             if let Some(provider) = vended {
                 builder = builder.with_credentials(provider);
             }
-            build!(builder)
+            build!(builder, "AWS_")
         }
-        ObjectStoreScheme::GoogleCloudStorage => build!(GoogleCloudStorageBuilder::new()),
-        ObjectStoreScheme::MicrosoftAzure => build!(MicrosoftAzureBuilder::new()),
+        ObjectStoreScheme::GoogleCloudStorage => build!(GoogleCloudStorageBuilder::new(), "GOOGLE_"),
+        ObjectStoreScheme::MicrosoftAzure => build!(MicrosoftAzureBuilder::new(), "AZURE_"),
         _ => return Err(object_store::Error::NotSupported { source: format!("{root} is not a known store").into() }),
     })
 }

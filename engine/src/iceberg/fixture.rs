@@ -111,6 +111,7 @@ pub(crate) fn plan(mut target: PlanTarget, warehouse: &Path) -> Plan {
         rules: Vec::new(),
         stages: Vec::new(),
         checks: PlannedChecks {
+            invalid_utf8_percent: None,
             batch_count: true,
             batch_checksum: true,
             final_count: true,

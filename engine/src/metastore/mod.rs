@@ -6,6 +6,7 @@
 //!
 //! Everything blocks. Every call has a deadline, and nothing is allocated for a size that an answer only claims.
 
+mod attachments;
 mod call;
 mod catalogs;
 mod channel;

@@ -36,6 +36,8 @@ pub(crate) struct Storage {
     pub(crate) serde: Option<String>,
     /// The SerDe's properties.
     pub(crate) serde_properties: BTreeMap<String, String>,
+    /// Whether it is `SKEWED BY … STORED AS DIRECTORIES`.
+    pub(crate) is_skewed: bool,
 }
 
 /// A table or view.
@@ -102,6 +104,7 @@ fn storage(input: &mut dyn TInputProtocol) -> thrift::Result<Storage> {
             (2, TType::String) => storage.location = text(input)?,
             (3, TType::String) => storage.input_format = text(input)?,
             (6, TType::I32) => storage.buckets = input.read_i32()?,
+            (12, TType::Bool) => storage.is_skewed = input.read_bool()?,
             (7, TType::Struct) => fields(input, |input, number, kind| {
                 match (number, kind) {
                     (2, TType::String) => storage.serde = text(input)?,

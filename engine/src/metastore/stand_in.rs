@@ -69,6 +69,7 @@ fn request(stream: &TcpStream, framed: bool) -> Option<(String, i32)> {
 /// The configuration of a connection to `addresses`.
 pub(super) fn config(addresses: &[SocketAddr]) -> HiveMetastore {
     HiveMetastore {
+        subfolders: Vec::new(),
         uris: addresses.iter().map(|address| format!("thrift://{address}")).collect(),
         catalog: None,
         allowed_roots: vec!["/".to_owned()],

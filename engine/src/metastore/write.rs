@@ -18,9 +18,17 @@ const ALREADY_EXISTS: i16 = 1;
 const NO_SUCH_TABLE: i16 = 1;
 /// A table whose files the metastore never removes.
 const EXTERNAL: &str = "EXTERNAL_TABLE";
-const INPUT_FORMAT: &str = "org.apache.hadoop.mapred.FileInputFormat";
-const OUTPUT_FORMAT: &str = "org.apache.hadoop.mapred.FileOutputFormat";
-const SERDE: &str = "org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe";
+/// The input format, output format and SerDe of a table that Hive cannot read, and of one that it reads through Iceberg.
+const PLACEHOLDERS: [&str; 3] = [
+    "org.apache.hadoop.mapred.FileInputFormat",
+    "org.apache.hadoop.mapred.FileOutputFormat",
+    "org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe",
+];
+const ICEBERG_CLASSES: [&str; 3] = [
+    "org.apache.iceberg.mr.hive.HiveIcebergInputFormat",
+    "org.apache.iceberg.mr.hive.HiveIcebergOutputFormat",
+    "org.apache.iceberg.mr.hive.HiveIcebergSerDe",
+];
 
 /// A table as it is written.
 #[derive(Debug)]
@@ -107,15 +115,17 @@ impl Written for NewTable<'_> {
 
 impl NewTable<'_> {
     fn storage(&self, output: Output<'_>) -> thrift::Result<()> {
+        let [input, written, serde] =
+            if self.properties.contains_key("storage_handler") { ICEBERG_CLASSES } else { PLACEHOLDERS };
         columns(output, 1, self.columns)?;
         text(output, 2, self.location)?;
-        text(output, 3, INPUT_FORMAT)?;
-        text(output, 4, OUTPUT_FORMAT)?;
+        text(output, 3, input)?;
+        text(output, 4, written)?;
         field(output, 5, TType::Bool, |output| output.write_bool(false))?;
         field(output, 6, TType::I32, |output| output.write_i32(0))?;
         field(output, 7, TType::Struct, |output| {
             structure(output, |output| {
-                text(output, 2, SERDE)?;
+                text(output, 2, serde)?;
                 map(output, 3, &BTreeMap::new())
             })
         })?;

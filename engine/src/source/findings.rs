@@ -34,6 +34,13 @@ pub(crate) struct Findings {
 }
 
 impl Findings {
+    /// Puts `reason` before the reasons of the problems with this code.
+    pub(crate) fn add_reason(&mut self, code: Code, reason: &str) {
+        for problem in self.problems.iter_mut().filter(|problem| problem.code == code) {
+            problem.why = format!("{reason}, and {}", problem.why);
+        }
+    }
+
     /// Nothing found yet of `dataset`.
     pub(super) fn new(dataset: &TableName) -> Self {
         let (problems, seen, notes) = (Vec::new(), BTreeMap::new(), Vec::new());
@@ -120,7 +127,7 @@ pub(crate) fn unsupported(name: &str, why: &str, findings: &mut Findings) {
         Code::FormatUnsupported,
         format!("The table's format is {name}"),
         format!(
-            "{why}; Parquet, ORC, Avro, delimited text (LazySimpleSerDe), OpenCSVSerde and JsonSerDe can be migrated, and so can \
+            "{why}; Parquet, ORC, Avro, text (LazySimpleSerDe, MultiDelimitSerDe, RegexSerDe, OpenCSVSerde) and JSON can be migrated, and so can \
              SequenceFile and RCFile whose description names the input format and one of Hive's text or binary SerDes"
         ),
         "Copy the table to Parquet in Hive first, or leave it out",

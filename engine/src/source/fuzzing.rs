@@ -54,7 +54,7 @@ type AllRows = Result<(RecordBatch, Vec<ColumnReading>), String>;
 
 fn rows(bytes: &[u8], piece: usize, batch_rows: usize, columns: &[SourceColumn], record: Record) -> AllRows {
     let stream = Trickle { stream: Cursor::new(bytes.to_vec()), most: piece };
-    let mut reader = TextReader::new(Box::new(stream), columns, record);
+    let mut reader = TextReader::new(Box::new(stream), columns, record).expect("the settings are supported");
     let mut batches = Vec::new();
     while let Some(batch) = reader.next_batch(batch_rows).map_err(|error| error.to_string())? {
         assert!((1..=batch_rows).contains(&batch.num_rows()));

@@ -36,11 +36,11 @@ use crate::files::Files;
 use crate::progress::ReadProgress;
 pub use any::Source;
 use description::metastore::{self, MetastoreTables};
-use description::{Description, TableDescription};
+use description::{Description, TableDescription, table_reading};
 use findings::Findings;
 pub use iceberg::IcebergSource;
 use inspection::{avro_table, seen_files};
-use listing::described_partitions;
+use listing::{Subfolders, described_partitions};
 use location::fingerprint::Identity;
 use location::places::{Places, is_below_its_table};
 use location::{Located, Roots, tables, unreadable};
@@ -112,7 +112,7 @@ impl HiveSource {
     /// # Errors
     /// When it cannot even be looked at: the description file is missing or damaged, the metastore or a store does not answer.
     pub fn inspect(&self, dataset: &TableName, target: TargetState) -> Result<Inspection, Failure> {
-        let (description, described_by) = self.told(dataset)?;
+        let (description, described_by) = self.told(dataset, true)?;
         let mut findings = Findings::new(dataset).with_telling(self.progress.clone());
         let look = inspection::Inspector {
             source: self,
@@ -153,7 +153,7 @@ impl HiveSource {
     pub fn list_files(&self, plan: &Plan) -> Result<Vec<SourceFile>, Failure> {
         let source = &plan.source;
         let dataset = &source.dataset;
-        let (description, described_by) = self.told(dataset).map_err(|failure| match failure.code() {
+        let (description, described_by) = self.told(dataset, false).map_err(|failure| match failure.code() {
             Code::NotFound => changed(dataset, "the metastore has no such table"),
             _ => failure,
         })?;
@@ -189,8 +189,9 @@ impl HiveSource {
         let mut findings = Findings::new(dataset);
         let columns = source.columns.iter().filter(|column| column.partition);
         let columns = columns.map(|column| (column.name.clone(), column.data_type.clone())).collect();
-        let partitions = described_partitions::of_plan(described, columns, &mut findings);
-        let listing = listing::list_as_of(&located, &roots, &partitions, acid, &mut findings);
+        let partitions = described_partitions::of(described, &located.path, columns, &mut findings);
+        let listing =
+            listing::list(&located, &roots, &partitions, &self.subfolders(dataset, described), acid, &mut findings);
         let (problems, _) = findings.finish();
         if let Some(problem) = problems.into_iter().next() {
             return Err(location::failure(problem));
@@ -215,7 +216,11 @@ impl HiveSource {
     }
 
     /// What is told of a table, and by whom.
-    fn told(&self, dataset: &TableName) -> Result<(Option<Arc<Description>>, DescribedBy), Failure> {
+    fn told(
+        &self,
+        dataset: &TableName,
+        with_attachments: bool,
+    ) -> Result<(Option<Arc<Description>>, DescribedBy), Failure> {
         match &self.origin {
             Origin::Files { config, cached } => {
                 let description = description_file(&self.places, config, cached)?;
@@ -223,7 +228,7 @@ impl HiveSource {
                 Ok((description, if has { DescribedBy::Description } else { DescribedBy::Footers }))
             }
             Origin::Metastore(metastore) => {
-                let said = metastore.describe(dataset)?.ok_or_else(|| {
+                let said = metastore.describe(dataset, with_attachments)?.ok_or_else(|| {
                     let next = "Check its name; if it was dropped, apply the policy again";
                     let why = "the metastore does not have it";
                     Failure::permanent(Problem::new(Code::NotFound, "There is no such table", why, next).of(dataset))
@@ -239,6 +244,23 @@ impl HiveSource {
         match &self.origin {
             Origin::Files { config, .. } => config.writer_zones().of(dataset),
             Origin::Metastore(metastore) => metastore.config.writer_zones().of(dataset),
+        }
+    }
+
+    /// Which folders of a table hold data although they are no partitions.
+    fn subfolders(&self, dataset: &TableName, described: Option<&TableDescription>) -> Subfolders {
+        let patterns = match &self.origin {
+            Origin::Files { config, .. } => &config.subfolders,
+            Origin::Metastore(metastore) => &metastore.config.subfolders,
+        };
+        let is_told = described.is_some_and(|table| table.is_skewed || table_reading::is_recursive(&table.properties));
+        Subfolders {
+            all: is_told || patterns.iter().any(|pattern| pattern.matches(dataset)),
+            columns: described
+                .iter()
+                .flat_map(|table| &table.columns.columns)
+                .map(|column| column.name.clone())
+                .collect(),
         }
     }
 
@@ -331,6 +353,8 @@ fn description_file(
     Ok(Some(description))
 }
 
+#[cfg(test)]
+mod aged_tests;
 #[cfg(test)]
 mod legacy_tests;
 #[cfg(test)]

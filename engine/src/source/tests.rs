@@ -11,13 +11,13 @@ use tempfile::TempDir;
 use super::read::tests::disk;
 use super::*;
 
-struct Warehouse {
+pub(super) struct Warehouse {
     folder: TempDir,
     described: bool,
 }
 
 impl Warehouse {
-    fn new(description: Option<&str>) -> Self {
+    pub(super) fn new(description: Option<&str>) -> Self {
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join("w")).unwrap();
         if let Some(tables) = description {
@@ -30,7 +30,7 @@ impl Warehouse {
         Self { folder, described: description.is_some() }
     }
 
-    fn path(&self, relative: &str) -> PathBuf {
+    pub(super) fn path(&self, relative: &str) -> PathBuf {
         let path = self.folder.path().join("w/music.db").join(relative);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         path
@@ -47,7 +47,7 @@ impl Warehouse {
         writer.close().unwrap();
     }
 
-    fn text(&self, relative: &str, text: &str) {
+    pub(super) fn text(&self, relative: &str, text: &str) {
         fs::write(self.path(relative), text).unwrap();
     }
 
@@ -74,7 +74,7 @@ impl Warehouse {
         )
     }
 
-    fn inspect(&self, table: &str) -> Inspection {
+    pub(super) fn inspect(&self, table: &str) -> Inspection {
         self.inspect_by(table, HiveVersion::Any)
     }
 
@@ -151,7 +151,7 @@ fn what_cannot_be_migrated_is_refused_by_name() {
         r#""v": {{"type": "VIEW", "columns": {{"i": "int"}}, "sql": "SELECT 1"}}, "o": {{{rc}}},
            "acid": {{{PARQUET}, "columns": {{"i": "int"}}, "properties": {{"transactional": "true"}}}},
            "away": {{{PARQUET}, "columns": {{"i": "int"}}, "location": "/etc"}},
-           "union": {{{PARQUET}, "columns": {{"u": "uniontype<int,string>"}}, "location": "w/music.db"}},
+           "interval": {{{PARQUET}, "columns": {{"u": "interval_day_time"}}, "location": "w/music.db"}},
            "twice": {{{PARQUET}, "columns": {{"A": "int", "a": "int"}}, "location": "w/music.db/twice"}},
            "gone": {{{PARQUET}, "columns": {{"i": "int"}}, "partition_columns": {{"dt": "string"}}, "partitions": ["dt=1"], "location": "w/music.db/gone"}}"#
     )));
@@ -161,7 +161,7 @@ fn what_cannot_be_migrated_is_refused_by_name() {
         ("o", Code::FormatUnsupported),
         ("acid", Code::LayoutUnsupported),
         ("away", Code::LocationForbidden),
-        ("union", Code::TypeUnsupported),
+        ("interval", Code::TypeUnsupported),
         ("twice", Code::ColumnAmbiguous),
         ("gone", Code::SourceUnreadable),
     ];

@@ -156,6 +156,10 @@ impl DispatcherState {
         }
         let (busy, preparations) =
             (self.running.batches.len() + self.running.finishing.len(), self.running.preparing.len());
+        {
+            let mut slots = self.core.fleet.guests.lock();
+            (slots.own, slots.is_preparing) = (u32::try_from(busy).unwrap_or(u32::MAX), preparations > 0);
+        }
         self.core.metrics.count(|stats| {
             stats.slots_busy = busy as u64;
             stats.preparations = preparations as u64;

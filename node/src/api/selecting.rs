@@ -32,20 +32,35 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
         check_connection(&core.config, &witness.connection, "witness", &WITNESS_KINDS)?;
     }
     let request = SelectRequest { connection: source.clone() };
-    let all = core.act(|plane| plane.select(request)).await.map_err(|failure| failure.problem)?;
+    core.check_approval(policy)?;
+    let team = &policy.metadata.owner;
+    let mut all = core.act(|plane| plane.select(request)).await.map_err(|failure| failure.problem)?;
+    all.retain(|table| core.config.rules_of(source).allow(team, table));
     let selected = planner::selected(policy, &all);
     if selected.is_empty() {
+        let open =
+            core.config.rules_of(source).access.as_ref().map(|_| format!(" that {team} may read")).unwrap_or_default();
         return Err(Problem::new(
             Code::NothingSelected,
             format!("the selection of policy {}", policy.metadata.name),
-            format!("none of the {} tables of connection {source} is included", all.len()),
-            "look at include and exclude; patterns are over database.table",
+            format!("none of the {} tables of connection {source}{open} is included", all.len()),
+            all.iter().find_map(planner::too_high).unwrap_or_else(|| match all.first() {
+                Some(first) => format!("look at include and exclude; patterns are over database.table, as in {first}"),
+                None => format!("check the connection with `skein connections check {source}`"),
+            }),
         ));
+    }
+    // An odd name costs only its own table, which is refused when it is planned. If all are odd, the fault is the policy's.
+    if selected.iter().all(|dataset| planner::target_name(policy, dataset).is_err()) {
+        planner::target_name(policy, &selected[0])?;
     }
     let mut owners: BTreeMap<TableName, TableName> = BTreeMap::new();
     let mut targets = Vec::with_capacity(selected.len());
     for dataset in selected {
-        let name = planner::target_name(policy, &dataset)?;
+        let name = policy.spec.target.name.render(&dataset);
+        core.check_table(team, target, &name)?;
+        let mut witness = policy.spec.validate.witness.iter().filter(|witness| witness.is_about(&dataset));
+        witness.try_for_each(|witness| core.check_table(team, &witness.connection, &dataset))?;
         if let Some(other) = owners.insert(name.clone(), dataset.clone()) {
             return Err(Problem::new(
                 Code::TargetCollision,

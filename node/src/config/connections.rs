@@ -1,18 +1,26 @@
 //! The section `connections`: each one by itself, and what they must agree on.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use serde_yaml_ng::Value;
+use serde_yaml_ng::{Mapping, Value};
+use skein_protocol::access::tables::{ConnectionRules, EVERY_TEAM};
 use skein_protocol::connection::{Connection, Connections, HdfsPlace, MovedLocation, StorageOptions, in_store};
 use skein_protocol::ids::ConnectionName;
+use skein_protocol::policy::MAX_APPROVALS;
 
 use super::ConfigError;
 use super::decode::{check_absolute, plain_name, section};
 use super::hadoop::{self, Lookup};
+use super::reference::Reference;
+use super::tokens::check_teams;
 
-pub(super) fn connections(value: Option<Value>, lookup: Lookup<'_>, errors: &mut Vec<ConfigError>) -> Connections {
+pub(super) fn connections(
+    value: Option<Value>,
+    lookup: Lookup<'_>,
+    errors: &mut Vec<ConfigError>,
+) -> (Connections, BTreeMap<ConnectionName, ConnectionRules>) {
     let named: BTreeMap<String, Value> = section(value, "connections", errors).unwrap_or_default();
-    let mut connections = Connections::new();
+    let (mut connections, mut all_rules) = (Connections::new(), BTreeMap::new());
     for (name, mut value) in named {
         let at = format!("connections.{name}");
         if let Err(why) = plain_name(&name) {
@@ -22,8 +30,10 @@ pub(super) fn connections(value: Option<Value>, lookup: Lookup<'_>, errors: &mut
             errors.push(error);
             continue;
         }
+        all_rules.extend(rules(&mut value, &at, errors).map(|rules| (ConnectionName(name.clone()), rules)));
         let before = errors.len();
-        if let Some(connection) = section::<Connection>(Some(value), &at, errors) {
+        if let Some(connection) = of_kind(value, &at, errors) {
+            check_azure_account(&at, &connection, lookup, errors);
             check_paths(&at, &connection, errors);
             errors.extend(connection.unfit_addresses().into_iter().map(|(key, why)| {
                 let is_server = matches!(connection, Connection::HiveServer2(_));
@@ -42,7 +52,68 @@ pub(super) fn connections(value: Option<Value>, lookup: Lookup<'_>, errors: &mut
     check_apart(&connections, errors);
     check_stores(&connections, errors);
     hadoop::check_agreement(&connections, errors);
-    connections
+    (connections, all_rules)
+}
+
+/// Decodes a connection by its kind. Serde would do that, too, but forget which key is wrong.
+fn of_kind(mut value: Value, at: &str, errors: &mut Vec<ConfigError>) -> Option<Connection> {
+    let whole = value.clone();
+    let kind = value.as_mapping_mut().and_then(|keys| keys.remove("kind"));
+    // Within an enum, serde reads some values otherwise; where that works, it stays so.
+    if let Ok(connection) = serde_yaml_ng::from_value(whole.clone()) {
+        return Some(connection);
+    }
+    match kind.as_ref().and_then(Value::as_str) {
+        Some("hive-files") => section(Some(value), at, errors).map(Connection::HiveFiles),
+        Some("hive-metastore") => section(Some(value), at, errors).map(Connection::HiveMetastore),
+        Some("iceberg") => section(Some(value), at, errors).map(Connection::Iceberg),
+        Some("hiveserver2") => section(Some(value), at, errors).map(Connection::HiveServer2),
+        _ => section(Some(whole), at, errors),
+    }
+}
+
+/// Takes `access` and `approval` out of a connection: they are the node's matter, and the engine does not know them.
+fn rules(connection: &mut Value, at: &str, errors: &mut Vec<ConfigError>) -> Option<ConnectionRules> {
+    let keys = connection.as_mapping_mut()?;
+    let own: Mapping = ["access", "approval"].into_iter().filter_map(|key| keys.remove_entry(key)).collect();
+    if own.get("access").is_some_and(Value::is_null) {
+        errors.push(ConfigError::new(
+            format!("{at}.access"),
+            "it is empty",
+            "write rules, or [] to allow no team anything",
+        ));
+    }
+    let rules: ConnectionRules = section(Some(own).filter(|own| !own.is_empty()).map(Value::Mapping), at, errors)?;
+    for (index, rule) in rules.access.iter().flatten().enumerate() {
+        let named = rule.teams.iter().filter(|team| *team != EVERY_TEAM).cloned().collect();
+        check_teams(Some(&named).filter(|named| !BTreeSet::is_empty(named)), &format!("{at}.access[{index}]"), errors);
+    }
+    if rules.approval.is_some_and(|approval| approval.count > MAX_APPROVALS) {
+        errors.push(ConfigError::new(
+            format!("{at}.approval.count"),
+            "no policy can ask for so many",
+            format!("write at most {MAX_APPROVALS}"),
+        ));
+    }
+    Some(rules)
+}
+
+/// A location such as `az://container` does not name its storage account, so something else must.
+fn check_azure_account(at: &str, connection: &Connection, lookup: Lookup<'_>, errors: &mut Vec<ConfigError>) {
+    let (roots, storage) = connection.stores();
+    let is_bare = |root: &&String| {
+        ["az://", "azure://", "adl://", "abfs://", "abfss://"].iter().any(|scheme| root.starts_with(scheme))
+            && !root.contains('@')
+    };
+    let names_account =
+        |name: &String| ["account_name", "emulator"].iter().any(|word| name.to_ascii_lowercase().contains(word));
+    if let Some(root) = roots.iter().find(is_bare)
+        && !storage.keys().any(names_account)
+        && lookup(&Reference::Env("AZURE_STORAGE_ACCOUNT_NAME".to_owned())).is_err()
+    {
+        let next = "set azure_storage_account_name here, or write abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/…";
+        errors.push(ConfigError::new(format!("{at}.storage"), format!("{root} names no storage account"), next));
+    }
 }
 
 /// Every path of a connection is absolute and says where it leads.

@@ -1,14 +1,14 @@
 //! From YAML to [`Config`]: section by section, so that every error names its place.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 use serde_yaml_ng::{Mapping, Value};
 use skein_protocol::connection::{Connection, Connections, is_object};
 use skein_protocol::ids::ConnectionName;
 use skein_protocol::machine::publishing::{TOMBSTONE_MILLIS, tombstone_millis};
+use skein_protocol::policy::KeyLines;
 use skein_protocol::wire::Format;
 
 use super::connections::connections;
@@ -22,6 +22,8 @@ use super::outside::sign_in::sign_in;
 use super::portals::portals;
 use super::reference::{Reference, resolve};
 use super::scaling::scaling;
+use super::sections::FOUND_STRING;
+pub(super) use super::sections::section;
 use super::tokens::tokens;
 use super::{
     Config, ConfigError, DEFAULT_BATCH_MEMORY_BYTES, DEFAULT_LISTEN, MAX_SLOTS, MAX_TOMBSTONE_SECONDS,
@@ -89,10 +91,63 @@ pub fn parse(
     slots: usize,
     lookup: &dyn Fn(&Reference) -> Result<String, String>,
 ) -> Result<Config, Vec<ConfigError>> {
-    let mut value: Value = serde_yaml_ng::from_str(text)
-        .map_err(|error| vec![ConfigError::new("the file", error.to_string(), "correct the YAML at that place")])?;
-    let mut errors = Vec::new();
-    resolve(&mut value, "", lookup, &mut errors);
+    let lines = KeyLines::of(text);
+    let written: Value = serde_yaml_ng::from_str(text).map_err(|error| {
+        let next = "correct the YAML at that place";
+        vec![match &lines {
+            Err(fault) => ConfigError {
+                line: Some(fault.line),
+                ..ConfigError::new("the file", &fault.message, fault.hint.as_deref().unwrap_or(next))
+            },
+            Ok(_) => ConfigError::new("the file", error.to_string(), next),
+        }]
+    })?;
+    let (mut value, mut unresolved) = (written.clone(), Vec::new());
+    resolve(&mut value, "", lookup, &mut unresolved);
+    loop {
+        let mut errors = match decode(value.clone(), slots, lookup, unresolved.clone()) {
+            Ok(config) => return Ok(config),
+            Err(errors) => errors,
+        };
+        // Only its key tells whether a reference stands for a string.
+        if errors.iter().any(|error| error.why.ends_with(FOUND_STRING) && retype(&mut value, &written, &error.at)) {
+            continue;
+        }
+        // A key that could not be decoded was left out, and further errors about it would be false.
+        let mut undecoded = BTreeSet::new();
+        errors.retain(|error| {
+            undecoded.insert(error.at.clone()) || !(error.why.ends_with(FOUND_STRING) || error.why == "it is missing")
+        });
+        errors.iter_mut().for_each(|error| error.line = lines.as_ref().ok().and_then(|lines| lines.line(&error.at)));
+        return Err(errors);
+    }
+}
+
+/// Makes a number or a boolean of the string at `path`, if a reference has given it; false if there is none.
+fn retype(value: &mut Value, written: &Value, path: &str) -> bool {
+    let steps = || path.split(['.', '[', ']']).filter(|step| !step.is_empty());
+    let written = steps()
+        .try_fold(written, |value, step| step.parse::<usize>().map_or(value.get(step), |index| value.get(index)));
+    let found = steps().try_fold(value, |value, step| match step.parse::<usize>() {
+        Ok(index) => value.get_mut(index),
+        Err(_) => value.get_mut(step),
+    });
+    let Some(found) = found.filter(|_| written.and_then(Value::as_str).is_some_and(|text| text.contains("${"))) else {
+        return false;
+    };
+    match found.as_str().map(serde_yaml_ng::from_str) {
+        Some(Ok(plain @ (Value::Number(_) | Value::Bool(_)))) => *found = plain,
+        _ => return false,
+    }
+    true
+}
+
+fn decode(
+    value: Value,
+    slots: usize,
+    lookup: &dyn Fn(&Reference) -> Result<String, String>,
+    mut errors: Vec<ConfigError>,
+) -> Result<Config, Vec<ConfigError>> {
     let root = match value {
         Value::Mapping(root) => root,
         _ => {
@@ -102,7 +157,7 @@ pub fn parse(
     };
     let sections = Sections::take(root, &mut errors);
     let node: NodeSection = section(sections.node, "node", &mut errors).unwrap_or_default();
-    let connections = connections(sections.connections, lookup, &mut errors);
+    let (connections, connection_rules) = connections(sections.connections, lookup, &mut errors);
     let tokens = tokens(sections.tokens, &mut errors);
     let connection_limits = limits(sections.limits, &connections, &mut errors);
     let fleet = fleet(sections.fleet, &mut errors);
@@ -121,6 +176,7 @@ pub fn parse(
         batch_memory_bytes: batch_memory(node.batch_memory.as_ref(), &mut errors),
         tombstone_millis: tombstone(node.tombstone_seconds, &connections, &mut errors),
         connections,
+        connection_rules,
         tokens,
         portals: portals(sections.portals, &mut errors),
         sign_in: sign_in(sections.sign_in, public_url.as_deref(), lookup, &mut errors),
@@ -191,18 +247,6 @@ impl Sections {
             ));
         }
         sections
-    }
-}
-
-/// Decodes one part; an empty one is the same as none.
-pub(super) fn section<T: DeserializeOwned>(value: Option<Value>, at: &str, errors: &mut Vec<ConfigError>) -> Option<T> {
-    let value = value.filter(|value| !value.is_null())?;
-    match serde_yaml_ng::from_value(value) {
-        Ok(section) => Some(section),
-        Err(error) => {
-            errors.push(ConfigError::new(at, error.to_string(), "`skein docs configuration` describes every key"));
-            None
-        }
     }
 }
 

@@ -129,7 +129,7 @@ mod tests {
     fn read(node: &str) -> Result<Listening, Vec<String>> {
         let text = format!("node: {{ dataDir: /d, {node} }}");
         let config = super::super::parse(&text, 1, &|_| Err("there are no references in it".to_owned()));
-        config.map(|config| config.api).map_err(|errors| errors.iter().map(ToString::to_string).collect())
+        config.map(|config| config.api).map_err(crate::config::tests::without_lines)
     }
 
     #[test]
@@ -161,7 +161,7 @@ mod tests {
             ("tls: false", "node.tls:"),
             ("tls: { certificate: /c.pem }", "node.tls:"),
             ("tls: { certificate: c.pem, key: /k.pem }", "node.tls.certificate:"),
-            ("tls: { cert: /c.pem, key: /k.pem }", "node.tls:"),
+            ("tls: { cert: /c.pem }", "node.tls.cert:"),
             ("names: ['https://skein.example.com']", "node.names:"),
             ("names: ['n-1.skein']", "node.names:"),
             ("names: ['*.example.com']", "node.names:"),

@@ -15,6 +15,7 @@ mod outside;
 mod portals;
 mod reference;
 mod scaling;
+mod sections;
 #[cfg(test)]
 mod tests;
 mod tokens;
@@ -23,6 +24,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use skein_protocol::access::Rights;
+use skein_protocol::access::groups::GroupRule;
+use skein_protocol::access::tables::ConnectionRules;
 use skein_protocol::connection::Connections;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::ConnectionName;
@@ -77,6 +80,8 @@ pub struct Config {
     pub tombstone_millis: u64,
     /// Where data lives.
     pub connections: Connections,
+    /// Who may use which tables, for the connections that say so.
+    pub connection_rules: BTreeMap<ConnectionName, ConnectionRules>,
     /// Who may call, besides the holder of the node's own token file.
     pub tokens: Vec<NamedToken>,
     /// Programs that may call in people's names.
@@ -118,10 +123,12 @@ pub struct NamedToken {
 
 /// One thing that is wrong with a configuration.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{at}: {why}. {next}")]
+#[error("{}{at}: {why}. {next}", line.map(|line| format!("line {line}: ")).unwrap_or_default())]
 pub struct ConfigError {
     /// Where: `connections.lake.warehouse`.
     pub at: String,
+    /// The line of that key, or of the nearest one around it; from 1.
+    pub line: Option<u32>,
     /// What is wrong.
     pub why: String,
     /// What to do.
@@ -130,7 +137,7 @@ pub struct ConfigError {
 
 impl ConfigError {
     fn new(at: impl Into<String>, why: impl Into<String>, next: impl Into<String>) -> Self {
-        Self { at: at.into(), why: why.into(), next: next.into() }
+        Self { at: at.into(), line: None, why: why.into(), next: next.into() }
     }
 }
 
@@ -147,6 +154,7 @@ impl Config {
             batch_memory_bytes: DEFAULT_BATCH_MEMORY_BYTES,
             tombstone_millis: TOMBSTONE_MILLIS,
             connections: Connections::new(),
+            connection_rules: BTreeMap::new(),
             tokens: Vec::new(),
             portals: Vec::new(),
             sign_in: None,
@@ -175,6 +183,39 @@ impl Config {
         if self.connections.is_empty() {
             warnings.push("connections: there are none, so no policy can be applied".to_owned());
         }
+        warnings.extend(self.open_connections(false));
         warnings
+    }
+
+    /// The rules of a connection; those that allow everything if it has none.
+    #[must_use]
+    pub fn rules_of(&self, connection: &ConnectionName) -> &ConnectionRules {
+        static NONE: ConnectionRules = ConnectionRules { access: None, approval: None };
+        self.connection_rules.get(connection).unwrap_or(&NONE)
+    }
+
+    /// A warning if there are teams and some connections have no access rules. `has_team_tokens` tells of the ledger's tokens.
+    #[must_use]
+    pub fn open_connections(&self, has_team_tokens: bool) -> Option<String> {
+        let mut groups = self
+            .portals
+            .iter()
+            .flat_map(|portal| &portal.groups)
+            .chain(self.sign_in.iter().flat_map(|sign_in| &sign_in.trust.groups));
+        let has_teams = has_team_tokens
+            || self.tokens.iter().any(|token| token.rights.teams.is_some())
+            || groups.any(GroupRule::is_for_teams);
+        // A witness is asked only about tables that the source's rules allow.
+        let has_tables = self.connections.iter().filter(|(_, connection)| connection.kind() != "hiveserver2");
+        let open: Vec<&str> = has_tables
+            .filter(|(name, _)| self.rules_of(name).access.is_none())
+            .map(|(name, _)| name.0.as_str())
+            .collect();
+        (has_teams && !open.is_empty()).then(|| {
+            format!(
+                "connections without `access` rules ({}): every team can list, copy and write all of their tables; see `skein docs access`",
+                open.join(", ")
+            )
+        })
     }
 }

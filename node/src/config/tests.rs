@@ -25,9 +25,12 @@ fn lookup(reference: &Reference) -> Result<String, String> {
     }
 }
 
+pub(super) fn without_lines(errors: Vec<ConfigError>) -> Vec<String> {
+    errors.into_iter().map(|error| ConfigError { line: None, ..error }.to_string()).collect()
+}
+
 fn errors(text: &str) -> Vec<String> {
-    let errors = parse(text, 2, &lookup).unwrap_err();
-    errors.iter().map(ToString::to_string).collect()
+    without_lines(parse(text, 2, &lookup).unwrap_err())
 }
 
 #[test]
@@ -44,7 +47,7 @@ fn a_whole_configuration_is_read_and_its_references_are_resolved() {
             rights: Rights::of(Role::Operator).within("team-a"),
         }]
     );
-    assert_eq!(config.warnings(), Vec::<String>::new());
+    assert!(matches!(&config.warnings()[..], [open] if open.contains("without `access` rules (lake, legacy)")));
 }
 
 #[test]
@@ -92,8 +95,8 @@ extra: 1
 fn unknown_keys_are_refused_by_name() {
     let errors =
         errors("node: { dataDir: /d, slot: 2 }\nconnections: { a: { kind: hive-files, warehouse: /w, root: / } }");
-    assert!(errors[0].starts_with("node: ") && errors[0].contains("slot"), "{errors:?}");
-    assert!(errors[1].starts_with("connections.a: ") && errors[1].contains("root"), "{errors:?}");
+    assert!(errors[0].starts_with("node.slot: "), "{errors:?}");
+    assert!(errors[1].starts_with("connections.a.root: "), "{errors:?}");
 }
 
 #[test]
@@ -149,8 +152,8 @@ fn a_reference_that_leads_nowhere_is_named_and_its_place_too() {
 
 #[test]
 fn broken_yaml_is_told_with_its_line() {
-    let errors = errors("node:\n  dataDir: [");
-    assert!(errors[0].contains("line"), "{errors:?}");
+    let errors = parse("node:\n  dataDir: [", 1, &lookup).unwrap_err();
+    assert!(errors[0].to_string().starts_with("line "), "{errors:?}");
     assert!(parse("[]", 1, &lookup).is_err());
     assert!(parse("", 1, &lookup).is_err());
 }
@@ -161,7 +164,7 @@ fn the_invariants_that_a_node_checks_are_read() {
     assert_eq!(with("full").unwrap().checks, Checks::Full);
     assert_eq!(with("entries").unwrap().checks, Checks::Entries);
     assert_eq!(with("off").unwrap().checks, Checks::Off);
-    assert!(with("often").unwrap_err()[0].to_string().starts_with("checks.invariants:"));
+    assert_eq!(with("often").unwrap_err()[0].at, "checks.invariants");
 }
 
 #[test]
@@ -171,7 +174,7 @@ fn files_are_decoded_in_processes_of_their_own_unless_configured() {
     assert_eq!(parse("node: { dataDir: /d }", 1, &lookup).unwrap().engine.isolation, Isolation::Process);
     assert_eq!(with("process").unwrap().engine.isolation, Isolation::Process);
     assert_eq!(with("none").unwrap().engine.isolation, Isolation::None);
-    assert!(with("container").unwrap_err()[0].to_string().starts_with("engine.isolation:"));
+    assert_eq!(with("container").unwrap_err()[0].at, "engine.isolation");
 }
 
 #[test]
@@ -219,7 +222,7 @@ fn a_location_of_an_unknown_kind_is_refused_with_those_that_are_known() {
 }
 
 fn errors_or_none(text: &str) -> Vec<String> {
-    parse(text, 2, &lookup).err().into_iter().flatten().map(|error| error.to_string()).collect()
+    parse(text, 2, &lookup).err().map(without_lines).unwrap_or_default()
 }
 
 #[test]
@@ -239,7 +242,33 @@ messages:
         places.join(" ").replace("messages.", ""),
         "node.name signIn.issuer signIn.groups signIn.sessionMinutes signIn.caFile node.publicUrl smtp.tls smtp.from \
          smtp.user node.publicUrl receivers[0] receivers[0].slack receivers[0].email receivers[0].teams receivers[1].name \
-         receivers[2]"
+         receivers[2].events[0]"
     );
     assert!(!found.concat().contains("hidden"), "{found:?}");
+}
+
+#[test]
+fn each_wrong_key_is_named_with_its_line_and_causes_no_further_error() {
+    let text = "node:\n  dataDir: /d\n  slots: \"2\"\n  lisen: x\nconnections:\n  a:\n    kind: hive-files\n    warehouse: [1]\n  \
+                b: { kind: hive-files, warehouse: 'az://c/w', access: [{ teams: [t], tabels: [a.b] }] }";
+    let errors: Vec<String> = parse(text, 2, &lookup).unwrap_err().iter().map(ToString::to_string).collect();
+    let expected = [
+        "line 3: node.slots: it must be a whole number, and this is a string. write it without quotes",
+        "line 4: node.lisen: there is no key `lisen`. did you mean `listen`?",
+        "line 8: connections.a.warehouse: it must be a string.",
+        "line 9: connections.b.access[0].tabels: there is no key `tabels`. did you mean `tables`?",
+        "line 9: connections.b.access[0].tables: it is missing.",
+        "line 9: connections.b.storage: az://c names no storage account.",
+    ];
+    assert!(
+        errors.len() == expected.len() && errors.iter().zip(expected).all(|(error, start)| error.starts_with(start)),
+        "{errors:#?}"
+    );
+}
+
+#[test]
+fn a_reference_can_stand_for_a_number_and_stays_a_string_elsewhere() {
+    let config =
+        parse("node: { dataDir: /d, slots: '${env:N}', name: 'n${env:N}' }", 2, &|_| Ok("7".to_owned())).unwrap();
+    assert_eq!((config.slots, config.name.as_deref()), (7, Some("n7")));
 }

@@ -5,6 +5,7 @@
 
 pub(crate) mod membership;
 pub(crate) mod supervisor;
+mod table_access;
 mod waiting;
 
 use std::collections::BTreeMap;

@@ -2,8 +2,6 @@
 //!
 //! In: whole wire frames (`skein_protocol::wire`) and the address of a peer. Out: the peer's answer, or why there
 //! is none and whether the call may have happened. Holds: the traits; [`none`], for nodes that are alone.
-//! Not here: what a frame means (the node's core answers), the fabric in memory (`skein-testing`), credentials
-//! (`pki`).
 //!
 //! A fabric moves frames and knows who sent them. It never retries a call: only the caller knows whether doing it
 //! twice is harmless.

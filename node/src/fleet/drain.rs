@@ -38,8 +38,10 @@ pub(super) async fn watch(core: Arc<Core>) {
 
 /// Gives away what this node owns and does not work on; how many migrations were given, whatever became of each.
 pub(crate) async fn hand_over(core: &Core) -> Result<usize, LedgerError> {
-    let stats = core.metrics.stats();
-    let idle = stats.slots_busy == 0 && stats.preparations == 0;
+    let idle = {
+        let slots = core.fleet.guests.lock();
+        slots.own == 0 && !slots.is_preparing
+    };
     let by_target = core.ledger.read(|state| {
         let mut by_target: BTreeMap<NodeId, Vec<Fence>> = BTreeMap::new();
         for (id, to) in place(&takers(core, state), &leftover(state, core.node, idle)) {

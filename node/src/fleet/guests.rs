@@ -72,15 +72,9 @@ impl Drop for BorrowedSlot<'_> {
 
 /// Takes a slot for a guest, if one is free.
 fn seat(core: &Core) -> Option<BorrowedSlot<'_>> {
-    let own = u32::try_from(core.metrics.stats().slots_busy).unwrap_or(u32::MAX);
     let most = u32::try_from(core.config.slots).unwrap_or(u32::MAX);
-    let mut slots = core.fleet.guests.lock();
-    if own.saturating_add(slots.running) >= most {
-        return None;
-    }
-    slots.running += 1;
-    slots.reserved = slots.reserved.saturating_sub(1);
-    Some(BorrowedSlot(core))
+    let is_seated = core.fleet.guests.lock().seat(most);
+    is_seated.then(|| BorrowedSlot(core))
 }
 
 /// Runs a batch for its owner.

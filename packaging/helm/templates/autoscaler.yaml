@@ -4,6 +4,10 @@ scaleUp: { stabilizationWindowSeconds: 0, policies: [{ type: Pods, value: 1000, 
 scaleDown: { stabilizationWindowSeconds: 0 }
 {{- end }}
 {{- if eq .Values.scaling.by "keda" }}
+{{- /* From 2.18 on KEDA trusts the authority only in the mode tls, which demands a pair; earlier versions take no list of modes. */}}
+{{- $definition := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" "scaledobjects.keda.sh" }}
+{{- $installed := dig "metadata" "labels" "app.kubernetes.io/version" "" $definition | regexFind "[0-9]+\\.[0-9]+" }}
+{{- $clientTls := semverCompare ">=2.18-0" (.Values.scaling.kedaVersion | default $installed | default "2.18" | toString) }}
 apiVersion: keda.sh/v1alpha1
 kind: TriggerAuthentication
 metadata:
@@ -13,6 +17,10 @@ spec:
   secretTargetRef:
     - { parameter: token, name: {{ include "skein.tokens" . }}, key: viewer }
     - { parameter: ca, name: {{ include "skein.tls" . }}, key: ca.crt }
+    {{- if $clientTls }}
+    - { parameter: cert, name: {{ include "skein.tls" . }}, key: tls.crt }
+    - { parameter: key, name: {{ include "skein.tls" . }}, key: tls.key }
+    {{- end }}
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
@@ -35,7 +43,7 @@ spec:
         url: https://{{ include "skein.host" . }}:7400/v1/fleet/demand
         valueLocation: machines
         targetValue: '1'
-        authMode: bearer
+        authMode: {{ ternary "bearer,tls" "bearer" $clientTls }}
 {{- else if eq .Values.scaling.by "hpa" }}
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler

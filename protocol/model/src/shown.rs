@@ -82,6 +82,30 @@ pub fn empty_until(millis: u64) -> String {
     format!("Until {} readers find an empty table in its place, then none.", time(millis))
 }
 
+/// A total of rows that leaves out so many tables, whose files do not count their rows.
+#[must_use]
+pub fn rows_but(rows: u64, uncounted: u32) -> String {
+    match (rows, uncounted) {
+        (_, 0) => format!("{} rows", number(rows)),
+        (0, _) => "an unknown number of rows".to_owned(),
+        (_, 1) => format!("{} rows and those of 1 table that is not counted yet", number(rows)),
+        _ => format!("{} rows and those of {} tables that are not counted yet", number(rows), number(uncounted.into())),
+    }
+}
+
+/// A value with its digits and letters masked, and cut short. Readers do not know the policy, which may drop a column so that nobody
+/// sees its values; so their notes and errors show only this.
+#[must_use]
+pub fn form(value: &str) -> String {
+    let masked = |character: char| match character {
+        _ if character.is_numeric() => '9',
+        _ if character.is_uppercase() => 'A',
+        _ if character.is_alphabetic() => 'a',
+        _ => character,
+    };
+    shortened(&value.chars().map(masked).collect::<String>(), 60)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -38,7 +38,7 @@ fn utf_16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, UnknownEncod
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct BadText {
-    /// What is wrong with it.
+    /// The reason.
     pub message: String,
     /// What to write instead, where that is known.
     pub hint: Option<String>,

@@ -75,7 +75,20 @@ pub struct StructField {
     pub data_type: DataType,
 }
 
+/// The name of the field that holds the values of a union's member.
+#[must_use]
+pub fn union_member(position: usize) -> String {
+    format!("member{position}")
+}
+
 impl DataType {
+    /// The struct that stands for a `uniontype`, as in Spark: one field for each member, of which at most one is not null.
+    #[must_use]
+    pub fn union(members: Vec<Self>) -> Self {
+        let field = |(position, data_type)| StructField { name: union_member(position), data_type };
+        Self::Struct(members.into_iter().enumerate().map(field).collect())
+    }
+
     /// True for types without parts.
     #[must_use]
     pub fn is_primitive(&self) -> bool {
@@ -210,6 +223,7 @@ impl Parser<'_> {
                 DataType::Map(Box::new(key), Box::new(value))
             }
             "struct" => self.fields(depth)?,
+            "uniontype" => self.members(depth)?,
             "" => return Err("a type is expected".to_owned()),
             other => return Err(format!("there is no type {other:?}")),
         })
@@ -232,6 +246,16 @@ impl Parser<'_> {
         }
         self.expect('>')?;
         Ok(DataType::Struct(fields))
+    }
+
+    fn members(&mut self, depth: usize) -> Result<DataType, String> {
+        self.expect('<')?;
+        let mut members = vec![self.data_type(depth + 1)?];
+        while self.accept(',') {
+            members.push(self.data_type(depth + 1)?);
+        }
+        self.expect('>')?;
+        Ok(DataType::union(members))
     }
 
     fn decimal(&mut self) -> Result<DataType, String> {

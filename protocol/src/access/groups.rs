@@ -26,6 +26,12 @@ pub struct GroupRule {
 }
 
 impl GroupRule {
+    /// Whether it gives roles in some teams only.
+    #[must_use]
+    pub fn is_for_teams(&self) -> bool {
+        self.teams.is_some() || self.group.contains("{team}")
+    }
+
     fn rights_of(&self, group: &str) -> Option<Rights> {
         let (pattern, group) = (self.group.to_ascii_lowercase(), group.to_ascii_lowercase());
         let rights = Rights { roles: self.roles.clone(), teams: self.teams.clone() };

@@ -7,6 +7,7 @@
 
 pub mod groups;
 pub mod identity;
+pub mod tables;
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -97,6 +97,14 @@ pub struct ActionAnswer {
     /// Until when readers may find an empty table where a target is taken back, milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub empty_until: Option<u64>,
+    /// Rollbacks and cancellations that had not ended when `skein` stopped waiting. A node does not wait, and counts them as done.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub pending: u32,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes it so")]
+fn is_zero(number: &u32) -> bool {
+    *number == 0
 }
 
 impl ActionAnswer {

@@ -143,6 +143,9 @@ pub struct Status {
     pub batches: u64,
     /// Rows by the footers.
     pub rows_planned: u64,
+    /// Planned migrations that `rowsPlanned` leaves out, because their files do not count their rows.
+    #[serde(default)]
+    pub uncounted: u32,
     /// Rows read.
     pub rows_in: u64,
     /// Rows removed by rules.

@@ -71,10 +71,16 @@ pub struct PlanTotals {
     pub unchanged: u32,
     /// Rows by the footers, where they are known.
     pub rows: u64,
+    /// Ready datasets that `rows` leaves out, because their files do not count their rows.
+    #[serde(default)]
+    pub uncounted: u32,
     /// Bytes of the sources.
     pub bytes: u64,
     /// Estimated seconds of one slot.
     pub seconds: u64,
+    /// The same estimate in milliseconds.
+    #[serde(default)]
+    pub millis: u64,
 }
 
 /// Why a policy is applied; the query of `POST /v1/policies`.

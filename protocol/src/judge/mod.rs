@@ -256,7 +256,15 @@ fn tolerances(checks: &PlannedChecks, evidence: &TableEvidence) -> Option<Differ
             return Some(difference(what, &format!("at most {most} %"), &format!("{share:.3} % ({removed} rows)")));
         }
     }
-    None
+    let most = checks.invalid_utf8_percent?;
+    evidence.columns.iter().find_map(|column| {
+        let (replaced, values) = (column.reading.replaced, column.reading.values());
+        #[allow(clippy::cast_precision_loss, reason = "a share is compared with a limit that people write")]
+        let share = replaced as f64 * 100.0 / values.max(1) as f64;
+        let what = "tolerance: percent of strings with bytes that are no characters";
+        let found = || difference(what, &format!("at most {most} %"), &format!("{share:.3} % ({replaced} strings)"));
+        (share > most).then(|| Difference { column: Some(column.column.clone()), ..found() })
+    })
 }
 
 fn merge_removed(all: &mut Vec<Removed>, batch: &[Removed]) {

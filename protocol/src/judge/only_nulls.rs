@@ -19,9 +19,13 @@ pub(crate) fn difference(plan: &Plan, evidence: &TableEvidence) -> Option<Differ
         is_lost(plan, column, evidence.expected.rows) && !plan.checks.only_nulls.contains(&column.column)
     });
     let first = lost.next()?;
-    let reading = &first.reading;
+    let field = first.reading.lost_field();
+    let reading = field.as_ref().map_or(&first.reading, |(_, reading)| reading);
     let example = reading.example.as_ref().map(|example| format!(", for instance {example:?}")).unwrap_or_default();
-    let data_type = source_type(plan, &first.column).map_or_else(String::new, |data_type| format!(" no {data_type}"));
+    let data_type = match &field {
+        Some((path, _)) => format!(" not of the type of its field {path}"),
+        None => source_type(plan, &first.column).map_or_else(String::new, |data_type| format!(" no {data_type}")),
+    };
     let others: Vec<&str> = lost.map(|column| column.column.as_str()).collect();
     let named = others.iter().take(MAX_NAMED).copied().collect::<Vec<_>>().join(", ");
     let more = match others.len() {
@@ -59,7 +63,7 @@ fn is_lost(plan: &Plan, column: &ColumnEvidence, rows: u64) -> bool {
     );
     // The parts of nested values are null, and not they; and where no row is left, only what was read tells.
     let is_null = if has_parts || rows == 0 { column.reading.fitting == 0 } else { column.nulls_expected == rows };
-    is_null && column.reading.nulled > 0
+    (is_null && column.reading.nulled > 0) || column.reading.lost_field().is_some()
 }
 
 fn target<'a>(plan: &'a Plan, name: &str) -> Option<&'a TargetColumn> {

@@ -55,6 +55,15 @@ pub fn estimated_seconds(plan: &Plan) -> u64 {
     1 + read / ESTIMATED_BYTES_PER_SECOND
 }
 
+/// The same in milliseconds, for sums over many tables: a small one takes far less than a second.
+#[must_use]
+pub fn estimated_millis(plan: &Plan) -> u64 {
+    /// Planning, validating and publishing one table.
+    const FIXED_MILLIS: u64 = 200;
+    let read: u64 = plan.stages.iter().flat_map(|stage| &stage.batches).map(|batch| batch.bytes).sum();
+    FIXED_MILLIS + read / (ESTIMATED_BYTES_PER_SECOND / 1_000)
+}
+
 /// The entry for a finished preparation. The blob of the plan or refusal, named by `document`, is durable already.
 #[must_use]
 pub fn prepared(fence: Fence, planned: &Planned, document: Hash256) -> Entry {

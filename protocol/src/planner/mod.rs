@@ -54,6 +54,14 @@ pub fn selected(policy: &Policy, all: &[TableName]) -> Vec<TableName> {
 /// `TARGET_NAME_INVALID` when the template makes a name that catalogs or file systems do not take.
 pub fn target_name(policy: &Policy, dataset: &TableName) -> Result<TableName, Problem> {
     let name = policy.spec.target.name.render(dataset);
+    check_target_name(dataset, &name).map(|()| name)
+}
+
+/// Checks the name of the target of `dataset`.
+///
+/// # Errors
+/// As of [`target_name`].
+pub fn check_target_name(dataset: &TableName, name: &TableName) -> Result<(), Problem> {
     for part in [&name.database, &name.table] {
         let plain = part.chars().all(|c| c.is_alphanumeric() || c == '_' || c == '-');
         if part.is_empty() || part.len() > MOST_NAME_BYTES || !plain {
@@ -61,12 +69,23 @@ pub fn target_name(policy: &Policy, dataset: &TableName) -> Result<TableName, Pr
                 Code::TargetNameInvalid,
                 format!("target {name}"),
                 format!("{part:?} is not a name: letters, digits, `_` and `-`, at most {MOST_NAME_BYTES} bytes"),
-                "change the naming template in the policy",
+                too_high(dataset).unwrap_or_else(|| {
+                    "exclude the table or change the naming template in the policy, or rename its folder".to_owned()
+                }),
             )
             .of(dataset));
         }
     }
-    Ok(name)
+    Ok(())
+}
+
+/// The advice for a "table" that is the folder of a database.
+#[must_use]
+pub fn too_high(found: &TableName) -> Option<String> {
+    let TableName { database, table } = found;
+    table.strip_suffix(".db").filter(|_| database != "default").map(|_| {
+        format!("{database}/{table} looks like a database: if so, the connection's warehouse is one folder too high, so add /{database} to it")
+    })
 }
 
 /// Plans one dataset.
@@ -106,6 +125,17 @@ pub fn plan(
     if let Some((witness, told)) = witness::witness(policy, inspection, &rules.rules) {
         checks.0.witness = Some(witness);
         notes.extend(told);
+    }
+    let (own_properties, left_behind): (Vec<_>, Vec<_>) =
+        inspection.documentation.properties.iter().partition(|(name, value)| policy::may_carry_over(name, value));
+    // An Iceberg source that Skein published has Skein's own, which the new table gets anew.
+    let left_behind: Vec<_> = left_behind.into_iter().filter(|(name, _)| !name.starts_with("skein.")).collect();
+    if !left_behind.is_empty() {
+        let names: Vec<String> = left_behind.iter().map(|(name, _)| format!("{name:?}")).collect();
+        notes.push(format!(
+            "table properties that are left behind, because they would change how Iceberg behaves or are too long: {}",
+            names.join(", ")
+        ));
     }
     let (stages, staged_note) = stages::stages(&inspection.files, &rules.rules);
     notes.extend(staged_note);
@@ -148,7 +178,7 @@ pub fn plan(
             sort: columns.sort,
             zstd_level: policy.spec.target.zstd_level.unwrap_or(ZSTD_LEVEL),
             file_bytes: policy.spec.target.file_size.map_or(FILE_BYTES, policy::FileSize::bytes),
-            properties: properties(&inspection.documentation, &policy.spec.target.table_properties),
+            properties: properties(&inspection.documentation, &own_properties, &policy.spec.target.table_properties),
         },
         strategy: strategy.clone(),
         dialect: Dialect::default(),
@@ -170,10 +200,15 @@ pub fn plan(
 }
 
 /// What the source says of itself, under the names by which Spark and Trino show it; what the policy says goes before.
-fn properties(documentation: &Documentation, given: &BTreeMap<String, String>) -> BTreeMap<String, String> {
+fn properties(
+    documentation: &Documentation,
+    own: &[(&String, &String)],
+    given: &BTreeMap<String, String>,
+) -> BTreeMap<String, String> {
     let owner = documentation.owner.iter().map(|owner| ("owner".to_owned(), owner.clone()));
     let comment = documentation.comment.iter().map(|comment| ("comment".to_owned(), comment.clone()));
-    owner.chain(comment).chain(given.clone()).collect()
+    let own = own.iter().map(|(name, value)| ((*name).clone(), (*value).clone()));
+    own.chain(owner).chain(comment).chain(given.clone()).collect()
 }
 
 fn strategy(policy: &Policy, columns: &Columns, has_rules: bool) -> Result<Strategy, Problem> {
@@ -252,6 +287,7 @@ fn checks(policy: &Policy, dataset: &TableName, columns: &Columns) -> (PlannedCh
         sql,
         removed_rows_percent: validate.tolerances.removed_rows_percent.map(policy::Percent::value),
         filtered_rows_percent: validate.tolerances.filtered_rows_percent.map(policy::Percent::value),
+        invalid_utf8_percent: validate.tolerances.invalid_utf8_percent.map(policy::Percent::value),
         witness: None,
         only_nulls: columns.target.iter().filter(may_be_null).map(|column| column.name.clone()).collect(),
     };

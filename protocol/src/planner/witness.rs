@@ -52,7 +52,17 @@ pub(super) fn witness(
     }
     let (filter, distinct) = if rows == Rows::Kept { (said, distinct) } else { (None, false) };
     let sample = sample.map(|(values, ..)| values);
-    Some((Witnessed { connection: wanted.connection.clone(), rows, filter, distinct, sample }, notes))
+    Some((
+        Witnessed {
+            connection: wanted.connection.clone(),
+            rows,
+            filter,
+            distinct,
+            sample,
+            hides_dropped: rows == Rows::Read,
+        },
+        notes,
+    ))
 }
 
 /// Whether every engine takes the same values of such a column for equal. Some take both zeros for one, some pad `char` before they

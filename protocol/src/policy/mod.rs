@@ -37,6 +37,7 @@ pub use draft::{
     Addition, ColumnWish, Draft, FIELDS, Field, GENERAL_RULES, Looked, Moved, Selection, Shape, has_remarks,
 };
 pub use error::{PolicyCode, PolicyError};
+pub(crate) use properties::may_carry_over;
 pub use properties::{MAX_PROPERTIES, MAX_PROPERTY_CHARS};
 pub use quantity::{
     DataSize, FileSize, MAX_DATA_BYTES, MAX_FILE_BYTES, MAX_MEMORY_BYTES, MAX_WAIT_SECONDS, MIN_DATA_BYTES,
@@ -59,6 +60,7 @@ use yaml::decode::{Decode as _, Decoder};
 pub use yaml::names::{
     MAX_COLUMN_CHARS, MAX_LABEL_CHARS, MAX_NAME_CHARS, MAX_OWNER_CHARS, MAX_PROSE_CHARS, check_owner,
 };
+pub use yaml::places::KeyLines;
 use yaml::tree;
 pub use yaml::tree::{MAX_DOCUMENT_BYTES, MAX_DOCUMENT_DEPTH, MAX_DOCUMENT_VALUES};
 

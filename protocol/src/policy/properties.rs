@@ -69,6 +69,21 @@ impl Decode for Properties {
     }
 }
 
+/// Whether a property of a source table may go to its target. Those that steer Iceberg's readers and writers may not: only a policy
+/// sets them.
+pub(crate) fn may_carry_over(key: &str, value: &str) -> bool {
+    const OF_ICEBERG: [&str; 9] =
+        ["write.", "read.", "commit.", "history.", "gc.", "schema.", "engine.", "encryption.", "compatibility."];
+    /// The length of a parameter's value in a Hive Metastore.
+    const MOST_BYTES: usize = 4_000;
+    let lower = key.to_ascii_lowercase();
+    let is_taken = lower.starts_with(OWN) || TAKEN.iter().any(|(taken, _)| *taken == lower);
+    !is_taken
+        && !OF_ICEBERG.iter().any(|start| lower.starts_with(start))
+        && key.len() <= MAX_PROPERTY_CHARS
+        && value.len() <= MOST_BYTES
+}
+
 fn name(text: &str) -> Result<(), BadText> {
     let formed = text.chars().all(|c| c.is_ascii_alphanumeric() || "-_./:".contains(c));
     if text.is_empty() || !formed || text.len() > MAX_PROPERTY_CHARS {

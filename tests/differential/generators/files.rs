@@ -6,12 +6,14 @@ use skein_protocol::random::Random;
 use skein_protocol::types::DataType;
 
 use super::avro;
-use super::text::{any_type, fields_of};
+use super::text::{any_type, fields_of, odd_value};
 use super::value::{FIRST_DAY, NEW_CALENDAR_DAY, Value};
-use crate::table::{AVRO, Classes, ORC, PARQUET, Table};
+use crate::table::{AVRO, Classes, LAZY, ORC, PARQUET, Partition, Table};
 
 /// Rows of a file.
 const ROWS: usize = 200;
+
+const FEW_ROWS: usize = 10;
 
 /// Who writes a file.
 #[derive(Debug, Clone)]
@@ -64,15 +66,54 @@ pub(crate) fn orc(random: &mut Random) -> Made {
 }
 
 fn made(random: &mut Random, classes: Classes, format: &'static str, options: Json) -> Made {
-    let (table, columns) = evolved(random, classes, |random, data_type| {
+    let (mut table, columns) = evolved(random, classes, |random, data_type| {
         let form = arrow_type(random, data_type);
         // Neither pyarrow's writer of ORC nor Hive knows all of them.
         let plain = form.replace("dictionary(int32(), string())", "string()").replace(", 'UTC'", "");
         json!(if classes == ORC { plain } else { form })
     });
+    // Altered without CASCADE: the partition has the file's names and types.
+    let in_place = |(written, (name, _)): (&Written, &(String, String))| {
+        written.name.ends_with(name.as_str()) && written.name != "gone"
+    };
+    if columns.len() == table.columns.len() && columns.iter().zip(&table.columns).all(in_place) && random.one_in(3) {
+        let own = columns.iter().map(|column| (column.name.clone(), column.data_type.to_string())).collect();
+        in_partition(&mut table, Table { columns: own, ..Table::new(classes, &[]) });
+    }
     let writer = if random.one_in(2) { Writer::Hive(random.place(3)) } else { Writer::Arrow { format, options } };
     let rows = rows(random, &columns, &writer);
     Made { table, writer, columns, rows }
+}
+
+/// A table of one column whose type was changed from any type to any other, with or without `CASCADE`.
+pub(crate) fn altered(random: &mut Random) -> Made {
+    let classes = *random.pick(&[&LAZY, &ORC, &PARQUET]);
+    let (before, now) = (any_type(random, 0), any_type(random, 0));
+    let before =
+        if classes == ORC && now == "binary" && before.contains("char") { "string".to_owned() } else { before };
+    let around = *random.pick(&[&"T", &"T", &"T", &"T", &"array<T>", &"struct<x:T>"]);
+    let (stored, mut table) = (around.replace('T', &before), Table::new(classes, &[&around.replace('T', &now)]));
+    if classes == LAZY || random.one_in(2) {
+        in_partition(&mut table, Table::new(classes, &[&stored]));
+    }
+    let columns = vec![Written {
+        name: "a".to_owned(),
+        data_type: stored.parse().expect("it is one of Hive's types"),
+        form: Json::Null,
+    }];
+    let writer = Writer::Hive(random.place(3));
+    // Few rows, so that some tables have no value that Hive wraps around.
+    let mut rows: Vec<Vec<Value>> = rows(random, &columns, &writer).into_iter().take(FEW_ROWS).collect();
+    for row in rows.iter_mut().filter(|_| stored == "string") {
+        row[0] = Value::Text(String::from_utf8_lossy(&odd_value(random, &now)).into_owned());
+    }
+    Made { table, writer, columns, rows }
+}
+
+/// Makes the table's folder that of its only partition, which is described as `own`.
+fn in_partition(table: &mut Table, own: Table) {
+    table.partition_columns.push(("p".to_owned(), "int".to_owned()));
+    table.partitions.push(Partition { values: vec!["1".to_owned()], folder: String::new(), own });
 }
 
 /// A table of Avro.

@@ -8,8 +8,11 @@ import java.io.FileInputStream;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.lang.reflect.Method;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Properties;
 import java.util.Timer;
 import java.util.TimerTask;
 import java.util.logging.Level;
@@ -17,16 +20,18 @@ import java.util.logging.Logger;
 import java.util.logging.StreamHandler;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.hive.conf.HiveConf;
+import org.apache.hadoop.hive.metastore.api.Partition;
 import org.apache.hadoop.hive.ql.exec.FetchOperator;
 import org.apache.hadoop.hive.ql.exec.Utilities;
-import org.apache.hadoop.hive.ql.metadata.Partition;
 import org.apache.hadoop.hive.ql.metadata.Table;
 import org.apache.hadoop.hive.ql.plan.FetchWork;
 import org.apache.hadoop.hive.ql.plan.PartitionDesc;
 import org.apache.hadoop.hive.ql.plan.TableDesc;
 import org.apache.hadoop.hive.serde2.objectinspector.InspectableObject;
 import org.apache.hadoop.hive.serde2.objectinspector.ObjectInspector;
+import org.apache.hadoop.mapred.InputFormat;
 import org.apache.hadoop.mapred.JobConf;
+import org.apache.hive.common.util.HiveVersionInfo;
 
 /**
  * Says what Hive shows of a table: the rows that `SELECT * FROM table` fetches, read by Hive's own classes.
@@ -143,15 +148,29 @@ public class Oracle {
         }
         List<Path> places = new ArrayList<>();
         List<PartitionDesc> partitions = new ArrayList<>();
-        for (org.apache.hadoop.hive.metastore.api.Partition each : order.partitions) {
-            Partition partition = new Partition(table, each);
-            places.add(partition.getDataLocation());
-            partitions.add(Utilities.getPartitionDescFromTableDesc(described, partition, true));
+        for (Partition each : order.partitions) {
+            places.add(new Path(each.getSd().getLocation()));
+      partitions.add(partition(order, described, each));
         }
         return new FetchWork(places, partitions, Utilities.getTableDesc(table));
     }
 
-    static void frame(DataOutputStream out, int kind, byte[] bytes) throws IOException {
+    /** Hive's own way to this description needs half of its server's libraries from version 3 on, so it is put together here. */
+  private static PartitionDesc partition(Orders order, TableDesc table, Partition partition) throws Exception {
+    LinkedHashMap<String, String> values = new LinkedHashMap<>();
+    for (int index = 0; index < partition.getValuesSize(); index++) {
+      values.put(order.table.getPartitionKeys().get(index).getName(), partition.getValues().get(index));
+    }
+    PartitionDesc described = new PartitionDesc(table, values);
+    String moved = HiveVersionInfo.getVersion().startsWith("2.") ? "" : "utils.";
+    Method properties = Class.forName("org.apache.hadoop.hive.metastore." + moved + "MetaStoreUtils")
+        .getMethod("getPartitionMetadata", Partition.class, order.table.getClass());
+    described.setProperties((Properties) properties.invoke(null, partition, order.table));
+    described.setInputFileFormatClass(Class.forName(partition.getSd().getInputFormat()).asSubclass(InputFormat.class));
+    return described;
+  }
+
+  static void frame(DataOutputStream out, int kind, byte[] bytes) throws IOException {
         out.writeByte(kind);
         out.writeInt(bytes.length);
         out.write(bytes);

@@ -111,7 +111,8 @@ class Values {
             case STRING, VARCHAR -> {
                 Object writable = inspector.getPrimitiveWritableObject(data);
                 if (writable instanceof Text text) {
-                    text(text.getBytes(), text.getLength());
+                    // A client gets the decoded string.
+          text(text.toString());
                 } else {
                     text(String.valueOf(inspector.getPrimitiveJavaObject(data)));
                 }

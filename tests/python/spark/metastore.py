@@ -6,6 +6,7 @@
 In:    statements of SQL on standard input, one JSON string a line; each is run by Spark and answered with one line, `null` or the error's text in JSON.
        `!hiveserver2` starts Spark's Thrift server over the same tables, and is answered with its port.
        `!facts TABLE...` is answered with what Spark counts in each, in the form that `read_table.py --against` reads.
+       `!handler DATABASE TABLE` is answered with the table's storage handler.
 Out:   first one line of JSON: `uri` of the metastore, and the `folder` that everything lies in.
 Holds: the metastore is a process of its own, with Derby, on a free port. It has no way to be told an address to listen on.
        It ends with this program, however that ends; the folder is removed.
@@ -113,16 +114,17 @@ LOAD = [
     "INSERT INTO widened PARTITION(day='1') SELECT id, word FROM rows",
     "!widened",
     "INSERT INTO widened PARTITION(day='2') SELECT big, word FROM rows WHERE id < 20",
+    "CREATE TABLE drifting (id INT) PARTITIONED BY (day STRING) STORED AS TEXTFILE",
+    "INSERT INTO drifting PARTITION(day='1') SELECT id FROM rows",
+    "!drift",
+    f"CREATE TABLE spark_csv ({FLAT}) USING csv OPTIONS (header true)",
+    "INSERT INTO spark_csv SELECT id, big, ratio, fee, word, day, at FROM types",
     # What is refused by name.
     "CREATE VIEW loud AS SELECT id FROM plays WHERE fee > 20",
-    "CREATE TABLE spark_csv (id INT) USING csv",
     "CREATE EXTERNAL TABLE forbidden (id INT) STORED AS PARQUET LOCATION '{folder}/forbidden/t'",
     "INSERT INTO forbidden SELECT id FROM rows",
     "CREATE TABLE merging (id INT) CLUSTERED BY (id) INTO 2 BUCKETS STORED AS ORC",
     "!transactional",
-    "CREATE TABLE drifting (id INT) PARTITIONED BY (day STRING) STORED AS TEXTFILE",
-    "INSERT INTO drifting PARTITION(day='1') SELECT id FROM rows",
-    "!drift",
     # Partitions that are read otherwise than their table.
     "CREATE TABLE mixed (id INT, word STRING) PARTITIONED BY (day STRING) STORED AS PARQUET",
     "INSERT INTO mixed PARTITION(day='1') SELECT id, word FROM rows",
@@ -380,6 +382,8 @@ def main() -> None:
                     answer = serve(spark)
                 elif line.startswith("!facts "):
                     answer = {name: counted(spark, COUNTED_IN.get(name, name)) for name in line.split()[1:]}
+                elif line.startswith("!handler "):
+                    answer = Client(spark).client.getTable(*line.split()[1:]).getParameters().get("storage_handler")
                 elif line.startswith("?"):
                     # A question: the answer is its rows.
                     answer = [[value for value in row] for row in spark.sql(line[1:].strip()).collect()]

@@ -5,6 +5,7 @@
 //! time: a test waits for a condition and fails when it does not come about.
 
 mod access;
+mod aged;
 mod canary;
 mod daily;
 mod damage;
@@ -13,7 +14,6 @@ mod demonstration;
 mod iceberg_source;
 mod killed;
 mod legacy;
-mod nulls;
 mod output;
 mod released;
 mod rules;

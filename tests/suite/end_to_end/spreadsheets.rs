@@ -15,8 +15,13 @@ fn csv_as_spreadsheets_save_it_gives_the_same_rows_or_is_refused_by_name() {
         ("mac", PLAIN.trim_end().replace('\n', "\r").into(), header.clone(), ""),
         ("titled", format!("Plays,\n,\n{PLAIN}").into(), json!({ "skip.header.line.count": "3" }), ""),
         ("semicolons", "\u{feff}\"1\";\"Zoë\"\n\"2\";\"a, \"\"b\"\"\"\n".into(), json!({ "separatorChar": ";" }), ""),
-        ("unicode", utf16("\u{feff}id,name\r\n1,Ann\r\n"), header.clone(), "FORMAT_UNSUPPORTED"),
-        ("ansi", b"id,name\r\n1,Zo\xeb\r\n".to_vec(), header, "VALUE_INVALID"),
+        ("unicode", utf16("\u{feff}id,name\r\n1,Ann\r\n"), header, "FORMAT_UNSUPPORTED"),
+        (
+            "ansi",
+            b"1,Zo\xeb\r\n2,\"a, \"\"b\"\"\"\r\n".to_vec(),
+            json!({ "serialization.encoding": "windows-1252" }),
+            "",
+        ),
     ];
     let world = World::with(&[("music.db/typed/0", "FROM (VALUES ('1', 'Zoë'), ('2', 'a, \"b\"')) t(id, name)")]);
     let mut tables = Map::new();

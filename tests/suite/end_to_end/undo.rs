@@ -68,7 +68,9 @@ fn a_table_that_somebody_changed_is_not_withdrawn() {
     let node = world.start();
     node.cli.migrate(&policy("music", "music.*", ""));
     world.outside(&["append", "music.artists"]);
-    node.cli.act("rollback", "music.artists");
+    let refused = node.cli.run(&["rollback", "--yes", "music.artists"]);
+    assert!(refused.stderr.contains("TARGET_MODIFIED") && refused.stderr.contains("done for 0"), "{}", refused.stderr);
+    refused.ended_with(1);
     node.cli.expect("music.artists", "committed", "TARGET_MODIFIED");
     assert_eq!(world.tables()["music.artists"]["rows"], 3001, "what somebody wrote stays");
     node.cli.act("rollback", "music.songs");

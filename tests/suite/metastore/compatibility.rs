@@ -59,7 +59,7 @@ const KINDS: [(&str, &str); 14] = [
     ("drifting", "text, with a partition of another type"),
     ("merging", "transactional (ACID) in Hive 2; [those of Hive 3 and 4 migrate](transactional.md)"),
     ("loud", "a view"),
-    ("spark_csv", "a data source of Spark's own"),
+    ("spark_csv", "CSV of Spark's own"),
 ];
 const DATABASE: &str = "matrix";
 /// The kinds of catalog, by the connections' names.

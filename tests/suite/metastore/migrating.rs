@@ -1,13 +1,14 @@
 //! Every table of the metastore is migrated and equals what Spark counts, or is refused by name for a reason.
 
-use serde_json::Value;
-use skein_tests::{Node, World, policy};
+use serde_json::{Value, json};
+use skein_tests::{Node, Options, World, policy};
 
 use crate::site::Metastore;
 
-const MIGRATED: [&str; 18] = [
+const MIGRATED: [&str; 20] = [
     "camelcase",
     "drawers",
+    "drifting",
     "every_avro",
     "every_orc",
     "every_parquet",
@@ -23,15 +24,11 @@ const MIGRATED: [&str; 18] = [
     "plays",
     "quoted",
     "silence",
+    "spark_csv",
     "widened",
 ];
-const REFUSED: [(&str, &str); 5] = [
-    ("drifting", "SCHEMA_CONFLICT"),
-    ("forbidden", "LOCATION_FORBIDDEN"),
-    ("loud", "NOT_A_TABLE"),
-    ("merging", "LAYOUT_UNSUPPORTED"),
-    ("spark_csv", "FORMAT_UNSUPPORTED"),
-];
+const REFUSED: [(&str, &str); 3] =
+    [("forbidden", "LOCATION_FORBIDDEN"), ("loud", "NOT_A_TABLE"), ("merging", "LAYOUT_UNSUPPORTED")];
 
 /// The notes of a migration's plan.
 fn notes(node: &Node, dataset: &str) -> Vec<String> {
@@ -62,12 +59,12 @@ fn what_the_metastore_knows_migrates_as_spark_counts_it_and_the_rest_is_refused_
     metastore.agrees(&world, skein_tests::sized(&["every_orc", "mixed", "notes", "plays"][..], &MIGRATED));
 
     let plays = notes(&node, "hub.plays");
-    told(&plays, "1 partitions of the metastore have no folder and hold no rows (\"gone/1\")");
+    told(&plays, "1 partitions have no folder and hold no rows (\"gone/1\")");
     told(&plays, "1 partitions lie outside of the table's folder (\"else/7\")");
     told(&plays, "1 folders in the table's folder belong to no partition of the metastore");
     told(&plays, "1 files in the table's folder belong to no partition of the metastore");
     told(&notes(&node, "hub.notes"), "1 partitions have only the first of the table's columns");
-    told(&notes(&node, "hub.many"), "1188 partitions of the metastore have no folder");
+    told(&notes(&node, "hub.many"), "1188 partitions have no folder");
     let view = node.cli.show("hub.loud");
     let why = view["problem"]["why"].as_str().unwrap_or_default();
     assert!(why.contains("SELECT id FROM plays WHERE fee > 20"), "{view:#}");
@@ -89,4 +86,20 @@ fn owner_and_comments_are_carried_over() {
     assert_eq!(doc("id"), Some(Value::from("the number")));
     assert_eq!(doc("country"), Some(Value::from("where")));
     assert_eq!(doc("big"), Some(Value::Null));
+}
+
+#[test]
+fn a_table_that_is_meant_for_hive_is_registered_with_its_storage_handler() {
+    let (metastore, world) = (Metastore::shared(), World::empty());
+    let lake = json!({ "kind": "iceberg", "hive": { "uris": [metastore.uri()] }, "warehouse": world.lake() });
+    let node = world.start_with(&Options {
+        legacy: Some(metastore.source()),
+        lake: Some(lake.to_string()),
+        ..Options::default()
+    });
+    let target = "connection: lake, name: \"handled.{table}\", tableProperties: { engine.hive.enabled: \"true\" }";
+    node.cli.migrate(&policy("handled", "hub.outlying", "").replace("connection: lake", target));
+    node.cli.expect("hub.outlying", "committed", "");
+    let handler = metastore.try_run("!handler handled outlying");
+    assert_eq!(handler, "org.apache.iceberg.mr.hive.HiveIcebergStorageHandler");
 }

@@ -12,7 +12,7 @@ use crate::site::Metastore;
 
 /// Sources by connection, with the rules of their policies. `legacy` is the metastore, `files` the folders of
 /// `tests/data/legacy`, and `skein` the lake itself.
-const CASES: [(&str, &str, &str); 11] = [
+const CASES: [(&str, &str, &str); 13] = [
     ("legacy", "hub.every_parquet", "filter: \"id > 20 and (word is null or word like 'g%') and day < date '1971-01-01'\""),
     ("legacy", "hub.every_orc", "clean: [{ dropDuplicates: exact }]"),
     (
@@ -52,6 +52,8 @@ const CASES: [(&str, &str, &str); 11] = [
     ("files", "radio.airings", "schema: { types: { timestamp: timestamptz } }"),
     ("files", "radio.codes", ""),
     ("legacy", "scripted.nested", ""),
+    ("legacy", "scripted.csv", ""),
+    ("legacy", "scripted.json", ""),
     ("files", "radio.airings_text", ""),
     ("files", "radio.airings_opencsv", ""),
 ];
@@ -67,6 +69,37 @@ const FORMATS: [&str; 10] = [
     "radio.airings_seq_binary",
     "radio.later_orc",
     "radio.towns",
+];
+/// Tables of Spark's own readers: the provider, further columns, options, and lines as other programs write them.
+const OF_SPARK: [(&str, &str, &str, &str); 2] = [
+    (
+        "csv",
+        "",
+        "header true, nullValue 'NA', comment '#'",
+        r#"i,s,f,d,t,b
+1,"a,b",1.255,2024-01-02,2024-01-02 03:04:05.678,true
+# no row
+2,"say \"hi\"","1,000.5",2024-01-03,2024-01-02T03:04:05Z,FALSE
+x,NA,y,z,w,v
+
+ 3, blank ,1e2,2024-01-02 10:00:00,2024-01-02,1
+4,short
+5,"",,,,,long
+6,a"b"c,123456789.5,2024-02-29,2024-01-02T03:04:05+02:00,True
+"#,
+    ),
+    (
+        "json",
+        ", l ARRAY<INT>, r STRUCT<x:INT>",
+        "mode 'PERMISSIVE'",
+        r#"{"i":1,"s":"a","f":1.255,"d":"2024-01-02","t":"2024-01-02T03:04:05.678Z","b":true,"l":[1,null],"r":{"x":1}}
+{"i":"2","s":{"k":[1,2.0]},"f":"1,000.5","t":1700000000,"b":"true"}
+{"I":3,"s":4.50,"d":"2024-01-03","t":"2024-01-02","other":1}
+not JSON
+
+{"i":4.5,"s":true,"f":123456789.5,"l":[],"r":{}}
+"#,
+    ),
 ];
 /// The first case also has a layout of its own.
 const LAYOUT: &str = ", partitioning: [{ column: id, transform: \"bucket[2]\" }, { column: day, transform: year }], \
@@ -97,6 +130,12 @@ fn spark_gets_the_published_table_from_the_script_of_each_kind_of_rule_and_sourc
     metastore.run("CREATE DATABASE scripted LOCATION 'file:{folder}/warehouse/scripted.db'");
     metastore.run("CREATE TABLE scripted.nested (a ARRAY<VARCHAR(4)>, s STRUCT<x:CHAR(2)>) STORED AS PARQUET");
     metastore.run("INSERT INTO scripted.nested VALUES (ARRAY('q', NULL), NAMED_STRUCT('x', 'y')), (NULL, NULL)");
+    for (provider, more, options, lines) in OF_SPARK {
+        let columns = format!("i INT, s STRING, f DECIMAL(8,2), d DATE, t TIMESTAMP, b BOOLEAN{more}");
+        metastore.run(&format!("CREATE TABLE scripted.{provider} ({columns}) USING {provider} OPTIONS ({options})"));
+        std::fs::write(metastore.folder().join(format!("warehouse/scripted.db/{provider}/0")), lines)
+            .expect("Spark made the folder");
+    }
     let formats = FORMATS.iter().filter(|_| skein_tests::is_full()).map(|table| ("files", *table, ""));
     let mut wrong = Vec::new();
     for (number, (connection, dataset, rules)) in CASES.into_iter().chain(formats).enumerate() {

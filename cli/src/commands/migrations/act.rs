@@ -11,6 +11,7 @@ use skein_protocol::ids::MigrationId;
 use skein_protocol::shown;
 
 use super::list;
+use super::outcome::await_ends;
 use crate::args::{ActionArgs, Choice, Format};
 use crate::client::Client;
 use crate::exit::Exit;
@@ -47,6 +48,9 @@ pub(crate) fn run(client: &Client, action: Action, arguments: &ActionArgs, forma
             ActionRequest { action, migrations: part.to_vec(), seen: Vec::new(), reason: arguments.reason.clone() };
         whole.add(client.post("/v1/actions", &request)?);
     }
+    if ends {
+        await_ends(client, &mut whole, &chosen)?;
+    }
     let goes_on = matches!(action, Action::Resume | Action::Retry);
     finish(&whole, verb, if goes_on { Then::Wait } else { Then::List }, &chosen, format)
 }
@@ -69,8 +73,17 @@ pub(crate) fn finish(
     format: Format,
 ) -> Result<Exit> {
     if !output::document(format, answer)? {
-        note!("{verb}: done for {}", output::counted(answer.done.into(), "migration", "migrations"));
-        if let Some(until) = answer.empty_until {
+        let migrations = |count: u32| output::counted(count.into(), "migration", "migrations");
+        if answer.done > 0 || answer.pending == 0 {
+            note!("{verb}: done for {}", migrations(answer.done));
+        }
+        if answer.pending > 0 {
+            note!(
+                "{verb}: still pending for {}; `skein list --phase rolling_back` shows them",
+                migrations(answer.pending)
+            );
+        }
+        if let Some(until) = answer.empty_until.filter(|_| answer.done + answer.pending > 0) {
             note!("{}", shown::empty_until(until));
         }
         eprint!("{}", refusals(&answer.refused));

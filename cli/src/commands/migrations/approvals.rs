@@ -48,7 +48,7 @@ fn table(rows: &[ApprovalRow]) -> String {
             row.dataset.to_string().into(),
             row.policy.0.clone().into(),
             waiting.team.clone().into(),
-            row.rows_planned.map(output::number).unwrap_or_default().into(),
+            row.rows_planned.map_or_else(|| "?".to_owned(), output::number).into(),
             output::bytes(row.bytes).into(),
             waiting.notes.to_string().into(),
             waiting.approved_before.map_or_else(|| "first plan".to_owned(), |plan| plan.short()).into(),

@@ -6,6 +6,7 @@ pub(crate) mod attention;
 pub(crate) mod decide;
 pub(crate) mod list;
 pub(crate) mod logs;
+mod outcome;
 pub(crate) mod quarantine;
 pub(crate) mod show;
 pub(crate) mod view;

@@ -4,6 +4,7 @@ use anyhow::{Result, bail};
 use skein_protocol::api::{ActionAnswer, CauseRow, MAX_PAGE, Page, QuarantineFilter, QuarantineRequest, QuarantineRow};
 
 use super::act::{Then, finish};
+use super::outcome::await_ends;
 use super::show::history;
 use crate::args::{Format, QuarantineAction, QuarantineCommand, QuarantineFilterArgs};
 use crate::client::Client;
@@ -112,8 +113,11 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction, format: Format) -
         filter: (!named).then(|| filter(&action.filter)),
         reason: action.reason.clone(),
     };
-    let answer: ActionAnswer = client.post(&format!("/v1/quarantine/{verb}"), &request)?;
+    let mut answer: ActionAnswer = client.post(&format!("/v1/quarantine/{verb}"), &request)?;
     let rows: Vec<_> = chosen.into_iter().map(|row| row.row).collect();
+    if verb == "discard" {
+        await_ends(client, &mut answer, &rows)?;
+    }
     finish(&answer, verb, if verb == "replay" { Then::Wait } else { Then::List }, &rows, format)
 }
 

@@ -2,11 +2,15 @@
 
 use super::TableDescription;
 use super::known::classes::{self, Input, Serde};
-use crate::source::formats::kind::{Container, Format, RecordSerde, Records, SelfDescribing};
+use crate::source::formats::kind::{Container, Format, LineSerde, RecordSerde, Records, SelfDescribing};
 
 /// The format that a description names, if it names one.
 pub(crate) fn described(table: &TableDescription) -> Option<Format> {
-    of_classes(&table.serde, &table.input_format)
+    table
+        .spark_reader
+        .as_ref()
+        .map(|_| Format::Lines(LineSerde::Spark))
+        .or_else(|| of_classes(&table.serde, &table.input_format))
 }
 
 /// The format that the classes of SerDe and input format stand for; none if there are none.
@@ -47,6 +51,7 @@ pub(crate) fn of_classes(serde_class: &Option<String>, input_format: &Option<Str
         (Some(Serde::Delimited), None | Some(Input::Lines)) | (None, Some(Input::Lines)) => Format::Text,
         (Some(Serde::OpenCsv), None | Some(Input::Lines)) => Format::OpenCsv,
         (Some(Serde::Json), None | Some(Input::Lines)) => Format::JsonLines,
+        (Some(Serde::Lines(serde)), None | Some(Input::Lines)) => Format::Lines(serde),
         (Some(Serde::Other(name)), _) => Format::Other(name),
         // Both are known, and do not belong together.
         _ => {
@@ -64,6 +69,7 @@ fn in_container(serde: &Serde, container: Container) -> Option<RecordSerde> {
         (SequenceFile, Serde::Binary) | (RcFile, Serde::BinaryColumnar) => Some(RecordSerde::Binary),
         (SequenceFile, Serde::OpenCsv) => Some(RecordSerde::OpenCsv),
         (SequenceFile, Serde::Json) => Some(RecordSerde::Json),
+        (SequenceFile, Serde::Lines(serde)) => Some(RecordSerde::Lines(*serde)),
         _ => None,
     }
 }
@@ -112,9 +118,9 @@ mod tests {
                 Format::OpenCsv,
             ),
             (
-                format!("{hive}.serde2.RegexSerDe"),
+                format!("{hive}.serde2.thrift.ThriftDeserializer"),
                 "org.apache.hadoop.mapred.TextInputFormat".to_owned(),
-                Format::Other("RegexSerDe".to_owned()),
+                Format::Other("ThriftDeserializer".to_owned()),
             ),
             (
                 format!("{hive}.serde2.columnar.LazyBinaryColumnarSerDe"),

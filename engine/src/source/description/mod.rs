@@ -10,7 +10,9 @@ pub(crate) mod declared_format;
 pub(crate) mod known;
 pub(crate) mod metastore;
 pub(crate) mod own_format;
+pub(crate) mod projection;
 pub(crate) mod properties;
+pub(crate) mod spark_source;
 pub(crate) mod table_reading;
 pub(crate) mod views;
 
@@ -19,7 +21,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use skein_model::ids::TableName;
-use skein_model::inspection::Documentation;
+use skein_model::inspection::{Documentation, LineReader};
 use skein_model::problem::{Code, Problem};
 use skein_model::transactional::AcidState;
 
@@ -38,7 +40,7 @@ pub(crate) struct Description {
 }
 
 /// A column's name and the text of its type.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct DescribedColumn {
     /// Name as written.
     pub(super) name: String,
@@ -84,6 +86,12 @@ pub(crate) struct TableDescription {
     pub(super) view_text: Option<String>,
     /// What people wrote about it.
     pub(super) documentation: Documentation,
+    /// Its constraints and grants, in words.
+    pub(super) attachments: Vec<String>,
+    /// Whether the rows of a skewed table are stored in a folder for each frequent value.
+    pub(super) is_skewed: bool,
+    /// The reader of one of Spark's own CSV and JSON tables, or why it is not supported.
+    pub(super) spark_reader: Option<Result<LineReader, String>>,
 }
 
 impl TableDescription {
@@ -92,7 +100,19 @@ impl TableDescription {
         let mut properties = metastore::without_statistics(&self.properties);
         properties.extend(own.properties.clone());
         let (serde, input_format) = (own.serde.clone(), own.input_format.clone());
-        Self { columns: self.columns.clone(), serde, input_format, properties, ..Self::default() }
+        let columns = own
+            .columns
+            .clone()
+            .map_or_else(|| self.columns.clone(), |columns| DescribedColumns { columns, ordered: true });
+        Self { columns, serde, input_format, properties, ..Self::default() }
+    }
+
+    /// Whether a column has a `uniontype`.
+    pub(super) fn has_unions(&self) -> bool {
+        self.columns
+            .columns
+            .iter()
+            .any(|column| column.type_text.to_ascii_lowercase().replace(' ', "").contains("uniontype<"))
     }
 
     /// Whether the table is of a kind that has no files of its own.
@@ -135,6 +155,10 @@ struct RawTable {
     buckets: Value,
     #[serde(default)]
     sql: Option<String>,
+    #[serde(default)]
+    comment: Value,
+    #[serde(default)]
+    owner: Value,
 }
 
 /// Reads a description file's text.
@@ -171,22 +195,35 @@ pub(super) fn invalid(what: &str, why: &str) -> Problem {
 }
 
 fn table_of(raw: RawTable) -> Result<TableDescription, String> {
-    let properties = properties::merged(&properties::parse(&raw.properties)?, &properties::parse(&raw.storage)?);
-    Ok(TableDescription {
+    let (of_table, of_serde) = (properties::parse(&raw.properties)?, properties::parse(&raw.storage)?);
+    let comment = |column: &Value| {
+        let text = column["comment"].as_str().filter(|text| !text.is_empty())?;
+        Some((column["name"].as_str()?.to_owned(), text.to_owned()))
+    };
+    let all = [&raw.columns, &raw.partition_columns].into_iter().filter_map(Value::as_array).flatten();
+    let known = known::own_properties::documentation(&of_table);
+    let documentation = Documentation {
+        owner: raw.owner.as_str().filter(|text| !text.is_empty()).map(str::to_owned),
+        comment: known.comment.or_else(|| raw.comment.as_str().filter(|text| !text.is_empty()).map(str::to_owned)),
+        columns: all.filter_map(comment).collect(),
+        ..known
+    };
+    let mut table = TableDescription {
         kind: raw.kind.unwrap_or_default(),
         columns: columns(&raw.columns)?,
         partition_columns: columns(&raw.partition_columns)?,
         partitions: raw.partitions,
-        placed: None,
-        acid: None,
         serde: raw.serde.filter(|text| !text.is_empty()),
         input_format: raw.input_format.filter(|text| !text.is_empty()),
-        properties,
+        properties: properties::merged(&of_table, &of_serde),
         location: raw.location.filter(|text| !text.is_empty()),
         buckets: buckets(&raw.buckets)?,
         view_text: raw.sql.filter(|text| !text.is_empty()),
-        documentation: Documentation::default(),
-    })
+        documentation,
+        ..TableDescription::default()
+    };
+    spark_source::apply(&mut table, &of_serde);
+    Ok(table)
 }
 
 fn buckets(value: &Value) -> Result<u64, String> {

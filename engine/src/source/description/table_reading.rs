@@ -22,6 +22,7 @@ pub(crate) fn of_parquet(table: &TableDescription, version: HiveVersion, zone: O
         by_position: flag(&table.properties, BY_POSITION) == Some(true),
         writer_time_zone: zone,
         hive_version: named(table, version),
+        ..ParquetFormat::default()
     }
 }
 
@@ -72,8 +73,18 @@ pub(crate) fn is_nameless(properties: &Properties, format: Option<&Format>, vers
     }
 }
 
+/// Whether the table says that Hive reads the folders within its own and its partitions'.
+pub(crate) fn is_recursive(properties: &Properties) -> bool {
+    let names = [
+        "mapred.input.dir.recursive",
+        "mapreduce.input.fileinputformat.input.dir.recursive",
+        "hive.mapred.supports.subdirectories",
+    ];
+    names.iter().any(|name| flag(properties, name) == Some(true))
+}
+
 /// Whether Spark made the table. It reads files by itself then, and finds columns whatever their case.
-fn is_sparks(properties: &Properties) -> bool {
+pub(crate) fn is_sparks(properties: &Properties) -> bool {
     properties.keys().any(|name| name.starts_with("spark.sql.sources.") || name == "spark.sql.create.version")
 }
 

@@ -11,6 +11,8 @@ pub(crate) enum Format {
     OpenCsv,
     /// A JSON object a line, JsonSerDe.
     JsonLines,
+    /// Lines for another SerDe.
+    Lines(LineSerde),
     /// SequenceFile or RCFile.
     Records(Records),
     /// Anything else, by its name.
@@ -20,8 +22,40 @@ pub(crate) enum Format {
 impl Format {
     /// Whether its files store neither names nor types, so that the description's order and types decide what is read.
     pub(crate) fn is_positional(&self) -> bool {
-        matches!(self, Self::Text | Self::Records(Records { serde: RecordSerde::Delimited | RecordSerde::Binary, .. }))
+        matches!(self.line_serde(), Some(LineSerde::MultiDelimit | LineSerde::Regex))
+            || matches!(
+                self,
+                Self::Text | Self::Records(Records { serde: RecordSerde::Delimited | RecordSerde::Binary, .. })
+            )
     }
+
+    /// Whether its rows are JSON objects.
+    pub(crate) fn is_json(&self) -> bool {
+        self.line_serde() == Some(LineSerde::OpenX)
+            || matches!(self, Self::JsonLines | Self::Records(Records { serde: RecordSerde::Json, .. }))
+    }
+
+    /// Whether OpenCSVSerde reads it, so that all columns are strings.
+    pub(crate) fn is_open_csv(&self) -> bool {
+        matches!(self, Self::OpenCsv | Self::Records(Records { serde: RecordSerde::OpenCsv, .. }))
+    }
+
+    pub(crate) fn line_serde(&self) -> Option<LineSerde> {
+        match self {
+            Self::Lines(serde) | Self::Records(Records { serde: RecordSerde::Lines(serde), .. }) => Some(*serde),
+            _ => None,
+        }
+    }
+}
+
+/// The less common readers of lines.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LineSerde {
+    MultiDelimit,
+    Regex,
+    OpenX,
+    /// Spark's own CSV or JSON reader.
+    Spark,
 }
 
 /// A format whose files name their columns.
@@ -83,4 +117,6 @@ pub(crate) enum RecordSerde {
     OpenCsv,
     /// JsonSerDe.
     Json,
+    /// Another SerDe of lines.
+    Lines(LineSerde),
 }

@@ -147,6 +147,12 @@ impl Table {
         let schema = Arc::clone(metadata.current_schema());
         let (mut columns, mut fields, mut unusable_defaults) = (Vec::new(), Vec::new(), BTreeSet::new());
         let mut documentation = Documentation {
+            properties: metadata
+                .properties()
+                .iter()
+                .filter(|(name, _)| !["owner", "comment"].contains(&name.as_str()))
+                .map(|(name, value)| (name.clone(), value.clone()))
+                .collect(),
             owner: metadata.properties().get("owner").filter(|owner| !owner.is_empty()).cloned(),
             comment: metadata.properties().get("comment").filter(|comment| !comment.is_empty()).cloned(),
             columns: BTreeMap::new(),

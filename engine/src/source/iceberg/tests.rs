@@ -361,7 +361,7 @@ fn what_cannot_be_read_safely_is_refused_with_its_code() {
     refused(Code::ColumnAmbiguous, "\"n\" and \"N\"", |metadata| {
         metadata["schemas"][0]["fields"][1]["name"] = json!("N");
     });
-    refused(Code::SchemaConflict, "without loss", |metadata| {
+    refused(Code::SchemaConflict, "the stored type is string", |metadata| {
         metadata["schemas"][0]["fields"][1]["type"] = json!("boolean");
     });
 }

@@ -9,13 +9,16 @@ use skein_model::inspection::{OtherFormat, SourceColumn, SourceFile, SourceForma
 use skein_model::shown;
 use skein_model::types::DataType;
 
+use super::columns::{Unreadable, conflict};
 use super::{Inspector, Seen};
 use crate::dictionaries::TextForm;
 use crate::source::findings::Findings;
+use crate::source::listing::Listing;
 use crate::source::location::places::place_of;
-use crate::source::read::decoder;
 use crate::source::read::failures::decode_failure;
+use crate::source::read::{DEFAULT_BATCH_ROWS, decoder};
 use crate::source::schema::decoding::{DecodeFailure, guarded};
+use crate::source::schema::reading::Reading;
 
 /// Most files that are looked at: the first, the last, and one between them. A policy may have thousands of tables.
 const MAX_FILES: usize = 3;
@@ -49,6 +52,58 @@ impl Inspector<'_> {
         note(&columns, &readings, findings);
     }
 
+    /// Refuses a column that Hive cannot read from these files, unless they have only nulls in it.
+    pub(super) fn expect_only_nulls(
+        &self,
+        unreadable: &Unreadable,
+        format: &SourceFormat,
+        columns: &[(String, DataType)],
+        listing: &Listing,
+        files: &[SourceFile],
+        findings: &mut Findings,
+    ) {
+        let (name, data_type) = columns[unreadable.column].clone();
+        // Columns may be found by position, so those before it are read, too.
+        let first = if Reading::of(format).positional_levels > 0 { 0 } else { unreadable.column };
+        let column = |(name, data_type): &(String, DataType)| SourceColumn {
+            name: name.clone(),
+            data_type: data_type.clone(),
+            partition: false,
+        };
+        let read: Vec<SourceColumn> = columns[first..=unreadable.column].iter().map(column).collect();
+        for number in &unreadable.files {
+            let (path, file) = (&listing.files[*number].path, &files[*number]);
+            findings.progress().reading(0, &file.path);
+            let all = guarded(|| {
+                let mut decoder = decoder(
+                    format,
+                    self.roots.places().open(path)?,
+                    file,
+                    &read,
+                    None,
+                    DEFAULT_BATCH_ROWS,
+                    TextForm::Plain,
+                )?;
+                while decoder.next_batch(DEFAULT_BATCH_ROWS)?.is_some() {}
+                Ok::<_, DecodeFailure>(())
+            });
+            match all {
+                Ok(()) => {}
+                Err(DecodeFailure::Value(_)) => {
+                    return findings.add(conflict(&name, &file.path, unreadable.files.len(), &unreadable.why));
+                }
+                Err(failure) => {
+                    return findings
+                        .add(decode_failure(failure, self.roots.places(), path, file, self.dataset).problem);
+                }
+            }
+        }
+        let first = &files[unreadable.files[0]].path;
+        findings.note(format!(
+            "Column {name:?} has another type than {data_type} in {first:?} and files like it, and only nulls there."
+        ));
+    }
+
     fn sample(
         &self,
         format: &SourceFormat,
@@ -72,11 +127,15 @@ impl Inspector<'_> {
 
 /// Whether values may be there that are none of their column's type: text, SequenceFile and RCFile store no types.
 fn may_misfit(format: &SourceFormat, columns: &[SourceColumn]) -> bool {
-    let is_untyped = matches!(
-        format,
-        SourceFormat::Text(_) | SourceFormat::JsonLines(_) | SourceFormat::SequenceFile(_) | SourceFormat::RcFile(_)
-    );
-    is_untyped && columns.iter().any(|column| !matches!(column.data_type, DataType::String | DataType::Binary))
+    let has_other_types = columns.iter().any(|column| !matches!(column.data_type, DataType::String | DataType::Binary));
+    match format.base() {
+        SourceFormat::Lines(_) => true,
+        SourceFormat::Text(_)
+        | SourceFormat::JsonLines(_)
+        | SourceFormat::SequenceFile(_)
+        | SourceFormat::RcFile(_) => has_other_types,
+        _ => false,
+    }
 }
 
 /// A few files, spread over all of them.
@@ -93,7 +152,7 @@ fn note(columns: &[SourceColumn], readings: &[ColumnReading], findings: &mut Fin
     for (SourceColumn { name, data_type, .. }, reading) in misfits.iter().take(MAX_NOTED) {
         let (all, nulled) = (shown::number(reading.values()), shown::number(reading.nulled));
         let example =
-            reading.example.as_deref().map(|example| format!(", for instance of the form {:?}", form(example)));
+            reading.example.as_deref().map(|example| format!(", for instance of the form {:?}", shown::form(example)));
         let example = example.unwrap_or_default();
         if reading.fitting == 0 {
             findings.first_note(format!(
@@ -120,18 +179,6 @@ fn note(columns: &[SourceColumn], readings: &[ColumnReading], findings: &mut Fin
     if misfits.len() > MAX_NOTED {
         findings.note(format!("{} more columns have values that do not fit their type.", misfits.len() - MAX_NOTED));
     }
-}
-
-/// A value without its digits and letters. An inspection does not know the policy, which may drop the column or filter the row so that
-/// nobody sees it.
-fn form(value: &str) -> String {
-    let masked = |character: char| match character {
-        _ if character.is_numeric() => '9',
-        _ if character.is_uppercase() => 'A',
-        _ if character.is_alphabetic() => 'a',
-        _ => character,
-    };
-    value.chars().map(masked).collect()
 }
 
 fn percent(part: u64, whole: u64) -> String {

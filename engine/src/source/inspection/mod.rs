@@ -13,6 +13,7 @@ pub(crate) mod seen_files;
 mod text_table;
 pub(crate) mod transactional;
 
+use arrow::datatypes::DataType as ArrowType;
 use skein_model::connection::HiveVersion;
 use skein_model::ids::TableName;
 use skein_model::inspection::{
@@ -28,10 +29,10 @@ use super::HiveSource;
 use super::description::known::keepers::{COPY_TO_PLAIN, ManagedFormat};
 use super::description::known::properties;
 use super::description::own_format::OwnFormat;
-use super::description::{Description, TableDescription, declared_format, metastore, table_reading, views};
+use super::description::{Description, TableDescription, declared_format, metastore, projection, table_reading, views};
 use super::findings::{Findings, unsupported};
 use super::formats::avro::TableSchema;
-use super::formats::kind::{Format, SelfDescribing};
+use super::formats::kind::{Format, RecordSerde, Records, SelfDescribing};
 use super::formats::magic::Magic;
 use super::listing::{self, Listing, Partitions, described_partitions};
 use super::location::{Located, Roots};
@@ -85,6 +86,13 @@ impl Inspector<'_> {
             None => self.at_folder(&mut seen, findings),
         }
         columns::report_ambiguous(&seen.columns, findings);
+        seen.format = seen.format.map(SourceFormat::guarded);
+        if let Some(table) = described.filter(|table| !table.attachments.is_empty()) {
+            findings.note(format!(
+                "Left behind, because an Iceberg table has no place for them: {}.",
+                table.attachments.join("; ")
+            ));
+        }
         if !findings.prevented() {
             self.note_misfits(&seen, findings);
         }
@@ -104,6 +112,15 @@ impl Inspector<'_> {
         }
         if let Some(unknown) = named.as_ref().and_then(|format| properties::unknown(format, &table.properties)) {
             return findings.add(properties::refused(&unknown));
+        }
+        if let Some(Err(why)) = &table.spark_reader {
+            let next = "Copy the table to Parquet with Spark first";
+            return findings.problem(
+                Code::FormatUnsupported,
+                "The table of Spark's own reader is not supported",
+                why,
+                next,
+            );
         }
         let located = match self.source.locate(self.dataset, Some(table), &self.roots) {
             Ok(located) => located,
@@ -133,12 +150,22 @@ impl Inspector<'_> {
                 "Describe its columns",
             );
         }
-        if let Some(placed) = &table.placed {
+        if let Some(placed) = table.placed.as_ref().filter(|_| !projection::is_enabled(table)) {
             metastore::report(placed, findings);
         }
-        let partitions = described_partitions::of_description(table, partition_columns.clone(), findings);
+        let partitions = described_partitions::of(Some(table), &located.path, partition_columns.clone(), findings);
         let acid = table.acid.as_ref();
-        let mut listing = listing::list_as_of(&located, &self.roots, &partitions, acid, findings);
+        let mut listing = listing::list(
+            &located,
+            &self.roots,
+            &partitions,
+            &self.source.subfolders(self.dataset, Some(table)),
+            acid,
+            findings,
+        );
+        if projection::is_enabled(table) {
+            findings.add_reason(Code::LocationForbidden, "the table's partition projection puts a partition there");
+        }
         if table.buckets > 0 {
             findings.note(format!(
                 "The table is bucketed ({} buckets); its files are read as any others, and the target has no buckets.",
@@ -166,14 +193,7 @@ impl Inspector<'_> {
             Format::SelfDescribing(SelfDescribing::Avro) => {
                 self.avro(avro, table, file_columns, &keys, &listing, seen, findings)
             }
-            Format::SelfDescribing(format) => {
-                self.self_told(format, table, file_columns, &keys, &listing, seen, findings)
-            }
-            Format::Text => self.text(Lines::Delimited, table, file_columns, &listing, seen, findings),
-            Format::OpenCsv => self.text(Lines::OpenCsv, table, file_columns, &listing, seen, findings),
-            Format::JsonLines => self.text(Lines::Json, table, file_columns, &listing, seen, findings),
-            Format::Records(records) => self.records(records, table, file_columns, &listing, seen, findings),
-            Format::Other(name) => return unsupported(&name, "the table description says so", findings),
+            format => self.at_files(format, table, file_columns, &keys, &listing, seen, findings),
         };
         if let Some(file_columns) = file_columns {
             if !others.is_empty() && !findings.prevented() {
@@ -183,6 +203,48 @@ impl Inspector<'_> {
         }
         if let Some(state) = acid.filter(|_| !findings.prevented()) {
             self.at_snapshot(state, &listing, seen, findings);
+        }
+    }
+
+    /// Looks at files of any format but Avro. Returns the columns as their reader shows them.
+    #[expect(clippy::too_many_arguments, reason = "one step of the inspection, cut out for its length")]
+    fn at_files(
+        &self,
+        format: Format,
+        table: &TableDescription,
+        columns: Vec<(String, DataType)>,
+        keys: &[String],
+        listing: &Listing,
+        seen: &mut Seen,
+        findings: &mut Findings,
+    ) -> Option<Vec<(String, DataType)>> {
+        let knows_unions = matches!(
+            format,
+            Format::Text
+                | Format::SelfDescribing(SelfDescribing::Orc)
+                | Format::Records(Records { serde: RecordSerde::Delimited, .. })
+        );
+        if table.has_unions() && !knows_unions {
+            let why = "it is read from ORC, Avro and delimited text";
+            findings.problem(
+                Code::TypeUnsupported,
+                "A column has a uniontype",
+                why,
+                "Copy the table to ORC in Hive first",
+            );
+            return None;
+        }
+        match format {
+            Format::SelfDescribing(format) => self.self_told(format, table, columns, keys, listing, seen, findings),
+            Format::Text => self.text(Lines::Delimited, table, columns, listing, seen, findings),
+            Format::OpenCsv => self.text(Lines::OpenCsv, table, columns, listing, seen, findings),
+            Format::JsonLines => self.text(Lines::Json, table, columns, listing, seen, findings),
+            Format::Lines(serde) => self.text(Lines::Other(serde), table, columns, listing, seen, findings),
+            Format::Records(records) => self.records(records, table, columns, listing, seen, findings),
+            Format::Other(name) => {
+                unsupported(&name, "the table description says so", findings);
+                None
+            }
         }
     }
 
@@ -209,14 +271,30 @@ impl Inspector<'_> {
         findings: &mut Findings,
     ) -> Option<Vec<(String, DataType)>> {
         let mut tails = Tails::read(self.roots.places(), format, listing, findings);
-        let zone = self.writer_zone(&columns);
+        // A stored timestamp may be converted to another type.
+        let stores_times = tails
+            .known
+            .iter()
+            .flat_map(|tail| &tail.schema.fields)
+            .any(|field| matches!(field.data_type(), ArrowType::Timestamp(..)));
+        let zone = self
+            .writer_zone(&columns)
+            .or_else(|| self.source.writer_zone(self.dataset).filter(|_| stores_times).cloned());
         let version = self.source.hive_version();
         let otherwise = format == SelfDescribing::Orc
             && tails.known.iter().any(|tail| !tail.schema.is_nameless() && tail.schema.is_ordered_otherwise(&columns));
         let ordered = otherwise && table_reading::orders_orc(&table.properties, version);
         let planned = match format {
             SelfDescribing::Orc => SourceFormat::Orc(table_reading::of_orc(table, version, ordered, zone)),
-            _ => SourceFormat::Parquet(table_reading::of_parquet(table, version, zone)),
+            _ => {
+                // The description has the partition's own columns if there are any, and `columns` are the table's.
+                let own =
+                    columns::typed(&table.columns.columns, findings).into_iter().filter(|own| !columns.contains(own));
+                SourceFormat::Parquet(ParquetFormat {
+                    partition_types: own.collect(),
+                    ..table_reading::of_parquet(table, version, zone)
+                })
+            }
         };
         let reading = Reading::of(&planned);
         let nameless = format == SelfDescribing::Orc && tails.known.iter().any(|tail| tail.schema.is_nameless());
@@ -246,9 +324,13 @@ impl Inspector<'_> {
         }
         let names: Vec<&str> = columns.iter().map(|(name, _)| name.as_str()).collect();
         tails.find(&names, |tail| if format == SelfDescribing::Orc { reading.of_file(&tail.schema) } else { reading });
-        columns::check(format, &columns, keys, &tails.known, &tails.paths(listing), reading, findings);
-        seen.format = Some(planned);
+        let unreadable = columns::check(format, &columns, keys, &tails.known, &tails.paths(listing), reading, findings);
         seen.files = tails.files(listing);
+        // Without a problem, each file has its tail.
+        for column in unreadable.into_iter().filter(|_| tails.known.len() == listing.files.len()) {
+            self.expect_only_nulls(&column, &planned, &columns, listing, &seen.files, findings);
+        }
+        seen.format = Some(planned);
         metastore::compare_statistics(table, seen.files.iter().map(|file| file.rows), findings);
         Some(columns)
     }
@@ -298,7 +380,7 @@ impl Inspector<'_> {
     }
 
     /// The zone of writers that do not name theirs, where that matters.
-    fn writer_zone(&self, columns: &[(String, DataType)]) -> Option<Zone> {
+    pub(super) fn writer_zone(&self, columns: &[(String, DataType)]) -> Option<Zone> {
         let matters = columns.iter().any(|(_, data_type)| table_reading::has_timestamps(data_type));
         matters.then(|| self.source.writer_zone(self.dataset)).flatten().cloned()
     }
@@ -306,7 +388,7 @@ impl Inspector<'_> {
     /// Whether to go on without a folder: Hive shows an empty table then, unless partitions say that data is missing.
     fn has_folder(&self, table: &TableDescription, located: &Located, findings: &mut Findings) -> bool {
         // Where partitions have places of their own, those decide.
-        if located.exists || table.placed.is_some() {
+        if located.exists || table.placed.is_some() || projection::is_enabled(table) {
             return true;
         }
         let partitions = table.partitions.as_ref().map_or(0, Vec::len);
@@ -332,7 +414,14 @@ impl Inspector<'_> {
             Err(problem) => return findings.add(problem),
         };
         seen.location = located.path.display().to_string();
-        let listing = listing::list(&located, &self.roots, &Partitions::FromFolders, findings);
+        let listing = listing::list(
+            &located,
+            &self.roots,
+            &Partitions::FromFolders,
+            &self.source.subfolders(self.dataset, None),
+            None,
+            findings,
+        );
         let format = match first_magic(self.roots.places(), &listing, findings) {
             Some(Magic::SelfDescribing(format)) => format,
             Some(Magic::Other(name)) => return unsupported(name, "its files' first bytes say so", findings),

@@ -6,17 +6,19 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use skein_model::inspection::{OtherFormat, SourceFile, SourceFormat};
+use skein_model::inspection::{ExtendedFormat, OtherFormat, SourceColumn, SourceFile, SourceFormat};
 use skein_model::problem::Code;
 use skein_model::types::DataType;
 
-use super::text_table::Lines;
+use super::columns::typed;
+use super::text_table::Columns;
 use super::{Inspector, Seen, avro_table};
 use crate::source::description::own_format::OwnFormat;
 use crate::source::description::{TableDescription, declared_format};
 use crate::source::findings::Findings;
 use crate::source::formats::kind::{Format, SelfDescribing};
 use crate::source::listing::{Found, Listing};
+use crate::source::read::converted::partition_adapters;
 
 /// Takes the files of partitions with formats of their own out of `listing`.
 pub(crate) fn split_off(listing: &mut Listing) -> BTreeMap<Arc<OwnFormat>, Listing> {
@@ -54,18 +56,14 @@ impl Inspector<'_> {
             let mut of_partition = Seen::nothing(self.described_by.clone());
             let described = table.with_format(&own);
             let known = findings.count();
-            let shown = self.at_files(&described, columns.to_vec(), keys, &listing, &mut of_partition, findings);
-            if shown.is_some_and(|shown| shown != columns) {
-                findings.problem(
-                    Code::SchemaConflict,
-                    "Its SerDe shows the columns in other types than the table's",
-                    "Hive converts them",
-                    "Write the partition again in Hive",
-                );
+            let shown = self.at_partition(&described, columns, keys, &listing, &mut of_partition, findings);
+            if let Some(shown) = shown.filter(|shown| shown != columns) {
+                of_partition.format =
+                    of_partition.format.map(|base| self.converted(base, shown, columns, &partition, findings));
             }
             findings.name_place(known, &format!("partition {partition:?}"));
             if let Some(format) = of_partition.format {
-                formats.push((format, of_partition.files));
+                formats.push((format.guarded(), of_partition.files));
             }
         }
         let mut all: Vec<(SourceFile, Option<usize>)> = seen.files.drain(..).map(|file| (file, None)).collect();
@@ -83,43 +81,68 @@ impl Inspector<'_> {
         let others = formats.into_iter().zip(positions);
         seen.other_formats = others.map(|((format, _), files)| OtherFormat { format, files }).collect();
         findings.note(format!(
-            "{} files belong to partitions with a SerDe or properties of their own, and are read by these, as in Hive.",
+            "{} files belong to partitions with a SerDe, properties or columns of their own, and are read by these, as in Hive.",
             seen.other_formats.iter().map(|other| other.files.len()).sum::<usize>()
         ));
     }
 
-    fn at_files(
+    /// The format `base` of a partition whose SerDe shows the columns `own`, with their conversion to the table's.
+    fn converted(
+        &self,
+        base: SourceFormat,
+        own: Columns,
+        columns: &[(String, DataType)],
+        partition: &str,
+        findings: &mut Findings,
+    ) -> SourceFormat {
+        let column = |(name, data_type)| SourceColumn { name, data_type, partition: false };
+        let format = ExtendedFormat {
+            base,
+            partition_columns: own.into_iter().map(column).collect(),
+            hive_version: self.source.hive_version(),
+            is_zoned: self.source.writer_zone(self.dataset).is_some_and(|zone| !zone.is_utc()),
+        };
+        match partition_adapters(&format, &columns.iter().cloned().map(column).collect::<Vec<_>>()) {
+            Ok(adapters) => {
+                let place = format!("partition {partition:?} and those like it");
+                let notes = adapters.iter().zip(columns).filter_map(|(adapter, (name, _))| adapter.note(name, &place));
+                notes.for_each(|note| findings.note(note));
+            }
+            Err(why) => findings.problem(
+                Code::SchemaConflict,
+                "A partition's column cannot be converted to the table's type",
+                why,
+                "Write the partition again in Hive, or alter it to what the table is (ALTER TABLE … CASCADE)",
+            ),
+        }
+        SourceFormat::Extended(Box::new(format))
+    }
+
+    /// Looks at the files of partitions that are described as `table`. Returns the columns as their reader shows them.
+    fn at_partition(
         &self,
         table: &TableDescription,
-        columns: Vec<(String, DataType)>,
+        columns: &[(String, DataType)],
         keys: &[String],
         listing: &Listing,
         seen: &mut Seen,
         findings: &mut Findings,
-    ) -> Option<Vec<(String, DataType)>> {
+    ) -> Option<Columns> {
         match declared_format::described(table)? {
             Format::SelfDescribing(SelfDescribing::Avro) => {
                 let schema = self.avro_schema(table).map_err(|problem| findings.add(problem)).ok()?;
-                if let Some((_, schema)) = &schema
-                    && avro_table::columns(schema, findings) != columns
-                {
-                    findings.problem(
-                        Code::SchemaConflict,
-                        "Its Avro schema has other columns than the table",
-                        "Hive converts them",
-                        "Write the partition again in Hive",
-                    );
-                    return None;
-                }
-                self.avro(schema, table, columns, keys, listing, seen, findings)
+                let own = schema
+                    .as_ref()
+                    .map_or_else(|| columns.to_vec(), |(_, schema)| avro_table::columns(schema, findings));
+                self.avro(schema, table, own, keys, listing, seen, findings)
             }
-            Format::SelfDescribing(format) => self.self_told(format, table, columns, keys, listing, seen, findings),
-            Format::Text => self.text(Lines::Delimited, table, columns, listing, seen, findings),
-            Format::OpenCsv => self.text(Lines::OpenCsv, table, columns, listing, seen, findings),
-            Format::JsonLines => self.text(Lines::Json, table, columns, listing, seen, findings),
-            Format::Records(records) => self.records(records, table, columns, listing, seen, findings),
-            // Such partitions are refused before (`metastore`).
-            Format::Other(_) => None,
+            format @ Format::SelfDescribing(_) => {
+                self.at_files(format, table, columns.to_vec(), keys, listing, seen, findings)
+            }
+            format => {
+                let own = typed(&table.columns.columns, findings);
+                self.at_files(format, table, own, keys, listing, seen, findings)
+            }
         }
     }
 }

@@ -14,7 +14,7 @@ use super::text_table::{Columns, Lines, as_strings, note_version, report_unclear
 use super::{Inspector, Seen};
 use crate::source::description::{TableDescription, properties};
 use crate::source::findings::Findings;
-use crate::source::formats::kind::{Container, RecordSerde, Records};
+use crate::source::formats::kind::{Container, Format, RecordSerde, Records};
 use crate::source::formats::records::RecordReader;
 use crate::source::formats::tails::beside_each_other;
 use crate::source::listing::Listing;
@@ -35,7 +35,7 @@ impl Inspector<'_> {
         seen: &mut Seen,
         findings: &mut Findings,
     ) -> Option<Columns> {
-        if serde != RecordSerde::Json && !table.columns.ordered && columns.len() > 1 {
+        if !Format::Records(Records { container, serde }).is_json() && !table.columns.ordered && columns.len() > 1 {
             findings.problem(
                 Code::DescriptionInvalid,
                 "The order of the columns is not known: the description has sorted their names",
@@ -54,6 +54,7 @@ impl Inspector<'_> {
             RecordSerde::Delimited => self.text_records(Lines::Delimited, table, &columns, findings),
             RecordSerde::OpenCsv => self.text_records(Lines::OpenCsv, table, &columns, findings),
             RecordSerde::Json => self.text_records(Lines::Json, table, &columns, findings),
+            RecordSerde::Lines(serde) => self.text_records(Lines::Other(serde), table, &columns, findings),
             RecordSerde::Binary => self.binary_records(&columns, findings),
         };
         let format = format.map_err(|problem| findings.add(problem)).ok()?;
@@ -81,9 +82,10 @@ impl Inspector<'_> {
             SourceFormat::Text(format) => RecordFormat::Text(format),
             SourceFormat::OpenCsv(format) => RecordFormat::OpenCsv(format),
             SourceFormat::JsonLines(format) => {
-                report_unclear(columns, findings);
+                report_unclear(columns, format.hive_version, findings);
                 RecordFormat::Json(format)
             }
+            SourceFormat::Lines(format) => RecordFormat::Lines(format),
             _ => unreachable!("SerDes of lines have these settings"),
         })
     }

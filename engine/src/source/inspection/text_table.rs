@@ -5,17 +5,21 @@
 use std::path::Path;
 
 use skein_model::connection::HiveVersion;
-use skein_model::inspection::{JsonLinesFormat, OpenCsvFormat, SourceFormat, TextFormat};
+use skein_model::inspection::{
+    JsonLinesFormat, LineReader, LinesFormat, OpenCsvFormat, SourceFormat, TextEncoding, TextFormat,
+};
 use skein_model::problem::{Code, Problem};
 use skein_model::types::DataType;
 
 use super::column_order::{self, Cut, Sample};
 use super::seen_files::source_file;
 use super::{Inspector, Seen};
+use crate::source::description::table_reading::has_timestamps;
 use crate::source::description::{TableDescription, properties};
 use crate::source::findings::Findings;
+use crate::source::formats::kind::LineSerde;
 use crate::source::formats::magic;
-use crate::source::formats::text::unclear_type;
+use crate::source::formats::text::{LinePattern, unclear_type};
 use crate::source::listing::{Found, Listing};
 use crate::source::location::places::Places;
 use crate::source::location::unreadable;
@@ -32,6 +36,8 @@ pub(crate) enum Lines {
     OpenCsv,
     /// JsonSerDe.
     Json,
+    /// One of the less common.
+    Other(LineSerde),
 }
 
 impl Inspector<'_> {
@@ -64,6 +70,10 @@ impl Inspector<'_> {
             return None;
         }
         let ordered = table.columns.ordered || columns.len() < 2;
+        if !ordered && matches!(lines, Lines::Other(LineSerde::MultiDelimit | LineSerde::Regex)) {
+            findings.add(unordered("its SerDe takes the columns by position".to_owned()));
+            return None;
+        }
         let columns = match &settings {
             SourceFormat::Text(format) if !ordered => {
                 self.in_order(columns, &Cut::Delimited(format), listing, findings)?
@@ -73,13 +83,17 @@ impl Inspector<'_> {
                     if ordered { columns } else { self.in_order(columns, &Cut::OpenCsv(format), listing, findings)? };
                 as_strings(columns, findings)
             }
-            SourceFormat::JsonLines(_) => {
-                report_unclear(&columns, findings);
+            SourceFormat::JsonLines(json) => {
+                report_unclear(&columns, json.hive_version, findings);
                 columns
             }
             _ => columns,
         };
         note_version(&settings, &columns, findings);
+        if matches!(&settings, SourceFormat::Lines(LinesFormat { reader: LineReader::OpenX(options), .. }) if options.case_insensitive)
+        {
+            findings.note("OpenX's JsonSerDe turns all keys to lower case, also those of maps and within strings; so does the new table.");
+        }
         if let SourceFormat::OpenCsv(format) = &settings {
             self.note_open_quotes(format, listing, findings);
         }
@@ -96,21 +110,60 @@ impl Inspector<'_> {
         columns: &Columns,
     ) -> Result<SourceFormat, String> {
         let types = || columns.iter().map(|(_, data_type)| data_type);
-        let hive_version = self.source.hive_version();
-        Ok(match lines {
-            Lines::Delimited => {
-                let format = properties::text_format(&table.properties, hive_version)?;
+        let has = |wanted: fn(&DataType) -> bool| types().any(|data_type| properties::holds(data_type, &wanted));
+        let (hive_version, zone) = (self.source.hive_version(), self.writer_zone(columns));
+        // Only Hive 2 shows instants in its machine's zone.
+        let timestamps = || match types().any(has_timestamps) {
+            true => properties::timestamp_formats(
+                &table.properties,
+                zone.clone().filter(|_| hive_version == HiveVersion::V2),
+            ),
+            false => Ok(None),
+        };
+        let format = match (lines, &table.spark_reader) {
+            (Lines::Delimited, _) => SourceFormat::Text(properties::text_format(&table.properties, hive_version)?),
+            (Lines::OpenCsv, _) => SourceFormat::OpenCsv(properties::open_csv_format(&table.properties, hive_version)?),
+            (Lines::Json, _) => SourceFormat::JsonLines(properties::json_lines_format(&table.properties)?),
+            (Lines::Other(_), Some(reader)) => SourceFormat::Lines(LinesFormat {
+                reader: reader.clone()?,
+                skip_header_lines: 0,
+                skip_footer_lines: 0,
+                encoding: TextEncoding::Utf8,
+                hive_version: HiveVersion::Any,
+                writer_time_zone: None,
+            }),
+            (Lines::Other(serde), None) => properties::line_serde_format(serde, &table.properties, hive_version)?,
+        };
+        Ok(match format {
+            SourceFormat::Text(format) => {
                 properties::check_types(&table.properties, types())?;
                 properties::check_depth(&format, types())?;
-                let affected = types().any(|data_type| properties::holds(data_type, &differs_by_version));
-                SourceFormat::Text(TextFormat { hive_version: affected.then_some(hive_version), ..format })
+                let hive_version = (has(differs_by_version) || format.delimiter.is_some()).then_some(hive_version);
+                SourceFormat::Text(TextFormat {
+                    hive_version,
+                    timestamps: timestamps()?,
+                    unions: table.has_unions(),
+                    ..format
+                })
             }
-            Lines::OpenCsv => SourceFormat::OpenCsv(properties::open_csv_format(&table.properties)?),
-            Lines::Json => {
-                let format = properties::json_lines_format(&table.properties)?;
+            SourceFormat::JsonLines(format) => {
                 properties::check_types(&table.properties, types())?;
-                SourceFormat::JsonLines(JsonLinesFormat { hive_version, ..format })
+                SourceFormat::JsonLines(JsonLinesFormat { hive_version, timestamps: timestamps()?, ..format })
             }
+            SourceFormat::Lines(format) => {
+                let is_flat = matches!(format.reader, LineReader::Regex(_) | LineReader::SparkCsv(_));
+                let nested = types().find(|data_type| is_flat && !data_type.is_primitive());
+                if let Some(other) =
+                    nested.or_else(|| types().find_map(|data_type| unclear_type(data_type, HiveVersion::Any)))
+                {
+                    return Err(format!("a column holds {other}, which is not supported in {}", format.reader.name()));
+                }
+                if let LineReader::Regex(options) = &format.reader {
+                    LinePattern::new(options, columns.len())?;
+                }
+                SourceFormat::Lines(LinesFormat { writer_time_zone: zone, ..format })
+            }
+            other => other,
         })
     }
 
@@ -223,14 +276,14 @@ pub(super) fn as_strings(columns: Columns, findings: &mut Findings) -> Columns {
     columns.into_iter().map(|(name, _)| (name, DataType::String)).collect()
 }
 
-pub(super) fn report_unclear(columns: &Columns, findings: &mut Findings) {
+pub(super) fn report_unclear(columns: &Columns, version: HiveVersion, findings: &mut Findings) {
     for (name, data_type) in columns {
-        if let Some(unclear) = unclear_type(data_type) {
+        if let Some(unclear) = unclear_type(data_type, version) {
             findings.problem(
                 Code::TypeUnsupported,
                 format!("Column {name:?} holds {unclear} in JSON"),
                 "Hive's versions do not agree on how it is written there",
-                "Describe it as a string, or copy the table to Parquet in Hive first",
+                "Set hiveVersion of the connection to 3.1 or 4.0 for binary values, describe it as a string, or copy the table to Parquet in Hive first",
             );
         }
     }

@@ -4,36 +4,40 @@
 
 use std::collections::HashSet;
 use std::path::Path;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use skein_model::problem::Code;
 use skein_model::types::DataType;
 
 use super::Partitions;
 use crate::source::description::known::classes;
-use crate::source::description::{DescribedColumn, TableDescription};
+use crate::source::description::{DescribedColumn, TableDescription, projection};
 use crate::source::findings::Findings;
 use crate::source::location::Located;
 use crate::source::location::places::Places;
 use crate::source::schema::partitions;
 
-/// What is known of the partitions of a planned table.
-pub(crate) fn of_plan(
+/// What is known of the partitions of a table in `folder`: its projection's, a metastore's, or those of a description file.
+pub(crate) fn of(
     described: Option<&TableDescription>,
+    folder: &Path,
     columns: Vec<(String, DataType)>,
     findings: &mut Findings,
 ) -> Partitions {
-    match described {
-        Some(table) => of_description(table, columns, findings),
-        None => Partitions::Described { columns, known: None, lists: false },
+    let Some(table) = described else { return Partitions::Described { columns, known: None, lists: false } };
+    if projection::is_enabled(table) {
+        let keys: Vec<String> = columns.iter().map(|(name, _)| name.clone()).collect();
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs().cast_signed());
+        let placed = projection::partitions(&table.properties, &keys, &folder.to_string_lossy(), now);
+        findings.note(
+            "The partitions are those of the table's partition projection, as Athena and Trino show them; Hive shows only those \
+             that are registered.",
+        );
+        return Partitions::Placed {
+            columns,
+            placed: placed.map_err(|problem| findings.add(problem)).unwrap_or_default(),
+        };
     }
-}
-
-/// What a description says of the partitions, which are those of a metastore or those of a description file.
-pub(crate) fn of_description(
-    table: &TableDescription,
-    columns: Vec<(String, DataType)>,
-    findings: &mut Findings,
-) -> Partitions {
     if let Some(placed) = &table.placed {
         return Partitions::Placed { columns, placed: placed.clone() };
     }

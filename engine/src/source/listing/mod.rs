@@ -9,6 +9,7 @@ pub(crate) mod described_partitions;
 mod lists;
 mod marks;
 mod placed;
+mod streaming;
 pub(crate) mod transactional;
 mod unions;
 
@@ -37,6 +38,9 @@ pub(super) const MAX_FILES: usize = 1_000_000;
 /// Most partition columns of a table without a description; folders deeper than this are no partitions.
 const MAX_PARTITION_COLUMNS: usize = 32;
 
+/// Deepest nesting of folders that are no partitions: a link may lead in a circle.
+const MAX_SUBFOLDERS: usize = 32;
+
 /// What is known of a table's partitions before its folder is walked.
 #[derive(Debug)]
 pub(super) enum Partitions {
@@ -59,6 +63,18 @@ pub(super) enum Partitions {
         placed: Vec<PlacedPartition>,
     },
 }
+
+/// Which folders hold data although they are no partitions.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Subfolders {
+    /// All of them, at any depth.
+    pub(crate) all: bool,
+    /// The table's columns: a skewed table has a folder `column=value` for each frequent value.
+    pub(crate) columns: Vec<String>,
+}
+
+/// The folder of a skewed table's other rows, in upper case.
+const OF_OTHER_VALUES: &str = "HIVE_DEFAULT_LIST_BUCKETING_DIR_NAME";
 
 /// One data file.
 #[derive(Debug)]
@@ -86,16 +102,12 @@ pub(crate) struct Listing {
     pub(super) acid: AcidFiles,
 }
 
-/// Lists the data files under `table`; problems and notes go to `findings`.
-pub(super) fn list(table: &Located, roots: &Roots, partitions: &Partitions, findings: &mut Findings) -> Listing {
-    list_as_of(table, roots, partitions, None, findings)
-}
-
-/// The same of a table that is transactional if `acid` says what is committed.
-pub(super) fn list_as_of(
+/// Lists the data files under `table`, which is transactional if `acid` says what is committed.
+pub(super) fn list(
     table: &Located,
     roots: &Roots,
     partitions: &Partitions,
+    subfolders: &Subfolders,
     acid: Option<&AcidState>,
     findings: &mut Findings,
 ) -> Listing {
@@ -118,6 +130,9 @@ pub(super) fn list_as_of(
         tree,
         roots,
         partitions,
+        subfolders,
+        within_subfolder: 0,
+        met_subfolder: None,
         acid,
         findings,
         listing: Listing { keys, ..Listing::default() },
@@ -136,6 +151,10 @@ pub(super) fn list_as_of(
     } else if table.exists {
         walk.folder(&table.path, "", &mut Vec::new());
     }
+    let log = table.path.join(streaming::SINK_LOG);
+    if walk.tree.is_folder(&log) && !walk.kept {
+        walk.note_sink(&log);
+    }
     walk.finish()
 }
 
@@ -145,6 +164,10 @@ struct Walk<'a> {
     tree: Tree,
     roots: &'a Roots,
     partitions: &'a Partitions,
+    subfolders: &'a Subfolders,
+    /// How many folders that are no partitions are around the one that is walked, and the first that was met.
+    within_subfolder: usize,
+    met_subfolder: Option<String>,
     /// What is committed of a transactional table; none within a partition, where no further bases and deltas may be.
     acid: Option<&'a AcidState>,
     findings: &'a mut Findings,
@@ -221,6 +244,17 @@ impl Walk<'_> {
         if self.is_of_union(path, name, values) {
             return self.folder(path, relative, values);
         }
+        if self.holds_data(path, name, values) {
+            self.met_subfolder.get_or_insert_with(|| relative.to_owned());
+            self.within_subfolder += 1;
+            if self.within_subfolder > MAX_SUBFOLDERS {
+                self.layout(relative, &format!("it is more than {MAX_SUBFOLDERS} folders deep"));
+            } else {
+                self.folder(path, relative, values);
+            }
+            self.within_subfolder -= 1;
+            return;
+        }
         let KeyValue { key, value } = match partitions::key_value(name) {
             Some(Ok(key_value)) => key_value,
             Some(Err(why)) => return self.layout(relative, &why),
@@ -229,7 +263,7 @@ impl Walk<'_> {
                     Code::PartitionLayout,
                     format!("{relative:?} does not fit the table's layout"),
                     "a folder within a table must be a partition, key=value; Hive's versions do not agree on the rows of others",
-                    "If its rows belong to the table, move its files into the folder around it; if not, move it elsewhere",
+                    "If its rows belong to the table, add the table to subfolders of the connection; if not, move the folder elsewhere",
                 );
             }
         };
@@ -243,7 +277,7 @@ impl Walk<'_> {
             }
             // The first path that is walked to its end names the columns; all others must agree.
             None if open => self.listing.keys.push(key.to_lowercase()),
-            None => return self.layout(relative, "the table has no partition column for this folder"),
+            None => return self.layout(relative, "the table has no partition column for this folder; if its rows belong to the table, add the table to subfolders of the connection"),
         }
         if let Partitions::Described { columns, .. } = self.partitions {
             let data_type = &columns[depth].1;
@@ -260,6 +294,21 @@ impl Walk<'_> {
             self.folder(path, relative, values);
         }
         values.pop();
+    }
+
+    /// Whether the folder `name` is no partition, and its files belong to the one around it.
+    fn holds_data(&self, path: &Path, name: &str, values: &[Option<String>]) -> bool {
+        if matches!(self.partitions, Partitions::FromFolders) {
+            return self.subfolders.all && (self.within_subfolder > 0 || !name.contains('='));
+        }
+        let is_column =
+            |(key, _): (&str, &str)| self.subfolders.columns.iter().any(|column| column.eq_ignore_ascii_case(key));
+        let is_skewed = || {
+            name.eq_ignore_ascii_case(OF_OTHER_VALUES)
+                || (name.split_once('=').is_some_and(is_column)
+                    && (self.within_subfolder > 0 || self.tree.is_folder(&path.with_file_name(OF_OTHER_VALUES))))
+        };
+        values.len() == self.listing.keys.len() && (self.subfolders.all || is_skewed())
     }
 
     /// Whether a partition's folder holds data by the description.
@@ -327,6 +376,10 @@ impl Walk<'_> {
             self.findings.note(note);
         }
         self.listing.files.sort_by(|a, b| a.relative.cmp(&b.relative));
+        if let Some(first) = &self.met_subfolder {
+            self.findings
+                .note(format!("Folders that are no partitions are read with their table or partition ({first:?})."));
+        }
         if let Some(first) = self.empty.first() {
             self.findings
                 .note(format!("{} files without a byte hold no rows and are left out ({first:?}).", self.empty.len()));

@@ -50,7 +50,7 @@ pub(super) fn walk(walk: &mut Walk<'_>, table: &Located, placed: &[PlacedPartiti
             "Check the location, and whether its disk is mounted",
         );
     } else if let (missing, Some(first)) = &seen.missing {
-        let note = format!("{missing} partitions of the metastore have no folder and hold no rows ({first:?}).");
+        let note = format!("{missing} partitions have no folder and hold no rows ({first:?}).");
         walk.findings.note(note);
     }
     if let (outside, Some(first)) = &seen.outside {

@@ -30,7 +30,8 @@ fn walk(folder: &TempDir, partitions: &Partitions) -> (Listing, Vec<Problem>, Ve
     let warehouse = folder.path().to_str().unwrap().to_owned();
     let roots = Roots::of(&HiveFiles::at(warehouse), &Places::local());
     let mut findings = Findings::new(&TableName::new("d", "t"));
-    let listing = list(&roots.resolve(folder.path()).unwrap(), &roots, partitions, &mut findings);
+    let listing =
+        list(&roots.resolve(folder.path()).unwrap(), &roots, partitions, &Default::default(), None, &mut findings);
     let (problems, notes) = findings.finish();
     (listing, problems, notes)
 }
@@ -137,7 +138,7 @@ fn a_partition_or_the_data_folder_of_such_a_table_is_no_table_by_itself() {
         let roots = Roots::of(&HiveFiles::at(folder.path().to_str().unwrap().to_owned()), &Places::local());
         let mut findings = Findings::new(&TableName::new("d", "t"));
         let located = roots.resolve(&folder.path().join(part)).unwrap();
-        let listing = list(&located, &roots, &described(&[], None), &mut findings);
+        let listing = list(&located, &roots, &described(&[], None), &Default::default(), None, &mut findings);
         assert_eq!((names(&listing), findings.finish().0.len()), (vec![], 1), "{part}");
     }
 }
@@ -170,7 +171,14 @@ fn listed(files: &[&str], lists: &[(&str, &str)]) -> (TempDir, Listing, Vec<Prob
     let mut findings = Findings::new(&TableName::new("d", "t"));
     let columns = if lists[0].0.contains('=') { vec![("dt".to_owned(), DataType::String)] } else { Vec::new() };
     let partitions = Partitions::Described { columns, known: None, lists: true };
-    let listing = list(&roots.resolve(&folder.path().join("t")).unwrap(), &roots, &partitions, &mut findings);
+    let listing = list(
+        &roots.resolve(&folder.path().join("t")).unwrap(),
+        &roots,
+        &partitions,
+        &Default::default(),
+        None,
+        &mut findings,
+    );
     (folder, listing, findings.finish().0)
 }
 

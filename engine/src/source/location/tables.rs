@@ -22,7 +22,8 @@ struct Folder {
     path: PathBuf,
 }
 
-/// All tables found under `warehouse`.
+/// All tables found under `warehouse`. A folder that cannot be a table is among them under a name that no target takes, so that a
+/// policy which selects it names it in a refusal of its own.
 pub(crate) fn found(places: &Places, warehouse: &Path) -> io::Result<BTreeSet<TableName>> {
     let mut tables = BTreeSet::new();
     for folder in folders(places, warehouse)? {
@@ -65,16 +66,18 @@ pub(crate) fn folder_of(places: &Places, warehouse: &Path, table: &TableName) ->
 }
 
 fn add_all(places: &Places, database: &str, folder: &Path, tables: &mut BTreeSet<TableName>) {
-    for table in folders(places, folder).unwrap_or_default() {
-        add(database, &table.name.to_lowercase(), tables);
+    // A dot separates the two parts of a name, so the tables of such a folder cannot be named one by one.
+    if database.is_empty() || database.contains('.') {
+        return add(DEFAULT_DATABASE, &folder.file_name().unwrap_or_default().to_string_lossy().to_lowercase(), tables);
+    }
+    match folders(places, folder) {
+        Ok(found) => found.iter().for_each(|table| add(database, &table.name.to_lowercase(), tables)),
+        Err(error) => add(database, &format!("(unreadable: {})", error.kind()), tables),
     }
 }
 
 fn add(database: &str, table: &str, tables: &mut BTreeSet<TableName>) {
-    // A point separates the two parts of a name, and `=` belongs to partitions.
-    if !database.is_empty() && !database.contains(['.', '=']) && !table.contains(['.', '=']) {
-        tables.insert(TableName::new(database, table));
-    }
+    tables.insert(TableName::new(database, table));
 }
 
 /// Folders right under `folder` that are not hidden, sorted by name.
@@ -123,7 +126,7 @@ mod tests {
         ]);
         let names: Vec<String> =
             found(&Places::local(), root.path()).unwrap().iter().map(ToString::to_string).collect();
-        assert_eq!(names, ["default.alone", "music.plays", "sales.orders"]);
+        assert_eq!(names, ["default.a.b.db", "default.alone", "music.plays", "sales.orders"]);
         let folder = |name: &str| folder_of(&Places::local(), root.path(), &name.parse().unwrap()).unwrap();
         assert_eq!(folder("music.plays"), Some(root.path().join("Music.db/Plays")));
         assert_eq!(folder("sales.orders"), Some(root.path().join("sales/orders")));

@@ -117,11 +117,9 @@ pub(crate) fn decode_failure(
         DecodeFailure::Misfit(why) => {
             (Code::ValueInvalid, why, "Correct the line in the source, or describe the column as a string")
         }
-        DecodeFailure::Value(why) => (
-            Code::ValueInvalid,
-            why,
-            "Correct the value in the source (text is UTF-8), or describe the column as binary",
-        ),
+        DecodeFailure::Value(why) => {
+            (Code::ValueInvalid, why, "Correct the value in the source, or give the column a type that holds it")
+        }
     };
     decoder_failure(code, why, next, places, path, file, dataset)
 }
@@ -135,7 +133,7 @@ impl From<TextError> for DecodeFailure {
                 _ => Self::Io(error),
             },
             TextError::LineTooLong { .. } => Self::Damaged(format!("{why}; check whether it is a text file")),
-            TextError::NotUtf8 { .. } => Self::Value(why),
+            TextError::Unsupported(_) => Self::Unsupported(why),
             TextError::Invalid { .. } => Self::Misfit(why),
         }
     }

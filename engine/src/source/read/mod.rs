@@ -5,6 +5,7 @@
 //! The file is held against the plan's fingerprint before it is opened and after its last row; an object also whenever some of it
 //! is fetched.
 
+pub(crate) mod converted;
 pub(crate) mod failures;
 pub(crate) mod transactional;
 
@@ -33,6 +34,7 @@ use crate::dictionaries::{self, TextForm};
 use crate::files::{Files, Opened};
 use crate::progress::ReadProgress;
 use crate::types::source_schema;
+use converted::ConvertedPartition;
 use failures::{bad_partition, decode_failure, open, verify};
 use transactional::TableFiles;
 
@@ -99,7 +101,7 @@ impl Decode for TextReader {
     }
 
     fn unparsable(&self) -> Vec<ColumnReading> {
-        Self::unparsable(self).to_vec()
+        Self::unparsable(self)
     }
 }
 
@@ -113,7 +115,7 @@ impl Decode for RecordReader {
     }
 
     fn unparsable(&self) -> Vec<ColumnReading> {
-        Self::unparsable(self).to_vec()
+        Self::unparsable(self)
     }
 }
 
@@ -129,7 +131,7 @@ pub(super) fn decoder(
 ) -> Result<Box<dyn Decode>, DecodeFailure> {
     let text = |opened: Opened, record: Record| -> Result<Box<dyn Decode>, DecodeFailure> {
         let text = text::open(&opened, &file.path).map_err(TextError::Io)?;
-        Ok(Box::new(TextReader::new(text, columns, record)))
+        Ok(Box::new(TextReader::new(text, columns, record)?))
     };
     Ok(match format {
         SourceFormat::Parquet(format) => {
@@ -143,6 +145,22 @@ pub(super) fn decoder(
         SourceFormat::Text(format) => text(opened, Record::Delimited(format.clone()))?,
         SourceFormat::OpenCsv(format) => text(opened, Record::OpenCsv(format.clone()))?,
         SourceFormat::JsonLines(format) => text(opened, Record::JsonLines(format.clone()))?,
+        SourceFormat::Lines(format) => text(opened, Record::Lines(format.clone()))?,
+        SourceFormat::Extended(format) if format.partition_columns.is_empty() => {
+            decoder(&format.base, opened, file, columns, row_groups, batch_rows, texts)?
+        }
+        SourceFormat::Extended(format) => {
+            let rows = decoder(
+                &format.base,
+                opened,
+                file,
+                &format.partition_columns,
+                row_groups,
+                batch_rows,
+                TextForm::Plain,
+            )?;
+            Box::new(ConvertedPartition::new(rows, format, columns)?)
+        }
         SourceFormat::SequenceFile(format) => {
             Box::new(RecordReader::open(&opened, Container::SequenceFile, columns, format)?)
         }

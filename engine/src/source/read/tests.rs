@@ -203,11 +203,12 @@ fn int96_holds_all_years_and_keeps_julian_labels() {
 }
 
 #[test]
-fn a_column_of_another_type_is_refused() {
+fn a_column_of_a_type_that_hive_cannot_convert_fails_at_its_first_value() {
     let folder = tempfile::tempdir().unwrap();
     parquet_file(&folder, "f");
     let plan = plan(&folder, &[("s", "int")], SourceFormat::Parquet(Default::default()), &["f"]);
-    assert_eq!(read_input(&disk(), &plan, &whole(), 10).err().unwrap().code(), Code::SchemaConflict);
+    let failure = read_input(&disk(), &plan, &whole(), 10).unwrap().next().unwrap().unwrap_err();
+    assert_eq!(failure.code(), Code::ValueInvalid);
 }
 
 #[test]

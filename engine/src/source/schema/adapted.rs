@@ -67,7 +67,8 @@ impl Adapted {
         positions.dedup();
         let adapted = columns.iter().zip(found).map(|(column, position)| {
             let adapted = position.map(|position| {
-                let context = RowsContext { calendar, int96: file.has_int96[position], reading: reading.within() };
+                let context =
+                    RowsContext::of_column(&column.name, file.has_int96[position], calendar, reading.within());
                 let adapter = Adapter::plan(file.fields[position].data_type(), &column.data_type, &context)
                     .map_err(|why| DecodeFailure::Conflict(format!("column {:?}: {why}", column.name)))?;
                 let index = positions.binary_search(&position).expect("the position was collected above");
@@ -104,6 +105,12 @@ impl Adapted {
         &self.unparsable
     }
 
+    /// Counts strings that were not UTF-8 in the column at `index` of those that are read.
+    pub(crate) fn count_replaced(&mut self, index: usize, count: u64) {
+        let found = self.columns.iter().position(|column| column.found.as_ref().is_some_and(|(at, _)| *at == index));
+        found.into_iter().for_each(|column| self.unparsable[column].replaced += count);
+    }
+
     /// Whether the column at `index` of those that are read is passed on as it is.
     pub(crate) fn is_unchanged(&self, index: usize) -> bool {
         let mut found = self.columns.iter().filter_map(|column| column.found.as_ref());
@@ -135,7 +142,7 @@ impl Adapted {
 }
 
 /// How many values there are; of nested ones, how many parts.
-fn values(array: &ArrayRef) -> u64 {
+pub(crate) fn values(array: &ArrayRef) -> u64 {
     match array.data_type() {
         DataType::Struct(_) => array.as_struct().columns().iter().map(values).sum(),
         DataType::List(_) => values(array.as_list::<i32>().values()),

@@ -41,8 +41,8 @@ pub(crate) fn guarded<T, E: Into<DecodeFailure>>(decode: impl FnOnce() -> Result
 }
 
 impl DecodeFailure {
-    /// A decoder's complaint: text that is not UTF-8 is a value's fault, everything else the file's.
-    pub(crate) fn of_text(why: String) -> Self {
-        if why.to_ascii_lowercase().contains("utf") { Self::Value(why) } else { Self::Damaged(why) }
+    /// Whether a decoder complains of a string that is not UTF-8.
+    pub(crate) fn is_of_stray_bytes(&self) -> bool {
+        matches!(self, Self::Damaged(why) if why.to_ascii_lowercase().contains("utf"))
     }
 }

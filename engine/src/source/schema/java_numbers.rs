@@ -7,6 +7,15 @@ use std::cmp::Ordering;
 
 /// What `Double.toString` gives.
 pub(crate) fn java_text(value: f64) -> String {
+    text_of(value, f64::MANTISSA_DIGITS, f64::MIN_EXP)
+}
+
+/// What `Float.toString` gives.
+pub(crate) fn java_float_text(value: f32) -> String {
+    text_of(value.into(), f32::MANTISSA_DIGITS, f32::MIN_EXP)
+}
+
+fn text_of(value: f64, precision: u32, least: i32) -> String {
     if value.is_nan() {
         return "NaN".to_owned();
     }
@@ -16,7 +25,7 @@ pub(crate) fn java_text(value: f64) -> String {
     if value == 0.0 {
         return format!("{value:?}");
     }
-    let Decimal { digits, exponent } = Binary::of(value.abs(), f64::MANTISSA_DIGITS, f64::MIN_EXP).decimal();
+    let Decimal { digits, exponent } = Binary::of(value.abs(), precision, least).decimal();
     let (sign, digits) = (if value < 0.0 { "-" } else { "" }, digits.to_string());
     let first = exponent + digits.len().cast_signed() as i32 - 1;
     let places = first.unsigned_abs() as usize;

@@ -2,11 +2,15 @@
 //!
 //! In: formats of plans. Out: [`Reading`]. Not here: what files say themselves (`calendar`), finding columns (`file_schema`).
 
+use std::collections::BTreeMap;
+
 use skein_model::connection::HiveVersion;
 use skein_model::inspection::{AvroFormat, OrcFormat, ParquetFormat, SourceFormat};
 use skein_model::time::zone::Zone;
+use skein_model::types::DataType;
 
 use super::calendar::Calendar;
+use super::conversion::{Converter, Rules};
 use super::file_schema::FileSchema;
 use super::odd_days::OddDays;
 
@@ -19,10 +23,10 @@ pub(crate) struct Reading<'a> {
     pub(crate) case_sensitive: bool,
     /// The zone of writers that do not name theirs.
     pub(crate) writer_zone: Option<&'a Zone>,
-    /// Whether a `float` becomes a `double` by way of its text.
-    pub(crate) floats_by_text: bool,
-    /// Whether an `int` becomes a `double` by way of a `float`.
-    pub(crate) ints_by_float: bool,
+    /// Who converts values whose type has changed.
+    pub(crate) rules: Rules,
+    /// The types that the files' partition has for columns, where they are not the table's.
+    pub(crate) partition_types: Option<&'a BTreeMap<String, DataType>>,
     /// The characters that a text which fills its `char` column keeps behind that, if a blank is the last.
     pub(crate) surplus: &'static [char],
     /// In which calendar old days are counted.
@@ -34,7 +38,7 @@ pub(crate) struct Reading<'a> {
 impl<'a> Reading<'a> {
     /// For files of a planned format.
     pub(crate) fn of(format: &'a SourceFormat) -> Self {
-        match format {
+        match format.base() {
             SourceFormat::Parquet(format) => Self::of_parquet(format),
             SourceFormat::Orc(format) => Self::of_orc(format),
             SourceFormat::Avro(format) => Self::of_avro(format),
@@ -50,7 +54,16 @@ impl<'a> Reading<'a> {
             Some(HiveVersion::V2 | HiveVersion::V3) => &[],
             _ => &[' ', '\0'],
         };
-        Self { positional_levels, writer_zone, ints_by_float: true, surplus, ..Self::of_version(format.hive_version) }
+        let (rules, partition_types) =
+            (rules(Converter::Parquet, format.hive_version, writer_zone), Some(&format.partition_types));
+        Self {
+            positional_levels,
+            writer_zone,
+            rules,
+            partition_types,
+            surplus,
+            ..Self::of_version(format.hive_version)
+        }
     }
 
     /// For ORC.
@@ -60,7 +73,7 @@ impl<'a> Reading<'a> {
             positional_levels: *positional_levels,
             case_sensitive: *case_sensitive,
             writer_zone: writer_time_zone.as_ref(),
-            floats_by_text: matches!(hive_version, Some(HiveVersion::V2 | HiveVersion::V3)),
+            rules: rules(Converter::Orc, *hive_version, writer_time_zone.as_ref()),
             calendar: match hive_version {
                 Some(HiveVersion::V2) => Calendar::Julian,
                 Some(HiveVersion::V3) => Calendar::Gregorian,
@@ -101,4 +114,8 @@ impl<'a> Reading<'a> {
         let any_case = || field.eq_ignore_ascii_case(name) || field.to_lowercase() == name.to_lowercase();
         field == name || (!self.case_sensitive && any_case())
     }
+}
+
+fn rules(converter: Converter, version: Option<HiveVersion>, zone: Option<&Zone>) -> Rules {
+    Rules { converter, version: version.unwrap_or_default(), is_zoned: zone.is_some_and(|zone| !zone.is_utc()) }
 }

@@ -115,7 +115,7 @@ async fn carry_out(api: &Api, visitor: &Visitor, verb: BulkAction, asked: &Asked
 
 fn outcome(name: &str, asked: &Asked, answer: &ActionAnswer) -> Markup {
     html! {
-        p role="status" { (name) ": done for " (answer.done) " of " (asked.chosen.len()) "." }
+        p role="status" { (name) ": accepted for " (answer.done) " of " (asked.chosen.len()) "." }
         @if let Some(until) = answer.empty_until { p { (empty_until(until)) } }
         @for refused in &answer.refused { (explained(&refused.problem)) }
         p { a.button href=(asked.back) { "Back" } }

@@ -244,7 +244,7 @@ fn outcome(api: &Api, answer: &ActionAnswer, asked: usize, back: &str) -> Markup
         dataset.or_else(|| api.core.ledger.read(|state| Some(state.migration(refused.migration)?.dataset.to_string())))
     };
     html! {
-        p.(kind) role="status" { "Done for " (shown::number(u64::from(answer.done))) " of " (shown::number(asked as u64)) "." }
+        p.(kind) role="status" { "Accepted for " (shown::number(u64::from(answer.done))) " of " (shown::number(asked as u64)) "." }
         @if let Some(until) = answer.empty_until { p { (empty_until(until)) } }
         p { a.button href=(back) { "Back to the list" } }
         @if !reasons.is_empty() { h2 { "Left alone" } }

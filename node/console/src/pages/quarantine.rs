@@ -307,7 +307,7 @@ fn asked(fields: &Fields, all: bool) -> Result<QuarantineRequest, ApiError> {
 fn outcome(answer: &ActionAnswer, back: &str) -> Markup {
     let all = u64::from(answer.done) + answer.refused.len() as u64;
     html! {
-        p role="status" { "Done for " (shown::number(u64::from(answer.done))) " of " (shown::number(all)) "." }
+        p role="status" { "Accepted for " (shown::number(u64::from(answer.done))) " of " (shown::number(all)) "." }
         @for refused in answer.refused.iter().take(SHOWN_REFUSALS) { (explained(&refused.problem)) }
         @if answer.refused.len() > SHOWN_REFUSALS { p { "And " (answer.refused.len() - SHOWN_REFUSALS) " more were refused." } }
         p { a.button href=(back) { "Back to the quarantine" } }

@@ -55,7 +55,7 @@ impl Worker {
         Ok(outcome::batch_ended(self.context.fence, (batch, self.attempt), &plan, &result, document))
     }
 
-    fn batch_failure(&self, batch: BatchId, failure: &Failure) -> Entry {
+    pub(super) fn batch_failure(&self, batch: BatchId, failure: &Failure) -> Entry {
         let why = &failure.problem.why;
         tracing::warn!(dataset = %self.context.dataset, %batch, attempt = %self.attempt, code = %failure.code(), %why, "batch failed");
         let (now, random) = (self.core.now(), self.core.random());

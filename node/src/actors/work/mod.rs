@@ -87,14 +87,18 @@ impl Worker {
 
     async fn perform(&self, job: Job) -> Result<End, JobError> {
         let since = self.core.env.clock.monotonic();
-        let end = match job {
-            Job::Prepare => self.prepare().await,
-            Job::Batch(batch) => self.batch(batch).await,
-            Job::Validate => self.validate().await,
-            Job::Publish => self.publish().await,
-            Job::Withdraw => self.withdraw().await,
-            Job::ReleaseTombstone => self.release_tombstone().await,
-            Job::Collect => self.collect().await,
+        // A publication that has its intent reads nothing, and must be finished or rolled back.
+        let end = match (job, self.check_access()) {
+            (Job::Prepare, Err(failure)) => self.failed(Work::Prepare, &failure).await,
+            (Job::Batch(batch), Err(failure)) => self.close(self.batch_failure(batch, &failure)).await,
+            (Job::Validate, Err(failure)) => self.failed(Work::Validate, &failure).await,
+            (Job::Prepare, _) => self.prepare().await,
+            (Job::Batch(batch), _) => self.batch(batch).await,
+            (Job::Validate, _) => self.validate().await,
+            (Job::Publish, _) => self.publish().await,
+            (Job::Withdraw, _) => self.withdraw().await,
+            (Job::ReleaseTombstone, _) => self.release_tombstone().await,
+            (Job::Collect, _) => self.collect().await,
         };
         let took = self.core.env.clock.monotonic().saturating_sub(since);
         match job {
@@ -102,6 +106,28 @@ impl Worker {
             _ => self.core.metrics.work_took(took),
         }
         end
+    }
+
+    /// Refuses work that the connections' rules no longer allow the policy's team.
+    fn check_access(&self) -> Result<(), Failure> {
+        let (core, context) = (&self.core, &self.context);
+        if core.config.connection_rules.is_empty() {
+            return Ok(());
+        }
+        let allowed = core.ledger.read(|state| {
+            let found = state
+                .migration(context.id)
+                .and_then(|migration| Some((migration, state.policies().get(&migration.policy)?)));
+            let (migration, record) = found.ok_or_else(|| defect("its policy is not there"))?;
+            let (team, policy) = (&record.policy.owner, core.policy_of(migration, state));
+            core.check_table(team, &record.policy.source_connection, &context.dataset)?;
+            core.check_table(team, &context.target_connection, &context.target)?;
+            let Some(policy) = policy else { return Ok(()) };
+            let witness = policy.spec.validate.witness.as_ref().filter(|witness| witness.is_about(&context.dataset));
+            witness.map_or(Ok(()), |witness| core.check_table(team, &witness.connection, &context.dataset))?;
+            core.check_approval(&policy)
+        });
+        allowed.map_err(|problem: Problem| Failure::permanent(problem.of(&context.dataset)))
     }
 
     /// Records the outcome.

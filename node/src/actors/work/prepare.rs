@@ -26,7 +26,7 @@ impl Worker {
             target_connection: self.context.target_connection.clone(),
             target: self.context.target.clone(),
         };
-        let inspection = match self.core.act(|plane| plane.inspect(request)).await {
+        let inspection = match self.core.inspect_for(&policy.metadata.owner, request).await {
             Ok(inspection) => inspection,
             Err(failure) => return self.failed(Work::Prepare, &failure).await,
         };

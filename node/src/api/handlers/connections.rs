@@ -51,14 +51,13 @@ pub(crate) async fn tables(
     let connection = ConnectionName(name);
     let limit = paging::limit(filter.limit)?;
     let after = paging::place(filter.cursor.as_deref(), |place| place.parse::<TableName>().ok())?;
-    let listing = listing(&api, &connection).await?;
+    let listing = listing(&api, &caller, &connection).await?;
     let migrated = api.core.ledger.read(|state| migrated(state, &caller.rights, &connection));
-    let hidden = api.core.ledger.read(|state| hidden_tables(state, &caller, &connection));
     let text = paging::text(filter.text).unwrap_or_default();
     let free = filter.free.unwrap_or(false);
     let wanted = listing.iter().filter(|name| Looked(&text).finds(name) && !(free && migrated.contains_key(name)));
     let mut page = Page { items: Vec::new(), total: 0, next: None };
-    for name in wanted.filter(|name| !hidden.contains(name)) {
+    for name in wanted {
         page.total += 1;
         if after.as_ref().is_some_and(|after| name <= after) {
             continue;
@@ -136,8 +135,19 @@ fn plain(address: &str) -> String {
     }
 }
 
-/// The tables that a connection lists, sorted; as of a moment ago.
-pub async fn listing(api: &Api, connection: &ConnectionName) -> Result<Listing, Problem> {
+/// The tables of a connection that the caller sees, sorted; as of a moment ago.
+pub async fn listing(api: &Api, caller: &Caller, connection: &ConnectionName) -> Result<Listing, Problem> {
+    let (all, rules) = (whole_listing(api, connection).await?, api.core.config.rules_of(connection));
+    if caller.rights.teams.is_none() {
+        return Ok(all);
+    }
+    let hidden = api.core.ledger.read(|state| hidden_tables(state, &api.core.config, caller, connection));
+    Ok(Arc::new(
+        all.iter().filter(|table| rules.show(&caller.rights, table) && !hidden.contains(table)).cloned().collect(),
+    ))
+}
+
+async fn whole_listing(api: &Api, connection: &ConnectionName) -> Result<Listing, Problem> {
     let core = &api.core;
     check_connection(&core.config, connection, "source", &SOURCE_KINDS)?;
     let now = core.env.clock.monotonic();

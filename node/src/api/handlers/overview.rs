@@ -127,6 +127,7 @@ fn add(status: &mut Status, outlook: &mut Outlook, failing: &mut Failing, state:
     status.batches += u64::from(batches);
     if let Some(plan) = &migration.plan {
         status.rows_planned += plan.rows.unwrap_or_default();
+        status.uncounted += u32::from(plan.rows.is_none());
         status.bytes_planned += plan.bytes;
     }
     status.rows_in += totals.rows_in;

@@ -18,7 +18,7 @@ use skein_protocol::data_plane::{Failure, InspectRequest};
 use skein_protocol::hash::{Hash256, canonical_json};
 use skein_protocol::ids::{Generation, MigrationId, TableName};
 use skein_protocol::ledger::{Kept, State as LedgerState};
-use skein_protocol::machine::outcome::estimated_seconds;
+use skein_protocol::machine::outcome::{estimated_millis, estimated_seconds};
 use skein_protocol::plan::{Planned, Refusal};
 use skein_protocol::planner;
 use skein_protocol::policy::Policy;
@@ -115,12 +115,14 @@ fn lines(planning: Planning) -> impl Stream<Item = PlanLine> + Send + use<> {
 
 /// Adds a planned dataset to totals.
 pub fn add(totals: &mut PlanTotals, planned: &PlannedDataset) {
-    totals.seconds += planned.estimated_seconds;
     match &planned.planned {
         Planned::Ready(plan) => {
             totals.ready += 1;
             totals.rows += plan.source_rows().unwrap_or_default();
+            totals.uncounted += u32::from(plan.source_rows().is_none());
             totals.bytes += plan.source_bytes();
+            totals.millis += estimated_millis(plan);
+            totals.seconds = totals.millis.div_ceil(1_000);
         }
         Planned::Refused(_) => totals.refused += 1,
     }
@@ -144,7 +146,7 @@ async fn plan_one(
         target_connection: policy.spec.target.connection.clone(),
         target: target.clone(),
     };
-    let inspection = match core.act(|plane| plane.inspect(request)).await {
+    let inspection = match core.inspect_for(&policy.metadata.owner, request).await {
         Ok(inspection) => inspection,
         Err(failure) => return refused(failure),
     };

@@ -113,7 +113,7 @@ pub(crate) fn may_apply(core: &Core, caller: &Caller, policy: &Policy) -> Result
 /// A policy with the tables that it selects, if the caller sees all of them.
 pub(crate) async fn select(core: &Core, caller: &Caller, policy: &Policy) -> Result<AppliedPolicy, ApiError> {
     let applied = applied(core, policy, targets(core, policy).await?)?;
-    let hidden = core.ledger.read(|state| hidden_tables(state, caller, &applied.source_connection));
+    let hidden = core.ledger.read(|state| hidden_tables(state, &core.config, caller, &applied.source_connection));
     if applied.datasets.iter().any(|(dataset, _)| hidden.contains(dataset)) {
         let (why, next) =
             ("it selects a table that another team migrates", "narrow spec.source.include to your team's tables");

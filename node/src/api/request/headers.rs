@@ -25,7 +25,7 @@ pub(crate) async fn guarded(request: Request, next: Next) -> Response {
     ] {
         headers.insert(name, HeaderValue::from_static(value));
     }
-    // What a page shows is for whoever is signed in, at this moment.
+    // Pages depend on the session and the moment, so they must not be cached.
     headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
     response
 }

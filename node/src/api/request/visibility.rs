@@ -13,6 +13,7 @@ use skein_protocol::ledger::{Migration, Phase, State};
 use skein_protocol::problem::{Code, Problem};
 
 use super::auth::Caller;
+use crate::config::Config;
 
 /// Whether a policy is seen.
 pub fn sees_policy(rights: &Rights, record: &PolicyRecord) -> bool {
@@ -26,9 +27,16 @@ pub fn sees(state: &State, rights: &Rights, migration: &Migration) -> bool {
 
 /// The source tables that a person at a portal does not see, because only other teams migrate them.
 ///
-/// An operator's token sees all tables of a connection.
-pub(crate) fn hidden_tables(state: &State, caller: &Caller, connection: &ConnectionName) -> BTreeSet<TableName> {
-    let Some(grants) = &caller.grants else { return BTreeSet::new() };
+/// This holds only for a connection without access rules, of which an operator's token sees all tables.
+pub(crate) fn hidden_tables(
+    state: &State,
+    config: &Config,
+    caller: &Caller,
+    connection: &ConnectionName,
+) -> BTreeSet<TableName> {
+    let Some(grants) = caller.grants.as_ref().filter(|_| config.rules_of(connection).access.is_none()) else {
+        return BTreeSet::new();
+    };
     let rights = grants.with(Permission::Read);
     let tables = |seen: bool| -> BTreeSet<&TableName> {
         let records = state.policies().values().filter(|record| record.policy.source_connection == *connection);

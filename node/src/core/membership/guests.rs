@@ -15,9 +15,22 @@ pub(crate) struct BorrowedBatches {
 
 #[derive(Debug, Default)]
 pub(crate) struct Slots {
+    /// Used by this node's own work, as the dispatcher last counted them, and whether it prepares migrations besides.
+    pub(crate) own: u32,
+    pub(crate) is_preparing: bool,
     pub(crate) running: u32,
     /// Kept free for batches that were promised.
     pub(crate) reserved: u32,
+}
+
+impl Slots {
+    /// Gives a guest one of the node's `most` slots, if one is free.
+    pub(crate) fn seat(&mut self, most: u32) -> bool {
+        let is_free = self.own.saturating_add(self.running) < most;
+        self.running += u32::from(is_free);
+        self.reserved = self.reserved.saturating_sub(is_free.into());
+        is_free
+    }
 }
 
 impl BorrowedBatches {
@@ -29,5 +42,17 @@ impl BorrowedBatches {
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, Slots> {
         self.slots.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn guests_get_only_the_slots_that_own_work_leaves() {
+        let mut slots = Slots { own: 2, reserved: 2, ..Slots::default() };
+        assert_eq!([slots.seat(3), slots.seat(3)], [true, false]);
+        assert_eq!((slots.running, slots.reserved), (1, 1));
     }
 }

@@ -50,7 +50,7 @@ fn alike_failures_are_one_line_and_are_replayed_together() {
         assert!(page.contains("Replay all 3") && page.contains("make room, then retry"), "{page}");
         site.world.heal();
         let done = send(&browser, "replay-all", key, "3").await;
-        assert!(done.text.contains("Done for 3 of 3"), "{}", done.text);
+        assert!(done.text.contains("Accepted for 3 of 3"), "{}", done.text);
         site.until_committed_now(&["a", "b", "c"]).await;
         assert_eq!(site.phase("other"), Phase::Quarantined);
         assert!(site.history("a").iter().any(|line| line.contains("more room")));
@@ -74,7 +74,7 @@ fn no_more_is_discarded_than_the_page_counted_and_nothing_by_who_may_not() {
             assert_eq!(answer.status, StatusCode::BAD_REQUEST, "{verb} {cause} {count}: {}", answer.text);
         }
         assert_eq!(site.node.read(|state| state.count(Phase::Quarantined)), 4);
-        assert!(send(&ann, "discard-all", key, "3").await.text.contains("Done for 3 of 3"));
+        assert!(send(&ann, "discard-all", key, "3").await.text.contains("Accepted for 3 of 3"));
         assert_eq!(site.node.read(|state| (state.count(Phase::Quarantined), state.count(Phase::Cancelled))), (1, 3));
     });
 }

@@ -45,12 +45,12 @@ fn all_that_match_are_previewed_and_what_moved_on_before_the_confirmation_is_lef
         let form =
             [("csrf", &*csrf), ("query", "team=blue"), ("action", "approve"), ("seen", &seen), ("reason", "fine")];
         let done = browser.send("/console/bulk/confirm", &form, Some(HOST)).await.text;
-        assert!(done.contains("Done for 1 of 2.") && done.contains("db.b1"), "{done}");
+        assert!(done.contains("Accepted for 1 of 2.") && done.contains("db.b1"), "{done}");
         assert!(done.contains("was in phase approval and is in phase paused"), "{done}");
         site.until_phase("b0", Phase::Committed).await;
         assert_eq!(site.phase("b1"), Phase::Paused);
         let again = browser.send("/console/bulk/confirm", &form, Some(HOST)).await.text;
-        assert!(again.contains("Done for 0 of 2."), "{again}");
+        assert!(again.contains("Accepted for 0 of 2."), "{again}");
     });
 }
 

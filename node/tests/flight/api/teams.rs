@@ -5,13 +5,39 @@ use axum::http::{Method, Request, StatusCode};
 use serde_json::{Value, json};
 use skein_console::{Needs, places};
 use skein_protocol::access::Role;
+use skein_protocol::access::tables::ConnectionRules;
 use skein_protocol::ledger::Phase;
 
 use crate::support::browser::{Answer, Browser, HOST, answer, token};
-use crate::support::site::{Site, named_policy, simulate};
+use crate::support::site::{DAWN, Ground, Site, add_tables, named_policy, simulate};
 
 /// Stands in everything that belongs to the other team.
 const MARK: &str = "bluebird";
+
+fn access() -> Value {
+    json!([{ "teams": ["red"], "tables": ["db.red*"] }, { "teams": [MARK], "tables": ["db.bluebird*"] }])
+}
+
+/// A node whose source and target both have `rules`.
+fn with_rules(tables: &[&str], rules: Value) -> Ground {
+    let mut ground = Ground::new(1);
+    add_tables(&ground.world, tables, 1, 1);
+    set_rules(&mut ground, rules);
+    ground
+}
+
+fn set_rules(ground: &mut Ground, rules: Value) {
+    let rules: ConnectionRules = serde_json::from_value(rules).unwrap();
+    ground.config.connection_rules = ["legacy", "lake"].map(|name| (name.into(), rules.clone())).into();
+}
+
+fn of_red(spec: &str) -> String {
+    named_policy("ours", spec).replace("owner: team", "owner: red")
+}
+
+async fn post(site: &Site, token: &str, path: &str, body: String) -> Answer {
+    ask(site, token, &Question { method: Method::POST, path: path.to_owned(), body }).await
+}
 
 /// Addresses that differ in one name are answered alike.
 struct Question {
@@ -29,7 +55,7 @@ async fn ask(site: &Site, token: &str, question: &Question) -> Answer {
 /// A site on which two teams have worked; the other one's migrations are in all sorts of phases.
 async fn shared() -> Site {
     let tables = ["red", "bluebird-done", "bluebird-waits", "bluebird-off"];
-    let site = Site::with_tables(&tables, 1, 1).await;
+    let site = with_rules(&tables, json!({ "access": access() })).start(DAWN).await.unwrap();
     let of = |team: &str, name: &str, table: &str, more: &str| {
         let spec = format!("  source: {{ connection: legacy, include: ['db.{table}'] }}\n{more}");
         let policy = named_policy(name, &spec).replace("owner: team", &format!("owner: {team}"));
@@ -131,13 +157,7 @@ fn nothing_of_another_team_is_on_any_page_of_the_console() {
         for place in places().into_iter().filter(|place| place.needs != Needs::Nothing && place.method == Method::GET) {
             for (theirs, nobodys) in questions(&site, place.path, &Method::GET) {
                 let (found, none) = (red.get(&theirs.path).await, red.get(&nobodys.path).await);
-                let mut text = plain(&found, &theirs);
-                if place.path == "/console/new" {
-                    // The tables of a source belong to nobody: whoever may migrate chooses among all of them.
-                    text = ["done", "waits", "off"]
-                        .iter()
-                        .fold(text, |text, name| text.replace(&format!("db.{MARK}-{name}"), "…"));
-                }
+                let text = plain(&found, &theirs);
                 assert!(!text.contains(MARK), "{}: {text}", theirs.path);
                 assert_eq!(found.status, none.status, "{}", theirs.path);
             }
@@ -147,7 +167,95 @@ fn nothing_of_another_team_is_on_any_page_of_the_console() {
         let form =
             [("csrf", &*red.csrf().await), ("verb", "cancel"), ("chosen", &site.id("bluebird-waits").to_string())];
         let refused = red.send("/console/act", &form, Some(HOST)).await;
-        assert!(refused.text.contains("done for 0 of 1") && !refused.text.contains(MARK), "{}", refused.text);
+        assert!(refused.text.contains("accepted for 0 of 1") && !refused.text.contains(MARK), "{}", refused.text);
         assert_eq!(site.phase("bluebird-waits"), Phase::Approval);
+    });
+}
+
+#[test]
+fn a_team_lists_plans_and_copies_only_the_tables_that_the_connections_give_it() {
+    simulate(async {
+        let site = shared().await;
+        let red = token(&site, "red-max", &["operator"], Some("red")).await;
+        let listing =
+            Question { method: Method::GET, path: "/v1/connections/legacy/tables".to_owned(), body: String::new() };
+        let listed: Value = serde_json::from_str(&ask(&site, &red, &listing).await.text).unwrap();
+        assert_eq!((&listed["total"], &listed["items"][0]["name"]), (&json!(1), &json!("db.red")));
+        for path in ["/v1/plan", "/v1/policies"] {
+            let all = post(&site, &red, path, of_red("")).await;
+            assert!(all.status.is_success() && !all.text.contains(MARK), "{path}: {}", all.text);
+            let of = |table: &str| of_red(&format!("  source: {{ connection: legacy, include: ['db.{table}'] }}"));
+            let (theirs, nobodys) =
+                (post(&site, &red, path, of("bluebird-done")).await, post(&site, &red, path, of("starling")).await);
+            assert!(theirs.text.contains("none of the 1 tables") && theirs.text == nobodys.text, "{}", theirs.text);
+            let into_theirs = of_red("").replace("connection: lake", "connection: lake, name: 'db.bluebird_{table}'");
+            assert_eq!(post(&site, &red, path, into_theirs).await.status, StatusCode::FORBIDDEN);
+        }
+    });
+}
+
+#[test]
+fn a_policy_that_was_applied_before_its_team_lost_access_reads_nothing_further() {
+    simulate(async {
+        let mut ground = with_rules(&["red", "bluebird"], json!({}));
+        let site = ground.start(DAWN).await.unwrap();
+        site.apply(&of_red("  approval: { required: true }")).await;
+        site.until_phase("bluebird", Phase::Approval).await;
+        site.until_phase("red", Phase::Approval).await;
+        site.node.stop().await.unwrap();
+        ground.host.storage.restart();
+        set_rules(&mut ground, json!({ "access": access() }));
+        let site = ground.start(DAWN + 1_000).await.unwrap();
+        site.approve("red").await;
+        site.approve("bluebird").await;
+        site.until_phase("red", Phase::Committed).await;
+        for _ in ["with its plan", "when it is planned again"] {
+            site.until_phase("bluebird", Phase::Quarantined).await;
+            assert_eq!(site.problem("bluebird"), "FORBIDDEN");
+            assert_eq!(site.look("bluebird", |migration| migration.totals().rows_in), 0);
+            site.act("retry", "bluebird").await;
+        }
+    });
+}
+
+#[test]
+fn a_connection_can_require_a_second_person_who_is_not_the_submitter_under_another_name() {
+    simulate(async {
+        let site = with_rules(&["red"], json!({ "approval": { "notBySubmitter": true } })).start(DAWN).await.unwrap();
+        let anna = token(&site, "anna", &["operator"], Some("red")).await;
+        for approval in ["", "  approval: { required: true }"] {
+            let refused = post(&site, &anna, "/v1/policies", of_red(approval)).await;
+            assert!(
+                refused.status == StatusCode::FORBIDDEN && refused.text.contains("notBySubmitter: true"),
+                "{}",
+                refused.text
+            );
+        }
+        assert_eq!(
+            post(&site, &anna, "/v1/policies", of_red("  approval: { notBySubmitter: true }")).await.status,
+            StatusCode::OK
+        );
+        site.until_phase("red", Phase::Approval).await;
+        let plan = site.look("red", |migration| migration.plan.as_ref().unwrap().hash);
+        let decision =
+            json!({ "approve": true, "items": [{ "migration": site.id("red"), "plan": plan }], "reason": "" });
+        for (name, done) in [("Anna@example.com", 0), ("ben", 1)] {
+            let approver = token(&site, name, &["approver"], Some("red")).await;
+            let answer = post(&site, &approver, "/v1/decisions", decision.to_string()).await;
+            assert_eq!(serde_json::from_str::<Value>(&answer.text).unwrap()["done"], done, "{}", answer.text);
+        }
+    });
+}
+
+#[test]
+fn the_console_warns_administrators_of_connections_without_rules_once_there_are_teams() {
+    simulate(async {
+        for (rules, warns) in [(json!({}), true), (json!({ "access": access() }), false)] {
+            let site = with_rules(&["red"], rules).start(DAWN).await.unwrap();
+            let admin = Browser::signed_in(&site, &site.token).await;
+            assert!(!admin.page("/console").await.contains("Teams are not kept apart"));
+            token(&site, "red-max", &["operator"], Some("red")).await;
+            assert_eq!(admin.page("/console").await.contains("Teams are not kept apart"), warns);
+        }
     });
 }

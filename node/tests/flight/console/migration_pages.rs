@@ -94,3 +94,18 @@ fn a_code_is_explained_to_whoever_asks() {
         assert!(somebody.page("/console/errors/io").await.contains("Sign out"));
     });
 }
+
+#[test]
+fn after_a_change_of_the_source_the_page_highlights_retry_and_not_resume() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 2, 5).await;
+        site.world.fault(Fault::once(Call::ReadStaged, Effect::GrowSource));
+        site.apply(&policy("")).await;
+        site.until_phase("a", Phase::Paused).await;
+        let page =
+            Browser::signed_in(&site, &site.token).await.page(&format!("/console/migrations/{}", site.id("a"))).await;
+        let buttons = page.split("<button").skip(1).map(|rest| rest.split_once("</button>").unwrap().0);
+        let highlighted: Vec<&str> = buttons.filter(|button| button.contains("primary")).collect();
+        assert!(matches!(highlighted[..], [only] if only.contains("Retry")), "{highlighted:?}");
+    });
+}

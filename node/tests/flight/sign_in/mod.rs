@@ -238,3 +238,14 @@ fn the_person_an_administrator_and_the_provider_each_end_a_session_on_all_nodes(
         assert_eq!((ended.0, open_on(&three).await, open_on(&of_bo).await), (StatusCode::OK, 0, 3));
     });
 }
+
+#[test]
+fn a_request_for_a_token_names_its_client_only_once() {
+    simulate(async {
+        let (ground, site) = started().await;
+        Provider::of(&site, &ground.host.outbound).browser(&["viewer"]).await;
+        let call = ground.host.outbound.calls().into_iter().find(|call| call.url.ends_with("/token")).unwrap();
+        assert!(call.headers.iter().any(|(_, value)| value.starts_with("Basic ")));
+        assert!(!String::from_utf8(call.body).unwrap().contains("client_id"), "Okta refuses it beside the header");
+    });
+}

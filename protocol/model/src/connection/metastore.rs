@@ -12,6 +12,7 @@ use super::kerberos::unused_keys;
 use super::{
     Hadoop, HiveVersion, Kerberos, KerberosService, MovedLocation, Qop, StorageOptions, WriterZones, ZoneOfTables,
 };
+use crate::glob::Glob;
 use crate::time::zone::Zone;
 
 /// How long a connection may take to come about, unless the configuration says otherwise: another address is tried then.
@@ -79,6 +80,10 @@ pub struct HiveMetastore {
     /// metastore's own.
     #[serde(default, skip_serializing_if = "HiveVersion::is_any")]
     pub hive_version: HiveVersion,
+    /// Patterns of the tables whose files may be in folders that are no partitions, as Hive reads them with
+    /// `mapred.input.dir.recursive`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub subfolders: Vec<Glob>,
 }
 
 fn connect_seconds() -> u64 {

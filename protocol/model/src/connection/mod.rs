@@ -18,6 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::glob::Glob;
 use crate::ids::ConnectionName;
 use crate::outgoing::{Unfit, destination};
 use crate::secret::Secret;
@@ -83,6 +84,10 @@ pub struct HiveFiles {
     /// renamed columns.
     #[serde(default, skip_serializing_if = "HiveVersion::is_any")]
     pub hive_version: HiveVersion,
+    /// Patterns of the tables whose files may be in folders that are no partitions, as Hive reads them with
+    /// `mapred.input.dir.recursive`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub subfolders: Vec<Glob>,
 }
 
 impl HiveFiles {
@@ -99,6 +104,7 @@ impl HiveFiles {
             writer_time_zone: None,
             writer_time_zones: Vec::new(),
             hive_version: HiveVersion::Any,
+            subfolders: Vec::new(),
         }
     }
 

@@ -2,6 +2,8 @@
 //!
 //! In: values, one by one. Out: [`ColumnReading`], which adds up over files, batches and tables.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -24,6 +26,12 @@ pub struct ColumnReading {
     /// Values of which the column's type cannot hold all digits or characters.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub shortened: u64,
+    /// Strings with bytes that are no characters: the legacy system shows U+FFFD in their place, and so does the target.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub replaced: u64,
+    /// The same counts for each field of the column's structs, where values may not fit.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub fields: BTreeMap<String, ColumnReading>,
     /// One of the values that were read as null, on one line and cut to a few characters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub example: Option<String>,
@@ -50,6 +58,10 @@ impl ColumnReading {
         self.fitting += other.fitting;
         self.nulled += other.nulled;
         self.shortened += other.shortened;
+        self.replaced += other.replaced;
+        for (name, field) in &other.fields {
+            self.fields.entry(name.clone()).or_default().merge(field);
+        }
         if self.example.is_none() {
             self.example.clone_from(&other.example);
         }
@@ -68,12 +80,19 @@ impl ColumnReading {
         let example = self.example.as_ref().map(|example| format!(", for instance {example:?}")).unwrap_or_default();
         let nulled = format!("read as null: {} of {}{example}", number(self.nulled), number(self.values()));
         let shortened = format!("shortened: {}", number(self.shortened));
-        match (self.nulled, self.shortened) {
-            (0, 0) => None,
-            (0, _) => Some(shortened),
-            (_, 0) => Some(nulled),
-            _ => Some(format!("{nulled}; {shortened}")),
-        }
+        let replaced = format!("with invalid bytes shown as U+FFFD: {}", number(self.replaced));
+        let all = [(self.nulled, nulled), (self.shortened, shortened), (self.replaced, replaced)];
+        let found: Vec<String> = all.into_iter().filter(|(count, _)| *count > 0).map(|(_, words)| words).collect();
+        (!found.is_empty()).then(|| found.join("; "))
+    }
+
+    /// The path and counts of the first field, at any depth, that has values in the files of which none fits.
+    #[must_use]
+    pub fn lost_field(&self) -> Option<(String, &Self)> {
+        self.fields.iter().find_map(|(name, field)| match field.lost_field() {
+            Some((inner, reading)) => Some((format!("{name}.{inner}"), reading)),
+            None => (field.fitting == 0 && field.nulled > 0).then(|| (name.clone(), field)),
+        })
     }
 
     /// Whether nothing was read, or nothing is known of it.
@@ -89,7 +108,8 @@ mod tests {
 
     #[test]
     fn only_values_that_do_not_fit_are_worth_a_word() {
-        let reading = |nulled, shortened| ColumnReading { fitting: 1_000, nulled, shortened, example: None };
+        let reading =
+            |nulled, shortened| ColumnReading { fitting: 1_000, nulled, shortened, ..ColumnReading::default() };
         assert_eq!(reading(0, 0).misfits(), None);
         assert_eq!(reading(0, 3).misfits().as_deref(), Some("shortened: 3"));
         assert_eq!(reading(12, 3).misfits().as_deref(), Some("read as null: 12 of 1,012; shortened: 3"));

@@ -2,6 +2,7 @@
 //!
 //! In: nothing (plain types). Out: [`Inspection`], the input of `planner`. Not here: how it is found (the engine).
 
+mod lines;
 mod records;
 mod text;
 
@@ -18,8 +19,9 @@ use crate::problem::Problem;
 use crate::time::zone::Zone;
 use crate::transactional::AcidSnapshot;
 use crate::types::DataType;
+pub use lines::{LineReader, LinesFormat, OpenXOptions, RegexOptions, SparkCsvOptions, SparkTimePatterns};
 pub use records::{BinaryFormat, RecordFormat};
-pub use text::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat};
+pub use text::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat, TimestampFormats};
 
 /// The name of the folder that stands for a null partition value in Hive's layout.
 pub const HIVE_NULL_PARTITION: &str = "__HIVE_DEFAULT_PARTITION__";
@@ -46,6 +48,26 @@ pub enum SourceFormat {
     SequenceFile(RecordFormat),
     /// Hive's RCFile.
     RcFile(RecordFormat),
+    /// Lines as RegexSerDe, OpenX's JsonSerDe or Spark reads them.
+    Lines(LinesFormat),
+    /// One of the others, with settings that release 0.2 and earlier do not know.
+    // Those releases would ignore new fields and read other rows, but they cannot decode this variant.
+    Extended(Box<ExtendedFormat>),
+}
+
+/// A format with settings that earlier releases do not know.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ExtendedFormat {
+    /// The format.
+    pub base: SourceFormat,
+    /// The columns that a partition's files are read as, before they are converted by position to the table's. Empty if they are
+    /// the table's.
+    pub partition_columns: Vec<SourceColumn>,
+    /// By whose rules they are converted.
+    pub hive_version: HiveVersion,
+    /// Whether Hive's machines are in another zone than UTC.
+    pub is_zoned: bool,
 }
 
 impl SourceFormat {
@@ -62,7 +84,35 @@ impl SourceFormat {
             Self::Iceberg(_) => "iceberg",
             Self::SequenceFile(_) => "sequencefile",
             Self::RcFile(_) => "rcfile",
+            Self::Lines(format) => format.reader.name(),
+            Self::Extended(format) => format.base.name(),
         }
+    }
+
+    /// The format without the mark of [`Self::Extended`].
+    #[must_use]
+    pub fn base(&self) -> &Self {
+        if let Self::Extended(format) = self { &format.base } else { self }
+    }
+
+    /// The form for a plan: [`Self::Extended`] if it has a setting that earlier releases would ignore.
+    #[must_use]
+    pub fn guarded(self) -> Self {
+        use RecordFormat::{Json, OpenCsv, Text};
+        let is_new = match &self {
+            Self::Text(format) | Self::SequenceFile(Text(format)) | Self::RcFile(Text(format)) => {
+                format.timestamps.is_some() || format.delimiter.is_some() || format.unions
+            }
+            Self::OpenCsv(format) | Self::SequenceFile(OpenCsv(format)) => !format.encoding.is_utf8(),
+            Self::JsonLines(format) | Self::SequenceFile(Json(format)) => format.timestamps.is_some(),
+            Self::Parquet(format) => !format.partition_types.is_empty(),
+            _ => false,
+        };
+        if !is_new {
+            return self;
+        }
+        let (partition_columns, hive_version) = (Vec::new(), HiveVersion::Any);
+        Self::Extended(Box::new(ExtendedFormat { base: self, partition_columns, hive_version, is_zoned: false }))
     }
 }
 
@@ -79,6 +129,9 @@ pub struct ParquetFormat {
     /// By whose rules days before 1582 and blanks behind a `char` are read. Without one, by the writer's calendar and Hive 4's blanks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hive_version: Option<HiveVersion>,
+    /// The types that the files' partition has for columns, where they are not the table's.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub partition_types: BTreeMap<String, DataType>,
 }
 
 /// How the columns and times of ORC files are read.
@@ -236,6 +289,9 @@ pub struct Documentation {
     pub comment: Option<String>,
     /// What its columns are, by their names as described.
     pub columns: BTreeMap<String, String>,
+    /// The properties that its team gave it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub properties: BTreeMap<String, String>,
 }
 
 impl Documentation {

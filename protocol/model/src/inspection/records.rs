@@ -5,6 +5,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::lines::LinesFormat;
 use super::text::{JsonLinesFormat, OpenCsvFormat, TextFormat};
 use crate::connection::HiveVersion;
 use crate::time::zone::Zone;
@@ -21,6 +22,8 @@ pub enum RecordFormat {
     OpenCsv(OpenCsvFormat),
     /// JsonSerDe, in SequenceFile only.
     Json(JsonLinesFormat),
+    /// Another SerDe of lines, in SequenceFile only.
+    Lines(LinesFormat),
 }
 
 /// How the dates and timestamps of Hive's binary SerDes are read. The files name neither calendar nor zone.

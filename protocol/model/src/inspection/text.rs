@@ -8,13 +8,15 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::connection::HiveVersion;
+use crate::time::pattern::TimePattern;
+use crate::time::zone::Zone;
 
 fn is_zero(number: &u32) -> bool {
     *number == 0
 }
 
 /// The encoding of text.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum TextEncoding {
     /// UTF-8.
@@ -26,17 +28,21 @@ pub enum TextEncoding {
     Latin1,
     /// Windows' code page 1252.
     Windows1252,
+    /// Another, by its name in Java.
+    #[serde(untagged)]
+    Other(String),
 }
 
 impl TextEncoding {
     /// Its name in Java.
     #[must_use]
-    pub fn name(self) -> &'static str {
+    pub fn name(&self) -> &str {
         match self {
             Self::Utf8 => "UTF-8",
             Self::Ascii => "US-ASCII",
             Self::Latin1 => "ISO-8859-1",
             Self::Windows1252 => "windows-1252",
+            Self::Other(name) => name,
         }
     }
 
@@ -45,6 +51,18 @@ impl TextEncoding {
     pub fn is_utf8(&self) -> bool {
         *self == Self::Utf8
     }
+}
+
+/// The property `timestamp.formats`: forms that are tried before the usual one.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct TimestampFormats {
+    /// The patterns, in their order.
+    pub patterns: Vec<TimePattern>,
+    /// Whether a number counts milliseconds since 1970.
+    pub millis: bool,
+    /// The zone in which instants are shown; UTC without one.
+    pub zone: Option<Zone>,
 }
 
 /// The properties of OpenCSVSerde.
@@ -62,11 +80,21 @@ pub struct OpenCsvFormat {
     /// Lines to skip at the end of each file.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub skip_footer_lines: u32,
+    /// How bytes are characters.
+    #[serde(default, skip_serializing_if = "TextEncoding::is_utf8")]
+    pub encoding: TextEncoding,
 }
 
 impl Default for OpenCsvFormat {
     fn default() -> Self {
-        Self { separator: b',', quote: b'"', escape: b'\\', skip_header_lines: 0, skip_footer_lines: 0 }
+        Self {
+            separator: b',',
+            quote: b'"',
+            escape: b'\\',
+            skip_header_lines: 0,
+            skip_footer_lines: 0,
+            encoding: TextEncoding::Utf8,
+        }
     }
 }
 
@@ -85,6 +113,9 @@ pub struct JsonLinesFormat {
     /// By whose rules values are read that do not have their column's type.
     #[serde(default, skip_serializing_if = "HiveVersion::is_any")]
     pub hive_version: HiveVersion,
+    /// Further forms of timestamps.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timestamps: Option<TimestampFormats>,
 }
 
 /// The properties of LazySimpleSerDe.
@@ -111,6 +142,15 @@ pub struct TextFormat {
     /// plans from before there was a choice: those read as Hive 2.3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hive_version: Option<HiveVersion>,
+    /// Further forms of timestamps.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timestamps: Option<TimestampFormats>,
+    /// The separator of MultiDelimitSerDe's fields, in the place of the first of `separators`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delimiter: Option<String>,
+    /// Whether a struct of `member0`, `member1`, … is stored as a `uniontype`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unions: bool,
 }
 
 impl Default for TextFormat {
@@ -124,6 +164,9 @@ impl Default for TextFormat {
             last_column_takes_rest: false,
             encoding: TextEncoding::Utf8,
             hive_version: None,
+            timestamps: None,
+            delimiter: None,
+            unions: false,
         }
     }
 }
@@ -145,7 +188,7 @@ mod tests {
         let text =
             r#"{"separators":[44,2,3],"escape":null,"nullText":"\\N","skipHeaderLines":1,"lastColumnTakesRest":false}"#;
         let format: TextFormat = serde_json::from_str(text).unwrap();
-        assert_eq!((format.hive_version, format.encoding, format.skip_footer_lines), (None, TextEncoding::Utf8, 0));
+        assert_eq!((format.hive_version, &format.encoding, format.skip_footer_lines), (None, &TextEncoding::Utf8, 0));
         assert_eq!(serde_json::to_string(&format).unwrap(), text);
         for text in [r#"{"separator":44,"quote":34,"escape":92,"skipHeaderLines":0}"#, r#"{"skipHeaderLines":0}"#] {
             let again = match serde_json::from_str::<OpenCsvFormat>(text) {

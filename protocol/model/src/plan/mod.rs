@@ -356,6 +356,9 @@ pub struct PlannedChecks {
     pub removed_rows_percent: Option<f64>,
     /// Most rows that the filter may remove, percent.
     pub filtered_rows_percent: Option<f64>,
+    /// Most values of a column with bytes that are no characters, percent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invalid_utf8_percent: Option<f64>,
     /// The legacy engine that must compute the same.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witness: Option<Witnessed>,

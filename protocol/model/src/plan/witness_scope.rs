@@ -31,6 +31,9 @@ pub struct Witnessed {
     /// Values of the first partition column that the engine is asked about, where it is not asked about all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sample: Option<Vec<Option<String>>>,
+    /// Whether dropped columns are left out of the rows as read, too. Plans of release 0.2 compared them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hides_dropped: bool,
 }
 
 /// Which rows are compared.
@@ -81,6 +84,7 @@ impl<'a> Scope<'a> {
         let planned = plan.checks.witness.as_ref()?;
         let columns = plan.source.columns.iter().enumerate().filter_map(|(position, column)| {
             let place = match planned.rows {
+                Rows::Read if planned.hides_dropped => place(plan, planned, &column.name).map(|_| Place::Source)?,
                 Rows::Read => Place::Source,
                 Rows::Kept => place(plan, planned, &column.name)?,
             };

@@ -1,4 +1,5 @@
 //! Calendars and time zones.
 
 pub mod civil;
+pub mod pattern;
 pub mod zone;

@@ -39,7 +39,9 @@ impl Folder {
             Some((rest, transaction)) => (rest, number(transaction)?),
             None => (name, 0),
         };
-        let parts: Vec<&str> = rest.split('_').collect();
+        // A major compaction of a converted table without deltas names its base by Java's least number.
+        let is_of_originals = rest == "base_-9223372036854775808";
+        let parts: Vec<&str> = if is_of_originals { vec!["base", "0"] } else { rest.split('_').collect() };
         let (kind, first, last, rest) = match parts.as_slice() {
             ["base", last] => (FolderKind::Base, "0", last, &[][..]),
             ["delta", first, last, rest @ ..] => (FolderKind::Delta, *first, last, rest),
@@ -52,7 +54,14 @@ impl Folder {
             _ => return None,
         };
         let writes = Some(number(first)?..=number(last)?).filter(|writes| !writes.is_empty())?;
-        Some(Self { name: name.to_owned(), kind, writes, statement, transaction, compacted: transaction > 0 })
+        Some(Self {
+            name: name.to_owned(),
+            kind,
+            writes,
+            statement,
+            transaction,
+            compacted: transaction > 0 || is_of_originals,
+        })
     }
 }
 

@@ -20,6 +20,8 @@ fn what_a_committed_compaction_has_replaced_is_left_out() {
         ("delta_1_1_0 delete_delta_2_2_0 delete_delta_1_2 delta_1_2", "delta_1_2 delete_delta_1_2"),
         ("delta_1_1_0 delta_1_1_1 delta_1_1_v9", "delta_1_1_v9"),
         ("delta_1_1_1 delete_delta_1_1_1 delta_1_1_0", "delta_1_1_0 delta_1_1_1 delete_delta_1_1_1"),
+        ("base_-9223372036854775808 delta_1_1_0", "base_-9223372036854775808 delta_1_1_0"),
+        ("base_-9223372036854775808 base_1", "base_1"),
         ("base_2_v9 base_2", "base_2_v9"),
         ("delta_1_1_0 base_1_v41 base_1_v42 delta_1_2_v51", "delta_1_1_0"),
     ] {

@@ -5,14 +5,17 @@
 
 use super::wrong_phase;
 use crate::access::forbidden;
+use crate::access::tables::is_same_person;
 use crate::defects::{self, Defect};
 use crate::hash::Hash256;
 use crate::ledger::access::Approval as Given;
 use crate::ledger::entry::Request;
+use crate::ledger::fold::Fold;
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::{Claim, State};
 use crate::policy::Approval;
 use crate::problem::{Code, Problem};
+use crate::wire::Format;
 
 impl Request {
     /// Whether a migration in `phase` can allow it. [`State::allows`] has further conditions.
@@ -70,12 +73,14 @@ impl State {
     ) -> Result<(), Problem> {
         waits_for(migration, plan, "approval")?;
         let applied_by = self.policies.get(&migration.policy).map(|record| record.applied_by.as_str());
-        if rule.not_by_submitter && applied_by == Some(actor) {
+        // Nodes of earlier formats compare whole names, and all nodes must fold alike.
+        let is_actor = |name: &str| name == actor || (self.format() >= Format(6) && is_same_person(name, actor));
+        if rule.not_by_submitter && applied_by.is_some_and(is_actor) {
             let why = format!("{actor} applied the policy, which wants somebody else to approve its plans");
             return Err(another(migration, why));
         }
         let given: Vec<&Given> = self.approvals_of(migration, plan).collect();
-        if given.iter().any(|approval| approval.actor == actor) {
+        if given.iter().any(|approval| is_actor(&approval.actor)) {
             let why = format!("{actor} has approved it already; it has {} approvals of {}", given.len(), rule.count);
             return Err(another(migration, why));
         }

@@ -4,7 +4,8 @@ use super::SOURCE;
 use super::spark_sql::{Script, contains, lines, properties, table_name, type_name};
 use crate::expr::{quote_identifier as name, quote_text};
 use crate::inspection::{
-    DescribedBy, HIVE_NULL_PARTITION, OpenCsvFormat, RecordFormat, SourceColumn, SourceFormat, TextFormat,
+    DescribedBy, HIVE_NULL_PARTITION, LineReader, LinesFormat, OpenCsvFormat, RecordFormat, SourceColumn, SourceFormat,
+    SparkCsvOptions, SparkTimePatterns, TextFormat, TimestampFormats,
 };
 use crate::plan::{Plan, PlanSource};
 use crate::types::DataType;
@@ -68,7 +69,10 @@ fn note_differences(script: &mut Script, source: &PlanSource) {
     if source.described_by.acid().is_some() {
         script.difference("it reads a transactional table only through a connector, such as Hive Warehouse Connector");
     }
-    let (skipped_lines, zone, by_position) = match &source.format {
+    let (skipped_lines, zone, by_position) = match source.format.base() {
+        SourceFormat::Lines(format) => {
+            (format.skip_header_lines + format.skip_footer_lines, format.writer_time_zone.as_ref(), false)
+        }
         SourceFormat::Text(format) => (format.skip_header_lines + format.skip_footer_lines, None, false),
         SourceFormat::OpenCsv(format) => (format.skip_header_lines + format.skip_footer_lines, None, false),
         SourceFormat::JsonLines(format) => (format.skip_header_lines + format.skip_footer_lines, None, false),
@@ -77,8 +81,23 @@ fn note_differences(script: &mut Script, source: &PlanSource) {
         SourceFormat::Avro(format) => (0, format.writer_time_zone.as_ref(), false),
         SourceFormat::SequenceFile(RecordFormat::Binary(format))
         | SourceFormat::RcFile(RecordFormat::Binary(format)) => (0, format.writer_time_zone.as_ref(), false),
-        SourceFormat::SequenceFile(_) | SourceFormat::RcFile(_) | SourceFormat::Iceberg(_) => (0, None, false),
+        SourceFormat::SequenceFile(_)
+        | SourceFormat::RcFile(_)
+        | SourceFormat::Iceberg(_)
+        | SourceFormat::Extended(_) => (0, None, false),
     };
+    match source.format.base() {
+        SourceFormat::Text(TextFormat { delimiter: Some(_), .. }) => {
+            script.difference("it needs MultiDelimitSerDe, which Hive 2 has in hive-contrib under another package")
+        }
+        SourceFormat::Text(TextFormat { unions: true, .. }) => {
+            script.difference("it does not read a uniontype from text")
+        }
+        SourceFormat::Lines(LinesFormat { reader: LineReader::OpenX(_), .. }) => {
+            script.difference("it needs the jar of OpenX's JsonSerDe, and the table's mapping.* properties")
+        }
+        _ => {}
+    }
     if skipped_lines > 0 {
         script.difference("it reads the header and footer lines that Hive and Skein skip as rows");
     }
@@ -106,11 +125,36 @@ fn location(source: &PlanSource) -> String {
 }
 
 fn files_view(script: &mut Script, source: &PlanSource) -> String {
-    let (view, columns, format) = ("skein_files", declarations(source.columns.iter()), source.format.name());
-    let path = location(source);
-    script
-        .statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {view} {columns} USING {format} OPTIONS (path {path})"));
+    let (view, columns) = ("skein_files", declarations(source.columns.iter()));
+    let (format, options) = match source.format.base() {
+        SourceFormat::Lines(LinesFormat { reader: LineReader::SparkCsv(options), .. }) => ("csv", csv_options(options)),
+        SourceFormat::Lines(LinesFormat { reader: LineReader::SparkJson(times), .. }) => ("json", time_options(times)),
+        other => (other.name(), Vec::new()),
+    };
+    let options = options
+        .iter()
+        .fold(format!("path {}", location(source)), |all, (key, value)| format!("{all}, {key} {}", quote_text(value)));
+    script.statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {view} {columns} USING {format} OPTIONS ({options})"));
     view.to_owned()
+}
+
+fn time_options(times: &SparkTimePatterns) -> Vec<(&'static str, String)> {
+    let all = [("dateFormat", &times.date), ("timestampFormat", &times.timestamp)];
+    all.into_iter().filter_map(|(key, pattern)| Some((key, pattern.as_ref()?.to_string()))).collect()
+}
+
+fn csv_options(options: &SparkCsvOptions) -> Vec<(&'static str, String)> {
+    let mut all = vec![
+        ("sep", options.separator.clone()),
+        ("header", options.header.to_string()),
+        ("nullValue", options.null_text.clone()),
+    ];
+    all.extend(
+        [("quote", options.quote), ("escape", options.escape)].map(|(key, mark)| (key, String::from_iter(mark))),
+    );
+    all.extend(options.comment.map(|mark| ("comment", mark.to_string())));
+    all.extend(time_options(&options.times));
+    all
 }
 
 /// Without `IF NOT EXISTS`, so that the script stops before it could read or drop another table of this name.
@@ -134,6 +178,8 @@ fn external_table(script: &mut Script, source: &PlanSource, storage: &str) -> St
 fn hive_storage(format: &SourceFormat) -> Option<String> {
     const SERDES: &str = "org.apache.hadoop.hive.serde2";
     let (container, rows) = match format {
+        SourceFormat::Extended(format) => return hive_storage(&format.base),
+        SourceFormat::Lines(format) => ("TEXTFILE", RecordFormat::Lines(format.clone())),
         SourceFormat::Parquet(_) | SourceFormat::Orc(_) | SourceFormat::Iceberg(_) => return None,
         SourceFormat::Avro(format) => {
             let schema = format.schema.clone().map(|schema| properties([("avro.schema.literal", schema)]));
@@ -149,15 +195,52 @@ fn hive_storage(format: &SourceFormat) -> Option<String> {
     };
     let (class, settings) = match (&rows, container) {
         (RecordFormat::Text(format), "RCFILE") => (format!("{SERDES}.columnar.ColumnarSerDe"), delimited(format)),
+        (RecordFormat::Text(format @ TextFormat { delimiter: Some(_), .. }), _) => {
+            (format!("{SERDES}.MultiDelimitSerDe"), delimited(format))
+        }
+        (RecordFormat::Lines(format), _) => line_serde(&format.reader)?,
         (RecordFormat::Text(format), _) => (format!("{SERDES}.lazy.LazySimpleSerDe"), delimited(format)),
         (RecordFormat::Binary(_), "RCFILE") => (format!("{SERDES}.columnar.LazyBinaryColumnarSerDe"), Vec::new()),
         (RecordFormat::Binary(_), _) => (format!("{SERDES}.lazybinary.LazyBinarySerDe"), Vec::new()),
         (RecordFormat::OpenCsv(format), _) => (format!("{SERDES}.OpenCSVSerde"), quoted(format)),
-        (RecordFormat::Json(_), _) => ("org.apache.hive.hcatalog.data.JsonSerDe".to_owned(), Vec::new()),
+        (RecordFormat::Json(format), _) => (
+            "org.apache.hive.hcatalog.data.JsonSerDe".to_owned(),
+            format.timestamps.iter().map(timestamp_formats).collect(),
+        ),
     };
     let settings =
         if settings.is_empty() { String::new() } else { format!(" WITH SERDEPROPERTIES {}", properties(settings)) };
     Some(format!("ROW FORMAT SERDE '{class}'{settings}\nSTORED AS {container}"))
+}
+
+/// The class and properties of a SerDe; none for Spark's own readers.
+fn line_serde(reader: &LineReader) -> Option<(String, Vec<(&'static str, String)>)> {
+    match reader {
+        LineReader::Regex(options) => Some((
+            "org.apache.hadoop.hive.serde2.RegexSerDe".to_owned(),
+            vec![
+                ("input.regex", options.pattern.clone()),
+                ("input.regex.case.insensitive", options.case_insensitive.to_string()),
+            ],
+        )),
+        LineReader::OpenX(options) => {
+            let flags = [
+                ("ignore.malformed.json", options.ignore_malformed),
+                ("case.insensitive", options.case_insensitive),
+                ("dots.in.keys", options.dots_in_keys),
+            ];
+            Some((
+                "org.openx.data.jsonserde.JsonSerDe".to_owned(),
+                flags.map(|(key, flag)| (key, flag.to_string())).into(),
+            ))
+        }
+        LineReader::SparkCsv(_) | LineReader::SparkJson(_) => None,
+    }
+}
+
+fn timestamp_formats(formats: &TimestampFormats) -> (&'static str, String) {
+    let patterns = formats.patterns.iter().map(|pattern| pattern.to_string().replace(',', "\\,"));
+    ("timestamp.formats", patterns.chain(formats.millis.then(|| "millis".to_owned())).collect::<Vec<_>>().join(","))
 }
 
 /// The properties of LazySimpleSerDe. It reads a delimiter that is a number as a signed byte.
@@ -166,6 +249,8 @@ fn delimited(format: &TextFormat) -> Vec<(&'static str, String)> {
     // Hive 2, whose classes Spark has, misspells the second.
     let keys = ["field.delim", "colelction.delim", "mapkey.delim"];
     let mut all: Vec<_> = keys.into_iter().zip(format.separators.iter().map(code)).collect();
+    all.iter_mut().zip(&format.delimiter).for_each(|((_, first), delimiter)| first.clone_from(delimiter));
+    all.extend(format.timestamps.iter().map(timestamp_formats));
     all.extend(format.escape.as_ref().map(|escape| ("escape.delim", code(escape))));
     all.push(("serialization.null.format", format.null_text.clone()));
     all.extend(format.last_column_takes_rest.then(|| ("serialization.last.column.takes.rest", "true".to_owned())));

@@ -66,6 +66,13 @@ fn what_a_rule_casts_is_compared_before_and_what_is_dropped_not_at_all() {
 }
 
 #[test]
+fn a_dropped_column_stays_out_of_the_rows_as_read_too() {
+    let plan = plan("  schema: { drop: [c] }\n  clean: [{ keepOne: { key: [i], orderBy: [] } }]\n");
+    assert!(places(&plan).iter().all(|(name, place)| name != "c" && *place == Place::Source));
+    assert!(!ask(&plan, LegacyEngine::Hive, 100)[0].sql.contains("`c`"));
+}
+
+#[test]
 fn partitions_are_parted_without_a_gap() {
     let mut plan = plan("");
     let file = plan.source.files[0].clone();

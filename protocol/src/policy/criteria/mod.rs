@@ -136,6 +136,9 @@ pub struct Tolerances {
     /// Columns of which no value in the files may fit the column's type, so that the target has only nulls; none by default.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub only_nulls: Vec<ColumnGlob>,
+    /// Most values of a column that may have bytes which are no characters, and show U+FFFD in their place; percent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invalid_utf8_percent: Option<Percent>,
 }
 
 choice! {
@@ -308,6 +311,7 @@ impl Decode for Tolerances {
             removed_rows_percent: fields.optional("removedRowsPercent"),
             filtered_rows_percent: fields.optional("filteredRowsPercent"),
             only_nulls: fields.set("onlyNulls").unwrap_or_default(),
+            invalid_utf8_percent: fields.optional("invalidUtf8Percent"),
         })
     }
 

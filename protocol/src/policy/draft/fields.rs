@@ -79,6 +79,7 @@ pub const FIELDS: &[Field] = &[
     field("spec.validate.checks[].ifMissing", Shape::Text, "refuse"),
     field("spec.validate.tolerances.removedRowsPercent", Shape::Bare, ""),
     field("spec.validate.tolerances.filteredRowsPercent", Shape::Bare, ""),
+    field("spec.validate.tolerances.invalidUtf8Percent", Shape::Bare, ""),
     field("spec.validate.tolerances.onlyNulls", Shape::Lines, ""),
     field("spec.approval.required", Shape::Bare, "true"),
     field("spec.approval.by", Shape::Text, "owner"),

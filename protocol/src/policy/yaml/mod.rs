@@ -3,6 +3,7 @@
 pub(crate) mod decode;
 mod fields;
 pub(crate) mod names;
+pub(super) mod places;
 pub(crate) mod scalar;
 pub(crate) mod tree;
 pub(crate) mod values;

@@ -67,7 +67,20 @@ fn everyday(version: &'static str) {
     odd_files::uncommitted_rows_among_committed_ones_are_left_out(&hive);
     odd_files::a_file_beside_the_deltas_of_an_insert_only_table_is_refused(&mut hive, &shown["default.appended"]);
     another_catalog_has_tables_of_its_own(&mut hive, &shown);
+    unions_are_structs_and_constraints_and_grants_are_named_as_left_behind(&mut hive);
     commits_and_compactions_after_the_plan_pause_and_other_writes_do_not(&mut hive);
+}
+
+fn unions_are_structs_and_constraints_and_grants_are_named_as_left_behind(hive: &mut Hive) {
+    hive.run(
+        "CREATE EXTERNAL TABLE keyed (id INT, u UNIONTYPE<INT, STRING>, PRIMARY KEY (id) DISABLE NOVALIDATE) STORED AS ORC
+         INSERT INTO keyed SELECT n, create_union(n, 7, 'x') FROM (SELECT explode(array(0, 1)) AS n) t
+         GRANT SELECT ON TABLE keyed TO USER auditor",
+    );
+    let plan = plan(hive, "keyed").unwrap();
+    assert_eq!(rows_by_stripes(&plan), ["0\t{member0: 7, member1: }", "1\t{member0: , member1: x}"]);
+    let note = plan.notes.iter().find(|note| note.starts_with("Left behind")).unwrap();
+    assert!(note.contains("primary key (id)") && note.contains("auditor"), "{note}");
 }
 
 fn hdfs_gives_the_same_rows(hive: &Hive, shown: &Tables, folder: &str) {

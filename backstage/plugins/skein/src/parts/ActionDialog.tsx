@@ -131,7 +131,7 @@ function Outcome({ answer: { done, refused } }: { answer: ActionAnswer }): JSX.E
   return (
     <>
       <Text as="p" role="alert">
-        Done for {number(done)}. Skein refused {number(refused.length)}.
+        Accepted for {number(done)}. Skein refused {number(refused.length)}.
       </Text>
       {refused.slice(0, SHOWN).map(({ migration, problem }) => (
         <ProblemAlert key={migration} title={problem.dataset ?? migration} problem={problem} />

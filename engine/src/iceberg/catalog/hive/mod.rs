@@ -102,6 +102,12 @@ impl HiveCatalog {
         {
             properties.insert(key.to_owned(), value.to_owned());
         }
+        if properties.get("engine.hive.enabled").is_some_and(|value| value.eq_ignore_ascii_case("true")) {
+            properties.insert(
+                "storage_handler".to_owned(),
+                "org.apache.iceberg.mr.hive.HiveIcebergStorageHandler".to_owned(),
+            );
+        }
         properties.extend(previous.map(|previous| (PREVIOUS.to_owned(), previous.to_owned())));
         let location = metadata.location();
         Ok(then(&NewTable { name, owner: &owner, columns: &columns, location, properties: &properties }))

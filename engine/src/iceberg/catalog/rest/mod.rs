@@ -82,7 +82,11 @@ impl RestCatalog {
         };
         match answer {
             Answer::Ok(_) => Ok(Registered::Now),
-            Answer::Conflict => Ok(Registered::NameTaken),
+            // Catalogs also answer so for a location that is in use, and for properties that they do not support.
+            Answer::Conflict(_) if self.found(name)?.is_some() => Ok(Registered::NameTaken),
+            Answer::Conflict(why) => {
+                Err(self.client.passing(&format!("it reports a conflict although the name is free: {why}")))
+            }
             Answer::NotFound(why) => Err(self.client.refused(&why)),
         }
     }
@@ -91,7 +95,7 @@ impl RestCatalog {
     fn remove(&self, name: &TableName) -> Result<bool, Failure> {
         match self.client.delete(&["namespaces", &name.database, "tables", &name.table])? {
             Answer::Ok(_) => Ok(true),
-            Answer::NotFound(_) | Answer::Conflict => Ok(false),
+            Answer::NotFound(_) | Answer::Conflict(_) => Ok(false),
         }
     }
 
@@ -110,7 +114,7 @@ impl Catalog for RestCatalog {
                 head::load(&self.files, loaded.metadata_location.unwrap_or_default()).map(Some)
             }
             Answer::NotFound(_) => Ok(None),
-            Answer::Conflict => Err(self.client.refused("it answered a request to load a table with a conflict")),
+            Answer::Conflict(why) => Err(self.client.refused(&why)),
         }
     }
 

@@ -32,7 +32,7 @@ pub(super) fn make_namespace(client: &Client, namespace: &str) -> Result<(), Fai
     }
     let body = serde_json::json!({"namespace": [namespace], "properties": {}});
     let made = match client.post(&["namespaces"], &body, Effect::Repeatable) {
-        Ok(Answer::Ok(_) | Answer::Conflict) => return Ok(()),
+        Ok(Answer::Ok(_) | Answer::Conflict(_)) => return Ok(()),
         Ok(Answer::NotFound(why)) => client.refused(&why),
         Err(failure) => failure,
     };

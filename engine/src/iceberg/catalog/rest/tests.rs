@@ -119,7 +119,8 @@ fn the_prefix_that_the_catalog_overrides_is_in_every_path() {
 #[test]
 fn a_missing_namespace_is_made_and_a_taken_name_is_told() {
     let missing = r#"{"error": {"message": "no db", "type": "NoSuchNamespaceException", "code": 404}}"#;
-    let replies = vec![CONFIG, Reply::Answer(404, missing), TAKEN, Reply::Answer(200, LOADED), TAKEN];
+    let replies =
+        vec![CONFIG, Reply::Answer(404, missing), TAKEN, Reply::Answer(200, LOADED), TAKEN, Reply::Answer(200, LOADED)];
     let (catalog, asked) = stand_in(replies);
     assert_eq!(catalog.register(&register(None)).unwrap(), Registered::Now);
     assert_eq!(catalog.register(&register(None)).unwrap(), Registered::NameTaken);
@@ -127,6 +128,14 @@ fn a_missing_namespace_is_made_and_a_taken_name_is_told() {
     assert!(asked[0].starts_with("POST /v1/a/b/namespaces/db/register"), "{asked:?}");
     assert!(asked[0].contains(r#""metadata-location":"s3://w/db/t/metadata/2.json""#), "{asked:?}");
     assert!(asked[1].starts_with("POST /v1/a/b/namespaces ") && asked[1].contains(r#"["db"]"#), "{asked:?}");
+}
+
+#[test]
+fn a_conflict_while_the_name_is_free_is_told_in_the_catalogs_words() {
+    let overlap = Reply::Answer(409, r#"{"error": {"message": "the location is in use", "code": 409}}"#);
+    let (catalog, _asked) = stand_in(vec![CONFIG, overlap, MISSING]);
+    let why = catalog.register(&register(None)).unwrap_err().problem.why;
+    assert!(why.contains("the location is in use"), "{why}");
 }
 
 #[test]

@@ -115,7 +115,7 @@ impl Vending {
         match answer {
             Answer::Ok(body) => self.client.parsed(&body),
             // Somebody created it between the two requests; the next try sees it.
-            Answer::Conflict => Err(self.client.passing("the table was created during the request")),
+            Answer::Conflict(why) => Err(self.client.passing(&why)),
             Answer::NotFound(why) => Err(self.client.refused(&why)),
         }
     }

@@ -3,7 +3,7 @@
 //! In: names of classes. Out: what each makes of a table's files. Packages do not count: tools leave them out, and Hive has moved some.
 
 use super::keepers::ManagedFormat;
-use crate::source::formats::kind::Container;
+use crate::source::formats::kind::{Container, LineSerde};
 
 /// How an input format finds records.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,6 +35,8 @@ pub(crate) enum Serde {
     OpenCsv,
     /// JsonSerDe, of Hive or HCatalog.
     Json,
+    /// Another SerDe of lines.
+    Lines(LineSerde),
     /// ParquetHiveSerDe.
     Parquet,
     /// OrcSerde.
@@ -86,7 +88,10 @@ pub(crate) fn serde(class: &str) -> Serde {
     match short(class) {
         "LazySimpleSerDe" => Serde::Delimited,
         "OpenCSVSerde" => Serde::OpenCsv,
+        "JsonSerDe" if class.contains("openx") => Serde::Lines(LineSerde::OpenX),
         "JsonSerDe" => Serde::Json,
+        "RegexSerDe" => Serde::Lines(LineSerde::Regex),
+        "MultiDelimitSerDe" => Serde::Lines(LineSerde::MultiDelimit),
         "ParquetHiveSerDe" => Serde::Parquet,
         "OrcSerde" => Serde::Orc,
         "AvroSerDe" => Serde::Avro,

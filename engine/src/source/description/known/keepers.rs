@@ -6,8 +6,8 @@
 use skein_model::problem::Code;
 
 use super::classes::short;
-use crate::source::description::TableDescription;
 use crate::source::description::properties::Properties;
+use crate::source::description::{TableDescription, spark_source};
 use crate::source::findings::{Findings, unsupported};
 
 /// What decides which files of a table count.
@@ -63,8 +63,9 @@ impl ManagedFormat {
 
     /// Where Spark found no form that Hive can read, it says so by an input format that its files do not have.
     fn of_spark(properties: &Properties, classes: [Option<&str>; 2]) -> Option<(Self, String)> {
-        let provider =
-            properties.get("spark.sql.sources.provider").filter(|name| !name.eq_ignore_ascii_case("hive"))?;
+        let provider = properties
+            .get("spark.sql.sources.provider")
+            .filter(|name| !name.eq_ignore_ascii_case("hive") && !spark_source::is_text_source(properties))?;
         let unreadable = classes.into_iter().flatten().any(|class| class.ends_with("SequenceFileInputFormat"));
         unreadable.then(|| (Self::Other(format!("{provider} of Spark's own")), "its properties say so".to_owned()))
     }
@@ -152,7 +153,7 @@ impl ManagedFormat {
     pub(crate) fn of_folder(name: &str) -> Option<Self> {
         let numbered = |prefix: &str| {
             let rest = name.strip_prefix(prefix);
-            rest.is_some_and(|rest| !rest.is_empty() && rest.bytes().all(|b| b.is_ascii_digit() || b"_v".contains(&b)))
+            rest.is_some_and(|rest| !rest.is_empty() && rest.bytes().all(|b| b.is_ascii_digit() || b"_v-".contains(&b)))
         };
         ["base_", "delta_", "delete_delta_"].into_iter().any(numbered).then_some(Self::Transactions)
     }

@@ -5,4 +5,5 @@
 
 pub(crate) mod classes;
 pub(crate) mod keepers;
+pub(crate) mod own_properties;
 pub(crate) mod properties;

@@ -10,7 +10,7 @@
 use skein_model::problem::{Code, Problem};
 
 use crate::source::description::properties::Properties;
-use crate::source::formats::kind::{Container, Format, RecordSerde, SelfDescribing};
+use crate::source::formats::kind::{Container, Format, LineSerde, RecordSerde, SelfDescribing};
 
 /// What becomes of a property.
 #[derive(Debug, Clone, Copy)]
@@ -38,9 +38,8 @@ const NONE: &[&str] = &["0"];
 const FILES: Family = Family {
     read: &["mapred.input.*", "mapreduce.input.*"],
     known: &[
-        // Folders within a table are judged by themselves.
-        ("mapred.input.dir.recursive", Harmless),
-        ("mapreduce.input.fileinputformat.input.dir.*", Harmless),
+        ("mapred.input.dir.recursive", Honoured),
+        ("mapreduce.input.fileinputformat.input.dir.*", Honoured),
         ("mapreduce.input.fileinputformat.split.*", Harmless),
         ("mapreduce.input.fileinputformat.list-status.*", Harmless),
     ],
@@ -80,7 +79,8 @@ const DELIMITED: Family = Family {
         ("serialization.null.format", Honoured),
         ("serialization.last.column.takes.rest", Honoured),
         ("serialization.encoding", Honoured),
-        ("serialization.escape.crlf", Only(NO)),
+        // It tells writers to escape line breaks; readers take them back in any case.
+        ("serialization.escape.crlf", Harmless),
         ("serialization.extend.nesting.levels", Honoured),
         ("hive.serialization.extend.nesting.levels", Honoured),
         ("hive.serialization.extend.additional.nesting.levels", Honoured),
@@ -125,6 +125,10 @@ const JSON: Family = Family {
         ("text.null.empty.line", Honoured),
     ],
 };
+
+/// RegexSerDe.
+const REGEX: Family =
+    Family { read: &["input.regex*"], known: &[("input.regex", Honoured), ("input.regex.case.insensitive", Honoured)] };
 
 /// Parquet.
 const PARQUET: Family = Family {
@@ -210,7 +214,8 @@ const AVRO: Family = Family {
     ],
 };
 
-const ALL: [&Family; 10] = [&FILES, &LINES, &ROWS, &DELIMITED, &COLUMNAR, &OPEN_CSV, &JSON, &PARQUET, &ORC, &AVRO];
+const ALL: [&Family; 11] =
+    [&FILES, &LINES, &ROWS, &REGEX, &DELIMITED, &COLUMNAR, &OPEN_CSV, &JSON, &PARQUET, &ORC, &AVRO];
 
 /// What Hive hands to input formats as settings: a partition's own never reach them.
 const OF_TABLES_ALONE: [&str; 9] = [
@@ -230,6 +235,11 @@ pub(crate) fn is_read(name: &str) -> bool {
     ALL.iter().any(|family| family.read.iter().any(|pattern| matches(pattern, name)))
 }
 
+/// Whether some reader is known to have a property of this very name.
+pub(super) fn is_known(name: &str) -> bool {
+    ALL.iter().any(|family| family.known.iter().any(|(pattern, _)| matches(pattern, name)))
+}
+
 /// Whether Hive looks at this property of a table, and not at that of a partition.
 pub(crate) fn is_of_tables_alone(name: &str) -> bool {
     OF_TABLES_ALONE.iter().any(|pattern| matches(pattern, name))
@@ -238,9 +248,10 @@ pub(crate) fn is_of_tables_alone(name: &str) -> bool {
 /// The first property that may change rows in a way that nobody here knows or supports, as people write it.
 pub(crate) fn unknown(format: &Format, properties: &Properties) -> Option<String> {
     let families: &[&Family] = match format {
-        Format::Text => &[&FILES, &LINES, &DELIMITED],
+        Format::Text | Format::Lines(LineSerde::MultiDelimit) => &[&FILES, &LINES, &DELIMITED],
         Format::OpenCsv => &[&FILES, &LINES, &OPEN_CSV],
-        Format::JsonLines => &[&FILES, &LINES, &JSON],
+        Format::JsonLines | Format::Lines(LineSerde::OpenX) => &[&FILES, &LINES, &JSON],
+        Format::Lines(LineSerde::Regex) => &[&FILES, &LINES, &REGEX],
         Format::SelfDescribing(SelfDescribing::Parquet) => &[&FILES, &ROWS, &PARQUET],
         Format::SelfDescribing(SelfDescribing::Orc) => &[&FILES, &ROWS, &ORC],
         Format::SelfDescribing(SelfDescribing::Avro) => &[&FILES, &ROWS, &AVRO],
@@ -250,9 +261,10 @@ pub(crate) fn unknown(format: &Format, properties: &Properties) -> Option<String
             (RecordSerde::Binary, _) => &[&FILES, &ROWS],
             (RecordSerde::OpenCsv, _) => &[&FILES, &ROWS, &OPEN_CSV],
             (RecordSerde::Json, _) => &[&FILES, &ROWS, &JSON],
+            (RecordSerde::Lines(_), _) => &[&FILES, &ROWS, &DELIMITED, &REGEX, &JSON],
         },
-        // It is refused altogether.
-        Format::Other(_) => &[],
+        // The first is refused altogether; Spark's options are checked where they are read.
+        Format::Other(_) | Format::Lines(LineSerde::Spark) => &[],
     };
     let changes = |(name, value): &(&String, &String)| families.iter().any(|family| family.changes(name, value));
     properties.iter().find(changes).map(|(name, value)| format!("{name}={value:?}"))
@@ -282,7 +294,7 @@ impl Family {
     }
 }
 
-fn matches(pattern: &str, name: &str) -> bool {
+pub(super) fn matches(pattern: &str, name: &str) -> bool {
     if let Some(end) = pattern.strip_prefix('*') {
         return name.ends_with(end);
     }
@@ -370,7 +382,6 @@ mod tests {
     #[test]
     fn a_name_that_the_formats_readers_may_look_at_is_known_or_refused() {
         let refused = [
-            (Format::Text, "serialization.escape.crlf", "true"),
             (Format::Text, "serialization.trim", "true"),
             (Format::Text, "comment.delim", "#"),
             (Format::Text, "hive.serialization.decode.binary.as.base64", "false"),
@@ -389,7 +400,7 @@ mod tests {
         for (format, name, value) in refused {
             assert_eq!(unknown(&format, &with(name, value)), Some(format!("{name}={value:?}")), "{format:?}");
         }
-        assert_eq!(unknown(&Format::Text, &with("serialization.escape.crlf", "FALSE")), None);
+        assert_eq!(unknown(&Format::Text, &with("serialization.escape.crlf", "true")), None);
         assert_eq!(unknown(&Format::SelfDescribing(SelfDescribing::Parquet), &with("serialization.trim", "x")), None);
         assert_eq!(unknown(&Format::SelfDescribing(SelfDescribing::Avro), &with("skip.header.line.count", "0")), None);
         assert_eq!(

@@ -19,10 +19,10 @@ use super::known::keepers::ManagedFormat;
 use super::known::{self, classes};
 use super::own_format::{self, OwnFormat};
 use super::properties::{Properties, merged};
-use super::{DescribedColumn, DescribedColumns, TableDescription, declared_format, table_reading};
+use super::{DescribedColumn, DescribedColumns, TableDescription, declared_format, spark_source, table_reading};
 use crate::metastore::{Column, MetastoreError, Partition, Session, Storage, Table, in_catalog};
 use crate::source::findings::Findings;
-use crate::source::formats::kind::{Format, SelfDescribing};
+use crate::source::formats::kind::{Format, LineSerde, SelfDescribing};
 
 /// Properties that tell how large a table was or when it was touched: they change without any change of its rows' meaning.
 const INCIDENTAL: [&str; 11] = [
@@ -87,6 +87,11 @@ pub(crate) enum Differs {
 }
 
 impl PlacedPartition {
+    /// A partition that is like its table.
+    pub(crate) fn at(values: Vec<Option<String>>, location: String) -> Self {
+        Self { values, location, differs: Differs::No, own: None, lists: false, rows: None }
+    }
+
     /// The partition in the form that people know it in.
     pub(crate) fn name(&self) -> String {
         let values = self.values.iter().map(|value| value.as_deref().unwrap_or(HIVE_NULL_PARTITION));
@@ -132,13 +137,20 @@ impl MetastoreTables {
         Ok(names)
     }
 
-    /// What it says of `dataset` now; none if it has no such table.
-    pub(crate) fn describe(&self, dataset: &TableName) -> Result<Option<Said>, Failure> {
-        let said = self.session().and_then(|session| self.read(session, dataset).map_err(MetastoreError::into_failure));
+    /// What it says of `dataset` now, `with_attachments` also its constraints and grants; none if it has no such table.
+    pub(crate) fn describe(&self, dataset: &TableName, with_attachments: bool) -> Result<Option<Said>, Failure> {
+        let said = self
+            .session()
+            .and_then(|session| self.read(session, dataset, with_attachments).map_err(MetastoreError::into_failure));
         said.map_err(|failure| Failure { problem: failure.problem.of(dataset), ..failure })
     }
 
-    fn read(&self, mut session: Session, dataset: &TableName) -> Result<Option<Said>, MetastoreError> {
+    fn read(
+        &self,
+        mut session: Session,
+        dataset: &TableName,
+        with_attachments: bool,
+    ) -> Result<Option<Said>, MetastoreError> {
         let catalog = self.config.catalog.as_deref();
         let Some(table) = session.table_of(catalog, dataset)? else { return Ok(None) };
         // Before the partitions are asked for, so that each committed write finds its partition among them.
@@ -158,7 +170,11 @@ impl MetastoreTables {
         // Their order in the answers says nothing.
         partitions.sort_unstable();
         let hash = hash(&table, &partitions);
-        Ok(Some(Said { table: TableDescription { acid, ..description(table, partitions) }, hash }))
+        let asked = with_attachments.then(|| session.attachments(catalog, dataset, table.owner.as_deref()));
+        // They do not decide on rows, so a metastore that withholds them does not stop a migration.
+        let unknown = |error| vec![format!("any constraints and grants, which could not be read ({error})")];
+        let attachments = asked.map(|answer| answer.unwrap_or_else(unknown)).unwrap_or_default();
+        Ok(Some(Said { table: TableDescription { acid, attachments, ..description(table, partitions) }, hash }))
     }
 }
 
@@ -190,6 +206,10 @@ struct Own<'a> {
     format: Option<Format>,
     /// Whether the metastore's names of columns say nothing: files have them by position, or the table has a schema of its own.
     nameless: bool,
+    /// Whether Spark reads the table by itself, and so ignores the columns of partitions.
+    is_sparks: bool,
+    /// Whether it is one of Spark's CSV or JSON tables, whose partitions have placeholders for classes and columns.
+    is_spark_source: bool,
     settings: Result<Option<SourceFormat>, String>,
     /// Formats that partitions have instead: most of these have the same.
     others: Vec<Arc<OwnFormat>>,
@@ -202,7 +222,16 @@ impl<'a> Own<'a> {
         let nameless = table_reading::is_nameless(&merged, format.as_ref(), version);
         let properties = own_format::read(&merged);
         let settings = own_format::settings(format.as_ref(), &properties);
-        Self { storage, properties, format, nameless, settings, others: Vec::new() }
+        Self {
+            storage,
+            properties,
+            format,
+            nameless,
+            is_sparks: table_reading::is_sparks(&merged),
+            is_spark_source: spark_source::is_text_source(&merged),
+            settings,
+            others: Vec::new(),
+        }
     }
 
     /// Keeps of a partition what matters.
@@ -214,9 +243,17 @@ impl<'a> Own<'a> {
         let properties = own_format::properties_of(&self.properties, &theirs.serde_properties, &partition.properties);
         let format = declared_format::of_classes(&serde, &input_format);
         let lists = classes::is_of_lists(input_format.as_deref());
+        if self.is_spark_source {
+            return PlacedPartition::at(
+                partition.values.into_iter().map(null).collect(),
+                theirs.location.clone().unwrap_or_default(),
+            );
+        }
         let differs = self.differs(theirs, format.as_ref(), &properties);
         let as_table = format == self.format && own_format::settings(format.as_ref(), &properties) == self.settings;
-        let own = (!as_table).then(|| self.shared(OwnFormat { serde, input_format, properties }));
+        let columns = format.as_ref().and_then(|format| self.own_columns(&theirs.columns, format));
+        let own = OwnFormat { serde, input_format, properties, columns, has_tables_serde: as_table };
+        let own = (!as_table || own.columns.is_some()).then(|| self.shared(own));
         let rows = rows(&partition.properties);
         let location = partition.storage.location.unwrap_or_default();
         PlacedPartition {
@@ -250,20 +287,34 @@ impl<'a> Own<'a> {
         {
             return Differs::Meaning(why);
         }
-        let positional = format.is_some_and(Format::is_positional);
-        for (number, (ours, theirs)) in self.storage.columns.iter().zip(&theirs.columns).enumerate() {
-            let position = number + 1;
-            // Hive finds the columns of a partition by position in its table's, whatever the format is.
-            if !positional && !self.nameless && !ours.name.eq_ignore_ascii_case(&theirs.name) {
-                let (ours, theirs) = (&ours.name, &theirs.name);
-                return Differs::Meaning(format!("its column {position} is {theirs:?}, the table's is {ours:?}"));
-            }
-            if positional && !same_type(&ours.type_text, &theirs.type_text) {
-                let (name, ours, theirs) = (&ours.name, &ours.type_text, &theirs.type_text);
-                return Differs::Meaning(format!("its column {name:?} is {theirs}, the table's is {ours}"));
-            }
-        }
         if theirs.columns.len() < self.storage.columns.len() { Differs::FewerColumns } else { Differs::No }
+    }
+
+    /// The columns that Hive reads a partition's files as, where they are not the table's. ORC and Avro go by the table's alone.
+    fn own_columns(&self, theirs: &[Column], format: &Format) -> Option<Vec<DescribedColumn>> {
+        let ours = &self.storage.columns;
+        let is_parquet = *format == Format::SelfDescribing(SelfDescribing::Parquet) && !self.is_sparks;
+        if !(is_parquet || format.is_positional() || format.is_json()) || theirs.is_empty() {
+            return None;
+        }
+        let own = |(position, column): (usize, &Column)| {
+            let same_name = || theirs.iter().find(|own| own.name.eq_ignore_ascii_case(&column.name));
+            let own = if is_parquet && !self.nameless { same_name() } else { theirs.get(position) }.unwrap_or(column);
+            DescribedColumn {
+                name: if format.is_json() { &own.name } else { &column.name }.clone(),
+                type_text: own.type_text.clone(),
+            }
+        };
+        // A regular expression has one group for each of the partition's columns.
+        let columns = match format.line_serde() {
+            Some(LineSerde::Regex) => described(theirs.to_vec()).columns,
+            _ => ours.iter().enumerate().map(own).collect(),
+        };
+        let is_same = |(own, column): (&DescribedColumn, &Column)| {
+            own.name.eq_ignore_ascii_case(&column.name) && same_type(&own.type_text, &column.type_text)
+        };
+        let shows_strings = self.format.as_ref().is_some_and(Format::is_open_csv);
+        (shows_strings || columns.len() != ours.len() || !columns.iter().zip(ours).all(is_same)).then_some(columns)
     }
 }
 
@@ -275,16 +326,16 @@ fn same_type(one: &str, other: &str) -> bool {
 fn description(table: Table, partitions: Vec<PlacedPartition>) -> TableDescription {
     let properties = merged(&table.properties, &table.storage.serde_properties);
     let all = table.storage.columns.iter().chain(&table.partition_columns);
-    let columns = all.filter_map(|column| Some((column.name.clone(), column.comment.clone()?))).collect();
-    let comment = table.properties.get("comment").filter(|comment| !comment.is_empty()).cloned();
-    let documentation = Documentation { owner: table.owner, comment, columns };
+    let comments = all.filter_map(|column| Some((column.name.clone(), column.comment.clone()?)));
+    // Hive writes these words where a SerDe has told it the columns.
+    let columns = comments.filter(|(_, comment)| comment != "from deserializer").collect();
+    let documentation =
+        Documentation { owner: table.owner, columns, ..known::own_properties::documentation(&table.properties) };
     let partitioned = !table.partition_columns.is_empty();
-    TableDescription {
+    let mut description = TableDescription {
         kind: table.kind,
         columns: described(table.storage.columns),
         partition_columns: described(table.partition_columns),
-        partitions: None,
-        acid: None,
         placed: partitioned.then_some(partitions),
         serde: table.storage.serde,
         input_format: table.storage.input_format,
@@ -293,7 +344,11 @@ fn description(table: Table, partitions: Vec<PlacedPartition>) -> TableDescripti
         buckets: u64::try_from(table.storage.buckets).unwrap_or(0),
         view_text: table.view_text,
         documentation,
-    }
+        is_skewed: table.storage.is_skewed,
+        ..TableDescription::default()
+    };
+    spark_source::apply(&mut description, &table.storage.serde_properties);
+    description
 }
 
 fn described(columns: Vec<Column>) -> DescribedColumns {
@@ -330,7 +385,16 @@ fn hash(table: &Table, partitions: &[PlacedPartition]) -> Hash256 {
     for partition in partitions {
         part(&partition.location);
         part(&format!("{:?}", partition.differs));
-        if let Some(own) = &partition.own {
+        // The hash of a table that an earlier release could plan must stay, and those releases refused only other types of text.
+        let is_positional = |own: &&OwnFormat| {
+            declared_format::of_classes(&own.serde, &own.input_format).is_some_and(|format| format.is_positional())
+        };
+        for column in
+            partition.own.as_deref().filter(is_positional).and_then(|own| own.columns.as_ref()).into_iter().flatten()
+        {
+            part(&column.type_text);
+        }
+        if let Some(own) = partition.own.as_ref().filter(|own| !own.has_tables_serde) {
             part(own.serde.as_deref().unwrap_or_default());
             part(own.input_format.as_deref().unwrap_or_default());
             for (name, value) in &own.properties {

@@ -56,15 +56,14 @@ fn a_partition_of_another_meaning_is_told_with_the_reason() {
     let parquet = storage(PARQUET, PARQUET_INPUT, &[("a", "int"), ("b", "string")]);
     // Text has positions alone, Parquet has types of its own.
     assert_eq!(differs(&text, storage(LAZY, TEXT, &[("x", "int"), ("b", "decimal(9,2)")])), Differs::No);
-    assert!(meaning(&differs(&text, storage(LAZY, TEXT, &[("a", "string")]))).contains("\"a\" is string"));
+    assert_eq!(differs(&text, storage(LAZY, TEXT, &[("a", "string")])), Differs::FewerColumns);
     assert_eq!(differs(&parquet, storage(PARQUET, PARQUET_INPUT, &[("A", "bigint"), ("b", "string")])), Differs::No);
-    assert!(meaning(&differs(&parquet, storage(PARQUET, PARQUET_INPUT, &[("b", "string")]))).contains("column 1"));
     let rows = storage(PARQUET, "org.apache.hadoop.hive.ql.io.RCFileInputFormat", &[("a", "int")]);
     assert!(meaning(&differs(&parquet, rows)).contains("RCFile"));
     // Binary rows have neither names nor types.
     let rc = |column| storage("LazyBinaryColumnarSerDe", "RCFileInputFormat", &[column, ("b", "string")]);
     assert_eq!(differs(&parquet, rc(("x", "int"))), Differs::No);
-    assert!(meaning(&differs(&parquet, rc(("a", "smallint")))).contains("\"a\" is smallint"));
+    assert_eq!(differs(&parquet, rc(("a", "smallint"))), Differs::No);
     let mut unknown = text.clone();
     unknown.serde_properties.insert("serialization.trim".to_owned(), "true".to_owned());
     assert!(meaning(&differs(&text, unknown)).contains("serialization.trim=\"true\""));
@@ -148,7 +147,7 @@ fn listed(root: &Path, partitions: &[(Option<&str>, &str)]) -> (Listing, Vec<Cod
     let roots = Roots::under(&[root.display().to_string()], &Places::local());
     let located = roots.resolve(&root.join("t")).unwrap();
     let partitions = Partitions::Placed { columns, placed: placed.collect() };
-    let listing = listing::list(&located, &roots, &partitions, &mut findings);
+    let listing = listing::list(&located, &roots, &partitions, &Default::default(), None, &mut findings);
     let (problems, notes) = findings.finish();
     (listing, problems.into_iter().map(|problem| problem.code).collect(), notes)
 }
@@ -176,7 +175,7 @@ fn the_metastore_decides_which_folders_are_partitions_and_of_which_values() {
         [(outside, None), ("n=1/a".to_owned(), Some("1".to_owned())), ("odd name/a".to_owned(), Some("5".to_owned()))];
     assert_eq!(found, expected);
     let told = |what: &str| assert!(notes.iter().any(|note| note.starts_with(what)), "{what} in {notes:#?}");
-    told("1 partitions of the metastore have no folder");
+    told("1 partitions have no folder");
     told("1 partitions lie outside of the table's folder");
     told("1 folders in the table's folder belong to no partition");
     told("1 files in the table's folder belong to no partition");

@@ -9,7 +9,10 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-pub(crate) use serdes::{check_depth, check_types, holds, json_lines_format, open_csv_format, text_format};
+pub(crate) use serdes::{
+    check_depth, check_types, holds, is_true, json_lines_format, line_serde_format, open_csv_format, text_format,
+    timestamp_formats,
+};
 
 /// Properties by their names.
 pub(crate) type Properties = BTreeMap<String, String>;

@@ -4,10 +4,16 @@
 //! Not here: reading text (`text`).
 
 use skein_model::connection::HiveVersion;
-use skein_model::inspection::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat};
+use skein_model::inspection::{
+    JsonLinesFormat, LineReader, LinesFormat, OpenCsvFormat, OpenXOptions, RegexOptions, SourceFormat, TextEncoding,
+    TextFormat, TimestampFormats,
+};
+use skein_model::time::zone::Zone;
 use skein_model::types::DataType;
 
 use super::Properties;
+use crate::source::formats::kind::LineSerde;
+use crate::source::schema::charsets;
 
 /// Levels of separators, unless a property says otherwise.
 const LEVELS: usize = 8;
@@ -44,21 +50,102 @@ pub(crate) fn text_format(properties: &Properties, version: HiveVersion) -> Resu
     } else {
         LEVELS
     };
-    let usual = TextFormat::default();
     Ok(TextFormat {
         separators: separators.into_iter().chain(deeper).take(levels).collect(),
         escape: get("escape.delim").map(|text| byte(Some(text), b'\\')),
-        null_text: get("serialization.null.format").map_or(usual.null_text, str::to_owned),
+        null_text: get("serialization.null.format").unwrap_or("\\N").to_owned(),
         skip_header_lines: skip_header_lines(properties)?,
         skip_footer_lines: skip_footer_lines(properties)?,
         last_column_takes_rest: is_on("serialization.last.column.takes.rest"),
         encoding: encoding(get("serialization.encoding"))?,
-        hive_version: None,
+        ..TextFormat::default()
     })
 }
 
+/// The settings of a less common SerDe of lines, without the zone; an error names a property that is not supported.
+pub(crate) fn line_serde_format(
+    serde: LineSerde,
+    properties: &Properties,
+    version: HiveVersion,
+) -> Result<SourceFormat, String> {
+    let is_on = |name: &str| properties.get(name).is_some_and(|value| is_true(value));
+    let required = |name: &str| {
+        properties
+            .get(name)
+            .filter(|value| !value.is_empty())
+            .cloned()
+            .ok_or_else(|| format!("{name} is missing, at which Hive fails"))
+    };
+    let (reader, encoding) = match serde {
+        LineSerde::MultiDelimit => {
+            let format = text_format(properties, version)?;
+            return Ok(SourceFormat::Text(TextFormat { delimiter: Some(required("field.delim")?), ..format }));
+        }
+        LineSerde::Regex => {
+            let options = RegexOptions {
+                pattern: required("input.regex")?,
+                case_insensitive: is_on("input.regex.case.insensitive"),
+            };
+            (LineReader::Regex(options), encoding_since_hive_4(properties, version)?)
+        }
+        LineSerde::OpenX => {
+            let case_insensitive = !properties.contains_key("case.insensitive") || is_on("case.insensitive");
+            let mapping = |(name, key): (&String, &String)| {
+                Some((
+                    name.strip_prefix("mapping.")?.to_owned(),
+                    if case_insensitive { key.to_lowercase() } else { key.clone() },
+                ))
+            };
+            let options = OpenXOptions {
+                ignore_malformed: is_on("ignore.malformed.json"),
+                null_for_invalid: is_on("use.null.for.invalid.data"),
+                case_insensitive,
+                dots_in_keys: is_on("dots.in.keys"),
+                mappings: properties.iter().filter_map(mapping).collect(),
+            };
+            (LineReader::OpenX(options), TextEncoding::Utf8)
+        }
+        LineSerde::Spark => return Err("Spark's readers have options, and no properties".to_owned()),
+    };
+    refuse_unplain_lines(properties)?;
+    let (skip_header_lines, skip_footer_lines) = (skip_header_lines(properties)?, skip_footer_lines(properties)?);
+    Ok(SourceFormat::Lines(LinesFormat {
+        reader,
+        skip_header_lines,
+        skip_footer_lines,
+        encoding,
+        hive_version: version,
+        writer_time_zone: None,
+    }))
+}
+
+/// The forms of `timestamp.formats`, if the table has any.
+pub(crate) fn timestamp_formats(
+    properties: &Properties,
+    zone: Option<Zone>,
+) -> Result<Option<TimestampFormats>, String> {
+    let Some(list) = properties.get("timestamp.formats").filter(|list| !list.is_empty()) else { return Ok(None) };
+    let mut formats = TimestampFormats { zone, ..TimestampFormats::default() };
+    // A backslash keeps a comma within its pattern.
+    for form in list.replace("\\,", "\0").split(',').map(|form| form.replace('\0', ",")) {
+        if form.eq_ignore_ascii_case("millis") {
+            formats.millis = true;
+        } else {
+            formats.patterns.push(form.parse().map_err(|why| format!("timestamp.formats: {why}"))?);
+        }
+    }
+    Ok(Some(formats))
+}
+
+/// The encoding of a SerDe that ignored the property before Hive 4.
+fn encoding_since_hive_4(properties: &Properties, version: HiveVersion) -> Result<TextEncoding, String> {
+    let name =
+        properties.get("serialization.encoding").filter(|_| !matches!(version, HiveVersion::V2 | HiveVersion::V3));
+    encoding(name.map(String::as_str))
+}
+
 /// The settings of OpenCSVSerde; an error names a property that is not supported and its value.
-pub(crate) fn open_csv_format(properties: &Properties) -> Result<OpenCsvFormat, String> {
+pub(crate) fn open_csv_format(properties: &Properties, version: HiveVersion) -> Result<OpenCsvFormat, String> {
     let usual = OpenCsvFormat::default();
     let character = |name: &str, default: u8| match properties.get(name).map(String::as_bytes) {
         None | Some([]) => Ok(default),
@@ -74,6 +161,7 @@ pub(crate) fn open_csv_format(properties: &Properties) -> Result<OpenCsvFormat, 
         escape: if escape == DEFAULT_ESCAPE { usual.escape } else { escape },
         skip_header_lines: skip_header_lines(properties)?,
         skip_footer_lines: skip_footer_lines(properties)?,
+        encoding: encoding_since_hive_4(properties, version)?,
     };
     let OpenCsvFormat { separator, quote, escape, .. } = format;
     let same = |one: u8, other: u8| one == other && one != 0;
@@ -84,9 +172,6 @@ pub(crate) fn open_csv_format(properties: &Properties) -> Result<OpenCsvFormat, 
         ));
     }
     refuse_unplain_lines(properties)?;
-    refused(properties, "serialization.encoding", &|value| {
-        matches!(encoding(Some(value)), Ok(TextEncoding::Utf8 | TextEncoding::Ascii))
-    })?;
     Ok(format)
 }
 
@@ -118,9 +203,6 @@ pub(crate) fn check_types<'a>(
     types: impl Iterator<Item = &'a DataType> + Clone,
 ) -> Result<(), String> {
     let has = |wanted: fn(&DataType) -> bool| types.clone().any(|data_type| holds(data_type, &wanted));
-    if has(|data_type| matches!(data_type, DataType::Timestamp | DataType::TimestampTz)) {
-        refused(properties, "timestamp.formats", &str::is_empty)?;
-    }
     if has(|data_type| *data_type == DataType::Boolean) {
         refused(properties, "hive.lazysimple.extended_boolean_literal", &|value| !is_true(value))?;
     }
@@ -165,13 +247,7 @@ pub(crate) fn holds(data_type: &DataType, wanted: &dyn Fn(&DataType) -> bool) ->
 
 fn encoding(name: Option<&str>) -> Result<TextEncoding, String> {
     let Some(name) = name else { return Ok(TextEncoding::Utf8) };
-    Ok(match name.to_ascii_lowercase().as_str() {
-        "utf-8" | "utf8" => TextEncoding::Utf8,
-        "us-ascii" | "ascii" => TextEncoding::Ascii,
-        "iso-8859-1" | "iso8859-1" | "iso8859_1" | "iso_8859-1" | "latin1" | "l1" => TextEncoding::Latin1,
-        "windows-1252" | "cp1252" => TextEncoding::Windows1252,
-        _ => return Err(format!("serialization.encoding={name:?} is not supported")),
-    })
+    charsets::named(name).ok_or_else(|| format!("serialization.encoding={name:?} is not supported"))
 }
 
 fn skip_header_lines(properties: &Properties) -> Result<u32, String> {
@@ -193,7 +269,7 @@ fn lines(properties: &Properties, name: &str) -> Result<u32, String> {
     Ok(u32::try_from(lines).unwrap_or(0))
 }
 
-fn is_true(text: &str) -> bool {
+pub(crate) fn is_true(text: &str) -> bool {
     text.eq_ignore_ascii_case("true")
 }
 
@@ -277,7 +353,7 @@ mod tests {
     fn what_the_reader_cannot_do_is_refused_by_name() {
         for text in [
             "[line.delim=;]",
-            "[serialization.encoding=GBK]",
+            "[serialization.encoding=UTF-16]",
             "[skip.footer.line.count=101]",
             "[skip.header.line.count=x]",
         ] {
@@ -287,18 +363,23 @@ mod tests {
         assert!(text_format(&pairs("[line.delim=\n, serialization.encoding=UTF-8]"), HiveVersion::Any).is_ok());
         let properties = pairs("[timestamp.formats=yyyy, hive.lazysimple.extended_boolean_literal=true]");
         let check = |data_type: &str| check_types(&properties, [data_type.parse().unwrap()].iter());
-        assert!(check("array<timestamp>").unwrap_err().contains("timestamp.formats"));
         assert!(check("boolean").unwrap_err().contains("extended_boolean_literal"));
         assert!(check("map<string,date>").is_ok());
     }
 
     #[test]
     fn opencsv_has_three_characters_that_differ() {
-        let format = |text: &str| open_csv_format(&pairs(text));
+        let format = |text: &str| open_csv_format(&pairs(text), HiveVersion::Any);
         assert_eq!(format("[serialization.format=1]"), Ok(OpenCsvFormat::default()));
         let odd = format("[separatorChar=;, quoteChar=', escapeChar=|, skip.header.line.count=1]");
-        let expected =
-            OpenCsvFormat { separator: b';', quote: b'\'', escape: b'|', skip_header_lines: 1, skip_footer_lines: 0 };
+        let expected = OpenCsvFormat {
+            separator: b';',
+            quote: b'\'',
+            escape: b'|',
+            skip_header_lines: 1,
+            skip_footer_lines: 0,
+            encoding: TextEncoding::Utf8,
+        };
         assert_eq!(odd, Ok(expected));
         for quote in ["", ", quoteChar='", ", quoteChar=|"] {
             assert_eq!(format(&format!("[escapeChar=\"{quote}]")).unwrap().escape, b'\\', "{quote}");

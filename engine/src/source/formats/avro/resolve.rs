@@ -4,11 +4,12 @@
 //! has an obvious one, it is taken: an enum is a text, a fixed length is a length.
 
 use std::collections::{BTreeMap, HashMap};
+use std::mem::discriminant;
 
 use serde_json::Value;
 
 use super::defaults::constant;
-use super::steps::DecodeOp;
+use super::steps::{Constant, DecodeOp};
 use crate::source::schema::avro_schema::{Field, Kind, Record, Type};
 
 /// A file's rows as a table's, and differences that do no harm. Fields within columns are named by their paths.
@@ -111,6 +112,9 @@ impl Resolver {
         if file.kind == Kind::Null {
             return if table.has_null() { Ok(DecodeOp::Null) } else { conflict() };
         }
+        if let (Some(members), None) = (table.members().filter(|members| !members.is_empty()), file.members()) {
+            return self.member(file, &members, path).map_or_else(conflict, Ok);
+        }
         let Some(table) = table.only_branch() else { return conflict() };
         if table.decimal().is_some() && file.decimal().is_some() && file.logical != table.logical {
             self.found.other_decimals.push(path.to_owned());
@@ -164,6 +168,21 @@ impl Resolver {
             (Kind::Record(from), Kind::Record(to)) => self.record(from, to, path, None)?,
             _ => return conflict(),
         })
+    }
+
+    /// Reads a value into the member of a union that has its kind and its fields, else into the first that takes it.
+    fn member(&mut self, file: &Type, members: &[&Type], path: &str) -> Option<DecodeOp> {
+        let names = |of: &Type| of.fields().iter().map(|field| field.name.to_lowercase()).collect::<Vec<_>>();
+        let mut order: Vec<usize> = (0..members.len()).collect();
+        order.sort_by_key(|part| {
+            let member = members[*part].only_branch().unwrap_or(members[*part]);
+            (discriminant(&member.kind) != discriminant(&file.kind), names(member) != names(file))
+        });
+        let (part, step) =
+            order.into_iter().find_map(|part| Some((part, self.value(file, members[part], path).ok()?)))?;
+        let null = |other| (other, Constant { bytes: Vec::new(), step: DecodeOp::Null });
+        let absent = (0..members.len()).filter(|other| *other != part).map(null).collect();
+        Some(DecodeOp::Record { fields: vec![(step, Some(part))], absent })
     }
 
     /// With `missing`, fields that the file lacks are told there, and the step makes none of them.

@@ -3,6 +3,7 @@
 //! In: plain values, row by row. Out: arrays of the described types. Char and varchar have their length, and times the writer's
 //! calendar and zone, from the adapter behind it.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use arrow::array::{
@@ -18,6 +19,7 @@ use skein_model::types::DataType;
 use super::types::Unit;
 use crate::source::schema::decimals::{Fit, fitted};
 use crate::source::schema::decoding::DecodeFailure;
+use crate::source::schema::stray_bytes;
 use crate::types::arrow_type;
 
 /// A value as a file has it.
@@ -50,7 +52,8 @@ pub(super) enum Sink {
         scale: u8,
         lost: ColumnReading,
     },
-    Text(StringBuilder),
+    /// The strings, and how many were not UTF-8.
+    Text(StringBuilder, u64),
     Binary(BinaryBuilder),
     Date(Date32Builder),
     Timestamp(TimestampMicrosecondBuilder),
@@ -131,7 +134,7 @@ impl Sink {
                 Self::Struct(NullBufferBuilder::new(0), fields, parts)
             }
             (DataType::String | DataType::Char { .. } | DataType::Varchar { .. }, _) => {
-                Self::Text(StringBuilder::new())
+                Self::Text(StringBuilder::new(), 0)
             }
             (DataType::Array(_) | DataType::Map(..) | DataType::Struct(_), other) => {
                 unreachable!("nested types are nested in Arrow, too, not {other}")
@@ -157,7 +160,11 @@ impl Sink {
             (Self::Double(values), Raw::Float(value)) => values.append_value(value.into()),
             (Self::Double(values), Raw::Double(value)) => values.append_value(value),
             (Self::Timestamp(values), Raw::Time(value, unit)) => values.append_value(micros(value, unit)?),
-            (Self::Text(values), Raw::Bytes(bytes)) => values.append_value(utf8(bytes)?),
+            (Self::Text(values, replaced), Raw::Bytes(bytes)) => {
+                let text = stray_bytes::decoded(bytes);
+                *replaced += u64::from(matches!(text, Cow::Owned(_)));
+                values.append_value(text);
+            }
             (Self::Binary(values), Raw::Bytes(bytes)) => values.append_value(bytes),
             (Self::Decimal { values, precision, scale, lost }, Raw::Decimal(bytes, from)) => {
                 match fitted(whole(bytes)?, from, *precision, *scale) {
@@ -189,7 +196,7 @@ impl Sink {
             Self::Float(values) => values.append_null(),
             Self::Double(values) => values.append_null(),
             Self::Decimal { values, .. } => values.append_null(),
-            Self::Text(values) => values.append_null(),
+            Self::Text(values, _) => values.append_null(),
             Self::Binary(values) => values.append_null(),
             Self::Date(values) => values.append_null(),
             Self::Timestamp(values) => values.append_null(),
@@ -260,7 +267,7 @@ impl Sink {
             Self::Float(values) => Arc::new(values.finish()),
             Self::Double(values) => Arc::new(values.finish()),
             Self::Decimal { values, .. } => Arc::new(values.finish()),
-            Self::Text(values) => Arc::new(values.finish()),
+            Self::Text(values, _) => Arc::new(values.finish()),
             Self::Binary(values) => Arc::new(values.finish()),
             Self::Date(values) => Arc::new(values.finish()),
             Self::Timestamp(values) => Arc::new(values.finish()),
@@ -297,6 +304,7 @@ impl Sink {
         };
         match self {
             Self::Decimal { lost, .. } => lost.clone(),
+            Self::Text(_, replaced) => ColumnReading { replaced: *replaced, ..ColumnReading::default() },
             Self::List(_, _, inner) => inner.lost(),
             Self::Map(_, _, parts) => sum(parts.as_slice()),
             Self::Struct(_, _, parts) => sum(parts),
@@ -305,13 +313,9 @@ impl Sink {
     }
 }
 
-pub(super) fn utf8(bytes: &[u8]) -> Result<&str, DecodeFailure> {
-    std::str::from_utf8(bytes).map_err(|error| DecodeFailure::Value(format!("text is not UTF-8: {error}")))
-}
-
 /// A number in a type that may be too small for it.
 fn within<T: TryFrom<i64>>(value: i64) -> Result<T, DecodeFailure> {
-    T::try_from(value).map_err(|_| DecodeFailure::Value(format!("{value} does not fit its column's type")))
+    T::try_from(value).map_err(|_| DecodeFailure::Value("a number does not fit its column's type".to_owned()))
 }
 
 fn micros(value: i64, unit: Unit) -> Result<i64, DecodeFailure> {

@@ -3,7 +3,7 @@
 //! In: a block's plain bytes, [`DecodeOp`]s that were resolved before (`resolve`). Out: values in a [`Sink`].
 //! Lengths and numbers are believed only as far as there are bytes.
 
-use super::sink::{Raw, Sink, utf8};
+use super::sink::{Raw, Sink};
 use super::types::Unit;
 use crate::source::schema::char_length::{limit, pad};
 use crate::source::schema::decoding::DecodeFailure;
@@ -137,9 +137,11 @@ impl DecodeOp {
             Self::Bytes(None) => into.put(Raw::Bytes(rest.bytes()?))?,
             Self::Bytes(Some(scale)) => into.put(Raw::Decimal(rest.bytes()?, *scale))?,
             Self::Text { length, padded } => {
-                let text = utf8(rest.bytes()?)?;
-                let text = if *padded { pad(text, *length) } else { limit(text, *length).into() };
-                into.put(Raw::Bytes(text.as_bytes()))?;
+                let bytes = rest.bytes()?;
+                // Bytes that are not UTF-8 go on as they are, so that they are counted.
+                let text = str::from_utf8(bytes)
+                    .map(|text| if *padded { pad(text, *length) } else { limit(text, *length).into() });
+                into.put(Raw::Bytes(text.as_deref().map_or(bytes, str::as_bytes)))?;
             }
             Self::Fixed(length, None) => into.put(Raw::Bytes(rest.take(*length)?))?,
             Self::Fixed(length, Some(scale)) => into.put(Raw::Decimal(rest.take(*length)?, *scale))?,

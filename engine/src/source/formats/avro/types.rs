@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use serde_json::Value;
-use skein_model::types::{DataType, StructField};
+use skein_model::types::{DataType, StructField, union_member};
 
 use crate::source::schema::avro_schema::{Field, Kind, Logical, Record, Type};
 
@@ -51,7 +51,10 @@ impl Type {
             }
             Kind::Union(_) => match self.only_branch() {
                 Some(branch) => branch.described(meaning)?,
-                None => return Err(self.shown()),
+                None => {
+                    let members = self.members().filter(|members| !members.is_empty()).ok_or_else(|| self.shown())?;
+                    DataType::union(members.iter().map(|member| member.described(meaning)).collect::<Result<_, _>>()?)
+                }
             },
         })
     }
@@ -62,6 +65,20 @@ impl Type {
         let mut values = branches.iter().filter(|branch| branch.kind != Kind::Null);
         let only = values.next().filter(|_| branches.len() > 1)?;
         values.next().is_none().then_some(only)
+    }
+
+    /// The members of a union of Hive: its branches but null, or the fields of the record that stands for one.
+    pub(super) fn members(&self) -> Option<Vec<&Type>> {
+        match &self.only_branch().unwrap_or(self).kind {
+            Kind::Union(branches) => {
+                Some(branches.iter().map(AsRef::as_ref).filter(|branch| branch.kind != Kind::Null).collect())
+            }
+            Kind::Record(record) => {
+                let fields = record.fields.iter().enumerate();
+                fields.map(|(position, field)| (field.name == union_member(position)).then_some(&*field.of)).collect()
+            }
+            _ => None,
+        }
     }
 
     /// Whether null is one of its values.

@@ -37,13 +37,14 @@ impl Codec {
     }
 }
 
-/// `plain` as a further block that is not packed.
+/// `plain` as further blocks that are not packed.
 pub(super) fn packed_plainly(plain: &[u8], codec: Codec) -> Vec<u8> {
     if codec == Codec::None {
         return plain.to_vec();
     }
-    let header = u32::try_from(plain.len()).unwrap_or(u32::MAX) << 1 | 1;
-    [&header.to_le_bytes()[..HEADER_BYTES], plain].concat()
+    // A header has 23 bits for the length.
+    let block = |block: &[u8]| [&(block.len() << 1 | 1).to_le_bytes()[..HEADER_BYTES], block].concat();
+    plain.chunks(1 << 20).flat_map(block).collect()
 }
 
 /// The plain bytes of `packed`; an error if they are more than `most`.

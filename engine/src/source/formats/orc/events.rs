@@ -10,6 +10,7 @@ use arrow::datatypes::{Int32Type, Int64Type};
 use orc_rust::projection::ProjectionMask;
 use skein_model::transactional::{RowId, ValidIds};
 
+use super::stray_strings::StringBits;
 use super::tail::{HIVE_2_EVENTS, ROW_COLUMN, open};
 use crate::files::Opened;
 use crate::source::formats::tail::MISSING_EVENTS;
@@ -140,7 +141,7 @@ fn miscounted() -> DecodeFailure {
 /// The batches of a file of events, without the inserted rows, which are nearly all of its bytes.
 fn without_rows(file: Opened) -> Result<impl Iterator<Item = Result<RecordBatch, DecodeFailure>>, DecodeFailure> {
     let watched = Watched::new(file);
-    let opened = open(watched.clone())?;
+    let opened = open(watched.clone(), StringBits::All)?;
     if opened.events.is_none() && !opened.stripes.is_empty() {
         return Err(DecodeFailure::Unsupported(MISSING_EVENTS.to_owned()));
     }

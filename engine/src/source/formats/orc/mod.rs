@@ -8,12 +8,14 @@
 mod blocks;
 mod chunks;
 mod clock;
+mod early;
 mod events;
 mod fractions;
 mod message;
 mod padding;
 mod reader;
 mod shown;
+mod stray_strings;
 mod stripe;
 mod tail;
 mod timestamps;

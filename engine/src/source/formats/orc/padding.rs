@@ -23,6 +23,7 @@ impl Padding {
             OrcType::Struct { children, .. } => {
                 Self::within(children.iter().map(|child| Self::of(child.data_type())).collect())
             }
+            OrcType::Union { variants, .. } => Self::within(variants.iter().map(Self::of).collect()),
             _ => Self::None,
         }
     }

@@ -3,13 +3,14 @@
 //! In: a file, described columns, stripes. Out: record batches of the described types.
 //! Not here: partition columns and checks for changed files (`read`).
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
 use arrow::datatypes::{Field, FieldRef, Fields, Schema, SchemaRef};
-use orc_rust::ArrowReader;
 use orc_rust::projection::ProjectionMask;
 use orc_rust::schema::DataType as OrcType;
+use orc_rust::{ArrowReader, ArrowReaderBuilder};
 use skein_model::evidence::ColumnReading;
 use skein_model::inspection::{OrcFormat, SourceColumn};
 use skein_model::time::zone::Zone;
@@ -18,6 +19,7 @@ use super::chunks::Chunks;
 use super::clock::Clock;
 use super::padding::Padding;
 use super::shown::ShownRows;
+use super::stray_strings::{self, StringBits};
 use super::tail::{ROW_COLUMN, StripeRows, open};
 use super::timestamps::{decoded, settled};
 use crate::files::Opened;
@@ -31,6 +33,11 @@ use crate::source::schema::reading::Reading;
 pub(crate) struct OrcReader {
     batches: ArrowReader<Chunks>,
     chunks: Chunks,
+    /// The high bits of strings, once one was not UTF-8; `batches` has the low bits from then on.
+    high_bits: Option<ArrowReader<Chunks>>,
+    selection: OrcSelection,
+    /// Batches that were decoded so far.
+    done: usize,
     /// The zone of writers that do not name theirs.
     writer_zone: Option<Zone>,
     clock: Clock,
@@ -47,6 +54,25 @@ pub(crate) struct OrcReader {
     of_row: Option<Vec<usize>>,
 }
 
+/// The part of a file that is decoded.
+struct OrcSelection {
+    mask: ProjectionMask,
+    schema: SchemaRef,
+    bytes: Range<usize>,
+    batch_rows: usize,
+}
+
+impl OrcSelection {
+    fn batches(&self, builder: ArrowReaderBuilder<Chunks>) -> Result<ArrowReader<Chunks>, DecodeFailure> {
+        guarded(|| {
+            let builder = builder.with_projection(self.mask.clone()).with_schema(Arc::clone(&self.schema));
+            Ok::<_, DecodeFailure>(
+                builder.with_batch_size(self.batch_rows).with_file_byte_range(self.bytes.clone()).build(),
+            )
+        })
+    }
+}
+
 impl OrcReader {
     /// A reader of `columns` in `stripes` (first and number; all by default) of `file`, and of all rows unless `shown` says which.
     pub(crate) fn open(
@@ -58,7 +84,7 @@ impl OrcReader {
         mut shown: Option<ShownRows>,
     ) -> Result<Self, DecodeFailure> {
         let watched = Watched::new(file);
-        let opened = open(watched.clone())?;
+        let opened = open(watched.clone(), StringBits::All)?;
         if opened.events.is_some() && shown.is_none() {
             return Err(DecodeFailure::Unsupported(UNEXPECTED_EVENTS.to_owned()));
         }
@@ -78,10 +104,11 @@ impl OrcReader {
             [first, ..] => offset(first)?..offset(&selected[selected.len() - 1])?.saturating_add(1),
         };
         let schema: Fields = positions.iter().map(|position| Arc::clone(&opened.schema.fields[*position])).collect();
+        let with_unions: Fields = positions.iter().map(|position| Arc::clone(&opened.stored[*position])).collect();
         let as_decoded: Fields = opened
             .events
             .as_ref()
-            .unwrap_or(&schema)
+            .unwrap_or(&with_unions)
             .iter()
             .map(|field| -> FieldRef { Arc::new(Field::clone(field).with_data_type(decoded(field.data_type()))) })
             .collect();
@@ -98,12 +125,12 @@ impl OrcReader {
         let paddings = paddings.collect();
         // The decoder cannot leave out parts of a struct.
         let mask = if opened.events.is_some() { ProjectionMask::all() } else { ProjectionMask::roots(root, indices) };
-        let batches = guarded(|| {
-            let builder = opened.builder.with_projection(mask).with_schema(Arc::new(Schema::new(as_decoded)));
-            Ok::<_, DecodeFailure>(builder.with_batch_size(batch_rows).with_file_byte_range(bytes).build())
-        })?;
+        let selection = OrcSelection { mask, schema: Arc::new(Schema::new(as_decoded)), bytes, batch_rows };
         Ok(Self {
-            batches,
+            batches: selection.batches(opened.builder)?,
+            high_bits: None,
+            selection,
+            done: 0,
             chunks: opened.chunks,
             writer_zone: format.writer_time_zone.clone(),
             clock: Clock::of(format.hive_version),
@@ -129,13 +156,15 @@ impl OrcReader {
 
     /// The next batch; `None` at the end.
     pub(crate) fn next_batch(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
-        let next = guarded(|| Ok::<_, DecodeFailure>(self.batches.next()));
-        let batch = match next {
-            Err(error) => return Err(self.failed(error.to_string())),
-            Ok(None) => return self.shown.iter().try_for_each(ShownRows::finish).map(|()| None),
-            Ok(Some(Err(error))) => return Err(self.failed(plain(error))),
-            Ok(Some(Ok(batch))) => batch,
+        let batch = match self.decode() {
+            Err(failure) if failure.is_of_stray_bytes() && self.high_bits.is_none() => {
+                self.turn_to_bits()?;
+                self.decode()?
+            }
+            other => other?,
         };
+        let Some(batch) = batch else { return self.shown.iter().try_for_each(ShownRows::finish).map(|()| None) };
+        self.done += 1;
         let batch = match &mut self.shown {
             Some(shown) => shown.take(batch, self.of_row.as_deref())?,
             None => batch,
@@ -147,8 +176,15 @@ impl OrcReader {
             .iter()
             .zip(self.schema.fields())
             .zip(&self.paddings)
-            .map(|((array, field), padding)| {
-                let settled = settled(array, field.data_type(), &self.clock)?;
+            .enumerate()
+            .map(|(index, ((array, field), padding))| {
+                let mut settled = settled(array, field.data_type(), &self.clock)?;
+                if self.high_bits.is_some() {
+                    let mut count = 0;
+                    settled = stray_strings::decoded(&settled, &mut count)
+                        .map_err(|error| DecodeFailure::Damaged(plain(error)))?;
+                    self.adapted.count_replaced(index, count);
+                }
                 padding.trim(settled).map_err(|error| DecodeFailure::Damaged(plain(error)))
             })
             .collect::<Result<_, _>>()?;
@@ -158,11 +194,24 @@ impl OrcReader {
         self.adapted.apply(&batch).map(Some)
     }
 
-    fn failed(&self, why: String) -> DecodeFailure {
-        if let Some(error) = self.watched.take_failure() {
-            return DecodeFailure::Io(error);
-        }
-        DecodeFailure::of_text(why)
+    fn decode(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
+        let next = guarded(|| {
+            let (low, high) = (self.batches.next(), self.high_bits.as_mut().and_then(Iterator::next));
+            let batch = match (low, high) {
+                (Some(low), Some(high)) => Some(low.and_then(|low| stray_strings::joined(&low, &high?))),
+                (all, _) => all,
+            };
+            batch.transpose().map_err(|error| DecodeFailure::Damaged(plain(error)))
+        });
+        next.map_err(|failure| self.watched.take_failure().map_or(failure, DecodeFailure::Io))
+    }
+
+    /// Goes on from the current batch with two decoders (see `stray_strings`).
+    fn turn_to_bits(&mut self) -> Result<(), DecodeFailure> {
+        let low = open(self.watched.clone(), StringBits::Low)?;
+        (self.batches, self.chunks) = (self.selection.batches(low.builder)?, low.chunks);
+        self.high_bits = Some(self.selection.batches(open(self.watched.clone(), StringBits::High)?.builder)?);
+        (0..self.done).try_for_each(|_| self.decode().map(drop))
     }
 }
 

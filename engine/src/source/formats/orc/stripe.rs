@@ -13,6 +13,10 @@ use super::message::{Field, Fields};
 const MAX_FOOTER_BYTES: usize = 64 << 20;
 /// Number of the streams that lie beside a column's own numbers.
 const SECONDARY: u64 = 5;
+const DATA: u64 = 1;
+const DICTIONARY_DATA: u64 = 3;
+/// Numbers of the encodings that have a dictionary.
+const DICTIONARIES: [u64; 2] = [1, 3];
 /// Numbers of the encodings that pack numbers in the second kind of runs.
 const SECOND_RUNS: std::ops::RangeInclusive<u64> = 2..=3;
 
@@ -60,6 +64,21 @@ impl StripeFooter {
             }
         }
         Some(footer)
+    }
+
+    /// Where the bytes of the strings of `columns` begin in a stripe that begins at `start`.
+    pub(super) fn strings(&self, start: u64, columns: &HashSet<u64>) -> Vec<u64> {
+        let (mut at, mut found) = (start, Vec::new());
+        for (column, kind, length) in &self.streams {
+            let encoding = usize::try_from(*column).ok().and_then(|column| self.encodings.get(column));
+            let wanted =
+                if encoding.is_some_and(|encoding| DICTIONARIES.contains(encoding)) { DICTIONARY_DATA } else { DATA };
+            if *kind == wanted && columns.contains(column) && *length > 0 {
+                found.push(at);
+            }
+            at = at.saturating_add(*length);
+        }
+        found
     }
 
     /// Where the fractions of `columns` begin in a stripe that begins at `start`, and how they are packed.

@@ -8,6 +8,7 @@
 use std::collections::{HashMap, HashSet};
 
 use arrow::datatypes::{DataType as ArrowType, Fields as ArrowFields};
+use bytes::Bytes;
 use orc_rust::error::OrcError;
 use orc_rust::schema::TimestampPrecision;
 use orc_rust::statistics::{ColumnStatistics, TypeStatistics};
@@ -15,8 +16,11 @@ use orc_rust::{ArrowReaderBuilder, ArrowSchemaOptions};
 
 use super::blocks::{Codec, unpacked};
 use super::chunks::Chunks;
+use super::early;
 use super::message::{Field, Fields, number};
+use super::stray_strings::StringBits;
 use super::stripe::{StripeFooter, StripePlace};
+use super::timestamps::without_unions;
 use crate::files;
 use crate::source::formats::tail::{Shapes, Tail};
 use crate::source::formats::watched::Watched;
@@ -36,6 +40,8 @@ const JAVA: u64 = 0;
 const FIRST_VERSION: u64 = 0;
 /// Numbers of the types of times in footers.
 const TIMES: [u64; 2] = [9, 18];
+/// Numbers of `string`, `varchar` and `char`.
+const STRINGS: [u64; 3] = [7, 16, 17];
 /// Numbers of calendars in footers.
 const JULIAN: u64 = 1;
 const PROLEPTIC: u64 = 2;
@@ -56,7 +62,7 @@ impl From<OrcError> for DecodeFailure {
 
 /// What the end of a file tells.
 pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
-    let mut opened = open(Watched::new(file))?;
+    let mut opened = open(Watched::new(file), StringBits::All)?;
     if opened.may_lack_zone && opened.schema.fields.iter().any(|field| has_times(field.data_type())) {
         opened.calendar.zone = opened.first_zone()?;
     }
@@ -87,6 +93,8 @@ pub(super) struct Opened {
     pub(super) chunks: Chunks,
     pub(super) stripes: Vec<StripeRows>,
     pub(super) schema: FileSchema,
+    /// The columns as the decoder has them: with unions where `schema` has structs.
+    pub(super) stored: ArrowFields,
     /// The stored columns of a file of events; `schema` has those of their rows then.
     pub(super) events: Option<ArrowFields>,
     pub(super) calendar: WriterCalendar,
@@ -113,6 +121,9 @@ struct Looked {
     stripes: Vec<StripePlace>,
     /// Columns whose fractions of seconds may be none.
     doubtful: HashSet<u64>,
+    strings: HashSet<u64>,
+    /// The completed tail of an early file, and where it begins.
+    tail: Option<(u64, Bytes)>,
     may_lack_zone: bool,
 }
 
@@ -126,8 +137,8 @@ fn has_times(data_type: &ArrowType) -> bool {
 }
 
 /// Opens a file; a failure of the system comes before what the decoder makes of it.
-pub(super) fn open(watched: Watched) -> Result<Opened, DecodeFailure> {
-    let opened = look_at(&watched).and_then(|looked| decode(watched.clone(), looked));
+pub(super) fn open(watched: Watched, bits: StringBits) -> Result<Opened, DecodeFailure> {
+    let opened = look_at(&watched).and_then(|looked| decode(watched.clone(), looked, bits));
     opened.map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io))
 }
 
@@ -148,10 +159,12 @@ fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
         return Err(damaged("it does not end as an ORC file"));
     }
     let (mut footer_length, mut codec, mut version) = (0, Codec::None, 0);
+    let (mut has_statistics, mut has_precisions) = (false, true);
     for field in Fields::of(&script) {
         match field.ok_or_else(|| damaged("its postscript is damaged"))? {
             (1, Field::Number(bytes)) => footer_length = bytes,
             (2, Field::Number(number)) => codec = Codec::of(number)?,
+            (5, _) => has_statistics = true,
             (6, Field::Number(number)) => version = number,
             _ => {}
         }
@@ -159,16 +172,18 @@ fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
     let footer_start = script_start.checked_sub(footer_length).ok_or_else(|| damaged("its footer is truncated"))?;
     let footer = unpacked(&watched.bytes(footer_start, footer_length)?, codec, MAX_FOOTER_BYTES)?;
     let (mut types, mut stripes, mut writer, mut calendar) = (Vec::new(), Vec::new(), JAVA, 0);
-    let mut times = HashSet::new();
+    let (mut times, mut strings) = (HashSet::new(), HashSet::new());
     for field in Fields::of(&footer) {
         match field.ok_or_else(|| damaged("its footer is damaged"))? {
             (3, Field::Bytes(stripe)) => stripes.push(place(stripe).ok_or_else(|| damaged("a stripe is damaged"))?),
             (4, Field::Bytes(of_type)) => {
-                if Fields::of(of_type)
-                    .any(|field| matches!(field, Some((1, Field::Number(kind))) if TIMES.contains(&kind)))
-                {
-                    times.insert(types.len() as u64);
-                }
+                let is = |kinds: &[u64]| {
+                    Fields::of(of_type)
+                        .any(|field| matches!(field, Some((1, Field::Number(kind))) if kinds.contains(&kind)))
+                };
+                times.extend(is(&TIMES).then_some(types.len() as u64));
+                strings.extend(is(&STRINGS).then_some(types.len() as u64));
+                has_precisions &= !early::lacks_precision(of_type);
                 types.push(children(of_type).ok_or_else(|| damaged("a type is damaged"))?);
             }
             (9, Field::Number(number)) => writer = number,
@@ -189,7 +204,18 @@ fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
     let calendar = WriterCalendar::all(julian, matches!(calendar, JULIAN | PROLEPTIC), WriterZone::Kept);
     // Java's own writer has no negative ones.
     let doubtful = if writer == JAVA { HashSet::new() } else { times };
-    Ok(Looked { calendar, codec, stripes, doubtful, may_lack_zone: writer != JAVA || version == FIRST_VERSION })
+    let completed =
+        || early::completed_tail(&footer, &script, codec).ok_or_else(|| damaged("its postscript is too long"));
+    let tail = if has_statistics && has_precisions { None } else { Some((footer_start, completed()?.into())) };
+    Ok(Looked {
+        calendar,
+        codec,
+        stripes,
+        doubtful,
+        strings,
+        tail,
+        may_lack_zone: writer != JAVA || version == FIRST_VERSION,
+    })
 }
 
 /// Where a stripe lies.
@@ -254,10 +280,10 @@ fn is_tree(types: &[Vec<u64>]) -> bool {
     true
 }
 
-fn decode(watched: Watched, looked: Looked) -> Result<Opened, DecodeFailure> {
-    let Looked { calendar, codec, stripes: places, doubtful, may_lack_zone } = looked;
+fn decode(watched: Watched, looked: Looked, bits: StringBits) -> Result<Opened, DecodeFailure> {
+    let Looked { calendar, codec, stripes: places, doubtful, strings, tail, may_lack_zone } = looked;
     let first_stripe = places.first().copied();
-    let chunks = Chunks::new(watched.clone(), codec, &places, doubtful);
+    let chunks = Chunks::new(watched.clone(), codec, &places, doubtful).with_tail(tail).with_strings(strings, bits);
     let builder = guarded(|| ArrowReaderBuilder::try_new(chunks.clone()))?;
     let metadata = builder.file_metadata();
     let stripes: Vec<StripeRows> = metadata
@@ -279,10 +305,23 @@ fn decode(watched: Watched, looked: Looked) -> Result<Opened, DecodeFailure> {
         Ok::<ArrowFields, DecodeFailure>(schema.fields)
     })?;
     let events = schema.iter().map(|field| field.name().as_str()).eq(ACID_COLUMNS).then(|| schema.clone());
-    let schema = match events.as_ref().map(|events| events[ROW_COLUMN].data_type()) {
-        None => FileSchema::new(schema),
-        Some(ArrowType::Struct(row)) => FileSchema::new(row.clone()),
+    let stored = match events.as_ref().map(|events| events[ROW_COLUMN].data_type()) {
+        None => schema,
+        Some(ArrowType::Struct(row)) => row.clone(),
         Some(_) => return Err(damaged("the rows of its events are no structs")),
     };
-    Ok(Opened { builder, chunks, stripes, schema, events, calendar, may_lack_zone, watched, codec, first_stripe })
+    let schema = FileSchema::new(stored.iter().map(without_unions).collect());
+    Ok(Opened {
+        builder,
+        chunks,
+        stripes,
+        schema,
+        stored,
+        events,
+        calendar,
+        may_lack_zone,
+        watched,
+        codec,
+        first_stripe,
+    })
 }

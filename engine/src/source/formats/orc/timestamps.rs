@@ -11,6 +11,8 @@ use arrow::array::{
 };
 use arrow::datatypes::{DECIMAL128_MAX_PRECISION, DataType as ArrowType, Decimal128Type, Field, FieldRef, Fields};
 
+use skein_model::types::union_member;
+
 use super::clock::Clock;
 use crate::source::schema::decoding::DecodeFailure;
 
@@ -29,8 +31,28 @@ pub(super) fn decoded(data_type: &ArrowType) -> ArrowType {
         ArrowType::List(element) => ArrowType::List(inner(element)),
         ArrowType::Map(entries, sorted) => ArrowType::Map(inner(entries), *sorted),
         ArrowType::Struct(fields) => ArrowType::Struct(fields.iter().map(inner).collect::<Fields>()),
+        ArrowType::Union(members, mode) => {
+            ArrowType::Union(members.iter().map(|(tag, member)| (tag, inner(member))).collect(), *mode)
+        }
         other => other.clone(),
     }
+}
+
+/// `field` with the structs that stand for its unions.
+pub(super) fn without_unions(field: &FieldRef) -> FieldRef {
+    let data_type = match field.data_type() {
+        ArrowType::List(element) => ArrowType::List(without_unions(element)),
+        ArrowType::Map(entries, sorted) => ArrowType::Map(without_unions(entries), *sorted),
+        ArrowType::Struct(fields) => ArrowType::Struct(fields.iter().map(without_unions).collect()),
+        ArrowType::Union(members, _) => {
+            let member = |(position, (_, member))| {
+                Field::new(union_member(position), without_unions(member).data_type().clone(), true)
+            };
+            ArrowType::Struct(members.iter().enumerate().map(member).collect())
+        }
+        other => other.clone(),
+    };
+    Arc::new(Field::clone(field).with_data_type(data_type))
 }
 
 /// `array`, which was decoded, as `data_type`; times without a zone are those that `clock` showed.
@@ -47,7 +69,7 @@ pub(super) fn settled(array: &ArrayRef, data_type: &ArrowType, clock: &Clock) ->
                 let within = i64::try_from(micros).ok().filter(|_| MICROS.contains(&micros));
                 let beyond = (nanos - micros * NANOS_A_MICRO) as i64;
                 let local = within.map(|micros| if zone.is_none() { clock.local(micros, beyond) } else { micros });
-                local.ok_or_else(|| DecodeFailure::Value(format!("{nanos} nanoseconds from 1970 are no timestamp")))
+                local.ok_or_else(|| DecodeFailure::Value("a timestamp is outside of the years 1 to 9999".to_owned()))
             })?;
             Arc::new(micros.with_timezone_opt(zone.clone()))
         }
@@ -68,6 +90,13 @@ pub(super) fn settled(array: &ArrayRef, data_type: &ArrowType, clock: &Clock) ->
                 map.nulls().cloned(),
                 *sorted,
             );
+            Arc::new(made.map_err(|error| DecodeFailure::Damaged(error.to_string()))?)
+        }
+        // The decoder's unions are sparse: a member is null in the rows of the others.
+        ArrowType::Struct(fields) if array.as_union_opt().is_some() => {
+            let member = |(tag, field): (i8, &FieldRef)| settled(array.as_union().child(tag), field.data_type(), clock);
+            let members = (0..=i8::MAX).zip(fields).map(member).collect::<Result<Vec<_>, _>>()?;
+            let made = StructArray::try_new(fields.clone(), members, array.logical_nulls());
             Arc::new(made.map_err(|error| DecodeFailure::Damaged(error.to_string()))?)
         }
         ArrowType::Struct(fields) => {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use parquet::errors::ParquetError;
 use parquet::file::metadata::{
-    ParquetMetaData, ParquetMetaDataOptions, ParquetMetaDataReader, ParquetStatisticsPolicy,
+    FileMetaData, ParquetMetaData, ParquetMetaDataOptions, ParquetMetaDataReader, ParquetStatisticsPolicy,
 };
 use parquet::schema::types::SchemaDescPtr;
 
@@ -70,5 +70,23 @@ pub(super) fn load(file: &Opened, texts: TextForm) -> Result<Arc<ParquetMetaData
         .with_column_stats_policy(ParquetStatisticsPolicy::SkipAll)
         .with_size_stats_policy(ParquetStatisticsPolicy::SkipAll)
         .with_encoding_stats_policy(encodings);
-    ParquetMetaDataReader::new().with_metadata_options(Some(options)).parse_and_finish(file).map(Arc::new)
+    let metadata = ParquetMetaDataReader::new().with_metadata_options(Some(options)).parse_and_finish(file)?;
+    let about = metadata.file_metadata();
+    // Some writers leave the file's total at zero. Hive goes by the row groups, and the decoder would read nothing.
+    let is_counted = about.num_rows() == rows(&metadata);
+    Ok(Arc::new(if is_counted { metadata } else { with_schema(&metadata, about.schema_descr_ptr()) }))
+}
+
+fn rows(metadata: &ParquetMetaData) -> i64 {
+    metadata.row_groups().iter().fold(0, |sum, group| sum.saturating_add(group.num_rows()))
+}
+
+/// The metadata with a schema of the same layout, and with the row groups' total of rows.
+pub(super) fn with_schema(metadata: &ParquetMetaData, schema: SchemaDescPtr) -> ParquetMetaData {
+    let about = metadata.file_metadata();
+    let (writer, keys) = (about.created_by().map(str::to_owned), about.key_value_metadata().cloned());
+    ParquetMetaData::new(
+        FileMetaData::new(about.version(), rows(metadata), writer, keys, schema, None),
+        metadata.row_groups().to_vec(),
+    )
 }

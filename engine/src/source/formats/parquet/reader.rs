@@ -5,15 +5,18 @@
 
 use std::sync::Arc;
 
-use arrow::array::RecordBatch;
+use arrow::array::{ArrayRef, AsArray, RecordBatch};
+use arrow::datatypes::{FieldRef, Fields, Schema};
 use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::{ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder};
 use parquet::file::metadata::ParquetMetaData;
+use parquet::schema::types::SchemaDescriptor;
 use skein_model::evidence::ColumnReading;
 use skein_model::inspection::{IcebergFormat, ParquetFormat, SourceColumn};
 
 use super::by_id;
-use super::footer::load;
+use super::footer::{load, with_schema};
+use super::schema::without_strings;
 use crate::dictionaries::{self, TextForm};
 use crate::files::Opened;
 use crate::source::formats::watched::Watched;
@@ -22,6 +25,7 @@ use crate::source::schema::calendar::WriterCalendar;
 use crate::source::schema::decoding::{DecodeFailure, guarded};
 use crate::source::schema::file_schema::FileSchema;
 use crate::source::schema::reading::Reading;
+use crate::source::schema::stray_bytes::{strings, with_strings};
 
 /// Reads batches of a Parquet file.
 pub(crate) struct ParquetReader {
@@ -29,6 +33,39 @@ pub(crate) struct ParquetReader {
     watched: Watched,
     adapted: Adapted,
     rows: u64,
+    selection: Selection,
+    /// Rows that were read so far.
+    done: usize,
+    /// The types of the columns that are read, once a string was not UTF-8. From then on strings are decoded as bytes.
+    repaired: Option<Fields>,
+}
+
+/// The part of a file that is read.
+struct Selection {
+    metadata: Arc<ParquetMetaData>,
+    groups: Vec<usize>,
+    positions: Vec<usize>,
+    batch_rows: usize,
+}
+
+impl Selection {
+    /// Its rows after the first `skipped`, in the types of `schema`.
+    fn batches(
+        &self,
+        file: &Watched,
+        schema: &FileSchema,
+        skipped: usize,
+    ) -> Result<ParquetRecordBatchReader, DecodeFailure> {
+        let mask = ProjectionMask::roots(self.metadata.file_metadata().schema_descr(), self.positions.clone());
+        guarded(|| {
+            let metadata = schema.reader_metadata(Arc::clone(&self.metadata))?;
+            let builder = ParquetRecordBatchReaderBuilder::new_with_metadata(file.clone(), metadata)
+                .with_projection(mask)
+                .with_row_groups(self.groups.clone())
+                .with_batch_size(self.batch_rows);
+            if skipped == 0 { builder } else { builder.with_offset(skipped) }.build()
+        })
+    }
 }
 
 impl ParquetReader {
@@ -87,16 +124,9 @@ impl ParquetReader {
         };
         let fields = dictionaries::parquet_fields(&file_schema.fields, &metadata, &groups, batch_rows, wanted);
         let file_schema = FileSchema { fields, ..file_schema.clone() };
-        let mask = ProjectionMask::roots(metadata.file_metadata().schema_descr(), positions);
-        let batches = guarded(|| {
-            let reader_metadata = file_schema.reader_metadata(Arc::clone(&metadata))?;
-            ParquetRecordBatchReaderBuilder::new_with_metadata(watched.clone(), reader_metadata)
-                .with_projection(mask)
-                .with_row_groups(groups)
-                .with_batch_size(batch_rows)
-                .build()
-        })?;
-        Ok(Self { batches, watched, adapted, rows })
+        let selection = Selection { metadata, groups, positions, batch_rows };
+        let batches = selection.batches(&watched, &file_schema, 0)?;
+        Ok(Self { batches, watched, adapted, rows, selection, done: 0, repaired: None })
     }
 
     /// Rows that the footer promises in the row groups that are read.
@@ -111,20 +141,47 @@ impl ParquetReader {
 
     /// The next batch; `None` at the end.
     pub(crate) fn next_batch(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
-        let next = guarded(|| Ok::<_, DecodeFailure>(self.batches.next()));
-        match next {
-            Err(error) => Err(self.failed(error.to_string())),
-            Ok(None) => Ok(None),
-            Ok(Some(Err(error))) => Err(self.failed(error.to_string())),
-            Ok(Some(Ok(batch))) => self.adapted.apply(&batch).map(Some),
+        let batch = match self.decode() {
+            Err(failure) if failure.is_of_stray_bytes() && self.repaired.is_none() => {
+                self.turn_to_bytes()?;
+                self.decode()?
+            }
+            other => other?,
+        };
+        let Some(mut batch) = batch else { return Ok(None) };
+        self.done += batch.num_rows();
+        if let Some(fields) = &self.repaired {
+            let repair = |(index, (column, field)): (usize, (&ArrayRef, &FieldRef))| {
+                with_strings(column, field.data_type(), &mut |bytes| {
+                    let mut count = 0;
+                    let strings = strings(bytes.as_binary::<i32>().iter(), &mut count);
+                    self.adapted.count_replaced(index, count);
+                    strings
+                })
+            };
+            let columns: Result<Vec<_>, _> = batch.columns().iter().zip(fields).enumerate().map(repair).collect();
+            let repaired =
+                columns.and_then(|columns| RecordBatch::try_new(Arc::new(Schema::new(fields.clone())), columns));
+            batch = repaired.map_err(|error| DecodeFailure::Damaged(error.to_string()))?;
         }
+        self.adapted.apply(&batch).map(Some)
     }
 
-    fn failed(&self, why: String) -> DecodeFailure {
-        if let Some(error) = self.watched.take_failure() {
-            return DecodeFailure::Io(error);
-        }
-        DecodeFailure::of_text(why)
+    fn decode(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
+        let next =
+            guarded(|| self.batches.next().transpose().map_err(|error| DecodeFailure::Damaged(error.to_string())));
+        next.map_err(|failure| self.watched.take_failure().map_or(failure, DecodeFailure::Io))
+    }
+
+    /// Goes on from the current row with strings as bytes.
+    fn turn_to_bytes(&mut self) -> Result<(), DecodeFailure> {
+        let descriptor = self.selection.metadata.file_metadata().schema_descr_ptr();
+        let stored = FileSchema::of(&descriptor)?.fields;
+        self.repaired = Some(self.selection.positions.iter().map(|position| Arc::clone(&stored[*position])).collect());
+        let bytes = Arc::new(SchemaDescriptor::new(without_strings(&descriptor.root_schema_ptr())?));
+        self.selection.metadata = Arc::new(with_schema(&self.selection.metadata, Arc::clone(&bytes)));
+        self.batches = self.selection.batches(&self.watched, &FileSchema::of(&bytes)?, self.done)?;
+        Ok(())
     }
 }
 

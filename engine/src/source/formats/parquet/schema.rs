@@ -10,7 +10,7 @@ use parquet::arrow::parquet_to_arrow_schema;
 use parquet::basic::{ConvertedType, Type as PhysicalType};
 use parquet::errors::ParquetError;
 use parquet::file::metadata::ParquetMetaData;
-use parquet::schema::types::SchemaDescriptor;
+use parquet::schema::types::{SchemaDescriptor, Type, TypePtr};
 
 use crate::source::schema::file_schema::FileSchema;
 
@@ -35,6 +35,20 @@ impl FileSchema {
         let schema: SchemaRef = Arc::new(Schema::new(self.fields.clone()));
         ArrowReaderMetadata::try_new(metadata, ArrowReaderOptions::new().with_schema(schema))
     }
+}
+
+/// The same type with its strings as plain bytes, which the decoder does not check.
+pub(super) fn without_strings(of: &TypePtr) -> Result<TypePtr, ParquetError> {
+    let info = of.get_basic_info();
+    if of.is_group() {
+        let fields = of.get_fields().iter().map(without_strings).collect::<Result<_, _>>()?;
+        return Ok(Arc::new(Type::GroupType { basic_info: info.clone(), fields }));
+    }
+    if !matches!(info.converted_type(), ConvertedType::UTF8 | ConvertedType::JSON) {
+        return Ok(Arc::clone(of));
+    }
+    let bytes = Type::primitive_type_builder(info.name(), PhysicalType::BYTE_ARRAY).with_repetition(info.repetition());
+    bytes.with_id(info.has_id().then(|| info.id())).build().map(Arc::new)
 }
 
 fn integer_decimals(descriptor: &SchemaDescriptor) -> Vec<ArrowType> {

@@ -147,7 +147,7 @@ fn fitting<'a, T>(
 
 /// A string that is longer than its column is refused: whether Hive cuts it depends on the version, and in Hive 4 on the rows before.
 fn text<'a>(bytes: &'a [u8], length: Length, tally: &mut ColumnReading) -> Result<Cow<'a, str>> {
-    let text = string(bytes, length, tally).map_err(|_| DecodeFailure::Value("a string is not UTF-8".to_owned()))?;
+    let text = string(bytes, length, tally);
     match length {
         Length::Padded(most) | Length::Limited(most) if text.len() < bytes.len() => {
             Err(DecodeFailure::Conflict(format!(

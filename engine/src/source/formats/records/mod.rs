@@ -17,7 +17,7 @@ use skein_model::evidence::ColumnReading;
 use skein_model::inspection::{BinaryFormat, RecordFormat, SourceColumn, TextFormat};
 
 use super::kind::Container;
-use super::text::{BatchBuilder, LineParser, MAX_BATCH_BYTES, Record, TextError, decoded};
+use super::text::{BatchBuilder, LineParser, MAX_BATCH_BYTES, Record, TextError};
 use crate::files::Opened;
 use crate::source::schema::decoding::DecodeFailure;
 use binary::Fields;
@@ -58,18 +58,19 @@ impl RecordReader {
         let rows = match container {
             Container::SequenceFile => {
                 let file = SequenceFile::new(input, header)?;
-                let parser = |record| Box::new(LineParser::new(columns, record));
+                let parser = |record| LineParser::new(columns, record).map(Box::new);
                 match format.clone() {
-                    RecordFormat::Text(format) => Rows::Lines(file, parser(Record::Delimited(format))),
-                    RecordFormat::OpenCsv(format) => Rows::Lines(file, parser(Record::OpenCsv(format))),
-                    RecordFormat::Json(format) => Rows::Lines(file, parser(Record::JsonLines(format))),
+                    RecordFormat::Text(format) => Rows::Lines(file, parser(Record::Delimited(format))?),
+                    RecordFormat::OpenCsv(format) => Rows::Lines(file, parser(Record::OpenCsv(format))?),
+                    RecordFormat::Json(format) => Rows::Lines(file, parser(Record::JsonLines(format))?),
+                    RecordFormat::Lines(format) => Rows::Lines(file, parser(Record::Lines(format))?),
                     RecordFormat::Binary(format) => Rows::Binary(file, format),
                 }
             }
             Container::RcFile => match format.clone() {
                 RecordFormat::Text(format) => Rows::TextCells(RcFile::new(input, header)?, format),
                 RecordFormat::Binary(format) => Rows::BinaryCells(RcFile::new(input, header)?, format),
-                RecordFormat::OpenCsv(_) | RecordFormat::Json(_) => {
+                RecordFormat::OpenCsv(_) | RecordFormat::Json(_) | RecordFormat::Lines(_) => {
                     let why = "its SerDe reads whole lines, and RCFile needs ColumnarSerDe or LazyBinaryColumnarSerDe";
                     return Err(DecodeFailure::Unsupported(why.to_owned()));
                 }
@@ -79,7 +80,7 @@ impl RecordReader {
     }
 
     /// How the values were read so far, column by column.
-    pub(crate) fn unparsable(&self) -> &[ColumnReading] {
+    pub(crate) fn unparsable(&self) -> Vec<ColumnReading> {
         self.batch.tallies()
     }
 
@@ -102,15 +103,11 @@ impl RecordReader {
         match &mut self.rows {
             Rows::Lines(file, parser) => {
                 let Some(row) = file.next_value()? else { return Ok(None) };
-                let row = match parser.record() {
-                    Record::Delimited(format) => decoded(row, format.encoding),
-                    Record::OpenCsv(_) if memchr::memchr2(b'\n', b'\r', row).is_some() => {
-                        let why = "it holds a line break, and only rows of one line are supported with OpenCSVSerde";
-                        return Err(DecodeFailure::Unsupported(why.to_owned()));
-                    }
-                    Record::OpenCsv(_) | Record::JsonLines(_) => row.into(),
-                };
-                parser.push(self.row, &row, &mut self.batch).map_err(without_line)?;
+                if matches!(parser.record(), Record::OpenCsv(_)) && memchr::memchr2(b'\n', b'\r', row).is_some() {
+                    let why = "it holds a line break, and only rows of one line are supported with OpenCSVSerde";
+                    return Err(DecodeFailure::Unsupported(why.to_owned()));
+                }
+                parser.push(self.row, row, &mut self.batch).map_err(without_line)?;
                 Ok(Some(row.len()))
             }
             Rows::Binary(file, format) => {
@@ -169,7 +166,6 @@ fn in_binary_column(name: &str, mut failure: DecodeFailure) -> DecodeFailure {
 /// These files have no lines; the caller names the row.
 fn without_line(error: TextError) -> DecodeFailure {
     match error {
-        TextError::NotUtf8 { column, .. } => DecodeFailure::Value(format!("column {column:?} is not UTF-8")),
         TextError::Invalid { why, .. } => DecodeFailure::Misfit(why),
         other => other.into(),
     }

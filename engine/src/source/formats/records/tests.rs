@@ -121,7 +121,6 @@ fn a_value_of_another_type_is_reported_with_its_row_and_column() {
         "{why}"
     );
     assert!(damage(SequenceFile, "int", &sequence(&[1, 0x8b, 1, 0, 0, 0, 0])).contains("4294967296"));
-    assert!(matches!(read(RcFile, "string", &double), Err(DecodeFailure::Value(_))));
 }
 
 #[test]

@@ -8,6 +8,7 @@ use skein_model::evidence::ColumnReading;
 use skein_model::inspection::SourceColumn;
 
 use super::columns::TextColumn;
+use crate::source::schema::stray_bytes::count_in;
 use crate::types::source_schema;
 
 /// Collects one batch after another, and counts over all of them how values were read.
@@ -15,6 +16,9 @@ pub(crate) struct BatchBuilder {
     schema: SchemaRef,
     columns: Vec<TextColumn>,
     tallies: Vec<ColumnReading>,
+    /// Rows of this batch whose line had bytes that are no characters.
+    faulty_rows: Vec<usize>,
+    rows: usize,
 }
 
 impl BatchBuilder {
@@ -23,6 +27,8 @@ impl BatchBuilder {
             schema: source_schema(columns),
             columns: columns.iter().map(|column| TextColumn::new(&column.data_type)).collect(),
             tallies: vec![ColumnReading::default(); columns.len()],
+            faulty_rows: Vec::new(),
+            rows: 0,
         }
     }
 
@@ -38,8 +44,17 @@ impl BatchBuilder {
         (&mut self.columns[index], &mut self.tallies[index])
     }
 
-    pub(crate) fn tallies(&self) -> &[ColumnReading] {
-        &self.tallies
+    pub(crate) fn tallies(&self) -> Vec<ColumnReading> {
+        let whole =
+            |(tally, column): (&ColumnReading, &TextColumn)| ColumnReading { fields: column.fields(), ..tally.clone() };
+        self.tallies.iter().zip(&self.columns).map(whole).collect()
+    }
+
+    /// Ends the row of a line, which `is_faulty` if it was decoded as a whole and had bytes that are no characters.
+    #[inline]
+    pub(super) fn end_line(&mut self, is_faulty: bool) {
+        self.faulty_rows.extend(is_faulty.then_some(self.rows));
+        self.rows += 1;
     }
 
     /// The `rows` that were added since the last batch; `None` if there are none.
@@ -48,6 +63,10 @@ impl BatchBuilder {
             return None;
         }
         let arrays: Vec<ArrayRef> = self.columns.iter_mut().map(TextColumn::finish).collect();
+        self.rows = 0;
+        for row in self.faulty_rows.drain(..) {
+            self.tallies.iter_mut().zip(&arrays).for_each(|(tally, array)| tally.replaced += count_in(array, row));
+        }
         let options = RecordBatchOptions::new().with_row_count(Some(rows));
         let batch = RecordBatch::try_new_with_options(Arc::clone(&self.schema), arrays, &options);
         Some(batch.expect("each column got one value a row, of the schema's type"))

@@ -3,7 +3,8 @@
 //! In: fields as bytes. Out: arrays of the types that `types::arrow_type` tells.
 
 use std::borrow::Cow;
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock};
 
 use arrow::array::{
     ArrayRef, BinaryBuilder, BooleanBuilder, Decimal128Builder, ListArray, MapArray, NullBufferBuilder,
@@ -18,37 +19,37 @@ use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 use skein_model::evidence::ColumnReading;
 use skein_model::inspection::TextFormat;
-use skein_model::types::DataType;
+use skein_model::shown::form;
+use skein_model::types::{DataType, union_member};
 
 use super::keys::Key;
+use super::serdes::timestamp;
 use super::{fields, split, unescape};
 use crate::source::schema::char_length::{limit, pad};
-use crate::source::schema::scalars::{self, Read};
+use crate::source::schema::scalars::{self, Read, Scalar};
+use crate::source::schema::stray_bytes;
 use crate::types::arrow_type;
 
-/// A value that Hive shows and the new table cannot hold.
+/// Why the new table cannot hold a value that Hive shows. Boxed so that the results of all other values stay small.
 #[derive(Debug)]
-pub(crate) enum Unfit {
-    /// A string that is not UTF-8.
-    NotUtf8,
-    /// Anything else, and why. Boxed so that the results of all other values stay small.
-    Other(Box<str>),
-}
+pub(crate) struct Unfit(pub(crate) Box<str>);
 
 impl Unfit {
     pub(super) fn key_twice(one: &[u8], other: &[u8]) -> Self {
-        let (one, other) = (String::from_utf8_lossy(one), String::from_utf8_lossy(other));
+        let (one, other) = (form(&String::from_utf8_lossy(one)), form(&String::from_utf8_lossy(other)));
         let why = format!(
-            "a map has the keys {one:?} and {other:?}, which are one in the column's type: Hive shows both, and a map of Iceberg has each \
+            "a map has keys of the forms {one:?} and {other:?}, which are one in the column's type: Hive shows both, and a map of Iceberg has each \
              key once; describe the keys as strings"
         );
-        Self::Other(why.into())
+        Self(why.into())
     }
 }
 
 /// Collects the values of one column.
 pub(crate) struct TextColumn {
     pub(crate) values: Values,
+    /// Of a field of a struct: its values that fit, and those that became null.
+    counts: (u64, u64),
 }
 
 /// Values by their type.
@@ -97,6 +98,12 @@ impl Parts {
         }
     }
 
+    /// The names of a struct's fields.
+    fn names(&self) -> impl Iterator<Item = &str> {
+        let fields = if let ArrowType::Struct(fields) = &self.data_type { &fields[..] } else { &[] };
+        fields.iter().map(|field| field.name().as_str())
+    }
+
     /// Closes a list or map with `items` items.
     pub(crate) fn close(&mut self, items: Option<usize>) {
         let last = self.offsets[self.offsets.len() - 1];
@@ -139,7 +146,71 @@ impl TextColumn {
                 Values::Struct(Parts::new(data_type), inner.iter().map(|field| Self::new(&field.data_type)).collect())
             }
         };
-        Self { values }
+        Self { values, counts: (0, 0) }
+    }
+
+    /// Runs `push` on this field of a struct, and remembers what it has added to the column's `tally`.
+    #[inline]
+    pub(super) fn as_field<T>(
+        &mut self,
+        tally: &mut ColumnReading,
+        push: impl FnOnce(&mut Self, &mut ColumnReading) -> T,
+    ) -> T {
+        let before = (tally.fitting, tally.nulled);
+        let pushed = push(self, tally);
+        self.counts = (self.counts.0 + tally.fitting - before.0, self.counts.1 + tally.nulled - before.1);
+        pushed
+    }
+
+    /// How the values of the fields of its structs were read.
+    pub(super) fn fields(&self) -> BTreeMap<String, ColumnReading> {
+        match &self.values {
+            Values::List(_, child) => child.fields(),
+            Values::Map(_, children) => children[1].fields(),
+            Values::Struct(parts, children) => {
+                let reading = |child: &Self| ColumnReading {
+                    fitting: child.counts.0,
+                    nulled: child.counts.1,
+                    fields: child.fields(),
+                    ..ColumnReading::default()
+                };
+                parts.names().map(str::to_owned).zip(children.iter().map(reading)).collect()
+            }
+            _ => BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn push_null(&mut self) {
+        static PLAIN: LazyLock<TextFormat> = LazyLock::new(TextFormat::default);
+        self.push_value(None, 0, &PLAIN, &mut ColumnReading::default()).expect("every column takes null");
+    }
+
+    /// Adds a value of the column's own type and range.
+    pub(super) fn push_scalar(&mut self, read: Read<Scalar<'_>>, tally: &mut ColumnReading) {
+        const IN_RANGE: &str = "the value was read as this type";
+        match (&mut self.values, read.value) {
+            (Values::Text(builder, length), Scalar::Text(text)) => {
+                return builder.append_value(string(text.as_bytes(), *length, tally));
+            }
+            (Values::Boolean(builder), Scalar::Boolean(flag)) => builder.append_value(flag),
+            (Values::TinyInt(builder), Scalar::Integer(number)) => {
+                builder.append_value(number.try_into().expect(IN_RANGE))
+            }
+            (Values::SmallInt(builder), Scalar::Integer(number)) => {
+                builder.append_value(number.try_into().expect(IN_RANGE))
+            }
+            (Values::Int(builder), Scalar::Integer(number)) => builder.append_value(number.try_into().expect(IN_RANGE)),
+            (Values::BigInt(builder), Scalar::Integer(number)) => builder.append_value(number),
+            (Values::Float(builder), Scalar::Float(number)) => builder.append_value(number),
+            (Values::Double(builder), Scalar::Double(number)) => builder.append_value(number),
+            (Values::Decimal(builder, ..), Scalar::Decimal(digits, _)) => builder.append_value(digits),
+            (Values::Binary(builder), Scalar::Bytes(bytes)) => builder.append_value(bytes),
+            (Values::Date(builder), Scalar::Date(day)) => builder.append_value(day),
+            (Values::Timestamp(builder), Scalar::Timestamp(micros)) => builder.append_value(micros),
+            _ => unreachable!("{IN_RANGE}"),
+        }
+        tally.fitting += 1;
+        tally.shortened += u64::from(read.shortened);
     }
 
     /// Adds a field. `level` is the position of the separator within it, should it be nested.
@@ -186,7 +257,7 @@ impl TextColumn {
                 builder.append_option(scalar(field, tally, |text| scalars::decimal(text, *precision, *scale, version)));
             }
             Values::Text(builder, length) => match field {
-                Some(field) => builder.append_value(string(&unescape(field, format.escape), *length, tally)?),
+                Some(field) => builder.append_value(string(&unescape(field, format.escape), *length, tally)),
                 None => builder.append_null(),
             },
             Values::Binary(builder) => {
@@ -197,7 +268,7 @@ impl TextColumn {
                 builder.append_option(time(field, tally, |text| scalars::date(text, format.version()))?);
             }
             Values::Timestamp(builder) => {
-                builder.append_option(time(field, tally, |text| scalars::timestamp(text, format.version()))?);
+                builder.append_option(time(field, tally, |text| timestamp(text, format))?);
             }
             Values::List(parts, child) => list(parts, child, field, level, format, tally)?,
             Values::Map(parts, children) => map(parts, children, field, level, format, tally)?,
@@ -285,10 +356,10 @@ fn expect_near<T>(text: &[u8], read: impl Fn(&[u8]) -> Option<T>) -> Result<(), 
         return Ok(());
     }
     let why = format!(
-        "{:?} is a time in Hive, and its year is beyond those of Iceberg's type; correct the value, or describe the column as a string",
-        String::from_utf8_lossy(text)
+        "a value of the form {:?} is a time in Hive, and its year is beyond those of Iceberg's type; correct the value, or describe the column as a string",
+        form(&String::from_utf8_lossy(text))
     );
-    Err(Unfit::Other(why.into()))
+    Err(Unfit(why.into()))
 }
 
 fn integer<T: ArrowPrimitiveType<Native: TryFrom<i64>>>(
@@ -303,10 +374,20 @@ fn integer<T: ArrowPrimitiveType<Native: TryFrom<i64>>>(
 }
 
 #[inline]
-pub(crate) fn string<'a>(bytes: &'a [u8], length: Length, tally: &mut ColumnReading) -> Result<Cow<'a, str>, Unfit> {
-    let text = std::str::from_utf8(bytes).map_err(|_| Unfit::NotUtf8)?;
+pub(crate) fn string<'a>(bytes: &'a [u8], length: Length, tally: &mut ColumnReading) -> Cow<'a, str> {
     tally.fitting += 1;
-    Ok(match length {
+    match stray_bytes::decoded(bytes) {
+        Cow::Borrowed(text) => of_length(text, length, tally),
+        Cow::Owned(text) => {
+            tally.replaced += 1;
+            of_length(&text, length, tally).into_owned().into()
+        }
+    }
+}
+
+#[inline]
+fn of_length<'a>(text: &'a str, length: Length, tally: &mut ColumnReading) -> Cow<'a, str> {
+    match length {
         Length::Any => Cow::Borrowed(text),
         Length::Padded(length) => {
             tally.shortened +=
@@ -318,7 +399,7 @@ pub(crate) fn string<'a>(bytes: &'a [u8], length: Length, tally: &mut ColumnRead
             tally.shortened += u64::from(kept.len() < text.len());
             Cow::Borrowed(kept)
         }
-    })
+    }
 }
 
 /// The separator of a nesting level; past Hive's deepest, the last one.
@@ -410,6 +491,20 @@ fn structure(
     tally: &mut ColumnReading,
 ) -> Result<(), Unfit> {
     parts.nulls.append(field.is_some());
+    let is_union = || parts.names().enumerate().all(|(position, name)| name == union_member(position));
+    if let Some(field) = field.filter(|_| format.unions && is_union()) {
+        let middle = fields::next(field, 0, separator(format, level), format.escape);
+        let tag = middle.and_then(|middle| usize::try_from(scalars::plain_integer(&field[..middle])?).ok());
+        let (Some(middle), Some(tag)) = (middle, tag.filter(|tag| *tag < children.len())) else {
+            return Err(Unfit(
+                "a union does not begin with the number of one of its members, at which Hive fails".into(),
+            ));
+        };
+        let push = |(index, child): (usize, &mut TextColumn)| {
+            child.push((index == tag).then(|| &field[middle + 1..]), level + 1, format, tally)
+        };
+        return children.iter_mut().enumerate().try_for_each(push);
+    }
     match field {
         Some(field) => {
             // The property is the table's; Hive asks it for every struct.
@@ -420,7 +515,7 @@ fn structure(
     }
     for (index, child) in children.iter_mut().enumerate() {
         let part = parts.ranges.get(index).and_then(|(start, end)| field.map(|field| &field[*start..*end]));
-        child.push(part, level + 1, format, tally)?;
+        child.as_field(tally, |child, tally| child.push(part, level + 1, format, tally))?;
     }
     Ok(())
 }

@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use skein_model::connection::HiveVersion;
+
 /// Where the fields of `text` start and end, at most `most` of them: the rest is dropped, or belongs to the last
 /// field if `last_takes_rest`. An escape character makes the byte behind it plain.
 pub(crate) fn split(
@@ -33,6 +35,29 @@ pub(crate) fn split(
             }
         }
     }
+}
+
+/// The line with U+0001 for each `delimiter`, as MultiDelimitSerDe makes it, and where its first `most` fields are. Before Hive 4
+/// the last of them takes the rest.
+pub(super) fn split_long(
+    line: &str,
+    delimiter: &str,
+    most: usize,
+    version: HiveVersion,
+    fields: &mut Vec<(usize, usize)>,
+) -> String {
+    let mut joined = String::with_capacity(line.len() + 1);
+    fields.clear();
+    for field in line.split(delimiter) {
+        fields.push((joined.len(), joined.len() + field.len()));
+        joined.extend([field, "\u{1}"]);
+    }
+    joined.pop();
+    fields.truncate(most);
+    if let (HiveVersion::V2 | HiveVersion::V3, Some(last)) = (version, fields.last_mut()) {
+        last.1 = joined.len();
+    }
+    joined
 }
 
 /// [`split`] where every separator counts. Looks at eight bytes at once: most fields are too short to pay for a call of `memchr`.

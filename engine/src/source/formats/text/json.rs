@@ -12,7 +12,8 @@ use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 use skein_model::connection::HiveVersion;
 use skein_model::evidence::ColumnReading;
-use skein_model::inspection::TextFormat;
+use skein_model::inspection::{TextFormat, TimestampFormats};
+use skein_model::shown::form;
 use skein_model::types::DataType;
 
 use super::columns::{Length, TextColumn, Unfit, Values};
@@ -20,7 +21,9 @@ use super::json_numbers::{floating, whole};
 use super::json_tree::{Json, Members, distinct};
 use super::keys::Key;
 use crate::source::schema::java_numbers::java_text;
-use crate::source::schema::scalars::{is_other_decimal, plain_date, plain_integer};
+use crate::source::schema::scalars::{
+    Read, Scalar, is_other_decimal, plain_date, plain_integer, strict_base64, trimmed_decimal,
+};
 
 /// What is wrong with a value.
 type Misfit = String;
@@ -53,13 +56,14 @@ fn values_of<'a, 'b>(
     members.filter(move |(key, _)| place.is_named_by(key, version)).map(|(_, value)| value)
 }
 
-/// The type within `data_type` that JSON has no agreed form for, if there is one.
-pub(crate) fn unclear_type(data_type: &DataType) -> Option<&DataType> {
+/// The type within `data_type` that JSON has no agreed form for, if there is one. Hive 3 and 4 each have their own for bytes.
+pub(crate) fn unclear_type(data_type: &DataType, version: HiveVersion) -> Option<&DataType> {
     match data_type {
+        DataType::Binary if matches!(version, HiveVersion::V3 | HiveVersion::V4) => None,
         DataType::Binary | DataType::TimestampTz => Some(data_type),
-        DataType::Array(element) => unclear_type(element),
-        DataType::Map(key, value) => unclear_type(key).or_else(|| unclear_type(value)),
-        DataType::Struct(fields) => fields.iter().find_map(|field| unclear_type(&field.data_type)),
+        DataType::Array(element) => unclear_type(element, version),
+        DataType::Map(key, value) => unclear_type(key, HiveVersion::Any).or_else(|| unclear_type(value, version)),
+        DataType::Struct(fields) => fields.iter().find_map(|field| unclear_type(&field.data_type, version)),
         _ => None,
     }
 }
@@ -73,8 +77,8 @@ pub(super) struct JsonRules {
 
 impl JsonRules {
     /// The rules of `version`.
-    pub(super) fn new(version: HiveVersion) -> Self {
-        Self { version, plain: TextFormat { hive_version: Some(version), ..TextFormat::default() } }
+    pub(super) fn new(version: HiveVersion, timestamps: Option<TimestampFormats>) -> Self {
+        Self { version, plain: TextFormat { hive_version: Some(version), timestamps, ..TextFormat::default() } }
     }
 
     /// Adds what `members` have for `place` to `column`, which is a `data_type`. Of several values the last counts, as in Hive; its versions
@@ -141,15 +145,40 @@ impl JsonRules {
                 let members = nested(value, Json::members, data_type)?;
                 for (position, (child, field)) in children.iter_mut().zip(fields).enumerate() {
                     let place = Place { name: &field.name, position };
-                    self.push_member(child, members, place, &field.data_type, tally)?;
+                    child.as_field(tally, |child, tally| {
+                        self.push_member(child, members, place, &field.data_type, tally)
+                    })?;
                 }
                 parts.nulls.append(members.is_some());
             }
             _ => match value {
                 None => column.push_value(None, 0, &self.plain, tally).map_err(unfit)?,
+                Some(value) if *data_type == DataType::Binary => self.bytes(column, value, tally)?,
                 Some(value) => self.scalar(column, value, data_type, self.version, tally)?,
             },
         }
+        Ok(())
+    }
+
+    /// Hive 3 takes a value's text as the bytes, and Hive 4 decodes Base64.
+    fn bytes(&self, column: &mut TextColumn, value: &Json<'_>, tally: &mut ColumnReading) -> Result<(), Misfit> {
+        let no = || misfit(value, &DataType::Binary);
+        let text = match value {
+            Json::Text(text) => text.as_bytes(),
+            Json::Number(digits) => digits.as_bytes(),
+            Json::Bool(flag) => if *flag { "true" } else { "false" }.as_bytes(),
+            _ => return Err(no()),
+        };
+        let bytes = match value {
+            _ if self.version != HiveVersion::V4 => text.into(),
+            Json::Text(_) => strict_base64(text).filter(|_| text.len() % 4 == 0).ok_or_else(no)?.into(),
+            _ => {
+                column.push_null();
+                tally.add_nulled(text);
+                return Ok(());
+            }
+        };
+        column.push_scalar(Read { value: Scalar::Bytes(bytes), shortened: false }, tally);
         Ok(())
     }
 
@@ -172,9 +201,7 @@ impl JsonRules {
             && matches!(key_type, DataType::TinyInt | DataType::SmallInt | DataType::Int | DataType::BigInt);
         for (written, value) in members {
             if self.version == HiveVersion::V3 && is_unsteady(written) {
-                return Err(format!(
-                    "the key {written:?} has a NUL that Hive 3.1 keeps or drops by the lines before; correct the key, or leave hiveVersion out"
-                ));
+                return Err("a key has a NUL that Hive 3.1 keeps or drops by the lines before; correct the key, or leave hiveVersion out".to_owned());
             }
             let key = Json::Text(Cow::Borrowed(written));
             let (text, kept) = self.text(&key, key_type, self.of_keys())?;
@@ -279,7 +306,7 @@ impl JsonRules {
                 let (flag, kept) = boolean(value, version).ok_or_else(no)?;
                 Ok((Some(if flag { "true" } else { "false" }.into()), kept))
             }
-            (DataType::Decimal { .. }, Json::Text(text)) => whole_text(decimal_text(text, self.version)),
+            (DataType::Decimal { .. }, Json::Text(text)) => whole_text(trimmed_decimal(text, self.version)),
             (_, Json::Text(text)) => whole_text(Cow::Borrowed(text.as_ref())),
             (_, Json::Bool(flag)) => whole_text(if *flag { "true" } else { "false" }.into()),
             (_, Json::Number(digits)) => whole_text(if is_four { java_number(digits) } else { Cow::Borrowed(digits) }),
@@ -325,24 +352,6 @@ fn is_unsteady(key: &str) -> bool {
     key.as_bytes().chunks(4).next_back().is_some_and(|last| last[0] == 0)
 }
 
-/// A quoted decimal as the reader of decimals takes it. Hive 2 and 3 allow blanks around it here, though not in delimited text.
-fn decimal_text(text: &str, version: HiveVersion) -> Cow<'_, str> {
-    let trimmed = text.trim_matches(' ');
-    if !text.ends_with(' ') {
-        trimmed.into()
-    } else if trimmed.trim_end_matches(['+', '-']).ends_with(['e', 'E']) {
-        // A blank stands for the digits of an exponent.
-        format!("{trimmed}0").into()
-    } else if matches!(version, HiveVersion::V2 | HiveVersion::V3)
-        && trimmed.trim_start_matches(['+', '-']).starts_with('.')
-    {
-        // Nothing may follow a fraction without a whole number: this stays unreadable.
-        text.into()
-    } else {
-        trimmed.into()
-    }
-}
-
 /// A boolean, and whether it was written as one.
 fn boolean(value: &Json<'_>, version: HiveVersion) -> Option<(bool, bool)> {
     let (older, newer, kept) = match value {
@@ -379,10 +388,7 @@ fn misfit(value: &Json<'_>, data_type: &DataType) -> Misfit {
 }
 
 fn unfit(unfit: Unfit) -> Misfit {
-    match unfit {
-        Unfit::NotUtf8 => "it is not UTF-8".to_owned(),
-        Unfit::Other(why) => why.into(),
-    }
+    unfit.0.into()
 }
 
 fn is_text(data_type: &DataType) -> bool {
@@ -401,9 +407,9 @@ fn java_number(digits: &str) -> Cow<'_, str> {
 fn shown(value: &Json<'_>) -> String {
     match value {
         Json::Null => "null".to_owned(),
-        Json::Bool(flag) => flag.to_string(),
-        Json::Number(digits) => (*digits).to_owned(),
-        Json::Text(text) => format!("{text:?}"),
+        Json::Bool(_) => "a boolean".to_owned(),
+        Json::Number(digits) => format!("a number of the form {}", form(digits)),
+        Json::Text(text) => format!("a string of the form {:?}", form(text)),
         Json::Array(_) => "an array".to_owned(),
         Json::Object(_) => "an object".to_owned(),
     }

@@ -108,7 +108,7 @@ mod tests {
             ("{}", Some(vec![None, None, None])),
         ];
         for (line, expected) in lines {
-            let members = parse(line.as_bytes()).unwrap();
+            let members = parse(line).unwrap();
             assert_eq!(keys.members_of_columns(&members), expected.as_deref(), "{line}");
         }
     }

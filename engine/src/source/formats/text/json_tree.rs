@@ -12,7 +12,7 @@ use serde_json::value::RawValue;
 use super::json_flat;
 
 /// Deepest nesting; a type's text may nest 24 levels.
-const MAX_DEPTH: usize = 64;
+pub(super) const MAX_DEPTH: usize = 64;
 
 /// Members of an object, in their order.
 pub(super) type Members<'a> = Vec<(Cow<'a, str>, Json<'a>)>;
@@ -32,8 +32,7 @@ pub(super) enum Json<'a> {
 
 /// The members of the object that `line` begins with; as in Hive, nothing counts that follows it. An error says what is wrong,
 /// and where.
-pub(super) fn parse(line: &[u8]) -> Result<Members<'_>, String> {
-    let line = std::str::from_utf8(line).map_err(|_| "it is not UTF-8".to_owned())?;
+pub(super) fn parse(line: &str) -> Result<Members<'_>, String> {
     json_flat::members(line).map_or_else(|| parse_any(line), Ok)
 }
 
@@ -41,8 +40,12 @@ pub(super) fn parse(line: &[u8]) -> Result<Members<'_>, String> {
 pub(super) fn parse_any(line: &str) -> Result<Members<'_>, String> {
     let has_escapes = line.contains('\\');
     let parsed = serde_json::Deserializer::from_str(line).deserialize_any(Container { depth: 0, has_escapes });
-    match parsed.map_err(|error| error.to_string().replace("at line 1 column", "at byte"))? {
-        Json::Object(members) => Ok(members),
+    match parsed {
+        Ok(Json::Object(members)) => Ok(members),
+        // An error about a type would quote the value.
+        Err(error) if !error.to_string().starts_with("invalid type") => {
+            Err(error.to_string().replace("at line 1 column", "at byte"))
+        }
         _ => Err("it is JSON, and no object".to_owned()),
     }
 }
@@ -199,21 +202,21 @@ mod tests {
     #[test]
     fn values_keep_their_digits_and_escapes_are_taken_out() {
         let line = r#" {"a": [1.10, -0, 2e5], "b": "x\n\u00e9\ud83e\udda2", "c": {"d": null}, "e": true} x"#;
-        let members = parse(line.as_bytes()).unwrap();
+        let members = parse(line).unwrap();
         assert_eq!(members[0].1, Json::Array(vec![Json::Number("1.10"), Json::Number("-0"), Json::Number("2e5")]));
         assert_eq!(members[1].1, Json::Text("x\né🦢".into()));
         assert_eq!(members[2].1, Json::Object(vec![("d".into(), Json::Null)]));
         assert_eq!(members[3].1, Json::Bool(true));
-        let halves = parse(br#"{"a": "\ud83ex\ud83e\u0041\udda2"}"#).unwrap();
+        let halves = parse(r#"{"a": "\ud83ex\ud83e\u0041\udda2"}"#).unwrap();
         assert_eq!(halves[0].1, Json::Text("?x?A?".into()));
     }
 
     #[test]
     fn nested_values_are_written_in_one_line() {
         let line = r#"{"a": [1.10, null, "\u0001\n/é\""], "b": 1, "a": {"x" : true }}"#;
-        let text = Json::Object(parse(line.as_bytes()).unwrap()).compact(&|digits| digits.to_owned());
+        let text = Json::Object(parse(line).unwrap()).compact(&|digits| digits.to_owned());
         assert_eq!(text, r#"{"a":{"x":true},"b":1}"#);
-        let text = parse(line.as_bytes()).unwrap()[0].1.compact(&|digits| digits.to_owned());
+        let text = parse(line).unwrap()[0].1.compact(&|digits| digits.to_owned());
         assert_eq!(text, r#"[1.10,null,"\u0001\n/é\""]"#);
     }
 
@@ -237,9 +240,8 @@ mod tests {
             &format!("{{\"a\":{}{}}}", "[".repeat(100), "]".repeat(100)),
         ];
         for line in wrong {
-            assert!(parse(line.as_bytes()).unwrap_err().contains("at byte"), "{line:.20}");
+            assert!(parse(line).unwrap_err().contains("at byte"), "{line:.20}");
         }
-        assert_eq!(parse(b"[{}]").unwrap_err(), "it is JSON, and no object");
-        assert_eq!(parse(b"{\"a\": \"\xff\"}").unwrap_err(), "it is not UTF-8");
+        assert_eq!(parse("[{}]").unwrap_err(), "it is JSON, and no object");
     }
 }

@@ -7,9 +7,10 @@ use std::borrow::Cow;
 use skein_model::inspection::TextFormat;
 
 use super::columns::{Length, TextColumn, Unfit, Values};
+use super::serdes::timestamp;
 use super::unescape;
 use crate::source::schema::char_length::limit;
-use crate::source::schema::scalars;
+use crate::source::schema::{scalars, stray_bytes};
 
 /// What makes a map's key the same as another, however they are written.
 #[derive(Debug, PartialEq, Eq, Hash)]
@@ -60,7 +61,7 @@ impl TextColumn {
             Values::Double(_) => return Some(Key::Floating(scalars::double(text)?.to_bits())),
             Values::Decimal(_, precision, scale) => scalars::decimal(text, *precision, *scale, version)?.value,
             Values::Date(_) => scalars::date(text, version)?.value.into(),
-            Values::Timestamp(_) => scalars::timestamp(text, version)?.value.into(),
+            Values::Timestamp(_) => timestamp(text, format)?.value.into(),
             Values::Binary(_) => return Some(Key::Text(scalars::binary(text, version))),
             Values::Text(_, length) => {
                 let text = unescape(text, format.escape);
@@ -85,6 +86,8 @@ impl TextColumn {
 impl Length {
     /// What is left of a map's key: others may differ from it behind that.
     pub(crate) fn of_key(self, bytes: Cow<'_, [u8]>) -> Cow<'_, [u8]> {
+        // Keys that differ only in stray bytes are one key in the new table.
+        let bytes = if let Cow::Owned(text) = stray_bytes::decoded(&bytes) { text.into_bytes().into() } else { bytes };
         let (Self::Padded(length) | Self::Limited(length)) = self else { return bytes };
         let Ok(text) = std::str::from_utf8(&bytes) else { return bytes };
         let kept = limit(text, length);

@@ -1,10 +1,6 @@
-//! Lines of text as Hive's SerDes read them: LazySimpleSerDe, OpenCSVSerde, JsonSerDe.
+//! Lines of text as Hive's SerDes and Spark read them.
 //!
-//! In: a stream of bytes, column types, a SerDe's properties. Out: record batches, and how many values were unreadable.
-//! Not here: partition columns and checks for changed files (`read`).
-//!
-//! Unreadable values of other types than strings are null, because that is what Hive shows; they are counted.
-//! Strings that are not UTF-8 stop the reading: no target could hold them.
+//! A value that does not fit its column is null, and a byte that is no character U+FFFD, because Hive shows them so. Both are counted.
 
 mod batch;
 pub(super) mod columns;
@@ -19,13 +15,14 @@ mod lines;
 mod opencsv;
 mod packed;
 mod rows;
+mod serdes;
 
 use std::io::{self, Read};
 
 use arrow::array::RecordBatch;
 use skein_model::connection::HiveVersion;
 use skein_model::evidence::ColumnReading;
-use skein_model::inspection::{JsonLinesFormat, OpenCsvFormat, SourceColumn, TextEncoding, TextFormat};
+use skein_model::inspection::{JsonLinesFormat, LinesFormat, OpenCsvFormat, SourceColumn, TextEncoding, TextFormat};
 
 pub(super) use batch::BatchBuilder;
 use columns::Unfit;
@@ -38,7 +35,10 @@ pub(crate) use opencsv::CsvFields;
 pub(crate) use packed::open;
 pub(super) use packed::unpacking;
 use rows::Rows;
-pub(super) use rows::decoded;
+pub(crate) use serdes::LinePattern;
+use serdes::SerdeParser;
+
+use crate::source::schema::charsets::Charset;
 
 /// A batch is closed when it was made of this many bytes of text, whatever its rows: it bounds memory, and
 /// keeps offsets within 32 bits.
@@ -56,14 +56,9 @@ pub(crate) enum TextError {
         /// From 1.
         line: u64,
     },
-    /// A string is not UTF-8.
-    #[error("column {column:?} of line {line} is not UTF-8")]
-    NotUtf8 {
-        /// From 1.
-        line: u64,
-        /// The column's name.
-        column: String,
-    },
+    /// The settings cannot be used.
+    #[error("{0}")]
+    Unsupported(String),
     /// A line is no record, or a value of it does not fit its column.
     #[error("line {line}: {why}")]
     Invalid {
@@ -77,10 +72,7 @@ pub(crate) enum TextError {
 impl TextError {
     /// A value of `column` in `line` that the new table cannot hold.
     pub(crate) fn of(unfit: Unfit, line: u64, column: &str) -> Self {
-        match unfit {
-            Unfit::NotUtf8 => Self::NotUtf8 { line, column: column.to_owned() },
-            Unfit::Other(why) => Self::Invalid { line, why: format!("column {column:?}: {why}") },
-        }
+        Self::Invalid { line, why: format!("column {column:?}: {}", unfit.0) }
     }
 }
 
@@ -92,15 +84,18 @@ pub(crate) enum Record {
     OpenCsv(OpenCsvFormat),
     /// JsonSerDe.
     JsonLines(JsonLinesFormat),
+    /// The others.
+    Lines(LinesFormat),
 }
 
 impl Record {
     /// Lines of the header, lines of the footer, and the encoding.
-    fn lines(&self) -> (u32, u32, TextEncoding) {
+    fn lines(&self) -> (u32, u32, &TextEncoding) {
         match self {
-            Self::Delimited(format) => (format.skip_header_lines, format.skip_footer_lines, format.encoding),
-            Self::OpenCsv(format) => (format.skip_header_lines, format.skip_footer_lines, TextEncoding::Utf8),
-            Self::JsonLines(format) => (format.skip_header_lines, format.skip_footer_lines, TextEncoding::Utf8),
+            Self::Delimited(format) => (format.skip_header_lines, format.skip_footer_lines, &format.encoding),
+            Self::OpenCsv(format) => (format.skip_header_lines, format.skip_footer_lines, &format.encoding),
+            Self::JsonLines(format) => (format.skip_header_lines, format.skip_footer_lines, &TextEncoding::Utf8),
+            Self::Lines(format) => (format.skip_header_lines, format.skip_footer_lines, &format.encoding),
         }
     }
 }
@@ -114,28 +109,27 @@ pub(crate) struct TextReader {
 
 impl TextReader {
     /// A reader of `text`, whose fields are `columns`, in their order where the fields have no names.
-    pub(crate) fn new(text: Box<dyn Read + Send>, columns: &[SourceColumn], record: Record) -> Self {
-        let (header, footer, encoding) = record.lines();
-        Self {
-            rows: Rows::new(text, header, footer, encoding),
-            parser: LineParser::new(columns, record),
+    pub(crate) fn new(text: Box<dyn Read + Send>, columns: &[SourceColumn], record: Record) -> Result<Self, TextError> {
+        let (header, footer, _) = record.lines();
+        Ok(Self {
+            rows: Rows::new(text, header, footer),
+            parser: LineParser::new(columns, record)?,
             batch: BatchBuilder::new(columns),
-        }
+        })
     }
 
     /// How the values were read so far, column by column.
-    pub(crate) fn unparsable(&self) -> &[ColumnReading] {
+    pub(crate) fn unparsable(&self) -> Vec<ColumnReading> {
         self.batch.tallies()
     }
 
     /// The next batch of at most `most` rows; `None` at the end.
     pub(crate) fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>, TextError> {
         let (mut rows, mut bytes) = (0, 0);
-        while rows < most && bytes < MAX_BATCH_BYTES {
+        while rows < most && (rows == 0 || bytes < MAX_BATCH_BYTES) {
             let Some((number, row)) = self.rows.next_row()? else { break };
-            self.parser.push(number, &row, &mut self.batch)?;
+            rows += usize::from(self.parser.push(number, row, &mut self.batch)?);
             bytes += row.len();
-            rows += 1;
         }
         Ok(self.batch.finish(rows))
     }
@@ -151,37 +145,70 @@ pub(crate) struct LineParser {
     csv: CsvFields,
     json: JsonRules,
     keys: ColumnKeys,
+    charset: Charset,
+    other: Option<SerdeParser>,
 }
 
 impl LineParser {
-    pub(crate) fn new(columns: &[SourceColumn], record: Record) -> Self {
-        let json = if let Record::JsonLines(format) = &record { format.hive_version } else { HiveVersion::Any };
-        Self {
+    pub(crate) fn new(columns: &[SourceColumn], record: Record) -> Result<Self, TextError> {
+        let (version, timestamps) = match &record {
+            Record::JsonLines(format) => (format.hive_version, format.timestamps.clone()),
+            _ => (HiveVersion::Any, None),
+        };
+        let other =
+            if let Record::Lines(format) = &record { Some(SerdeParser::new(format, columns.len())) } else { None };
+        Ok(Self {
             described: columns.to_vec(),
-            record,
             plain: TextFormat::default(),
             starts: Vec::new(),
             csv: CsvFields::default(),
-            json: JsonRules::new(json),
-            keys: ColumnKeys::new(columns, json),
-        }
+            json: JsonRules::new(version, timestamps),
+            keys: ColumnKeys::new(columns, version),
+            charset: Charset::of(record.lines().2).map_err(TextError::Unsupported)?,
+            other: other.transpose().map_err(TextError::Unsupported)?,
+            record,
+        })
     }
 
     pub(crate) fn record(&self) -> &Record {
         &self.record
     }
 
-    /// Adds the fields of `row`, which errors call line `number`, to `batch`.
-    pub(crate) fn push(&mut self, number: u64, row: &[u8], batch: &mut BatchBuilder) -> Result<(), TextError> {
+    /// Adds the fields of `row`, which errors call line `number`, to `batch`; false if the line is no row.
+    pub(crate) fn push(&mut self, number: u64, row: &[u8], batch: &mut BatchBuilder) -> Result<bool, TextError> {
+        // These two decode each string by itself, which is faster, and leaves the bytes of binary columns alone.
+        let is_cut_first =
+            matches!(&self.record, Record::Delimited(TextFormat { delimiter: None, .. }) | Record::OpenCsv(_));
+        let (line, is_faulty) = match self.charset {
+            Charset::Utf8 if is_cut_first => (None, false),
+            _ => {
+                let (line, is_faulty) = self.charset.decode(row);
+                (Some(line), is_faulty)
+            }
+        };
+        let (row, line) = (line.as_deref().map_or(row, str::as_bytes), line.as_deref().unwrap_or_default());
         let columns = self.described.iter().enumerate();
         match &self.record {
             Record::Delimited(format) => {
                 let (most, rest) = (self.described.len(), format.last_column_takes_rest);
-                split(row, format.separators[0], format.escape, most, rest, &mut self.starts);
+                let joined;
+                let row = if let Some(delimiter) = &format.delimiter {
+                    joined = fields::split_long(line, delimiter, most, format.version(), &mut self.starts);
+                    joined.as_bytes()
+                } else {
+                    split(row, format.separators[0], format.escape, most, rest, &mut self.starts);
+                    row
+                };
                 for (index, described) in columns {
                     let (name, (column, tally)) = (described.name.as_str(), batch.column(index));
                     let field = self.starts.get(index).map(|(start, end)| &row[*start..*end]);
                     column.push(field, 1, format, tally).map_err(|unfit| TextError::of(unfit, number, name))?;
+                }
+            }
+            Record::Lines(_) => {
+                let other = self.other.as_mut().expect("it is made for such a record");
+                if !other.push(line, &self.described, batch).map_err(|why| TextError::Invalid { line: number, why })? {
+                    return Ok(false);
                 }
             }
             Record::OpenCsv(format) => {
@@ -200,9 +227,9 @@ impl LineParser {
             }
             Record::JsonLines(format) => {
                 let invalid = |why: String| TextError::Invalid { line: number, why };
-                let members = match row {
-                    [] if format.null_empty_lines => Vec::new(),
-                    row => json_tree::parse(row).map_err(invalid)?,
+                let members = match line {
+                    "" if format.null_empty_lines => Vec::new(),
+                    line => json_tree::parse(line).map_err(invalid)?,
                 };
                 let positions = self.keys.members_of_columns(&members);
                 for (index, described) in columns {
@@ -221,14 +248,15 @@ impl LineParser {
                 }
             }
         }
-        Ok(())
+        batch.end_line(is_faulty);
+        Ok(true)
     }
 }
 
 /// Whether a line is JSON.
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) fn json_syntax(line: &str) -> Result<(), String> {
-    json_tree::parse(line.as_bytes()).map(|_| ())
+    json_tree::parse(line).map(|_| ())
 }
 
 #[cfg(test)]

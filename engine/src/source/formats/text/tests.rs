@@ -21,6 +21,7 @@ fn columns(types: &[&str]) -> Vec<SourceColumn> {
 
 fn reader(text: &[u8], types: &[&str], format: &TextFormat) -> TextReader {
     TextReader::new(Box::new(io::Cursor::new(text.to_vec())), &columns(types), Record::Delimited(format.clone()))
+        .unwrap()
 }
 
 fn read(text: &str, types: &[&str], format: &TextFormat) -> (RecordBatch, Vec<ColumnReading>) {
@@ -171,7 +172,7 @@ fn missing_numbers_are_null_at_any_depth() {
 fn quoted_values_end_with_their_line_and_are_counted() {
     let text: &[u8] = b"1,\"two\nlines\",ann\n2,\"one\",bo\n";
     let record = Record::OpenCsv(OpenCsvFormat::default());
-    let mut reader = TextReader::new(Box::new(text), &columns(&["string"; 3]), record);
+    let mut reader = TextReader::new(Box::new(text), &columns(&["string"; 3]), record).unwrap();
     let batch = reader.next_batch(10).unwrap().unwrap();
     let expected = [["1", "null", "2"], ["null", "null", "one"], ["null", "null", "bo"]];
     assert_eq!(shown(&batch), expected);
@@ -186,7 +187,8 @@ fn json(
     hive_version: HiveVersion,
 ) -> Result<(Vec<Vec<String>>, Vec<ColumnReading>), String> {
     let record = Record::JsonLines(JsonLinesFormat { hive_version, ..JsonLinesFormat::default() });
-    let mut reader = TextReader::new(Box::new(io::Cursor::new(text.as_bytes().to_vec())), &columns(types), record);
+    let mut reader =
+        TextReader::new(Box::new(io::Cursor::new(text.as_bytes().to_vec())), &columns(types), record).unwrap();
     let batch = reader.next_batch(1000).map_err(|error| error.to_string())?.unwrap();
     Ok((shown(&batch), reader.unparsable().to_vec()))
 }
@@ -244,13 +246,6 @@ fn a_whole_zero_of_json_has_no_sign_and_a_position_may_stand_for_a_name_in_hive_
 }
 
 #[test]
-fn strings_that_are_not_utf8_are_refused_with_their_place() {
-    let mut reader = reader(b"1,a\n2,\xff\n", &["int", "string"], &csv());
-    let error = reader.next_batch(10).unwrap_err();
-    assert_eq!(error.to_string(), "column \"c1\" of line 2 is not UTF-8");
-}
-
-#[test]
 fn packed_text_is_unpacked_by_its_first_bytes() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("part-0");
@@ -261,7 +256,8 @@ fn packed_text_is_unpacked_by_its_first_bytes() {
         open(&Opened::local(File::open(&path).unwrap()).unwrap(), "part-0").unwrap(),
         &columns(&["int"]),
         Record::Delimited(csv()),
-    );
+    )
+    .unwrap();
     assert_eq!(reader.next_batch(10).unwrap().unwrap().num_rows(), 2);
 }
 

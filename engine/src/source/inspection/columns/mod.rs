@@ -22,16 +22,8 @@ use crate::source::schema::file_schema::{FileSchema, plain_name, type_in_file};
 use crate::source::schema::reading::Reading;
 
 /// Types that Hive has and we do not.
-const UNSUPPORTED_TYPES: [&str; 8] = [
-    "uniontype",
-    "interval",
-    "void",
-    "timestamp with local time zone",
-    "timestamplocaltz",
-    "timestamptz",
-    "variant",
-    "null",
-];
+const UNSUPPORTED_TYPES: [&str; 7] =
+    ["interval", "void", "timestamp with local time zone", "timestamplocaltz", "timestamptz", "variant", "null"];
 
 /// Reads the types of described columns. Columns whose type cannot be read are problems and left out.
 pub(crate) fn typed(described: &[DescribedColumn], findings: &mut Findings) -> Vec<(String, DataType)> {
@@ -114,6 +106,13 @@ fn alike(tails: &[Tail]) -> Vec<Alike<'_>> {
     groups
 }
 
+/// A column that Hive fails at in these files, unless they have only nulls in it.
+pub(crate) struct Unreadable {
+    pub(crate) column: usize,
+    pub(crate) files: Vec<usize>,
+    pub(crate) why: String,
+}
+
 /// Holds described columns against what the files tell, whose columns have the table's names already ([`FileSchema::as_found`]).
 pub(crate) fn check(
     format: SelfDescribing,
@@ -123,20 +122,21 @@ pub(crate) fn check(
     paths: &[&str],
     reading: Reading<'_>,
     findings: &mut Findings,
-) {
-    let groups = alike(tails);
+) -> Vec<Unreadable> {
+    let (groups, mut unreadable) = (alike(tails), Vec::new());
     let mut differences = Differences::default();
     for group in &groups {
         let first = paths[group.files[0]];
         let mut known = BTreeSet::new();
-        for (name, data_type) in columns {
+        for (number, (name, data_type)) in columns.iter().enumerate() {
             let positions = group.schema().positions(name);
             known.extend(positions.iter().copied());
             match positions.as_slice() {
                 [] => differences.missing.entry(name.clone()).or_default().add(first, group.files.len()),
                 [position] => {
                     let column = (name.as_str(), data_type, *position);
-                    check_column(column, group, first, reading.within(), &mut differences, findings);
+                    let why = check_column(column, group, first, reading.within(), &mut differences, findings);
+                    unreadable.extend(why.map(|why| Unreadable { column: number, files: group.files.clone(), why }));
                 }
                 _ => findings.problem(
                     Code::ColumnAmbiguous,
@@ -155,8 +155,10 @@ pub(crate) fn check(
     }
     differences.note(format, tails.len(), findings);
     writers::note(format, &groups, columns, reading, findings);
+    unreadable
 }
 
+/// Returns why Hive fails at the column's values, if it reads only its nulls.
 fn check_column(
     (name, data_type, position): (&str, &DataType, usize),
     group: &Alike<'_>,
@@ -164,37 +166,37 @@ fn check_column(
     reading: Reading<'_>,
     differences: &mut Differences,
     findings: &mut Findings,
-) {
+) -> Option<String> {
     let field = &group.schema().fields[position];
-    let context = RowsContext { calendar: &group.tail.calendar, int96: group.schema().has_int96[position], reading };
-    match Adapter::plan(field.data_type(), data_type, &context) {
-        Ok(adapter) => {
-            if adapter.rescales() {
-                findings.note(other_decimals(name, first));
-            }
-            if adapter.rounds_integers() {
-                findings.note(format!(
-                    "Column {name:?} has int values in {first:?} and files like it, where the table has double: they are rounded to the \
-                     digits of a float, as Hive shows them (16777217 becomes 16777216). The report counts them."
-                ));
-            }
-            differences.inside(name, field.data_type(), data_type, reading, &(first, group.files.len()));
-            for (path, from, to) in differences.other_scales.drain(..) {
-                if group.schema().integer_decimals.contains(&from) {
-                    findings.add(moved_point(&path, &from, &to, first));
-                }
-            }
+    let context = RowsContext::of_column(name, group.schema().has_int96[position], &group.tail.calendar, reading);
+    let adapter = Adapter::plan(field.data_type(), data_type, &context);
+    let adapter = adapter.map_err(|why| findings.add(conflict(name, first, group.files.len(), &why))).ok()?;
+    let place = if context.partition.is_some() {
+        format!("the partition of {first:?}")
+    } else {
+        format!("{first:?} and files like it")
+    };
+    adapter.note(name, &place).into_iter().for_each(|note| findings.note(note));
+    differences.inside(name, field.data_type(), data_type, reading, &(first, group.files.len()));
+    for (path, from, to) in differences.other_scales.drain(..) {
+        if group.schema().integer_decimals.contains(&from) {
+            findings.add(moved_point(&path, &from, &to, first));
         }
-        Err(why) => findings.problem(
-            Code::SchemaConflict,
-            format!(
-                "Column {name:?} of {first:?} and {} files like it does not fit the description",
-                group.files.len() - 1
-            ),
-            why,
-            "Correct the column's type in the table description, or rewrite the files",
-        ),
     }
+    adapter
+        .leaves()
+        .into_iter()
+        .find_map(|leaf| if let Adapter::OnlyNulls(_, why) = leaf { Some(why.clone()) } else { None })
+}
+
+/// The refusal of a column that cannot be read from so many `files`.
+pub(crate) fn conflict(name: &str, first: &str, files: usize, why: &str) -> Problem {
+    Problem::new(
+        Code::SchemaConflict,
+        format!("Column {name:?} of {first:?} and {} files like it does not fit the description", files - 1),
+        why,
+        "Correct the column's type in the table description, or rewrite the files",
+    )
 }
 
 /// Hive does not look at the scale of a decimal that Parquet stores as an integer.
@@ -347,7 +349,9 @@ impl Differences {
                     self.extra.entry(format!("{path}.{}", from.name())).or_default().add(seen.0, seen.1);
                 }
             }
-            (ArrowType::Decimal128(_, stored), DataType::Decimal { scale, .. }) if *stored != scale.cast_signed() => {
+            (ArrowType::Decimal128(_, stored), _)
+                if *stored != if let DataType::Decimal { scale, .. } = to { scale.cast_signed() } else { 0 } =>
+            {
                 self.other_scales.push((path.to_owned(), from.clone(), to.clone()));
             }
             _ => {}

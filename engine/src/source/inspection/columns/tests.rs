@@ -70,7 +70,10 @@ fn types_that_lose_and_names_that_clash_are_refused() {
 fn decimals_that_may_not_fit_are_noted() {
     let file = ["optional fixed_len_byte_array(5) d (DECIMAL(10,2));"];
     let (problems, notes) = against("d decimal(10,3)", &file);
-    assert!(problems.is_empty() && notes[0].contains("null where they do not fit"), "{problems:?} {notes:?}");
+    assert!(
+        problems.is_empty() && notes[0].contains("decimal(10,2) is rounded to decimal(10,3)"),
+        "{problems:?} {notes:?}"
+    );
     assert!(against("d decimal(12,2)", &file).1.is_empty() && against("d decimal(11,3)", &file).1.is_empty());
 }
 
@@ -102,14 +105,7 @@ fn types_that_hive_has_and_iceberg_has_not_are_named() {
         let columns = typed(&[DescribedColumn { name: "c".to_owned(), type_text: text.to_owned() }], &mut findings);
         (columns.len(), findings.finish().0.first().map(|problem| problem.code))
     };
-    for text in [
-        "uniontype<int,string>",
-        "array<uniontype<int>>",
-        "interval_day_time",
-        "interval day to second",
-        "timestamp with local time zone",
-        "map<string,void>",
-    ] {
+    for text in ["interval_day_time", "interval day to second", "timestamp with local time zone", "map<string,void>"] {
         assert_eq!(codes(text), (0, Some(Code::TypeUnsupported)), "{text}");
     }
     assert_eq!(codes("strnig"), (0, Some(Code::DescriptionInvalid)));
@@ -157,7 +153,7 @@ fn a_decimal_that_is_stored_as_an_integer_must_have_the_tables_scale() {
 #[test]
 fn the_plan_names_a_column_whose_integers_are_rounded() {
     let (problems, notes) = read_against("n double", &["optional int32 n;"], Reading::of_parquet(&Default::default()));
-    assert!(problems.is_empty() && notes[0].starts_with("Column \"n\" has int values"), "{notes:?}");
+    assert!(problems.is_empty() && notes[0].contains("with the digits of a float"), "{notes:?}");
 }
 
 #[test]

@@ -1,9 +1,8 @@
-//! How a file's column becomes the described one: which differences lose nothing, and the conversion itself.
-//!
-//! In: Arrow types of a file, described types. Out: [`Adapter`]s, applied to arrays. Columns that need no change are
-//! passed on as they are.
+//! How a file's column becomes the described one: its parts are found, times get their calendar and zone, and changed types are
+//! converted by the table in `conversion`. Columns that need no change are passed on as they are.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arrow::array::{
@@ -12,20 +11,23 @@ use arrow::array::{
 };
 use arrow::compute::{CastOptions, cast_with_options, min};
 use arrow::datatypes::{
-    DataType as ArrowType, Fields, Float32Type, Float64Type, Int32Type, TimeUnit, TimestampMicrosecondType,
-    TimestampMillisecondType, TimestampNanosecondType,
+    DataType as ArrowType, Fields, TimeUnit, TimestampMicrosecondType, TimestampMillisecondType,
+    TimestampNanosecondType,
 };
 use arrow::error::ArrowError;
+use skein_model::connection::HiveVersion;
 use skein_model::evidence::ColumnReading;
 use skein_model::time::zone::{Classes, Zone};
 use skein_model::types::DataType;
 
-use super::calendar::{REFORM_DAY, REFORM_MICROS, WriterCalendar, day_from_julian, micros_from_julian};
+use super::adapted::values;
+use super::calendar::{Calendar, REFORM_DAY, REFORM_MICROS, WriterCalendar, day_from_julian, micros_from_julian};
 use super::char_length::{limit, pad};
-use super::decimals::{Fit, fitted};
-use super::java_numbers::double_by_text;
+use super::conversion::{Conversion, Converter, PartitionSerde, Rules};
+use super::file_schema::type_in_file;
 use super::map_keys::unique;
 use super::reading::Reading;
+use super::stray_bytes::strings;
 use crate::types::{UTC, arrow_type};
 
 /// How values of a file become values of the described type.
@@ -33,18 +35,20 @@ use crate::types::{UTC, arrow_type};
 pub(crate) enum Adapter {
     /// They are the same.
     Same,
-    /// Arrow's cast; values that do not fit are errors.
+    /// Arrow's cast to a type that holds every value.
     Cast(ArrowType),
-    /// Floats as the doubles that their texts mean.
-    DoubleByText,
-    /// Integers as doubles, with the 24 bits of a float.
-    DoubleByFloat,
     /// More digits before the point.
     Digits(u8, i8),
-    /// Another scale: values are rounded, and null where they do not fit.
-    Rescaled { precision: u8, scale: u8, from: u64 },
+    /// A changed type.
+    Convert(Conversion),
+    /// Bytes as the strings that they encode.
+    Decode,
+    /// A type that Hive cannot read as the described one, and why. It fails only at a value, so nulls are read.
+    OnlyNulls(ArrowType, String),
+    /// One after the other.
+    Chain(Box<[Adapter; 2]>),
     /// Strings with a length.
-    Length { cast: bool, length: u32, blanks: Blanks },
+    Length { length: u32, blanks: Blanks },
     /// Dates of the Julian calendar.
     JulianDate,
     /// Timestamps in another unit, zone or calendar.
@@ -77,12 +81,27 @@ pub(crate) struct RowsContext<'a> {
     pub(crate) int96: bool,
     /// What the plan says.
     pub(crate) reading: Reading<'a>,
+    /// The type that the file's partition has here, if it has its own.
+    pub(crate) partition: Option<&'a DataType>,
 }
 
-impl RowsContext<'_> {
-    /// The same for the parts of a type.
-    fn within(&self) -> Self {
-        Self { reading: self.reading.within(), ..self.clone() }
+impl<'a> RowsContext<'a> {
+    /// The context of the column `name`, whose timestamps are INT96 or not.
+    pub(crate) fn of_column(name: &str, int96: bool, calendar: &'a WriterCalendar, reading: Reading<'a>) -> Self {
+        Self { calendar, int96, reading, partition: reading.partition_types.and_then(|types| types.get(name)) }
+    }
+
+    /// The same for a part of a type: a list's element, a map's key or value, or the field `name` of a struct.
+    fn within(&self, position: usize, name: &str) -> Self {
+        let partition = self.partition.and_then(|whole| match whole {
+            DataType::Array(element) => Some(&**element),
+            DataType::Map(key, value) => Some(if position == 0 { &**key } else { &**value }),
+            DataType::Struct(fields) => {
+                fields.iter().find(|field| field.name.eq_ignore_ascii_case(name)).map(|field| &field.data_type)
+            }
+            _ => None,
+        });
+        Self { reading: self.reading.within(), partition, ..self.clone() }
     }
 
     fn is_julian(&self, counted_julian: bool) -> bool {
@@ -97,42 +116,96 @@ const STRICT: CastOptions<'static> =
     CastOptions { safe: false, format_options: arrow::util::display::FormatOptions::new() };
 
 impl Adapter {
-    /// The adapter from a file's type to a described one; an error says why values could be lost.
+    /// The adapter from a file's type to a described one; an error says why there is none.
     pub(crate) fn plan(from: &ArrowType, to: &DataType, context: &RowsContext<'_>) -> Result<Self, String> {
-        let target = arrow_type(to);
-        let conflict = || Err(format!("the file has {}, which cannot be read as {to} without loss", shown(from)));
+        let rules = context.reading.rules;
+        let planned = match context.partition.filter(|partition| *partition != to && is_read_as(from, partition)) {
+            Some(partition) => {
+                let first = Self::direct(from, partition, &RowsContext { partition: None, ..context.clone() })?;
+                let rules = Rules { converter: Converter::Partition(PartitionSerde::Parquet), ..rules };
+                Self::between(partition, to, rules).map(|second| first.then(second))
+            }
+            None => Self::direct(from, to, context),
+        };
+        planned.or_else(|why| {
+            if rules.converter == Converter::Parquet { Ok(Self::OnlyNulls(arrow_type(to), why)) } else { Err(why) }
+        })
+    }
+
+    /// The adapter from a partition's type to its table's. Fields of structs are taken by position.
+    pub(crate) fn between(from: &DataType, to: &DataType, rules: Rules) -> Result<Self, String> {
+        let part = |from, to| Self::between(from, to, rules);
+        Ok(match (from, to, arrow_type(to)) {
+            _ if from == to => Self::Same,
+            (DataType::Array(from), DataType::Array(to), target) => Self::List(target, Box::new(part(from, to)?)),
+            (DataType::Map(from_key, from_value), DataType::Map(key, value), target) => {
+                Self::Map(target, Box::new([part(from_key, key)?, part(from_value, value)?]))
+            }
+            (DataType::Struct(from), DataType::Struct(to), ArrowType::Struct(target)) => {
+                let child = |position: usize| {
+                    let adapter = from.get(position).map(|own| part(&own.data_type, &to[position].data_type));
+                    Ok(adapter.transpose()?.map(|adapter| (position, adapter)))
+                };
+                Self::Struct(target, (0..to.len()).map(child).collect::<Result<_, String>>()?)
+            }
+            (.., target) if widens(&arrow_type(from), to) => Self::Cast(target),
+            _ => Self::Convert(Conversion::of(from, to, rules)?).then(Self::to_length(to, &[])),
+        })
+    }
+
+    fn then(self, next: Self) -> Self {
+        match (self, next) {
+            (Self::Same, only) | (only, Self::Same) => only,
+            (first, next) => Self::Chain(Box::new([first, next])),
+        }
+    }
+
+    /// Gives strings the length of `to`, if that has one.
+    fn to_length(to: &DataType, surplus: &'static [char]) -> Self {
+        match *to {
+            DataType::Char { length } => Self::Length { length, blanks: Blanks::Fill { surplus } },
+            DataType::Varchar { length } => Self::Length { length, blanks: Blanks::Count },
+            _ => Self::Same,
+        }
+    }
+
+    fn direct(from: &ArrowType, to: &DataType, context: &RowsContext<'_>) -> Result<Self, String> {
+        let (target, rules) = (arrow_type(to), context.reading.rules);
+        let conflict = || Err(format!("the stored type is {}, which Hive does not read as {to}", shown(from)));
         Ok(match (from, to) {
-            (ArrowType::Utf8 | ArrowType::Binary, DataType::Char { length }) => {
-                let cast = *from != ArrowType::Utf8;
-                let blanks = Blanks::Fill { surplus: if cast { &[] } else { context.reading.surplus } };
-                Self::Length { cast, length: *length, blanks }
+            (ArrowType::Utf8, _) if target == ArrowType::Utf8 => Self::to_length(to, context.reading.surplus),
+            (ArrowType::Binary, _) if target == ArrowType::Utf8 && rules.converter != Converter::Orc => {
+                Self::Decode.then(Self::to_length(to, &[]))
             }
-            (ArrowType::Utf8 | ArrowType::Binary, DataType::Varchar { length }) => {
-                Self::Length { cast: *from != ArrowType::Utf8, length: *length, blanks: Blanks::Count }
+            // Hive's reader of Parquet ignores the annotation.
+            (ArrowType::Timestamp(..), DataType::BigInt) if rules.converter == Converter::Parquet => {
+                if context.int96 {
+                    return conflict();
+                } else {
+                    Self::Cast(target)
+                }
             }
-            (ArrowType::Float32, DataType::Double) if context.reading.floats_by_text => Self::DoubleByText,
-            (ArrowType::Int32, DataType::Double) if context.reading.ints_by_float => Self::DoubleByFloat,
             (ArrowType::Date32, DataType::Date) if context.is_julian(context.calendar.julian_dates) => Self::JulianDate,
             (ArrowType::Timestamp(TimeUnit::Second, _), DataType::Timestamp) => return conflict(),
             (ArrowType::Timestamp(unit, zone), DataType::Timestamp) => timestamp(*unit, zone.is_some(), context)?,
             (ArrowType::Timestamp(unit, _), DataType::TimestampTz) if *unit != TimeUnit::Second => Self::Instant(*unit),
             (ArrowType::List(element), DataType::Array(inner)) => {
-                Self::List(target, Box::new(Self::plan(element.data_type(), inner, &context.within())?))
+                Self::List(target, Box::new(Self::plan(element.data_type(), inner, &context.within(0, ""))?))
                     .unless_same(from)
             }
             (ArrowType::Map(entries, _), DataType::Map(key, value)) => {
                 let ArrowType::Struct(parts) = entries.data_type() else { return conflict() };
                 let [from_key, from_value] = parts.as_ref() else { return conflict() };
                 let children = [
-                    Self::plan(from_key.data_type(), key, &context.within())?,
-                    Self::plan(from_value.data_type(), value, &context.within())?,
+                    Self::plan(from_key.data_type(), key, &context.within(0, ""))?,
+                    Self::plan(from_value.data_type(), value, &context.within(1, ""))?,
                 ];
                 Self::Map(target, Box::new(children))
             }
             (ArrowType::Struct(fields), DataType::Struct(inner)) => {
                 let mut children = Vec::with_capacity(inner.len());
-                let within = context.within();
                 for (number, field) in inner.iter().enumerate() {
+                    let within = context.within(number, &field.name);
                     let found = found(fields, &field.name, number, context.reading);
                     children.push(match found.as_slice() {
                         [] => None,
@@ -151,45 +224,52 @@ impl Adapter {
                 Self::Struct(target, children).unless_same(from)
             }
             _ if *from == target => Self::Same,
-            (ArrowType::Decimal128(precision, scale), DataType::Decimal { .. }) => match target {
-                ArrowType::Decimal128(wider, same) if same == *scale && wider >= *precision => {
-                    Self::Digits(wider, same)
-                }
-                ArrowType::Decimal128(p, s)
-                    if s > *scale && i16::from(p) - i16::from(s) >= i16::from(*precision) - i16::from(*scale) =>
+            (ArrowType::Decimal128(stored, places), DataType::Decimal { precision, scale })
+                if *places == scale.cast_signed() && stored <= precision =>
+            {
+                Self::Digits(*precision, *places)
+            }
+            _ if widens(from, to) => Self::Cast(target),
+            (ArrowType::Float32, DataType::Double) if rules.converter == Converter::None => Self::Cast(target),
+            _ => {
+                let Some(stored) = type_in_file(from).ok().filter(|stored| stored != to) else { return conflict() };
+                let conversion = Self::Convert(Conversion::of(&stored, to, rules)?);
+                // ORC's library prints and converts old days by its own calendar, whichever Hive 3 uses.
+                let calendar = if (rules.converter, rules.version) == (Converter::Orc, HiveVersion::V3)
+                    && target == ArrowType::Utf8
                 {
-                    Self::Cast(target)
-                }
-                ArrowType::Decimal128(precision, wanted) => match (u8::try_from(wanted), u64::try_from(*scale)) {
-                    (Ok(scale), Ok(from)) => Self::Rescaled { precision, scale, from },
-                    _ => return conflict(),
-                },
-                _ => return conflict(),
-            },
-            // A column of nothing but nulls.
-            (ArrowType::Null, _) => Self::Cast(target),
-            _ if casts(from, to) => Self::Cast(target),
-            _ => return conflict(),
+                    Calendar::Julian
+                } else {
+                    context.reading.calendar
+                };
+                let context = RowsContext { reading: Reading { calendar, ..context.reading }, ..context.clone() };
+                Self::direct(from, &stored, &context)?.then(conversion).then(Self::to_length(to, &[]))
+            }
         })
     }
 
-    /// Whether there are decimals that may not fit.
-    pub(crate) fn rescales(&self) -> bool {
-        self.has(|leaf| matches!(leaf, Self::Rescaled { .. }))
-    }
-
-    /// Whether there are integers that may lose digits.
-    pub(crate) fn rounds_integers(&self) -> bool {
-        self.has(|leaf| matches!(leaf, Self::DoubleByFloat))
-    }
-
-    fn has(&self, wanted: fn(&Self) -> bool) -> bool {
+    /// The adapters of single values within it.
+    pub(crate) fn leaves(&self) -> Vec<&Self> {
         match self {
-            Self::List(_, child) => child.has(wanted),
-            Self::Map(_, children) => children.iter().any(|child| child.has(wanted)),
-            Self::Struct(_, children) => children.iter().flatten().any(|(_, child)| child.has(wanted)),
-            leaf => wanted(leaf),
+            Self::List(_, child) => child.leaves(),
+            Self::Map(_, children) | Self::Chain(children) => children.iter().flat_map(Self::leaves).collect(),
+            Self::Struct(_, children) => children.iter().flatten().flat_map(|(_, child)| child.leaves()).collect(),
+            leaf => vec![leaf],
         }
+    }
+
+    /// The note of a plan on the changed types in `column`, if there are any; `place` says where they are.
+    pub(crate) fn note(&self, column: &str, place: &str) -> Option<String> {
+        let described =
+            |leaf: &Self| if let Self::Convert(conversion) = leaf { Some(conversion.described()) } else { None };
+        let changes: Vec<String> = self.leaves().into_iter().filter_map(described).collect();
+        (!changes.is_empty()).then(|| {
+            format!(
+                "Column {column:?} has another type in {place}, and is converted as in Hive: {}. The report counts values that are \
+                 shortened or become null.",
+                changes.join("; ")
+            )
+        })
     }
 
     /// Nested values of the same names and types, all of whose parts stay, stay as they are.
@@ -208,39 +288,26 @@ impl Adapter {
     /// Converts `array`, which has the file's type. `lost` counts values that are not shown as the file has them.
     pub(crate) fn apply(&self, array: &ArrayRef, lost: &mut ColumnReading) -> Result<ArrayRef, ArrowError> {
         Ok(match self {
-            Self::Same => Arc::clone(array),
-            Self::Cast(target) => cast_with_options(array, target, &STRICT)?,
-            Self::DoubleByText => Arc::new(array.as_primitive::<Float32Type>().unary::<_, Float64Type>(double_by_text)),
-            Self::DoubleByFloat => {
-                let (integers, by_float) = (array.as_primitive::<Int32Type>(), |value: i32| f64::from(value as f32));
-                let rounded = integers.iter().flatten().filter(|value| by_float(*value) != f64::from(*value));
-                lost.shortened += rounded.count() as u64;
-                Arc::new(integers.unary::<_, Float64Type>(by_float))
+            Self::Same => {
+                count_fields(array, lost);
+                Arc::clone(array)
             }
+            Self::Cast(target) => cast_with_options(array, target, &STRICT)?,
             Self::Digits(precision, scale) => {
                 let decimals: &Decimal128Array = array.as_primitive();
                 Arc::new(decimals.clone().with_precision_and_scale(*precision, *scale)?)
             }
-            Self::Rescaled { precision, scale, from } => {
-                let decimals: &Decimal128Array = array.as_primitive();
-                let mut fit = |value: i128| match fitted(value, *from, *precision, *scale) {
-                    Fit::Same(value) => Some(value),
-                    Fit::Rounded(value) => {
-                        lost.shortened += 1;
-                        Some(value)
-                    }
-                    Fit::None => {
-                        lost.nulled += 1;
-                        None
-                    }
-                };
-                let values: Decimal128Array = decimals.iter().map(|value| value.and_then(&mut fit)).collect();
-                Arc::new(values.with_precision_and_scale(*precision, scale.cast_signed())?)
+            Self::Convert(conversion) => conversion.apply(array, lost)?,
+            Self::Decode => match cast_with_options(array, &ArrowType::Utf8, &STRICT) {
+                Ok(text) => text,
+                Err(_) => strings(array.as_binary::<i32>().iter(), &mut lost.replaced),
+            },
+            Self::OnlyNulls(target, _) if array.logical_null_count() == array.len() => {
+                new_null_array(target, array.len())
             }
-            Self::Length { cast, length, blanks } => {
-                let text = if *cast { cast_with_options(array, &ArrowType::Utf8, &STRICT)? } else { Arc::clone(array) };
-                lengths(text, *length, *blanks, &mut lost.shortened)
-            }
+            Self::OnlyNulls(_, why) => return Err(ArrowError::CastError(why.clone())),
+            Self::Chain(steps) => steps[1].apply(&steps[0].apply(array, lost)?, lost)?,
+            Self::Length { length, blanks } => lengths(Arc::clone(array), *length, *blanks, &mut lost.shortened),
             Self::JulianDate => {
                 let dates: &Date32Array = array.as_primitive();
                 if min(dates).is_none_or(|least| least >= REFORM_DAY) {
@@ -253,7 +320,15 @@ impl Adapter {
             Self::Struct(fields, children) => {
                 let from = array.as_struct();
                 let column = |(index, child): (usize, &Option<(usize, Self)>)| match child {
-                    Some((position, adapter)) => adapter.apply(from.column(*position), lost),
+                    Some((position, adapter)) => {
+                        let mut own = ColumnReading::default();
+                        let values_of_field = adapter.apply(from.column(*position), &mut own)?;
+                        lost.merge(&ColumnReading { fields: BTreeMap::new(), ..own.clone() });
+                        // Other files of the table may have values that fit, so they are counted where nothing is converted, too.
+                        let field = ColumnReading { fitting: values(&values_of_field), example: None, ..own };
+                        lost.fields.entry(fields[index].name().clone()).or_default().merge(&field);
+                        Ok::<_, ArrowError>(values_of_field)
+                    }
                     None => Ok(new_null_array(fields[index].data_type(), from.len())),
                 };
                 let columns = children.iter().enumerate().map(column).collect::<Result<Vec<_>, _>>()?;
@@ -283,6 +358,21 @@ impl Adapter {
     }
 }
 
+/// Counts the values of each field of unconverted structs: they tell that a field is not lost in the whole table.
+fn count_fields(array: &ArrayRef, reading: &mut ColumnReading) {
+    match array.data_type() {
+        ArrowType::List(_) => count_fields(array.as_list::<i32>().values(), reading),
+        ArrowType::Struct(fields) => {
+            for (field, part) in fields.iter().zip(array.as_struct().columns()) {
+                let own = reading.fields.entry(field.name().clone()).or_default();
+                own.fitting += values(part);
+                count_fields(part, own);
+            }
+        }
+        _ => {}
+    }
+}
+
 /// Positions of the field called `name`, or of the one that has its place.
 pub(crate) fn found(fields: &Fields, name: &str, number: usize, reading: Reading<'_>) -> Vec<usize> {
     if reading.positional_levels > 0 {
@@ -300,25 +390,38 @@ fn timestamp(unit: TimeUnit, instants: bool, context: &RowsContext<'_>) -> Resul
     Ok(Adapter::Timestamp { unit, julian, clock })
 }
 
-/// Casts that keep every value, or refuse the ones that do not fit.
-fn casts(from: &ArrowType, to: &DataType) -> bool {
+/// Whether `to` holds every value of `from`, so that all readers of Hive agree.
+fn widens(from: &ArrowType, to: &DataType) -> bool {
     use ArrowType as A;
-    match to {
-        // Old writers left 8 and 16-bit integers without their annotation; each value is checked.
-        DataType::TinyInt => matches!(from, A::Int32 | A::Int16),
-        DataType::SmallInt => matches!(from, A::Int32 | A::Int8 | A::UInt8),
-        DataType::Int => matches!(from, A::Int8 | A::Int16 | A::UInt8 | A::UInt16),
-        DataType::BigInt => matches!(from, A::Int8 | A::Int16 | A::Int32 | A::UInt8 | A::UInt16 | A::UInt32),
-        DataType::Double => matches!(from, A::Float32 | A::Int8 | A::Int16 | A::Int32),
+    match (from, to) {
+        (A::Null, _)
+        | (A::Int8 | A::UInt8, DataType::SmallInt)
+        | (A::FixedSizeBinary(_) | A::Utf8, DataType::Binary) => true,
+        (A::Int8 | A::Int16 | A::UInt8 | A::UInt16, DataType::Int | DataType::BigInt | DataType::Double) => true,
+        (A::Int32 | A::UInt32, DataType::BigInt) => true,
+        (A::Decimal128(digits, places), DataType::Decimal { precision, scale }) => {
+            let more_places = i16::from(*scale) - i16::from(*places);
+            more_places >= 0 && i16::from(*precision) - i16::from(*digits) >= more_places
+        }
         // Avro's enums are dictionaries.
-        DataType::String => matches!(from, A::Binary | A::Dictionary(..)),
-        DataType::Binary => matches!(from, A::Utf8 | A::FixedSizeBinary(_)),
+        (A::Dictionary(..), DataType::String) => true,
         _ => false,
     }
 }
 
+/// Whether Hive reads Parquet's `stored` values as their partition's type. It fails at those of another kind, which were written
+/// after the table was altered; they are read as the table's type, as Spark reads them.
+fn is_read_as(stored: &ArrowType, partition: &DataType) -> bool {
+    match (stored, arrow_type(partition)) {
+        (ArrowType::Decimal128(..), ArrowType::Decimal128(..))
+        | (ArrowType::Timestamp(..), ArrowType::Timestamp(..))
+        | (ArrowType::Binary, ArrowType::Utf8) => true,
+        (_, own) => partition.is_primitive() && *stored == own,
+    }
+}
+
 fn shown(arrow: &ArrowType) -> String {
-    super::file_schema::type_in_file(arrow).map_or_else(|name| name, |data_type| data_type.to_string())
+    type_in_file(arrow).map_or_else(|name| name, |data_type| data_type.to_string())
 }
 
 fn lengths(array: ArrayRef, length: u32, blanks: Blanks, shortened: &mut u64) -> ArrayRef {
@@ -355,12 +458,12 @@ fn micros(
     clock: Option<&(Zone, Classes)>,
 ) -> Result<TimestampMicrosecondArray, ArrowError> {
     let overflow =
-        |value: i64| ArrowError::ArithmeticOverflow(format!("{value} milliseconds do not fit into microseconds"));
+        || ArrowError::ArithmeticOverflow("a time in milliseconds is beyond the range of a timestamp".to_owned());
     let mut values: TimestampMicrosecondArray = match unit {
         TimeUnit::Microsecond => array.as_primitive::<TimestampMicrosecondType>().clone(),
         TimeUnit::Millisecond => array
             .as_primitive::<TimestampMillisecondType>()
-            .try_unary(|value| value.checked_mul(1_000).ok_or_else(|| overflow(value)))?,
+            .try_unary(|value| value.checked_mul(1_000).ok_or_else(overflow))?,
         // Towards the past, so that the microsecond is the one in which the instant lies.
         _ => array.as_primitive::<TimestampNanosecondType>().unary(|value| value.div_euclid(1_000)),
     };

@@ -3,13 +3,15 @@
 use arrow::array::{BinaryArray, Decimal128Array, Float32Array, Int32Array, StringArray, TimestampNanosecondArray};
 use arrow::datatypes::{Field, Int32Type};
 
+use arrow::datatypes::Float64Type;
+
 use super::*;
 use crate::source::schema::calendar::{WriterZone, days_from_civil};
 
 const PROLEPTIC: WriterCalendar = WriterCalendar::all(false, true, WriterZone::Kept);
 
 fn context(calendar: &WriterCalendar, int96: bool) -> RowsContext<'_> {
-    RowsContext { calendar, int96, reading: Reading::default() }
+    RowsContext { partition: None, calendar, int96, reading: Reading::default() }
 }
 
 fn convert(array: ArrayRef, to: &str, calendar: &WriterCalendar, int96: bool) -> Result<ArrayRef, String> {
@@ -38,15 +40,14 @@ fn wider_types_keep_every_value() {
     let value = |to: &str| plain(decimals(), to).unwrap().as_primitive::<arrow::datatypes::Decimal128Type>().value(0);
     assert_eq!((value("decimal(18,2)"), value("decimal(18,4)")), (1_234, 123_400));
     assert_eq!(plain(BinaryArray::from_vec(vec![b"ab"]), "string").unwrap().as_string::<i32>().value(0), "ab");
-    assert!(plain(BinaryArray::from_vec(vec![b"\xff"]), "string").is_err());
     assert_eq!(plain(StringArray::from(vec!["ab"]), "binary").unwrap().as_binary::<i32>().value(0), b"ab");
 }
 
 #[test]
-fn what_could_lose_values_is_refused_before_reading() {
+fn without_a_converter_what_could_lose_values_is_refused_before_reading() {
     let decimals = Decimal128Array::from(vec![1]).with_precision_and_scale(18, 4).unwrap();
     for to in ["double", "string"] {
-        assert!(plain(decimals.clone(), to).unwrap_err().contains("without loss"), "{to}");
+        assert!(plain(decimals.clone(), to).unwrap_err().contains("does not read as"), "{to}");
     }
     assert!(plain(StringArray::from(vec!["1"]), "int").is_err());
     assert!(plain(arrow::array::Int64Array::from(vec![1]), "int").is_err());
@@ -68,9 +69,13 @@ fn decimals_of_another_scale_are_rounded_or_null_and_counted() {
 
 #[test]
 fn unmarked_small_integers_are_checked_one_by_one() {
-    assert!(plain(Int32Array::from(vec![127]), "tinyint").is_ok());
-    assert!(plain(Int32Array::from(vec![128]), "tinyint").is_err());
-    assert!(plain(Int32Array::from(vec![-32_768]), "smallint").is_ok());
+    let (format, stored): (_, ArrayRef) = (Default::default(), Arc::new(Int32Array::from(vec![127, 128])));
+    let calendar = PROLEPTIC;
+    let context = RowsContext { reading: Reading::of_parquet(&format), ..context(&calendar, false) };
+    let mut lost = ColumnReading::default();
+    let read =
+        Adapter::plan(&ArrowType::Int32, &DataType::TinyInt, &context).unwrap().apply(&stored, &mut lost).unwrap();
+    assert_eq!((read.is_valid(0), read.is_valid(1), lost.nulled), (true, false, 1));
 }
 
 #[test]
@@ -148,7 +153,7 @@ fn the_connections_zone_counts_where_the_file_names_none_and_its_times_were_turn
     let zone: Zone = "Europe/Rome".parse().unwrap();
     let read = |calendar: &WriterCalendar, array: ArrayRef, int96| {
         let reading = Reading { writer_zone: Some(&zone), ..Reading::default() };
-        let context = RowsContext { calendar, int96, reading };
+        let context = RowsContext { partition: None, calendar, int96, reading };
         let adapter = Adapter::plan(array.data_type(), &DataType::Timestamp, &context).unwrap();
         let read = adapter.apply(&array, &mut ColumnReading::default()).unwrap();
         read.as_primitive::<TimestampMicrosecondType>().value(0) / 3_600_000_000
@@ -181,7 +186,7 @@ fn nested_fields_are_found_by_name_and_missing_ones_are_null() {
 }
 
 fn read_as(array: impl Array + 'static, to: &str, reading: Reading<'_>) -> (ArrayRef, ColumnReading) {
-    let context = RowsContext { calendar: &PROLEPTIC, int96: false, reading };
+    let context = RowsContext { partition: None, calendar: &PROLEPTIC, int96: false, reading };
     let adapter = Adapter::plan(array.data_type(), &to.parse().unwrap(), &context).unwrap();
     let mut lost = ColumnReading::default();
     (adapter.apply(&(Arc::new(array) as ArrayRef), &mut lost).unwrap(), lost)
@@ -221,7 +226,7 @@ fn old_days_of_orc_are_julian_in_hive_2_gregorian_in_hive_3_and_as_named_in_hive
     ] {
         let format = OrcFormat { hive_version: Some(version), ..OrcFormat::default() };
         let read = [&PROLEPTIC, &julian, &unnamed].map(|calendar| {
-            let context = RowsContext { calendar, int96: false, reading: Reading::of_orc(&format) };
+            let context = RowsContext { partition: None, calendar, int96: false, reading: Reading::of_orc(&format) };
             let adapter = Adapter::plan(&ArrowType::Date32, &DataType::Date, &context).unwrap();
             let dates: ArrayRef = Arc::new(Date32Array::from(vec![stored]));
             let dates = adapter.apply(&dates, &mut ColumnReading::default()).unwrap();

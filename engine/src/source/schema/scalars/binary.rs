@@ -6,7 +6,7 @@ use skein_model::connection::HiveVersion;
 
 /// Bytes: base64 where the text can be that (Hive writes it so), else the text itself.
 pub(crate) fn binary(text: &[u8], version: HiveVersion) -> Cow<'_, [u8]> {
-    let decoded = if version == HiveVersion::V4 { strict(text) } else { lenient(text) };
+    let decoded = if version == HiveVersion::V4 { strict_base64(text) } else { lenient(text) };
     match decoded {
         Some(bytes) if !bytes.is_empty() => Cow::Owned(bytes),
         _ => Cow::Borrowed(text),
@@ -36,7 +36,7 @@ fn lenient(text: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Base64 by the letter, as Hive 4 takes it; padding may be left out altogether.
-fn strict(text: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn strict_base64(text: &[u8]) -> Option<Vec<u8>> {
     let padding = text.iter().rev().take_while(|byte| **byte == b'=').count();
     let plain = &text[..text.len() - padding];
     let fine = match plain.len() % 4 {

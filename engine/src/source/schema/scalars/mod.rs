@@ -5,14 +5,17 @@
 
 mod binary;
 mod decimals;
+mod java;
 mod numbers;
 mod times;
 
-pub(crate) use binary::binary;
+pub(crate) use binary::{binary, strict_base64};
 pub(crate) use decimals::{decimal, is_other_decimal};
+pub(crate) use java::{Scalar, integer_range, java_integer, java_value, trimmed_decimal};
 pub(crate) use numbers::{boolean, double, float, integer, plain_integer};
 pub(crate) use times::{
-    date, is_other_date, is_other_timestamp, is_too_far, partition_date, partition_timestamp, plain_date, timestamp,
+    SHORTEST, date, is_other_date, is_other_timestamp, is_too_far, partition_date, partition_timestamp, plain_date,
+    timestamp,
 };
 
 /// Microseconds of a day.
@@ -25,6 +28,12 @@ pub(crate) struct Read<T> {
     pub(crate) value: T,
     /// True when something of the text is lost: digits, a time behind a date, a day that its month does not have.
     pub(crate) shortened: bool,
+}
+
+impl<T> Read<T> {
+    pub(crate) fn map<U>(self, change: impl FnOnce(T) -> U) -> Read<U> {
+        Read { value: change(self.value), shortened: self.shortened }
+    }
 }
 
 /// The text between Java's blanks: all characters up to the space.

@@ -10,7 +10,7 @@ use super::{DAY_MICROS, Read, all_digits, trimmed};
 use crate::source::schema::calendar::{days_from_civil, hybrid_day, hybrid_days_after, is_julian_leap_day};
 
 /// Shorter texts are not looked at.
-const SHORTEST: usize = 8;
+pub(crate) const SHORTEST: usize = 8;
 /// Microseconds of a second.
 const SECOND: i64 = 1_000_000;
 const DAY_SECONDS: i64 = DAY_MICROS / SECOND;

@@ -186,7 +186,7 @@ fn line(waiting: &ApprovalRow, mine: bool, ticked: bool) -> Markup {
         th scope="row" { a href={ (AT) "/" (row.id) } { (row.dataset) } @if row.target != row.dataset { br; small { "to " (row.target) } } }
         td data-label="What is new" { @if waiting.approved_before.is_some() { "changed since an approval" } @else { "the first plan" } }
         td data-label="Strategy" { @if let Some(strategy) = &row.strategy { (strategy) } }
-        td.number data-label="Rows" { @match row.rows_planned { Some(rows) => { (shown::number(rows)) } None => { "–" } } }
+        td.number data-label="Rows" { @match row.rows_planned { Some(rows) => { (shown::number(rows)) } None => { "unknown" } } }
         td.number data-label="Size" { (shown::bytes(row.bytes)) }
         td.number data-label="Notes" { (waiting.notes) }
         td.wrap data-label="Approvals" { (given(waiting)) @if let Some(refused) = &waiting.refused { p.hint { (refused.why) } } }

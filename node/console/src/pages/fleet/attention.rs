@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use skein_protocol::access::Rights;
+use skein_protocol::access::{Permission, Rights};
 use skein_protocol::api::{FleetView, NodeRow, Status};
 use skein_protocol::ledger::{Migration, Phase, State};
 use skein_protocol::problem::{Code, Problem};
@@ -39,6 +39,18 @@ pub(super) fn alarms(view: &FleetView, names: &NodeNames, scaling_trouble: Optio
             div.problem role="alert" { p { strong { "Scaling: " } (trouble) "." } }
         }
     }
+}
+
+/// Tells administrators of connections that every team can use without limits.
+pub(super) fn open_connections(api: &Api, rights: &Rights) -> Markup {
+    let has_team_tokens = || {
+        api.core.ledger.read(|state| {
+            state.access().tokens().values().any(|token| token.rights.teams.is_some() && token.revoked.is_none())
+        })
+    };
+    let warning =
+        rights.has_for_all(Permission::Administer).then(|| api.core.config.open_connections(has_team_tokens()));
+    html! { @if let Some(warning) = warning.flatten() { div.notice { p { strong { "Teams are not kept apart. " } "There are " (warning) "." } } } }
 }
 
 /// Silent nodes, stopped migrations with their reasons, and waiting plans, the most urgent first; none where there is nothing.

@@ -41,6 +41,7 @@ pub(crate) async fn show(
     let is_new = status.policies == 0;
     let content = html! {
         (attention::alarms(&view, &names, trouble))
+        (attention::open_connections(&api, &visitor.caller.rights))
         @match attention::needs(&api, &visitor.caller.rights, &view, &status, &names) {
             Some(needs) => { (needs) }
             None => { @if view.quorum && trouble.is_none() && !is_new { div.notice.good { p { "✓ Nothing needs a person." } } } }
@@ -73,7 +74,7 @@ fn tiles(view: &FleetView, status: &Status, names: &NodeNames, now: u64) -> Mark
                 Some(seconds) => { (shown::seconds(seconds)) small { "until about " (local_time(now + seconds * 1000)) } }
                 None => { "–" small { "nothing is running" } }
             } } }
-            div { dt { "Rows read" } dd { (shown::number(status.rows_in)) small { "of " (shown::number(status.rows_planned)) " by the footers" } } }
+            div { dt { "Rows read" } dd { (shown::number(status.rows_in)) small { @if status.uncounted == 0 { "of " (shown::number(status.rows_planned)) " by the footers" } @else { "the total is unknown: text files do not count their rows" } } } }
             div { dt { "Written" } dd { (shown::bytes(status.bytes_out)) small { (shown::number(status.rows_removed)) " rows removed by rules" } } }
             div { dt { "Slots in use" } dd { (shown::number(busy)) small { "of " (shown::number(slots)) " on " (active.len()) @if active.len() == 1 { " node" } @else { " nodes" } } } }
             div { dt { "Quorum" } dd { @if view.quorum { "✓ yes" } @else { "✕ no" } small { @match view.leader {

@@ -4,6 +4,7 @@ use maud::{Markup, html};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{Action, MigrationDetail};
 use skein_protocol::ledger::Phase;
+use skein_protocol::problem::Code;
 use skein_protocol::shown;
 
 use super::Subject;
@@ -102,8 +103,16 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
     }
     if visitor.may_in(&subject.detail.row.team, Permission::Operate) {
         let ended = matches!(subject.detail.row.phase, Phase::Cancelled | Phase::RolledBack);
+        // Resuming would meet the same change again.
+        let needs_new_plan = subject
+            .detail
+            .problem
+            .as_ref()
+            .is_some_and(|problem| matches!(problem.code, Code::SourceChanged | Code::PlanChanged));
         verbs.extend(subject.detail.allowed.iter().map(|action| match action {
             Action::Pause => ("pause", "Pause", ""),
+            Action::Resume if needs_new_plan => ("resume", "Resume", ""),
+            Action::Retry if needs_new_plan && !ended => ("retry", "Retry", "primary"),
             Action::Resume => ("resume", "Resume", "primary"),
             Action::Retry if ended => ("retry", "Migrate again", ""),
             Action::Retry => ("retry", "Retry", ""),
@@ -123,7 +132,11 @@ pub(super) fn facts_of(detail: &MigrationDetail, names: &NodeNames) -> Markup {
             "Policy",
             html! { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } " generation " (row.generation) },
         ),
-        ("Rows read", progress(row.rows_in, row.rows_planned.unwrap_or(row.rows_in), "rows")),
+        (
+            "Rows read",
+            row.rows_planned
+                .map_or_else(|| html! { (shown::number(row.rows_in)) }, |rows| progress(row.rows_in, rows, "rows")),
+        ),
         ("Rows written", html! { (shown::number(row.rows_out)) }),
         ("Size of the source", html! { (shown::bytes(row.bytes)) }),
         ("Run", html! { (row.run) }),

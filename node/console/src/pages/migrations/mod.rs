@@ -13,6 +13,7 @@ use skein_protocol::api::{
     FacetName, Facets, Filter, ListState, MigrationRow, Page as Rows, Sort, SortKey, split_values,
 };
 use skein_protocol::ids::PolicyName;
+use skein_protocol::ledger::Phase;
 use skein_protocol::ledger::{Migration, State as LedgerState};
 use skein_protocol::shown;
 
@@ -160,7 +161,11 @@ fn row(line: &Line, chooses: bool) -> Markup {
             td.batches data-label="Batches" { @if row.batches > 0 {
                 progress value=(row.batches_done) max=(row.batches) aria-hidden="true" {} (row.batches_done) "/" (row.batches)
             } }
-            td.number data-label="Rows" { @if let Some(rows) = row.rows_planned { (shown::number(rows)) } }
+            td.number data-label="Rows" { @match (row.rows_planned, row.phase) {
+                (Some(rows), _) => { (shown::number(rows)) }
+                (None, Phase::Committed) => { (shown::number(row.rows_in)) }
+                (None, _) => { "unknown" }
+            } }
             td.number data-label="Size" { @if row.bytes > 0 { (shown::bytes(row.bytes)) } }
             td.policy data-label="Policy" title={ (row.policy) " of " (row.team) } { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } }
             td.changed { (time(row.changed_at)) }

@@ -68,7 +68,8 @@ impl Subject {
             target_connection: migration.target_connection.clone(),
             target: migration.target.clone(),
         };
-        let inspection = api.core.act(|plane| plane.inspect(request)).await.map_err(|failure| failure.problem)?;
+        let inspection =
+            api.core.inspect_for(&sheet.shown("metadata.owner"), request).await.map_err(|failure| failure.problem)?;
         Ok(Self { migration, text, generation, inspection })
     }
 

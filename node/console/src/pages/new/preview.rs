@@ -67,7 +67,7 @@ struct Line {
     dataset: TableName,
     target: Option<TableName>,
     /// None for one that is refused.
-    size: Option<(u64, u64)>,
+    size: Option<(Option<u64>, u64)>,
 }
 
 impl Found {
@@ -88,7 +88,7 @@ impl Found {
         add(&mut self.totals, &planned);
         let (dataset, target, size) = match planned.planned {
             Planned::Ready(plan) => {
-                let size = (plan.source_rows().unwrap_or_default(), plan.source_bytes());
+                let size = (plan.source_rows(), plan.source_bytes());
                 (plan.source.dataset, Some(plan.target.name), Some(size))
             }
             Planned::Refused(refusal) => {
@@ -193,7 +193,7 @@ pub(super) fn progress(found: &Found, slots: u32) -> Markup {
             ("Cannot", html! { @if totals.refused > 0 { strong { "✕ " (number(totals.refused)) } } @else { "none" } }),
             ("Published already", number(totals.settled)),
             ("Stay as they are", html! { (number(totals.unchanged)) @if totals.unchanged > 0 { " " small { "nothing changes for them" } } }),
-            ("Rows", html! { (shown::number(totals.rows)) }),
+            ("Rows", html! { @if totals.uncounted == 0 { (shown::number(totals.rows)) } @else { (shown::rows_but(totals.rows, totals.uncounted)) } }),
             ("Size", html! { (shown::bytes(totals.bytes)) }),
             ("Estimated time", html! { (shown::seconds(time)) " " small { "with the fleet's " (slots) " slots" } }),
         ]))
@@ -228,7 +228,7 @@ pub(super) fn step(found: &Found, policy: &Policy, slots: u32, plan: Markup) -> 
                     td data-label="Plan" { (opener(&line.dataset)) }
                     td data-label="Becomes" { @if let Some(target) = &line.target { (target) } }
                     @match line.size {
-                        Some((rows, bytes)) => { td.number data-label="Rows" { (shown::number(rows)) } td.number data-label="Size" { (shown::bytes(bytes)) } }
+                        Some((rows, bytes)) => { td.number data-label="Rows" { (rows.map_or_else(|| "unknown".to_owned(), shown::number)) } td.number data-label="Size" { (shown::bytes(bytes)) } }
                         None => { td colspan="2" { "✕ refused" } }
                     }
                 } } }

@@ -36,7 +36,7 @@ impl Tables {
     /// What the form looks at.
     pub(super) async fn new(api: &Api, visitor: &Visitor, sheet: &Sheet, fields: &Fields) -> Self {
         let connection = ConnectionName(sheet.shown("spec.source.connection"));
-        let all = connections::listing(api, &connection).await;
+        let all = connections::listing(api, &visitor.caller, &connection).await;
         let rights = &visitor.caller.rights;
         let migrated = api.core.ledger.read(|state| connections::migrated(state, rights, &connection));
         let (text, free) = (fields.one("text").trim().to_owned(), fields.one("free") == "true");

@@ -155,7 +155,7 @@ async fn carry_out(
     let (_, answer) = api.core.ledger.propose(entry, &caller.name).await?;
     let answer = answered(answer, asked.len(), *first);
     refused.extend(answer.refused);
-    Ok(ActionAnswer { done: answer.done, refused, empty_until: None })
+    Ok(ActionAnswer { done: answer.done, refused, ..ActionAnswer::default() })
 }
 
 pub(crate) fn answered(answer: Answer, asked: usize, first: MigrationId) -> ActionAnswer {
@@ -168,5 +168,5 @@ pub(crate) fn answered(answer: Answer, asked: usize, first: MigrationId) -> Acti
         Answer::Applied | Answer::Unchanged | Answer::PolicyApplied { .. } => Vec::new(),
     };
     let done = u32::try_from(asked.saturating_sub(refused.len())).unwrap_or(u32::MAX);
-    ActionAnswer { done, refused, empty_until: None }
+    ActionAnswer { done, refused, ..ActionAnswer::default() }
 }

@@ -125,7 +125,7 @@ pub async fn act_on(
         done += answer.done;
         refused.extend(answer.refused);
     }
-    Ok(ActionAnswer { done, refused, empty_until: None })
+    Ok(ActionAnswer { done, refused, ..ActionAnswer::default() })
 }
 
 /// What is asked for, without what is not in quarantine: other phases allow some of it too, but nobody meant that.

@@ -96,6 +96,8 @@ impl<'a> Provider<'a> {
             Some(secret) if methods.is_none_or(|all| all.iter().any(|method| method == "client_secret_basic")) => {
                 let pair = STANDARD.encode(format!("{}:{}", encoded(client), encoded(secret)));
                 headers.push(("authorization".to_owned(), format!("Basic {pair}")));
+                // Okta takes the id beside the header for a second credential, and refuses.
+                fields.retain(|(name, _)| *name != "client_id" || url != self.endpoints.token_endpoint);
             }
             Some(secret) => fields.push(("client_secret", secret)),
             None => {}

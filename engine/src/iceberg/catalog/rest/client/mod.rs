@@ -59,8 +59,8 @@ pub(super) enum Answer {
     Ok(Vec<u8>),
     /// Namespace or table do not exist.
     NotFound(String),
-    /// It exists already.
-    Conflict,
+    /// It exists already, or something else is in the way; with what the catalog said.
+    Conflict(String),
 }
 
 /// A client for one catalog.
@@ -144,7 +144,7 @@ impl Client {
             let next = match self.call(Method::GET, path, &query, None, Effect::Repeatable, &[])? {
                 Answer::Ok(body) => keep(self.parsed(&body)?).filter(|token| !token.is_empty()),
                 Answer::NotFound(_) => return Ok(false),
-                Answer::Conflict => return Err(self.refused("it answered a list with a conflict")),
+                Answer::Conflict(why) => return Err(self.refused(&why)),
             };
             if next.is_none() {
                 return Ok(true);
@@ -237,7 +237,7 @@ impl Client {
         match status {
             status if status.is_success() => Ok(Answer::Ok(body)),
             StatusCode::NOT_FOUND => Ok(Answer::NotFound(said())),
-            StatusCode::CONFLICT => Ok(Answer::Conflict),
+            StatusCode::CONFLICT => Ok(Answer::Conflict(said())),
             StatusCode::TOO_MANY_REQUESTS | StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
                 Err(Failure::transient(self.unavailable(&said())))
             }
@@ -332,10 +332,7 @@ impl Client {
         };
         let config: CatalogConfig = match self.ask("GET config", request, Effect::Repeatable)? {
             Answer::Ok(body) => self.parsed(&body)?,
-            Answer::NotFound(why) => return Err(self.refused(&why)),
-            Answer::Conflict => {
-                return Err(self.refused("it answered the configuration request with a conflict"));
-            }
+            Answer::NotFound(why) | Answer::Conflict(why) => return Err(self.refused(&why)),
         };
         let told = |name: &str| config.overrides.get(name).or_else(|| config.defaults.get(name));
         let mut root = match config.overrides.get("uri") {

@@ -1,0 +1,66 @@
+//! Waits a short time for rollbacks and cancellations, which the node accepts at once and carries out afterwards.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use skein_protocol::api::{ActionAnswer, Filter, MigrationDetail, MigrationRow, RefusedAction};
+use skein_protocol::ids::MigrationId;
+use skein_protocol::ledger::Phase;
+use skein_protocol::problem::{Code, Problem};
+
+use crate::client::Client;
+
+const PATIENCE: Duration = Duration::from_secs(10);
+const INTERVAL: Duration = Duration::from_millis(100);
+
+/// Takes those of the `chosen` out of `answer.done` that failed or are still pending.
+pub(crate) fn await_ends(client: &Client, answer: &mut ActionAnswer, chosen: &[MigrationRow]) -> Result<()> {
+    let refused: BTreeSet<MigrationId> = answer.refused.iter().map(|one| one.migration).collect();
+    let accepted: BTreeSet<MigrationId> = chosen.iter().map(|row| row.id).filter(|id| !refused.contains(id)).collect();
+    // The fleet's lists may be long, so a few migrations are asked for one by one.
+    let in_phases = |phases: &[Phase]| -> Result<BTreeSet<MigrationId>> {
+        let rows = if accepted.len() <= 10 {
+            accepted.iter().map(|id| Ok(detail(client, *id)?.row)).collect::<Result<_>>()?
+        } else {
+            let phase = Some(phases.iter().map(|phase| phase.as_str()).collect::<Vec<_>>().join(","));
+            client.migrations(&Filter { phase, ..Filter::default() }.parameters(), u32::MAX)?.items
+        };
+        Ok(rows
+            .into_iter()
+            .filter(|row| phases.contains(&row.phase) && accepted.contains(&row.id))
+            .map(|row| row.id)
+            .collect())
+    };
+    let deadline = Instant::now() + PATIENCE;
+    let mut pending = in_phases(&[Phase::RollingBack])?;
+    while !pending.is_empty() && Instant::now() < deadline {
+        std::thread::sleep(INTERVAL);
+        pending = in_phases(&[Phase::RollingBack])?;
+    }
+    let ended = in_phases(&[Phase::RolledBack, Phase::Cancelled])?;
+    for id in accepted.difference(&ended) {
+        answer.done = answer.done.saturating_sub(1);
+        if pending.contains(id) {
+            answer.pending += 1;
+            continue;
+        }
+        let MigrationDetail { row, problem, .. } = detail(client, *id)?;
+        let moved_on = || {
+            Problem::new(
+                Code::WrongPhase,
+                "the migration",
+                format!("it is in phase {} now", row.phase.as_str()),
+                "see its history with `skein show`",
+            )
+        };
+        answer
+            .refused
+            .push(RefusedAction { migration: *id, problem: problem.unwrap_or_else(moved_on).of(&row.dataset) });
+    }
+    Ok(())
+}
+
+fn detail(client: &Client, id: MigrationId) -> Result<MigrationDetail> {
+    client.get(&format!("/v1/migrations/{id}"), &[])
+}

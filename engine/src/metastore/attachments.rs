@@ -1,0 +1,83 @@
+//! Asks for a table's constraints and grants. Iceberg has no place for them, so the plan lists them as left behind.
+
+use std::collections::BTreeSet;
+
+use skein_model::ids::TableName;
+use thrift::protocol::{TInputProtocol, TOutputProtocol, TType};
+
+use super::call::{Argument, Written};
+use super::write::{field, text};
+use super::{MetastoreError, Session, wire};
+
+/// The call, the kind of constraint, the request's fields for catalog, database and table, and the answer's field for the column.
+const CONSTRAINTS: [(&str, &str, [i16; 3], i16); 6] = [
+    ("get_primary_keys", "primary key", [3, 1, 2], 3),
+    ("get_foreign_keys", "foreign key", [5, 3, 4], 6),
+    ("get_unique_constraints", "unique", [1, 2, 3], 4),
+    ("get_not_null_constraints", "not null", [1, 2, 3], 4),
+    ("get_default_constraints", "default", [1, 2, 3], 4),
+    ("get_check_constraints", "check", [1, 2, 3], 4),
+];
+/// `HiveObjectType.TABLE`.
+const TABLE: i32 = 3;
+
+/// A request that names a table, in fields with these numbers.
+#[derive(Debug)]
+struct AboutTable<'a> {
+    names: [&'a str; 3],
+    numbers: [i16; 3],
+    /// Whether it is a `HiveObjectRef`, which also names the kind of object.
+    is_object: bool,
+}
+
+impl Written for AboutTable<'_> {
+    fn fields(&self, output: &mut dyn TOutputProtocol) -> thrift::Result<()> {
+        if self.is_object {
+            field(output, 1, TType::I32, |output| output.write_i32(TABLE))?;
+        }
+        self.numbers.into_iter().zip(self.names).try_for_each(|(number, name)| text(output, number, name))
+    }
+}
+
+/// The strings in the field `wanted` of a list of structs.
+fn strings(input: &mut dyn TInputProtocol, wanted: i16) -> thrift::Result<BTreeSet<String>> {
+    let mut found = BTreeSet::new();
+    wire::list(input, TType::Struct, |input| {
+        found.insert(wire::one_field(input, (wanted, TType::String), |input| input.read_string())?);
+        Ok(())
+    })?;
+    Ok(found)
+}
+
+impl Session {
+    /// A table's constraints and the principals other than `owner` with grants on it, in words. Kinds that this metastore does
+    /// not know are left out.
+    pub(crate) fn attachments(
+        &mut self,
+        catalog: Option<&str>,
+        table: &TableName,
+        owner: Option<&str>,
+    ) -> Result<Vec<String>, MetastoreError> {
+        let names = [catalog.unwrap_or("hive"), &table.database, &table.table];
+        let mut found = Vec::new();
+        let mut add = |kind: &str, answer: Result<BTreeSet<String>, MetastoreError>| {
+            match answer {
+                Ok(names) if !names.is_empty() => found.push(format!("{kind} ({})", Vec::from_iter(names).join(", "))),
+                Ok(_) | Err(MetastoreError::UnknownCall { .. }) => {}
+                Err(error) => return Err(error),
+            }
+            Ok(())
+        };
+        for (call, kind, numbers, column) in CONSTRAINTS {
+            let request = [Argument::Struct(1, &AboutTable { names, numbers, is_object: false })];
+            let read = |input: &mut dyn TInputProtocol| {
+                wire::one_field(input, (1, TType::List), |input| strings(input, column))
+            };
+            add(kind, self.call(call, &request, None, TType::Struct, read))?;
+        }
+        let object = [Argument::Struct(3, &AboutTable { names, numbers: [6, 2, 3], is_object: true })];
+        let principals = self.call("list_privileges", &object, None, TType::List, |input| strings(input, 2));
+        add("grants", principals.map(|all| all.into_iter().filter(|name| Some(name.as_str()) != owner).collect()))?;
+        Ok(found)
+    }
+}

@@ -1,0 +1,58 @@
+//! Folders that a file sink of Spark's structured streaming writes. Spark shows only the files that `_spark_metadata` lists; Hive
+//! shows all, and so does the new table.
+
+use std::collections::HashSet;
+use std::io;
+use std::path::Path;
+
+use super::Walk;
+
+pub(super) const SINK_LOG: &str = "_spark_metadata";
+
+impl Walk<'_> {
+    /// Says whether Spark and Hive show the same rows.
+    pub(super) fn note_sink(&mut self, log: &Path) {
+        let listed = match self.listed(log) {
+            Ok(listed) => listed,
+            Err(error) => {
+                return self.findings.first_note(format!(
+                    "{SINK_LOG} cannot be read ({error}). All files are migrated, as Hive shows them; Spark shows only those that \
+                     it lists."
+                ));
+            }
+        };
+        let is_listed = |relative: &str| relative.rsplit('/').next().is_some_and(|name| listed.contains(name));
+        let mut others = self.listing.files.iter().map(|found| &found.relative).filter(|relative| !is_listed(relative));
+        match others.next() {
+            None => self.findings.note(format!("{SINK_LOG} lists all data files, so Spark and Hive show the same rows.")),
+            Some(first) => self.findings.first_note(format!(
+                "{} data files are not listed in {SINK_LOG} ({first:?}): Spark does not show their rows, which may repeat others. \
+                 Hive shows them, and they are migrated. To leave them out, move them away and plan again.",
+                1 + others.count()
+            )),
+        }
+    }
+
+    /// The names of the files in the log. A compacted batch has those of all earlier ones.
+    fn listed(&self, log: &Path) -> io::Result<HashSet<String>> {
+        let batch = |name: std::ffi::OsString| {
+            let name = name.into_string().ok()?;
+            Some((name.trim_end_matches(".compact").parse::<u64>().ok()?, name))
+        };
+        let mut batches: Vec<(u64, String)> = self.tree.names(log)?.into_iter().filter_map(batch).collect();
+        batches.sort_unstable();
+        let first = batches.iter().rposition(|(_, name)| name.ends_with(".compact")).unwrap_or(0);
+        let mut listed = HashSet::new();
+        for (_, name) in &batches[first..] {
+            let path = self.roots.resolve(&log.join(name)).map_err(|problem| io::Error::other(problem.why))?.path;
+            // The first line is the log's version.
+            for line in
+                self.roots.places().read(&path)?.split(|byte| *byte == b'\n').skip(1).filter(|line| !line.is_empty())
+            {
+                let entry: serde_json::Value = serde_json::from_slice(line)?;
+                listed.extend(entry["path"].as_str().and_then(|path| path.rsplit('/').next()).map(str::to_owned));
+            }
+        }
+        Ok(listed)
+    }
+}

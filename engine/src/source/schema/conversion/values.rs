@@ -1,0 +1,275 @@
+//! One value in another type.
+
+#![expect(clippy::cast_possible_truncation, clippy::cast_precision_loss, reason = "these are Java's casts")]
+#![expect(clippy::float_cmp, reason = "equal means that nothing was lost")]
+
+use std::borrow::Cow;
+
+use skein_model::connection::HiveVersion;
+use skein_model::time::civil::date_parts;
+use skein_model::types::DataType;
+
+use super::table::{Behaviour, StringParser};
+use crate::source::schema::decimals::{Fit, fitted};
+use crate::source::schema::java_numbers::{double_by_text, java_float_text, java_text};
+use crate::source::schema::scalars::{self, DAY_MICROS, Read, Scalar, integer_range, java_integer, java_value};
+use crate::source::schema::stray_bytes;
+
+const MICROS: i64 = 1_000_000;
+/// The years 1583 to 9999. Outside of them Hive's versions count or print other days for the same number.
+const PLAIN_MICROS: std::ops::Range<i128> = -12_212_553_600_000_000..253_402_300_800_000_000;
+/// The year 1. Hive shows earlier years without their era.
+const FIRST_MICROS: i128 = -62_135_596_800_000_000;
+
+/// What becomes of a value.
+#[derive(Debug, PartialEq)]
+pub(super) enum Outcome<'a> {
+    Whole(Scalar<'a>),
+    /// Digits or a time of day were lost.
+    Shortened(Scalar<'a>),
+    /// Hive shows null.
+    Null,
+    /// Hive shows a value that has nothing to do with the stored one.
+    Garbage,
+}
+
+impl<'a> From<Option<Read<Scalar<'a>>>> for Outcome<'a> {
+    fn from(read: Option<Read<Scalar<'a>>>) -> Self {
+        read.map_or(Self::Null, |read| kept(read.value, !read.shortened))
+    }
+}
+
+fn kept(value: Scalar<'_>, is_whole: bool) -> Outcome<'_> {
+    if is_whole { Outcome::Whole(value) } else { Outcome::Shortened(value) }
+}
+
+/// `value` as a `to`. The table has said that the conversion exists.
+pub(super) fn convert<'a>(value: &Scalar<'a>, to: &DataType, how: Behaviour) -> Outcome<'a> {
+    let is_label = matches!(
+        to,
+        DataType::String | DataType::Char { .. } | DataType::Varchar { .. } | DataType::Date | DataType::Timestamp
+    );
+    let first = if is_label { FIRST_MICROS } else { PLAIN_MICROS.start };
+    match (value, to) {
+        (Scalar::Timestamp(micros), _) if i128::from(*micros) < first => Outcome::Garbage,
+        (Scalar::Date(day), _) if i128::from(*day) * i128::from(DAY_MICROS) < first => Outcome::Garbage,
+        (_, DataType::String | DataType::Char { .. } | DataType::Varchar { .. }) => {
+            text(value, how).map_or(Outcome::Null, |text| Outcome::Whole(Scalar::Text(text)))
+        }
+        (Scalar::Text(text), DataType::Binary) => Outcome::Whole(Scalar::Bytes(text.as_bytes().to_vec().into())),
+        (Scalar::Text(text), _) => parse(text, to, how.strings),
+        (Scalar::Date(day), _) => i64::from(*day)
+            .checked_mul(DAY_MICROS)
+            .map_or(Outcome::Garbage, |micros| Outcome::Whole(Scalar::Timestamp(micros))),
+        (Scalar::Timestamp(micros), DataType::Date) => {
+            kept(Scalar::Date(micros.div_euclid(DAY_MICROS) as i32), micros % DAY_MICROS == 0)
+        }
+        (Scalar::Timestamp(micros), DataType::Decimal { .. }) if !how.exact_seconds => {
+            let seconds = micros.div_euclid(MICROS) as f64 + micros.rem_euclid(MICROS) as f64 / 1e6;
+            convert(&Scalar::Double(seconds), to, how)
+        }
+        (Scalar::Timestamp(micros), DataType::Float | DataType::Double | DataType::Decimal { .. }) => {
+            convert(&Scalar::Decimal((*micros).into(), 6), to, how)
+        }
+        (Scalar::Timestamp(micros), _) => convert(&Scalar::Integer(micros.div_euclid(MICROS)), to, how),
+        (Scalar::Boolean(flag), _) => convert(&Scalar::Integer((*flag).into()), to, how),
+        (_, DataType::Timestamp) => timestamp(value, how),
+        (_, DataType::Float | DataType::Double) => floating(value, to, how),
+        (_, DataType::Decimal { precision, scale }) => decimal(value, *precision, *scale, how),
+        (Scalar::Decimal(digits, _), DataType::Boolean) => Outcome::Whole(Scalar::Boolean(*digits != 0)),
+        (_, DataType::Boolean) => match whole_part(value) {
+            Some((number, _)) if i64::try_from(number).is_ok() => Outcome::Whole(Scalar::Boolean(number != 0)),
+            _ if how.overflow_is_null => Outcome::Null,
+            other => Outcome::Whole(Scalar::Boolean(other.is_some())),
+        },
+        _ => integer(value, to, how),
+    }
+}
+
+/// The part of a number before its point, and whether that is all of it; none for NaN.
+fn whole_part(value: &Scalar<'_>) -> Option<(i128, bool)> {
+    match *value {
+        Scalar::Integer(number) => Some((number.into(), true)),
+        Scalar::Float(number) => whole_part(&Scalar::Double(number.into())),
+        Scalar::Double(number) => (!number.is_nan()).then_some((number as i128, number.fract() == 0.0)),
+        Scalar::Decimal(digits, scale) => {
+            let unit = 10_i128.pow(scale.into());
+            Some((digits / unit, digits % unit == 0))
+        }
+        _ => unreachable!("only numbers come here"),
+    }
+}
+
+fn integer(value: &Scalar<'_>, to: &DataType, how: Behaviour) -> Outcome<'static> {
+    let fitting =
+        |(number, is_whole)| Some((i64::try_from(number).ok().filter(|n| integer_range(to).contains(n))?, is_whole));
+    // Hive looks for a fraction in the nearest double.
+    let looks_whole = || {
+        matches!(floating(value, &DataType::Double, Behaviour::default()),
+        Outcome::Whole(Scalar::Double(near)) | Outcome::Shortened(Scalar::Double(near)) if near.fract() == 0.0)
+    };
+    match whole_part(value).and_then(fitting) {
+        Some((_, false)) if how.inexact_is_null && !looks_whole() => Outcome::Null,
+        Some((number, is_whole)) => kept(Scalar::Integer(number), is_whole),
+        None if how.overflow_is_null => Outcome::Null,
+        None => Outcome::Garbage,
+    }
+}
+
+fn floating(value: &Scalar<'_>, to: &DataType, how: Behaviour) -> Outcome<'static> {
+    let is_float = *to == DataType::Float;
+    let (wide, is_whole) = match *value {
+        Scalar::Integer(number) => {
+            let wide = if is_float || how.integers_by_float { f64::from(number as f32) } else { number as f64 };
+            (wide, wide as i128 == i128::from(number))
+        }
+        Scalar::Float(number) if how.floats_by_text => (double_by_text(number), true),
+        Scalar::Float(number) => (number.into(), true),
+        Scalar::Double(number) if how.inexact_is_null && !(number as f32).is_normal() => {
+            return Outcome::Null;
+        }
+        Scalar::Double(number) => (number, number.is_nan() || f64::from(number as f32) == number),
+        Scalar::Decimal(digits, scale) => {
+            let text = decimal_text(digits, scale, false);
+            let wide: f64 = text.parse().expect("it is a number's text");
+            (wide, text == if is_float { (wide as f32).to_string() } else { wide.to_string() })
+        }
+        _ => unreachable!("only numbers come here"),
+    };
+    kept(if is_float { Scalar::Float(wide as f32) } else { Scalar::Double(wide) }, is_whole)
+}
+
+fn decimal(value: &Scalar<'_>, precision: u8, scale: u8, how: Behaviour) -> Outcome<'static> {
+    let (digits, from) = match *value {
+        Scalar::Integer(number) => (number.into(), 0),
+        Scalar::Decimal(digits, from) => (digits, from),
+        _ => {
+            let text = text(value, how).unwrap_or_default();
+            return java_value(&text, &DataType::Decimal { precision, scale }, HiveVersion::V3).into();
+        }
+    };
+    match fitted(digits, from.into(), precision, scale) {
+        Fit::Same(digits) => Outcome::Whole(Scalar::Decimal(digits, scale)),
+        Fit::Rounded(digits) => Outcome::Shortened(Scalar::Decimal(digits, scale)),
+        Fit::None => Outcome::Null,
+    }
+}
+
+fn timestamp(value: &Scalar<'_>, how: Behaviour) -> Outcome<'static> {
+    let micros = match *value {
+        Scalar::Integer(number) => Some(i128::from(number) * if how.counts_seconds { MICROS.into() } else { 1_000 }),
+        Scalar::Decimal(digits, scale @ ..=6) => digits.checked_mul(10_i128.pow(6 - u32::from(scale))),
+        Scalar::Decimal(digits, scale @ ..=9) => Some(digits.div_euclid(10_i128.pow(u32::from(scale) - 6))),
+        Scalar::Decimal(digits, scale) => Some((digits / 10_i128.pow(u32::from(scale) - 9)).div_euclid(1_000)),
+        Scalar::Float(number) => return timestamp(&Scalar::Double(number.into()), how),
+        Scalar::Double(number) if number.is_nan() => return Outcome::Null,
+        Scalar::Double(number) if how.counts_seconds => ((number * 1e3 + 0.5).floor() as i128).checked_mul(1_000),
+        Scalar::Double(number) => {
+            let read = scalars::decimal(java_text(number).as_bytes(), 38, 9, HiveVersion::V3);
+            read.map(|nanos| nanos.value.div_euclid(1_000))
+        }
+        _ => unreachable!("only numbers come here"),
+    };
+    micros
+        .filter(|micros| PLAIN_MICROS.contains(micros))
+        .map_or(Outcome::Garbage, |micros| Outcome::Whole(Scalar::Timestamp(micros as i64)))
+}
+
+/// The text of a value; none where Hive shows null.
+pub(super) fn text<'a>(value: &Scalar<'a>, how: Behaviour) -> Option<Cow<'a, str>> {
+    Some(match value {
+        Scalar::Text(text) => text.clone(),
+        Scalar::Boolean(flag) if how.upper_case_booleans => flag.to_string().to_uppercase().into(),
+        Scalar::Boolean(flag) => flag.to_string().into(),
+        Scalar::Integer(number) => number.to_string().into(),
+        Scalar::Float(number) if how.floats_as_doubles || number.is_nan() => {
+            return text(&Scalar::Double((*number).into()), how);
+        }
+        Scalar::Float(number) => java_float_text(*number).into(),
+        Scalar::Double(number) if number.is_nan() && how.nan_is_null => return None,
+        Scalar::Double(number) => java_text(*number).into(),
+        Scalar::Decimal(digits, scale) => decimal_text(*digits, *scale, how.padded_decimals).into(),
+        Scalar::Bytes(bytes) if how.hexadecimal => {
+            bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(" ").into()
+        }
+        Scalar::Bytes(bytes) => stray_bytes::decoded(bytes).into_owned().into(),
+        Scalar::Date(day) => date_text((*day).into()).into(),
+        Scalar::Timestamp(micros) => {
+            let (day, clock) = (date_text(micros.div_euclid(DAY_MICROS)), micros.rem_euclid(DAY_MICROS));
+            let (seconds, fraction) = (clock / MICROS, format!(".{:06}", clock % MICROS));
+            let fraction = match fraction.trim_end_matches('0') {
+                "." if how.always_fraction => ".0",
+                "." => "",
+                digits => digits,
+            };
+            format!("{day} {:02}:{:02}:{:02}{fraction}", seconds / 3_600, seconds / 60 % 60, seconds % 60).into()
+        }
+    })
+}
+
+fn date_text(days: i64) -> String {
+    let (year, month, day) = date_parts(days);
+    format!("{year:04}-{month:02}-{day:02}")
+}
+
+fn decimal_text(digits: i128, scale: u8, padded: bool) -> String {
+    let plain = format!("{:0width$}", digits.unsigned_abs(), width = usize::from(scale) + 1);
+    let (whole, fraction) = plain.split_at(plain.len() - usize::from(scale));
+    let fraction = if padded { fraction } else { fraction.trim_end_matches('0') };
+    format!("{}{whole}{}{fraction}", if digits < 0 { "-" } else { "" }, if fraction.is_empty() { "" } else { "." })
+}
+
+fn parse(text: &str, to: &DataType, parser: StringParser) -> Outcome<'static> {
+    let whole = |value| Outcome::Whole(value);
+    match (parser, to) {
+        (StringParser::Hive { version: HiveVersion::V2, .. }, DataType::Boolean) => {
+            whole(Scalar::Boolean(!text.is_empty()))
+        }
+        (StringParser::Hive { .. }, DataType::Boolean) => {
+            whole(Scalar::Boolean(!["", "0", "no", "off", "false"].iter().any(|no| text.eq_ignore_ascii_case(no))))
+        }
+        (_, DataType::Boolean) => {
+            java_integer(text).map_or(Outcome::Null, |number| whole(Scalar::Boolean(number != 0)))
+        }
+        (
+            StringParser::Hive { lazy, .. },
+            DataType::TinyInt | DataType::SmallInt | DataType::Int | DataType::BigInt,
+        ) => {
+            let read = match text {
+                "." | "+." | "-." if lazy => Some(Read { value: 0, shortened: true }),
+                _ if lazy => scalars::integer(text.as_bytes()),
+                _ => java_integer(text).map(|value| Read { value, shortened: false }),
+            };
+            match read {
+                Some(read) if integer_range(to).contains(&read.value) => {
+                    kept(Scalar::Integer(read.value), !read.shortened)
+                }
+                // The small types are parsed as an int, which is then wrapped.
+                Some(read) if i32::try_from(read.value).is_ok() => Outcome::Garbage,
+                _ => Outcome::Null,
+            }
+        }
+        (StringParser::Hive { version, .. }, DataType::Date | DataType::Timestamp) => {
+            let text = text.trim_matches(|c| c <= ' ');
+            let other = if *to == DataType::Date { DataType::Timestamp } else { DataType::Date };
+            match (java_value(text, to, version), java_value(text, &other, version)) {
+                (None, Some(read)) => convert(&read.value, to, Behaviour::default()),
+                (read, _) => read.into(),
+            }
+        }
+        (StringParser::Hive { version, .. }, _) => java_value(text, to, version).into(),
+        (StringParser::NewerOrc, DataType::Date | DataType::Timestamp) => {
+            let shape: String = text.chars().take(19).map(|c| if c.is_ascii_digit() { '9' } else { c }).collect();
+            match (shape.as_str(), to) {
+                ("9999-99-99", DataType::Date) | ("9999-99-99 99:99:99", DataType::Timestamp) => {
+                    java_value(text, to, HiveVersion::V4).into()
+                }
+                ("9999-99-99 99:99", DataType::Timestamp) => {
+                    java_value(&format!("{text}:00"), to, HiveVersion::V4).into()
+                }
+                _ => Outcome::Null,
+            }
+        }
+        (StringParser::Java | StringParser::NewerOrc, _) => java_value(text, to, HiveVersion::V2).into(),
+    }
+}

@@ -1,0 +1,51 @@
+//! Applies the connections' rules to a policy's tables. They are checked again before each piece of work, so a change of the
+//! configuration also binds policies that were applied before it.
+
+use skein_protocol::data_plane::{Failure, InspectRequest};
+use skein_protocol::ids::{ConnectionName, TableName};
+use skein_protocol::inspection::Inspection;
+use skein_protocol::planner;
+use skein_protocol::policy::Policy;
+use skein_protocol::problem::Problem;
+
+use super::Core;
+
+impl Core {
+    /// Refuses a policy that asks for less approval than its connections require.
+    pub(crate) fn check_approval(&self, policy: &Policy) -> Result<(), Problem> {
+        let connections = [&policy.spec.source.connection, &policy.spec.target.connection];
+        connections
+            .into_iter()
+            .try_for_each(|name| self.config.rules_of(name).check_approval(name, policy.spec.approval))
+    }
+
+    /// Refuses a table that `team` may not use.
+    pub(crate) fn check_table(
+        &self,
+        team: &str,
+        connection: &ConnectionName,
+        table: &TableName,
+    ) -> Result<(), Problem> {
+        self.config.rules_of(connection).check_table(connection, team, table)
+    }
+
+    /// Inspects a table for `team`, if that may read it and write its target.
+    ///
+    /// # Errors
+    /// `FORBIDDEN`, `TARGET_NAME_INVALID`, or the data plane's failure.
+    pub async fn inspect_for(&self, team: &str, request: InspectRequest) -> Result<Inspection, Failure> {
+        let (rules, dataset) = (self.config.rules_of(&request.connection), request.dataset.clone());
+        self.check_table(team, &request.connection, &dataset)
+            .and_then(|()| planner::check_target_name(&dataset, &request.target))
+            .and_then(|()| self.check_table(team, &request.target_connection, &request.target))
+            .map_err(Failure::permanent)?;
+        let mut inspection = self.act(|plane| plane.inspect(request)).await?;
+        if rules.access.is_some() {
+            let reasons = inspection.problems.iter_mut().flat_map(|problem| [&mut problem.why, &mut problem.next]);
+            for text in inspection.notes.iter_mut().chain(reasons) {
+                *text = rules.without_foreign_names(team, &dataset, text);
+            }
+        }
+        Ok(inspection)
+    }
+}

@@ -1,0 +1,168 @@
+//! The rules of a connection: which teams may use which of its tables, and the approval that all of its policies must ask for.
+//!
+//! They bind the team that owns a policy, whoever applies it.
+
+use serde::Deserialize;
+
+use super::{Rights, forbidden};
+use crate::ids::{ConnectionName, TableName};
+use crate::policy::{Approval, Glob};
+use crate::problem::Problem;
+
+/// Stands for all teams in a rule.
+pub const EVERY_TEAM: &str = "*";
+
+/// The keys `access` and `approval` of a connection.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ConnectionRules {
+    /// Without it every team may use every table; an empty list allows nothing.
+    pub access: Option<Vec<TableRule>>,
+    /// Without it each policy decides.
+    pub approval: Option<RequiredApproval>,
+}
+
+/// Tables that some teams may read as sources, or write as targets.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TableRule {
+    /// The teams, or [`EVERY_TEAM`].
+    pub teams: Vec<String>,
+    /// Patterns over `database.table`.
+    pub tables: Vec<Glob>,
+}
+
+/// The least that `spec.approval` of a policy must say. Each of the keys implies `required`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct RequiredApproval {
+    /// A person approves each plan.
+    pub required: bool,
+    /// It is another person than the one who applied the policy.
+    pub not_by_submitter: bool,
+    /// So many people approve it.
+    pub count: u8,
+}
+
+impl ConnectionRules {
+    /// Whether policies of `team` may use `table`.
+    #[must_use]
+    pub fn allow(&self, team: &str, table: &TableName) -> bool {
+        let fits = |rule: &TableRule| {
+            rule.teams.iter().any(|named| named == team || named == EVERY_TEAM)
+                && rule.tables.iter().any(|glob| glob.matches(table))
+        };
+        self.access.as_ref().is_none_or(|rules| rules.iter().any(fits))
+    }
+
+    /// Whether a caller sees `table`. Rights for all teams show every table.
+    #[must_use]
+    pub fn show(&self, rights: &Rights, table: &TableName) -> bool {
+        rights.teams.as_ref().is_none_or(|teams| teams.iter().any(|team| self.allow(team, table)))
+    }
+
+    /// Refuses a table that `team` may not use, without telling whether it exists.
+    ///
+    /// # Errors
+    /// `FORBIDDEN`.
+    pub fn check_table(&self, connection: &ConnectionName, team: &str, table: &TableName) -> Result<(), Problem> {
+        if self.allow(team, table) {
+            return Ok(());
+        }
+        let why = format!("the access rules of connection {connection} do not give this name to {team}");
+        Err(forbidden(
+            &format!("table {table}"),
+            why,
+            &format!("choose another name, or ask an administrator to add it to connections.{connection}.access"),
+        ))
+    }
+
+    /// Refuses a policy that asks for less approval than the connection requires.
+    ///
+    /// # Errors
+    /// `FORBIDDEN`.
+    pub fn check_approval(&self, connection: &ConnectionName, asked: Approval) -> Result<(), Problem> {
+        let Some(least) = self.approval.filter(|least| *least != RequiredApproval::default()) else { return Ok(()) };
+        if asked.required && (asked.not_by_submitter || !least.not_by_submitter) && asked.count >= least.count {
+            return Ok(());
+        }
+        let second = if least.not_by_submitter { ", notBySubmitter: true" } else { "" };
+        let count = if least.count > 1 { format!(", count: {}", least.count) } else { String::new() };
+        let why = format!("connection {connection} requires more approval than the policy asks for");
+        Err(forbidden(
+            "the policy's approval",
+            why,
+            &format!("write `approval: {{ required: true{second}{count} }}` in the policy's spec, and apply it"),
+        ))
+    }
+
+    /// `text` without the names of tables beside `own` that `team` may not use. Notes name those whose columns gave a hint, and a
+    /// view's refusal those that it reads.
+    #[must_use]
+    pub fn without_foreign_names(&self, team: &str, own: &TableName, text: &str) -> String {
+        let is_foreign = |word: &str| {
+            let table = word.to_lowercase().parse::<TableName>();
+            table.is_ok_and(|table| table.database == own.database && !self.allow(team, &table))
+        };
+        let is_of_word = |c: char| c.is_alphanumeric() || "_./-".contains(c);
+        let piece = |piece: &str| {
+            let word = piece.trim_end_matches(|c| !is_of_word(c) || c == '.');
+            if is_foreign(word) { format!("another table{}", &piece[word.len()..]) } else { piece.to_owned() }
+        };
+        text.split_inclusive(|c| !is_of_word(c)).map(piece).collect()
+    }
+}
+
+/// Whether two names in histories are those of one person, as far as names tell: `Anna`, `anna@example.com` and a portal's
+/// `user:default/anna` are; two addresses in different domains are not.
+#[must_use]
+pub fn is_same_person(one: &str, other: &str) -> bool {
+    let parts = |name: &str| {
+        let name = name.rsplit([':', '/']).next().unwrap_or(name).to_lowercase();
+        name.split_once('@').map_or((name.clone(), None), |(user, domain)| (user.to_owned(), Some(domain.to_owned())))
+    };
+    let ((one, its_domain), (other, others_domain)) = (parts(one), parts(other));
+    one == other && (its_domain.is_none() || others_domain.is_none() || its_domain == others_domain)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn rules(json: serde_json::Value) -> ConnectionRules {
+        serde_json::from_value(json).unwrap()
+    }
+
+    #[test]
+    fn a_team_may_use_only_the_tables_of_its_rules() {
+        let some = rules(
+            serde_json::json!({ "access": [{ "teams": ["a"], "tables": ["mine.*"] }, { "teams": ["*"], "tables": ["hr.holidays"] }] }),
+        );
+        let allows = |team, table: &str| some.allow(team, &table.parse().unwrap());
+        assert!(
+            allows("a", "mine.t")
+                && allows("b", "hr.holidays")
+                && !allows("b", "mine.t")
+                && !allows("a", "hr.salaries")
+        );
+        let table = "hr.holidays".parse().unwrap();
+        assert!(
+            ConnectionRules::default().allow("a", &table)
+                && !rules(serde_json::json!({ "access": [] })).allow("a", &table)
+        );
+        let note = "The order of hr.holidays in /w/hr.db/holidays is that of hr.salaries.";
+        assert_eq!(some.without_foreign_names("a", &table, note), note.replace("hr.salaries", "another table"));
+    }
+
+    #[test]
+    fn names_are_one_person_whatever_their_case_and_their_portal() {
+        for (one, other, same) in [
+            ("anna", "Anna@example.com", true),
+            ("user:default/anna", "anna@example.com", true),
+            ("anna@example.com", "anna@example.org", false),
+            ("anna", "ben", false),
+        ] {
+            assert_eq!(is_same_person(one, other), same, "{one} {other}");
+        }
+    }
+}
