@@ -34,11 +34,14 @@ enum Outcome {
     Differs(String),
 }
 
-/// Whether Hive stumbles over its own classes where the stored values are plain: Parquet partitions of a narrower type, and text as
-/// bytes or bytes as text. Spark and Impala read those, and so does Skein.
+/// Whether Hive stumbles over its own classes where the stored values are plain: Parquet partitions of a narrower type, dates as
+/// text, text as bytes and bytes as text.
 fn is_read_beyond_hive(table: &Table, why: &str) -> bool {
     let has_bytes = why.contains("BytesWritable") || table.columns.iter().any(|(_, text)| text.contains("binary"));
-    (table.classes == PARQUET && why.contains("ClassCastException") && (has_bytes || !table.partitions.is_empty()))
+    (table.classes == PARQUET && why.contains("DateWritable"))
+        || (table.classes == PARQUET
+            && why.contains("ClassCastException")
+            && (has_bytes || !table.partitions.is_empty()))
         || (table.classes == ORC
             && has_bytes
             && (why.contains("NullPointerException") || why.contains("DICTIONARY_V2")))
@@ -86,9 +89,7 @@ pub(crate) fn compare(findings: &mut Findings, site: &mut Site, arrow: &mut Arro
         Ok(Outcome::BothFail) => return findings.remark(format!("fail in {judge}, and are refused")),
         Ok(Outcome::Same) => {}
         Ok(Outcome::JudgeFails) => findings.remark(format!("fail in {judge}, and were judged by another version")),
-        Ok(Outcome::Unjudged) => {
-            findings.remark("fail in every version, and are read as other engines read them".to_owned())
-        }
+        Ok(Outcome::Unjudged) => findings.remark("fail in every version, and show their stored values".to_owned()),
         Ok(Outcome::Differs(found)) => {
             let kind = format!("{} {found}", made.table.serde_name());
             findings.differs(kind, || smallest(site, arrow, made.clone(), &Outcome::Differs(found)));

@@ -92,7 +92,7 @@ fn text_is_read_by_regular_expressions_long_separators_own_timestamps_and_other_
         b"1|~|ann|~|a|b\n2|~|bo\n",
     );
     assert_eq!(rows, ["1 | ann | a|b", "2 | bo | null"]);
-    let formats = json!({ "timestamp.formats": "dd/MM/yyyy HH:mm,millis" });
+    let formats = json!({ "timestamp.formats": "dd/MM/YYYY HH:mm,millis" });
     let rows = rows_of_text(TEXT, "t timestamp", formats.clone(), b"01/03/2024 10:00\n2024-03-02 11:00:00\n86400000\n");
     assert_eq!(rows, ["2024-03-01T10:00:00", "2024-03-02T11:00:00", "1970-01-02T00:00:00"]);
     assert_eq!(
@@ -182,12 +182,14 @@ fn a_parquet_file_whose_total_of_rows_is_zero_is_read_by_its_row_groups() {
 }
 
 #[test]
-fn orc_of_hive_0_11_is_not_damaged() {
-    for (file, columns, expected) in
-        [("plays", "id int; title string", ["1 | a", "2 | b"]), ("fees", "fee decimal(10,2)", ["1.25", "30.00"])]
-    {
+fn orc_of_hive_0_11_and_with_stray_bytes_in_its_statistics_is_not_damaged() {
+    for (file, columns, expected) in [
+        ("plays", "id int; title string", &["1 | a", "2 | b"][..]),
+        ("fees", "fee decimal(10,2)", &["1.25", "30.00"]),
+        ("stray", "a string", &["caf\u{fffd}"]),
+    ] {
         let warehouse = table("OrcSerde", columns, json!({}));
-        fs::copy(format!("{}/../tests/data/early_orc/{file}.orc", env!("CARGO_MANIFEST_DIR")), warehouse.path("t/f"))
+        fs::copy(format!("{}/../tests/data/odd_orc/{file}.orc", env!("CARGO_MANIFEST_DIR")), warehouse.path("t/f"))
             .unwrap();
         assert_eq!(read(&warehouse).0, expected);
     }

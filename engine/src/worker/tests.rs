@@ -141,8 +141,9 @@ async fn a_worker_is_told_a_plan_once() {
 #[tokio::test]
 async fn a_worker_that_dies_fails_its_call_with_its_file_and_its_last_words_and_is_replaced() {
     let scripts = Scripts::new();
+    // Somebody goes on reading the orders, so that none fails before the report is read.
     let workers = scripts.workers(
-        "if [ -e died ]; then cat done; exec cat > orders; fi; : > died; cat reading; \
+        "if [ -e died ]; then cat done; exec cat > orders; fi; : > died; cat reading; exec 3<&0; cat <&3 >/dev/null 2>&1 & \
          echo 'memory allocation of 62672162783232 bytes failed' >&2; kill -ABRT $$",
     );
     let failure = failure(&workers, &scripts.request).await;

@@ -34,7 +34,7 @@ impl OwnFormat {
 pub(crate) fn settings(format: Option<&Format>, properties: &Properties) -> Result<Option<SourceFormat>, String> {
     Ok(match format {
         Some(Format::Text) => {
-            let timestamps = properties::timestamp_formats(properties, None).unwrap_or_default();
+            let timestamps = properties::timestamp_formats(properties, HiveVersion::Any, None).unwrap_or_default();
             Some(SourceFormat::Text(TextFormat {
                 timestamps,
                 ..properties::text_format(properties, HiveVersion::Any)?

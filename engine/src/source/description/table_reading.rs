@@ -79,6 +79,9 @@ pub(crate) fn is_recursive(properties: &Properties) -> bool {
         "mapred.input.dir.recursive",
         "mapreduce.input.fileinputformat.input.dir.recursive",
         "hive.mapred.supports.subdirectories",
+        // Hive ignores these two, but whoever writes them means the same.
+        "hive.input.dir.recursive",
+        "hive.supports.subdirectories",
     ];
     names.iter().any(|name| flag(properties, name) == Some(true))
 }

@@ -116,6 +116,7 @@ impl Inspector<'_> {
         let timestamps = || match types().any(has_timestamps) {
             true => properties::timestamp_formats(
                 &table.properties,
+                hive_version,
                 zone.clone().filter(|_| hive_version == HiveVersion::V2),
             ),
             false => Ok(None),

@@ -122,10 +122,13 @@ pub(crate) fn line_serde_format(
 /// The forms of `timestamp.formats`, if the table has any.
 pub(crate) fn timestamp_formats(
     properties: &Properties,
+    version: HiveVersion,
     zone: Option<Zone>,
 ) -> Result<Option<TimestampFormats>, String> {
     let Some(list) = properties.get("timestamp.formats").filter(|list| !list.is_empty()) else { return Ok(None) };
     let mut formats = TimestampFormats { zone, ..TimestampFormats::default() };
+    // `Y` is the year before Hive 4, whose library takes it for the year of a week.
+    let list = if version == HiveVersion::V4 { list.clone() } else { list.replace("YYYY", "yyyy") };
     // A backslash keeps a comma within its pattern.
     for form in list.replace("\\,", "\0").split(',').map(|form| form.replace('\0', ",")) {
         if form.eq_ignore_ascii_case("millis") {

@@ -206,7 +206,9 @@ fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
     let doubtful = if writer == JAVA { HashSet::new() } else { times };
     let completed =
         || early::completed_tail(&footer, &script, codec).ok_or_else(|| damaged("its postscript is too long"));
-    let tail = if has_statistics && has_precisions { None } else { Some((footer_start, completed()?.into())) };
+    // Other writers put a string's bytes into the statistics even if they are not UTF-8, at which the decoder fails.
+    let is_plain = has_statistics && has_precisions && (writer == JAVA || strings.is_empty());
+    let tail = if is_plain { None } else { Some((footer_start, completed()?.into())) };
     Ok(Looked {
         calendar,
         codec,

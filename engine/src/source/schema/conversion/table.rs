@@ -67,19 +67,26 @@ pub(super) struct Behaviour {
     pub(super) exact_seconds: bool,
     /// NUL before the padding of a `char` is dropped with it.
     pub(super) strips_nul: bool,
+    /// A rounded decimal with more digits before the point is null: it must still fit its partition's type.
+    pub(super) whole_digits: Option<u8>,
     pub(super) strings: StringParser,
 }
 
 /// How strings are read as other types.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum StringParser {
-    /// Java's `valueOf`, with `java.sql` for times.
-    #[default]
-    Java,
+    /// Java's `valueOf`, with `java.sql` for times. Hive 3 counts their old days in one calendar and shows them in another.
+    Java { shifts_old_days: bool },
     /// The same, with the exact forms of times that ORC 1.6 and later demands.
     NewerOrc,
     /// Hive's own functions of a version; `lazy` cuts the fraction off an integer.
     Hive { version: HiveVersion, lazy: bool },
+}
+
+impl Default for StringParser {
+    fn default() -> Self {
+        Self::Java { shifts_old_days: false }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -117,7 +124,8 @@ fn exists(converter: Converter, from: Class, to: Class) -> bool {
         (_, Decimal, Decimal) => true,
         (Converter::None, ..) => matches!((from, to), (Binary, Text)),
         (Converter::Parquet, Integer | Floating | Decimal, Integer | Floating | Decimal) => true,
-        (Converter::Parquet, ..) => to == Text && from != Date,
+        // Hive fails at a date here, and prints it where a partition has the type.
+        (Converter::Parquet, ..) => to == Text,
         (_, _, Text) | (_, Text, _) => true,
         (_, Date, _) => to == Timestamp,
         (_, _, Date) => from == Timestamp,
@@ -160,7 +168,7 @@ pub(super) fn behaviour(from: &DataType, to: &DataType, rules: Rules) -> Result<
             hexadecimal: true,
             counts_seconds: is_four,
             exact_seconds: is_four,
-            strings: if is_four { StringParser::NewerOrc } else { StringParser::Java },
+            strings: if is_four { StringParser::NewerOrc } else { StringParser::Java { shifts_old_days: !is_two } },
             ..usual
         },
         Converter::Parquet => Behaviour {
@@ -180,7 +188,11 @@ pub(super) fn behaviour(from: &DataType, to: &DataType, rules: Rules) -> Result<
                 inexact_is_null: by_reader,
                 upper_case_booleans: !(is_two && serde == PartitionSerde::Parquet),
                 padded_decimals: is_four && serde != PartitionSerde::Parquet,
-                strips_nul: version == HiveVersion::V4 && *to == DataType::String,
+                whole_digits: match *from {
+                    DataType::Decimal { precision, scale } if by_reader => Some(precision - scale),
+                    _ => None,
+                },
+                strips_nul: version == HiveVersion::V4 && serde != PartitionSerde::Parquet && *to == DataType::String,
                 strings: StringParser::Hive {
                     version,
                     lazy: serde == PartitionSerde::Writable && *from == DataType::String,

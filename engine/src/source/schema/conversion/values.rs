@@ -51,8 +51,7 @@ pub(super) fn convert<'a>(value: &Scalar<'a>, to: &DataType, how: Behaviour) -> 
     );
     let first = if is_label { FIRST_MICROS } else { PLAIN_MICROS.start };
     match (value, to) {
-        (Scalar::Timestamp(micros), _) if i128::from(*micros) < first => Outcome::Garbage,
-        (Scalar::Date(day), _) if i128::from(*day) * i128::from(DAY_MICROS) < first => Outcome::Garbage,
+        _ if is_before(value, first) => Outcome::Garbage,
         (_, DataType::String | DataType::Char { .. } | DataType::Varchar { .. }) => {
             text(value, how).map_or(Outcome::Null, |text| Outcome::Whole(Scalar::Text(text)))
         }
@@ -150,6 +149,13 @@ fn decimal(value: &Scalar<'_>, precision: u8, scale: u8, how: Behaviour) -> Outc
     };
     match fitted(digits, from.into(), precision, scale) {
         Fit::Same(digits) => Outcome::Whole(Scalar::Decimal(digits, scale)),
+        Fit::Rounded(digits)
+            if how
+                .whole_digits
+                .is_some_and(|most| digits.unsigned_abs().checked_ilog10() >= Some((most + scale).into())) =>
+        {
+            Outcome::Null
+        }
         Fit::Rounded(digits) => Outcome::Shortened(Scalar::Decimal(digits, scale)),
         Fit::None => Outcome::Null,
     }
@@ -163,6 +169,8 @@ fn timestamp(value: &Scalar<'_>, how: Behaviour) -> Outcome<'static> {
         Scalar::Decimal(digits, scale) => Some((digits / 10_i128.pow(u32::from(scale) - 9)).div_euclid(1_000)),
         Scalar::Float(number) => return timestamp(&Scalar::Double(number.into()), how),
         Scalar::Double(number) if number.is_nan() => return Outcome::Null,
+        // ORC takes the change of sign for an overflow.
+        Scalar::Double(number) if how.counts_seconds && (-0.0005..0.0).contains(&number) => return Outcome::Null,
         Scalar::Double(number) if how.counts_seconds => ((number * 1e3 + 0.5).floor() as i128).checked_mul(1_000),
         Scalar::Double(number) => {
             let read = scalars::decimal(java_text(number).as_bytes(), 38, 9, HiveVersion::V3);
@@ -249,27 +257,74 @@ fn parse(text: &str, to: &DataType, parser: StringParser) -> Outcome<'static> {
                 _ => Outcome::Null,
             }
         }
-        (StringParser::Hive { version, .. }, DataType::Date | DataType::Timestamp) => {
-            let text = text.trim_matches(|c| c <= ' ');
-            let other = if *to == DataType::Date { DataType::Timestamp } else { DataType::Date };
-            match (java_value(text, to, version), java_value(text, &other, version)) {
-                (None, Some(read)) => convert(&read.value, to, Behaviour::default()),
-                (read, _) => read.into(),
-            }
-        }
+        (StringParser::Hive { version, .. }, DataType::Date | DataType::Timestamp) => time_by_hive(text, to, version),
         (StringParser::Hive { version, .. }, _) => java_value(text, to, version).into(),
-        (StringParser::NewerOrc, DataType::Date | DataType::Timestamp) => {
-            let shape: String = text.chars().take(19).map(|c| if c.is_ascii_digit() { '9' } else { c }).collect();
-            match (shape.as_str(), to) {
-                ("9999-99-99", DataType::Date) | ("9999-99-99 99:99:99", DataType::Timestamp) => {
-                    java_value(text, to, HiveVersion::V4).into()
-                }
-                ("9999-99-99 99:99", DataType::Timestamp) => {
-                    java_value(&format!("{text}:00"), to, HiveVersion::V4).into()
-                }
-                _ => Outcome::Null,
+        (StringParser::NewerOrc, DataType::Date | DataType::Timestamp) => time_by_newer_orc(text, to),
+        (StringParser::NewerOrc, _) => java_value(text, to, HiveVersion::V4).into(),
+        (StringParser::Java { shifts_old_days }, _) => match java_value(text, to, HiveVersion::V2) {
+            Some(read) if shifts_old_days && is_before(&read.value, PLAIN_MICROS.start) => Outcome::Garbage,
+            read => read.into(),
+        },
+    }
+}
+
+fn is_before(value: &Scalar<'_>, first: i128) -> bool {
+    match *value {
+        Scalar::Timestamp(micros) => i128::from(micros) < first,
+        Scalar::Date(day) => i128::from(day) * i128::from(DAY_MICROS) < first,
+        _ => false,
+    }
+}
+
+/// The text with `9` for each digit.
+fn shape(text: &str) -> String {
+    text.chars().map(|c| if c.is_ascii_digit() { '9' } else { c }).collect()
+}
+
+fn time_by_hive(text: &str, to: &DataType, version: HiveVersion) -> Outcome<'static> {
+    let mut text = text.trim_matches(|c| c <= ' ');
+    if version != HiveVersion::V2 && !text.replace("UTC", "").contains('T') {
+        // The zone is dropped, and the wall clock stays.
+        let zone = ["Z", "UTC", "+99:99", "-99:99"].into_iter().find(|zone| shape(text).ends_with(zone));
+        text = text[..text.len() - zone.map_or(0, str::len)].trim_end();
+    }
+    if let Some((clock, fraction)) = text.split_once('.')
+        && fraction.bytes().all(|byte| byte.is_ascii_digit())
+    {
+        text = &text[..=clock.len() + fraction.len().min(9)];
+    }
+    let other = if *to == DataType::Date { DataType::Timestamp } else { DataType::Date };
+    match (java_value(text, to, version), java_value(text, &other, version)) {
+        (None, Some(read)) if *to == DataType::Date || text.len() <= 10 => {
+            convert(&read.value, to, Behaviour::default())
+        }
+        // Hive 4 adds the day of the query.
+        _ if version == HiveVersion::V4 && shape(text) == "99:99:99" => Outcome::Garbage,
+        // Of other forms, Hive 3 and 4 show a part or null.
+        (None, _)
+            if version != HiveVersion::V2
+                && text.get(..10).is_some_and(|day| java_value(day, &DataType::Date, version).is_some()) =>
+        {
+            Outcome::Garbage
+        }
+        (read, _) => read.into(),
+    }
+}
+
+fn time_by_newer_orc(text: &str, to: &DataType) -> Outcome<'static> {
+    let shape = shape(text);
+    match (shape.split('.').next().unwrap_or_default(), to) {
+        ("9999-99-99", DataType::Date) => java_value(text, to, HiveVersion::V4).filter(|_| text.len() == 10).into(),
+        ("-9999-99-99", DataType::Date) => Outcome::Garbage,
+        ("9999-99-99 99:99", DataType::Timestamp) => time_by_newer_orc(&format!("{text}:00"), to),
+        ("9999-99-99 99:99:99", DataType::Timestamp) => {
+            let text = text.strip_suffix('.').unwrap_or(text);
+            match java_value(text, to, HiveVersion::V4) {
+                // A day past its month's end is moved.
+                None if java_value(text, to, HiveVersion::V2).is_some() => Outcome::Garbage,
+                read => read.into(),
             }
         }
-        (StringParser::Java | StringParser::NewerOrc, _) => java_value(text, to, HiveVersion::V2).into(),
+        _ => Outcome::Null,
     }
 }

@@ -50,9 +50,9 @@ pub(crate) fn java_value(text: &str, to: &DataType, version: HiveVersion) -> Opt
             Some(read.map(|digits| Scalar::Decimal(digits, scale)))
         }
         // The least length of a date is a rule of delimited text.
-        DataType::Date if version != HiveVersion::V2 && text.len() < SHORTEST => {
-            Some(date(format!("{text:0>SHORTEST$}").as_bytes(), version)?.map(Scalar::Date))
-        }
+        DataType::Date if version != HiveVersion::V2 && text.len() < SHORTEST => Some(
+            date(format!("{:0>SHORTEST$}", text.trim_matches(|c| c <= ' ')).as_bytes(), version)?.map(Scalar::Date),
+        ),
         DataType::Date => Some(date(bytes, version)?.map(Scalar::Date)),
         DataType::Timestamp | DataType::TimestampTz => Some(timestamp(bytes, version)?.map(Scalar::Timestamp)),
         DataType::Binary => whole(Scalar::Bytes(bytes.to_vec().into())),

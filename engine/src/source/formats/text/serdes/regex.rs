@@ -17,7 +17,7 @@ const MOST_BYTES: usize = 16 << 20;
 pub(crate) struct LinePattern {
     whole: Regex,
     /// What a line must not begin with.
-    excluded: Option<Regex>,
+    excluded: Vec<Regex>,
     groups: CaptureLocations,
 }
 
@@ -32,13 +32,15 @@ impl LinePattern {
             regex.map_err(|error| refused(error.to_string()))
         };
         // Patterns for logs often begin with `^(?!#)`. No other lookaround is supported.
-        let lookahead =
-            options.pattern.trim_start_matches('^').strip_prefix("(?!").and_then(|rest| rest.split_once(')'));
-        let (excluded, rest) =
-            match lookahead.filter(|(start, rest)| !start.contains(['(', '[', '\\']) && !has_top_level_choice(rest)) {
-                Some((start, rest)) => (Some(compile(start, "")?), rest),
-                None => (None, options.pattern.as_str()),
-            };
+        let (mut excluded, mut rest) = (Vec::new(), options.pattern.as_str());
+        while let Some((start, after)) =
+            rest.trim_start_matches('^').strip_prefix("(?!").and_then(|inside| inside.split_once(')'))
+            && !start.contains('(')
+            && !has_top_level_choice(after)
+        {
+            excluded.push(compile(start, "")?);
+            rest = after;
+        }
         let whole = compile(rest, r"\z")?;
         let groups = whole.captures_len() - 1;
         if groups != columns {
@@ -57,7 +59,7 @@ impl LinePattern {
         version: HiveVersion,
         batch: &mut BatchBuilder,
     ) -> Result<(), String> {
-        let is_excluded = self.excluded.as_ref().is_some_and(|start| start.is_match(line));
+        let is_excluded = self.excluded.iter().any(|start| start.is_match(line));
         if is_excluded || self.whole.captures_read(&mut self.groups, line).is_none() {
             push_unread(line, batch);
             return Ok(());

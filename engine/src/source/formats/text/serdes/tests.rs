@@ -60,7 +60,7 @@ fn csv() -> SparkCsvOptions {
 
 #[test]
 fn a_line_that_the_regular_expression_does_not_match_is_a_row_of_nulls() {
-    let rows = read(regex(r"^(?!#)(\S+) (\S+)"), "a:string,b:int", "x 1\n#y 2\nz 1.5\nbroken").unwrap();
+    let rows = read(regex(r"^(?!#.*)(?!\s)(\S+) (\S+)"), "a:string,b:int", "x 1\n#y 2\nz 1.5\nbroken").unwrap();
     assert_eq!(rows, ["x | 1", "null | null", "z | null", "null | null"]);
 }
 
