@@ -84,6 +84,7 @@ fn strings_that_are_not_utf_8_are_counted_and_pause_only_beyond_the_tolerance() 
     node.cli.expect("music.plays", "committed", "");
     let report = node.cli.document(&["report", "music.plays"]);
     assert_eq!(report["table"]["columns"][1]["reading"]["replaced"], 1, "{report:#}");
+    assert!(report["notes"].to_string().contains("set serialization.encoding"), "{report:#}");
 }
 
 #[test]

@@ -146,6 +146,14 @@ fn chosen(files: &[SourceFile]) -> impl Iterator<Item = (usize, &SourceFile)> {
 }
 
 fn note(columns: &[SourceColumn], readings: &[ColumnReading], findings: &mut Findings) {
+    let replaced = columns.iter().zip(readings).filter(|(_, reading)| reading.replaced > 0);
+    for (SourceColumn { name, .. }, reading) in replaced.take(MAX_NOTED) {
+        findings.note(format!(
+            "Column {name:?}: {} sampled values have invalid bytes, which become U+FFFD as in Hive. If the files are in another \
+             encoding, set serialization.encoding.",
+            shown::number(reading.replaced)
+        ));
+    }
     let mut misfits: Vec<(&SourceColumn, &ColumnReading)> =
         columns.iter().zip(readings).filter(|(_, reading)| reading.nulled + reading.shortened > 0).collect();
     misfits.sort_by_key(|(_, reading)| (reading.fitting > 0, reading.nulled == 0));
