@@ -34,6 +34,8 @@ mod smtp;
 
 /// The file whose lock says that a node runs on the folder.
 const LOCK: &str = "lock";
+/// A node that is killed while it starts a worker leaves its lock with that process, until the worker's program is loaded.
+const LOCK_PATIENCE: Duration = Duration::from_secs(2);
 /// The folder of the ledger's storage.
 const LEDGER: &str = "ledger";
 /// Datagrams that wait in the system, in each direction: a few milliseconds of a fast network.
@@ -88,7 +90,12 @@ impl SystemEnv {
             .mode(0o600)
             .open(root.join(LOCK))
             .map_err(unusable)?;
-        match lock.try_lock() {
+        let (began, mut locked) = (Instant::now(), lock.try_lock());
+        while matches!(locked, Err(TryLockError::WouldBlock)) && began.elapsed() < LOCK_PATIENCE {
+            std::thread::sleep(LOCK_PATIENCE / 100);
+            locked = lock.try_lock();
+        }
+        match locked {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => {
                 let mut holder = String::new();

@@ -99,3 +99,16 @@ async fn axum_serves_on_the_systems_sockets() {
     assert!(answer.starts_with("HTTP/1.1 200") && answer.ends_with("honk"), "{answer}");
     server.abort();
 }
+
+#[test]
+fn a_lock_that_is_about_to_be_released_does_not_refuse_the_folder() {
+    let folder = tempfile::tempdir().unwrap();
+    let first = SystemEnv::open(folder.path()).unwrap();
+    std::thread::scope(|scope| {
+        let second = scope.spawn(|| SystemEnv::open(folder.path()).map(drop));
+        // Long enough for its first try to fail.
+        std::thread::sleep(LOCK_PATIENCE / 20);
+        drop(first);
+        second.join().unwrap().unwrap();
+    });
+}
