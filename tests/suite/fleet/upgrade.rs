@@ -58,5 +58,5 @@ fn a_released_fleet_is_upgraded_and_taken_back_under_load_and_loses_and_doubles_
             assert_eq!(client.count(&format!("round-{earlier}"), "committed"), u64::from(datasets), "nothing is lost");
         }
     }
-    assert_eq!(fleet.client().fleet()["format"], 5, "all nodes read it now");
+    assert_eq!(fleet.client().fleet()["format"], skein_protocol::wire::VERSION, "all nodes read it now");
 }

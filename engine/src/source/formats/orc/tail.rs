@@ -159,7 +159,7 @@ fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
         return Err(damaged("it does not end as an ORC file"));
     }
     let (mut footer_length, mut codec, mut version) = (0, Codec::None, 0);
-    let (mut has_statistics, mut has_precisions) = (false, true);
+    let (mut has_statistics, mut has_precisions, mut has_events) = (false, true, false);
     for field in Fields::of(&script) {
         match field.ok_or_else(|| damaged("its postscript is damaged"))? {
             (1, Field::Number(bytes)) => footer_length = bytes,
@@ -183,6 +183,9 @@ fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
                 };
                 times.extend(is(&TIMES).then_some(types.len() as u64));
                 strings.extend(is(&STRINGS).then_some(types.len() as u64));
+                let is_operation =
+                    |field| matches!(field, Some((3, Field::Bytes(name))) if name == ACID_COLUMNS[0].as_bytes());
+                has_events |= types.is_empty() && Fields::of(of_type).any(is_operation);
                 has_precisions &= !early::lacks_precision(of_type);
                 types.push(children(of_type).ok_or_else(|| damaged("a type is damaged"))?);
             }
@@ -206,8 +209,9 @@ fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
     let doubtful = if writer == JAVA { HashSet::new() } else { times };
     let completed =
         || early::completed_tail(&footer, &script, codec).ok_or_else(|| damaged("its postscript is too long"));
-    // Other writers put a string's bytes into the statistics even if they are not UTF-8, at which the decoder fails.
-    let is_plain = has_statistics && has_precisions && (writer == JAVA || strings.is_empty());
+    // Other writers put a string's bytes into the statistics even if they are not UTF-8, at which the decoder fails. Those
+    // of events are needed.
+    let is_plain = has_statistics && has_precisions && (writer == JAVA || strings.is_empty() || has_events);
     let tail = if is_plain { None } else { Some((footer_start, completed()?.into())) };
     Ok(Looked {
         calendar,
