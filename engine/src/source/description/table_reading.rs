@@ -79,7 +79,7 @@ pub(crate) fn is_recursive(properties: &Properties) -> bool {
         "mapred.input.dir.recursive",
         "mapreduce.input.fileinputformat.input.dir.recursive",
         "hive.mapred.supports.subdirectories",
-        // Hive ignores these two, but whoever writes them means the same.
+        // Hive ignores these two, but they state the same intent.
         "hive.input.dir.recursive",
         "hive.supports.subdirectories",
     ];

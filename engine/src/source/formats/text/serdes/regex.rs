@@ -16,7 +16,7 @@ const MOST_BYTES: usize = 16 << 20;
 /// A compiled `input.regex`.
 pub(crate) struct LinePattern {
     whole: Regex,
-    /// What a line must not begin with.
+    /// Leading negative lookaheads.
     excluded: Vec<Regex>,
     groups: CaptureLocations,
 }
