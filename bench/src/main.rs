@@ -10,6 +10,7 @@ mod frames;
 mod load;
 mod playlists;
 mod random;
+mod rounds;
 mod shape;
 mod warehouse;
 
@@ -38,6 +39,8 @@ enum Command {
     Frames(frames::Frames),
     /// Measure the least work of a validated copy.
     Floor(floor::Floor),
+    /// Model months of hourly rounds, and print the size of the ledger's state.
+    Rounds(rounds::Rounds),
 }
 
 #[derive(clap::Args)]
@@ -69,6 +72,7 @@ fn main() -> Result<()> {
         Command::Generate(arguments) => generate(&arguments),
         Command::Load(arguments) => load::run(&arguments),
         Command::Frames(arguments) => frames::run(&arguments),
+        Command::Rounds(arguments) => rounds::run(&arguments),
         Command::Floor(arguments) => floor::run(&arguments),
     }
 }

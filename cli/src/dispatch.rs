@@ -6,7 +6,7 @@ use skein_protocol::api::Action;
 use crate::args::{Arguments, Command, Format};
 use crate::client::{Client, sessions};
 use crate::commands::fleet::{messages, node};
-use crate::commands::migrations::{act, approvals, decide, list, logs, quarantine, show, view};
+use crate::commands::migrations::{act, approvals, decide, list, logs, quarantine, rounds, show, view};
 use crate::commands::{
     audit, bundle, connections, events, fleet, login, manual, plan, policy, report, reports, status, token, wait,
 };
@@ -60,6 +60,8 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
         Command::Cancel(action) => act::run(&client()?, Action::Cancel, &action, format),
         Command::Retry(action) => act::run(&client()?, Action::Retry, &action, format),
         Command::Rollback(action) => act::run(&client()?, Action::Rollback, &action, format),
+        Command::Sync { choice, wait } => rounds::sync(&client()?, &choice, wait, format),
+        Command::Rounds { migration, limit } => rounds::list(&client()?, &migration, limit, format),
         Command::Report(report) => match &report.migration {
             Some(migration) => report::run(&client()?, migration, report.batches, format),
             None => reports::run(&client()?, &report, format),

@@ -11,7 +11,7 @@ pub(crate) enum Exit {
     Failure,
     /// `plan`: there is something to do; `show --diff`: something changed.
     Changes,
-    /// `wait` and `apply --wait`: everything came to rest, and not every migration is committed.
+    /// `wait` and `apply --wait`: everything came to rest, and not every migration is committed; `sync --wait`: a table is not in step.
     NotCommitted,
     /// `audit verify`: something was altered or left out.
     Altered,
@@ -24,7 +24,8 @@ pub(crate) const HELP: &str = "Exit codes:
   0   done; for `plan`: nothing to do
   1   it failed
   2   `plan`: there is something to do; `show --diff`: something changed
-  3   `wait`, `apply --wait`: everything came to rest, and not all is committed
+  3   `wait`, `apply --wait`: everything came to rest, and not all is committed;
+      `sync --wait`: a table is still behind, or needs a person
   4   `audit verify`: something was altered or left out
   64  wrong arguments
 

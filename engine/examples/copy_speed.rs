@@ -102,6 +102,7 @@ async fn plan(engine: &Engine, rules: &str) -> Result<Plan> {
         dataset: dataset.clone(),
         target_connection: "lake".into(),
         target: dataset.clone(),
+        scope: Default::default(),
     };
     let inspection = engine.inspect(request).await?;
     let migration = MigrationId::derive(&policy.metadata.name, Generation(1), &dataset);

@@ -14,6 +14,7 @@ pub mod core;
 pub mod env;
 pub mod fabric;
 pub mod fleet;
+mod follow;
 pub mod founding;
 pub mod host;
 mod journal;

@@ -10,6 +10,7 @@ pub mod audit;
 pub mod course;
 pub mod events;
 pub mod fleet;
+pub mod follow;
 pub mod fuzzing;
 pub mod invariant;
 pub mod judge;

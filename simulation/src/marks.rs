@@ -88,6 +88,11 @@ pub(crate) fn of_entry(entry: &Entry, answer: &Answer) -> Vec<&'static str> {
         (Entry::Transferred { reason: TransferReason::Drain, .. } | Entry::SessionClosed { .. }, _) if applied => {
             marks.push("node left or was drained");
         }
+        (Entry::RoundClosed { recorded: Some(round), .. }, Answer::Applied) if !round.is_committed => {
+            marks.push("round without a snapshot");
+        }
+        (Entry::Replanned { .. }, Answer::Applied) => marks.push("planned again"),
+        (Entry::TablesFound { .. }, Answer::PolicyApplied { .. }) => marks.push("new table found"),
         (Entry::BatchReturned { .. }, Answer::Applied) => marks.push("batch returned"),
         (Entry::Approved { .. }, _) if applied => marks.push("plan approved"),
         (Entry::Committed { .. }, Answer::Applied) => marks.push("migration committed"),

@@ -56,3 +56,10 @@ fn fleets_that_scale_lose_no_batch_keep_their_quorum_and_stay_within_their_limit
     let output = simulate(&[&["run", "--from=1000000000", "--twice=3"], size].concat());
     assert!(output.status.success(), "{}", said(&output));
 }
+
+#[test]
+fn followed_tables_show_whole_partitions_keep_foreign_commits_and_end_in_step() {
+    let size: &[&str] = sized(&["--seeds=20"], &["--seeds=400", "--demand=20"]);
+    let output = simulate(&[&["run", "--from=2000000000", "--twice=3"], size].concat());
+    assert!(output.status.success(), "{}", said(&output));
+}

@@ -4,6 +4,7 @@
   service.py seaweedfs DIR    S3 and an Iceberg REST catalog over it
   service.py postgres DIR     PostgreSQL
   service.py metastore DIR    a Hive Metastore (needs the packages of `spark.txt` and Java 17)
+  service.py rest DIR         Iceberg's own REST catalog over a folder (needs the same)
 
 In:    a folder of the test's own.
 Out:   one line of JSON when the service answers: where it listens and with which credentials.
@@ -114,10 +115,19 @@ def metastore(folder: Path) -> None:
         server.wait()
 
 
+def rest(folder: Path) -> None:
+    import pyspark
+
+    here = Path(__file__).parent / "spark"
+    jars = subprocess.check_output([here / "jars", here / "rest_jars.txt"], text=True).strip()
+    options = ["-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{jars}:{pyspark.__path__[0]}/jars/*"]
+    os.execvp("java", ["java", *options, str(here / "RestCatalog.java"), str(folder)])
+
+
 def announce(where: dict[str, str]) -> None:
     print(json.dumps(where), flush=True)
     sys.stdin.read()
 
 
 if __name__ == "__main__":
-    {"seaweedfs": seaweedfs, "postgres": postgres, "metastore": metastore}[sys.argv[1]](Path(sys.argv[2]))
+    {"seaweedfs": seaweedfs, "postgres": postgres, "metastore": metastore, "rest": rest}[sys.argv[1]](Path(sys.argv[2]))

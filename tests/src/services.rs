@@ -28,8 +28,8 @@ impl Service {
     #[must_use]
     pub fn start(kind: &str) -> Self {
         let folder = tempfile::Builder::new().prefix("skein-service-").tempdir().expect("a folder can be made");
-        // The metastore's classes are Spark's.
-        let python = if kind == "metastore" { readers::spark() } else { readers::python() };
+        // These take classes from Spark's jars.
+        let python = if matches!(kind, "metastore" | "rest") { readers::spark() } else { readers::python() };
         let mut child = Command::new(python)
             .arg(readers::folder().join("service.py"))
             .arg(kind)

@@ -149,6 +149,7 @@ impl Parts {
                 location: format!("{}/{}/{}", self.lake, target.database, target.table),
                 occupied_by,
             },
+            absent_columns: Default::default(),
         })
     }
 
@@ -170,7 +171,7 @@ impl Parts {
             content: rows::content(text.as_bytes()),
             partition: Vec::new(),
         };
-        Ok(BatchResult { files: vec![file], evidence })
+        Ok(BatchResult { files: vec![file], evidence, follow: None })
     }
 
     fn stage(&self, request: &StageRequest) -> Result<StagedTable, Failure> {

@@ -228,6 +228,22 @@ pub(crate) enum Command {
     Retry(ActionArgs),
     /// Remove published tables from the catalog, unless they have changed since. The source is not affected.
     Rollback(ActionArgs),
+    /// Copy what has changed in the sources of published tables now (`skein docs follow`).
+    Sync {
+        #[command(flatten)]
+        choice: Choice,
+        /// Wait until each table is in step or needs a person.
+        #[arg(long)]
+        wait: bool,
+    },
+    /// List the rounds of a published table, with their evidence.
+    Rounds {
+        /// Its migration's id, or `database.table`.
+        migration: String,
+        /// Maximum number of rounds; the newest are shown.
+        #[arg(long, default_value_t = 20)]
+        limit: u32,
+    },
     /// Show a migration's report with its evidence, or a summary of a period.
     #[command(after_help = report::REPORT_EXAMPLES)]
     Report(ReportArgs),
@@ -392,6 +408,9 @@ pub(crate) struct DemoArgs {
     /// With --elastic: the most nodes. By default one for each core.
     #[arg(long, requires = "elastic", value_parser = clap::value_parser!(u32).range(1..=256))]
     pub(crate) max_nodes: Option<u32>,
+    /// Write to the warehouse after the migration, and show how the fleet follows.
+    #[arg(long, conflicts_with = "elastic")]
+    pub(crate) live: bool,
     /// Stop the nodes at the end.
     #[arg(long)]
     pub(crate) exit: bool,

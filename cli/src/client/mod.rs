@@ -209,10 +209,11 @@ impl Client {
     pub(crate) fn stream_policy<T: DeserializeOwned>(
         &self,
         path: &str,
+        query: &[(&str, &str)],
         document: &str,
         mut each: impl FnMut(T) -> Result<()>,
     ) -> Result<()> {
-        lines(self.send(path, &[], ("application/yaml", document.as_bytes()), None)?, &mut each)
+        lines(self.send(path, query, ("application/yaml", document.as_bytes()), None)?, &mut each)
     }
 
     /// Gets lines of JSON, one after the other as they come.

@@ -26,6 +26,7 @@ const PAGES: &[(&str, &str)] = &[
     ("events", include_str!("../../../docs/monitoring/events.md")),
     ("first-table", include_str!("../../../docs/first-table.md")),
     ("fleet", include_str!("../../../docs/fleet.md")),
+    ("follow", include_str!("../../../docs/follow.md")),
     ("hadoop", include_str!("../../../docs/hadoop.md")),
     ("invariants", include_str!("../../../docs/internals/invariants.md")),
     ("kerberos", include_str!("../../../docs/sources/kerberos.md")),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Result, bail};
-use skein_protocol::api::{PlanLine, PlanTotals, PlannedDataset};
+use skein_protocol::api::{BehindTable, PlanLine, PlanTotals, PlannedDataset, partitions};
 use skein_protocol::plan::{Plan, Planned, Refusal};
 
 use crate::args::Format;
@@ -15,7 +15,8 @@ use crate::output::{self, Cell, Table};
 use crate::progress::Progress;
 
 pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: Format) -> Result<Exit> {
-    let (planned, totals) = self::planned(client, &read_policy(file)?)?;
+    let (planned, totals, behind) = self::planned(client, &read_policy(file)?)?;
+    // Only `apply` counts as something to do: scripts apply whenever the exit code says so.
     let code = match (totals.ready, totals.refused) {
         (0, 0) => Exit::Success,
         (0, _) => Exit::Failure,
@@ -33,9 +34,18 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
         }
         return Ok(code);
     }
-    if !output::document(format, &serde_json::json!({ "datasets": planned, "totals": totals }))? {
+    if !output::document(format, &serde_json::json!({ "datasets": planned, "totals": totals, "behind": behind }))? {
         output::print(&table(&planned))?;
         output::say(&summary(&totals))?;
+        for BehindTable { dataset, partitions: count, problem } in &behind {
+            output::say(&match problem {
+                None => format!("{dataset} is published, and {} behind its source\n", partitions(*count)),
+                Some(problem) => format!("{dataset} is published; its source cannot be compared: {}\n", problem.why),
+            })?;
+        }
+        if let Some(first) = behind.iter().find(|table| table.problem.is_none()) {
+            output::next("catch up", &["sync", &first.dataset.to_string(), "--wait"]);
+        }
         if let Some(first) = planned.iter().find(|one| matches!(one.planned, Planned::Ready(_))) {
             let file = again(file);
             output::next("read a whole plan, with its notes and script", &["plan", &file, "--dataset", &name(first)]);
@@ -46,17 +56,18 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
 }
 
 /// Asks the node for plans and shows how far it is.
-pub(crate) fn planned(client: &Client, document: &str) -> Result<(Vec<PlannedDataset>, PlanTotals)> {
+pub(crate) fn planned(client: &Client, document: &str) -> Result<(Vec<PlannedDataset>, PlanTotals, Vec<BehindTable>)> {
     let mut progress = Progress::new();
     let (mut planned, mut totals, mut selected) = (Vec::new(), None, 0);
-    let mut failed = None;
-    client.stream_policy("/v1/plan", document, |line: PlanLine| {
+    let (mut failed, mut behind) = (None, Vec::new());
+    client.stream_policy("/v1/plan", &[("lag", "true")], document, |line: PlanLine| {
         match line {
             PlanLine::Selected { datasets, .. } => selected = datasets,
             PlanLine::Dataset(one) => {
                 planned.push(*one);
                 progress.show(&format!("planned {} of {selected} datasets", planned.len()));
             }
+            PlanLine::Behind(table) => behind.push(table),
             PlanLine::Failed(problem) => failed = Some(problem),
             PlanLine::End(end) => totals = Some(end),
         }
@@ -68,7 +79,7 @@ pub(crate) fn planned(client: &Client, document: &str) -> Result<(Vec<PlannedDat
     }
     let Some(totals) = totals else { bail!("the node's answer broke off: {} of {selected} datasets", planned.len()) };
     planned.sort_by_key(name);
-    Ok((planned, totals))
+    Ok((planned, totals, behind))
 }
 
 fn name(one: &PlannedDataset) -> String {

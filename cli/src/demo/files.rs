@@ -84,9 +84,10 @@ impl Layout {
     }
 
     /// Writes the policy; its text.
-    pub(super) fn write_policy(&self) -> Result<String> {
-        self.write(&self.root.join("policy.yaml"), POLICY)?;
-        Ok(POLICY.to_owned())
+    pub(super) fn write_policy(&self, is_live: bool) -> Result<String> {
+        let policy = format!("{POLICY}{}", if is_live { "  follow: { every: 1s, settle: 1s }\n" } else { "" });
+        self.write(&self.root.join("policy.yaml"), &policy)?;
+        Ok(policy)
     }
 
     /// Writes a node's configuration.

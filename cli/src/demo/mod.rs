@@ -6,6 +6,7 @@
 mod elastic;
 mod files;
 mod fleet;
+mod live;
 mod node;
 
 use std::collections::BTreeMap;
@@ -58,7 +59,7 @@ pub(crate) fn run(arguments: &DemoArgs) -> Result<Exit> {
 fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<Exit> {
     let DemoArgs { kill_one, elastic, .. } = *arguments;
     let client = &fleet.client.clone();
-    let policy = layout.write_policy()?;
+    let policy = layout.write_policy(arguments.live)?;
     step("A policy: one column added, duplicates removed");
     output::print(&policy)?;
     step("The plan (nothing was written yet)");
@@ -104,6 +105,9 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
         step("The fleet shrinks again");
         elastic::show_curve(client)?;
     }
+    if arguments.live && committed == all {
+        live::write(client, layout)?;
+    }
     if committed == all { Ok(Exit::Success) } else { trouble(client, &name) }
 }
 
@@ -137,7 +141,7 @@ fn step(title: &str) {
 }
 
 fn show_plan(client: &Client, policy: &str) -> Result<()> {
-    let (planned, totals) = commands::plan::planned(client, policy)?;
+    let (planned, totals, _) = commands::plan::planned(client, policy)?;
     output::print(&commands::plan::table(&planned[..planned.len().min(SHOWN_PLANS)]))?;
     if planned.len() > SHOWN_PLANS {
         output::print(&format!("… and {} more\n", planned.len() - SHOWN_PLANS))?;
@@ -231,7 +235,8 @@ To start them again:
 fn again(program: &str, folder: &str, nodes: usize, arguments: &DemoArgs) -> String {
     let DemoArgs { datasets, rows, .. } = arguments;
     let size = if arguments.elastic { "--elastic".to_owned() } else { format!("--nodes {nodes}") };
-    format!("{program} demo --dir {folder} --datasets {datasets} --rows {rows} {size}")
+    let live = if arguments.live { " --live" } else { "" };
+    format!("{program} demo --dir {folder} --datasets {datasets} --rows {rows} {size}{live}")
 }
 
 /// How this program can be called again.

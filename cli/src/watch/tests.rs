@@ -63,6 +63,7 @@ fn problem(number: u64) -> MigrationRow {
         rows_out: 0,
         bytes: 0,
         changed_at: number,
+        follow: None,
     }
 }
 

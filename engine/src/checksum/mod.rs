@@ -10,6 +10,7 @@
 
 mod equal;
 mod error;
+mod evolved;
 mod facts;
 mod hive_text;
 mod row128;
@@ -26,6 +27,7 @@ mod tests;
 
 pub use equal::RowComparer;
 pub use error::ChecksumError;
+pub(crate) use evolved::EvolvedHasher;
 pub(crate) use facts::ColumnWitness;
 pub use row128::RowHasher;
 pub use skein_model::witness::spark_query;

@@ -13,12 +13,18 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use crate::iceberg::round;
 use async_trait::async_trait;
 use skein_model::connection::{CheckOptions, CheckStep, Connection, Connections};
 use skein_model::data_plane::{
     BatchRequest, BatchResult, Class, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable,
     ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable,
     TableReading, TombstoneRequest, WitnessRequest,
+};
+use skein_model::evidence::RowSum;
+use skein_model::follow::{
+    CommitRequest, ListRequest, PartitionScope, ReadRoundRequest, SourceListing, StageRoundRequest, StagedRound,
+    SumRequest, Survey, SurveyRequest, TargetHead,
 };
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{Inspection, SourceFile, TargetState};
@@ -148,9 +154,10 @@ impl Engine {
         connection: &ConnectionName,
         dataset: TableName,
         target: TargetState,
+        scope: PartitionScope,
     ) -> Result<Inspection, Failure> {
         let source = self.source(connection)?;
-        blocking("inspecting a table", move |_| source.inspect(&dataset, target)).await
+        blocking("inspecting a table", move |_| source.inspect(&dataset, target, &scope)).await
     }
 
     /// Takes what a catalog gave out for the table at `location` from the process that asked.
@@ -276,11 +283,12 @@ impl DataPlane for Engine {
         .await?;
         match &self.workers {
             Some(workers) => {
-                let (inspection, moved) = workers.inspect(request.connection, request.dataset, target).await;
+                let (inspection, moved) =
+                    workers.inspect(request.connection, request.dataset, target, request.scope).await;
                 self.count(moved);
                 inspection
             }
-            None => self.inspect_source(&request.connection, request.dataset, target).await,
+            None => self.inspect_source(&request.connection, request.dataset, target, request.scope).await,
         }
     }
 
@@ -373,6 +381,41 @@ impl DataPlane for Engine {
         let target = self.target(&request.connection)?;
         let files = self.files.clone();
         blocking("removing staged files", move |_| collect::collect(&files, &target.warehouse, &request)).await
+    }
+
+    async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure> {
+        let source = self.source(&request.connection)?;
+        blocking("listing a source", move |_| source.list_partitions(&request)).await
+    }
+
+    async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
+        let (target, files) = (self.target(&connection)?, self.files.clone());
+        blocking("loading a table", move |_| round::head(&files, &*target.catalog, &name)).await
+    }
+
+    async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure> {
+        let files = self.files.clone();
+        blocking("reading a published table", move |_| round::survey(&files, &request)).await
+    }
+
+    async fn sum_files(&self, request: SumRequest) -> Result<Vec<RowSum>, Failure> {
+        let files = self.files.clone();
+        blocking("reading compacted files", move |cancel| round::sum_files(&files, &request, cancel)).await
+    }
+
+    async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure> {
+        let files = self.files.clone();
+        blocking("staging a round", move |_| round::stage_round(&files, &request)).await
+    }
+
+    async fn read_round(&self, request: ReadRoundRequest) -> Result<TableReading, Failure> {
+        let files = self.files.clone();
+        blocking("reading a staged round", move |_| read::read_round(&files, &request)).await
+    }
+
+    async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure> {
+        let (target, files) = (self.target(&request.connection)?, self.files.clone());
+        unclear(blocking("committing a round", move |_| round::commit(&files, &*target.catalog, &request)).await)
     }
 }
 

@@ -141,8 +141,8 @@ impl Worker {
         let untold = |what: &str| internal("working for another process", format!("{what} was never told"));
         let engine = self.engine.as_ref().ok_or_else(|| untold("what connections there are"))?;
         match order {
-            Order::Inspect { connection, dataset, target, .. } => {
-                let inspection = engine.inspect_source(&connection, dataset, target).await?;
+            Order::Inspect { connection, dataset, target, scope, .. } => {
+                let inspection = engine.inspect_source(&connection, dataset, target, scope).await?;
                 Ok(Answer::Inspection(Box::new(inspection)))
             }
             Order::RunBatch(order) => {

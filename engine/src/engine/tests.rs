@@ -56,7 +56,13 @@ async fn plan(engine: &Engine, rules: &str) -> Plan {
 
 fn inspection(source: &str, target: &str) -> InspectRequest {
     let name = TableName::new("db", "t");
-    InspectRequest { connection: source.into(), dataset: name.clone(), target_connection: target.into(), target: name }
+    InspectRequest {
+        connection: source.into(),
+        dataset: name.clone(),
+        target_connection: target.into(),
+        target: name,
+        scope: Default::default(),
+    }
 }
 
 #[tokio::test]

@@ -256,6 +256,15 @@ impl Files {
         self.objects.head(&self.objects.object(location)?).map(|found| Stat::of(&found))
     }
 
+    /// Removes a file or an object; one that is gone already is as good.
+    pub(crate) fn remove(&self, location: &str) -> io::Result<()> {
+        if is_object(location) {
+            return self.remove_object(location);
+        }
+        fs::remove_file(local(location)?)
+            .or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+    }
+
     /// Removes an object; one that is gone already is as good.
     ///
     /// # Errors

@@ -78,6 +78,12 @@ impl Encoder {
         self.long(1);
     }
 
+    /// A union of null and `long` or `int`.
+    pub(super) fn optional_long(&mut self, value: Option<i64>) {
+        self.long(i64::from(value.is_some()));
+        value.into_iter().for_each(|value| self.long(value));
+    }
+
     /// An array; `item` encodes each part.
     pub(super) fn array<T>(&mut self, items: impl ExactSizeIterator<Item = T>, mut item: impl FnMut(&mut Self, T)) {
         if items.len() > 0 {

@@ -52,6 +52,7 @@ pub(crate) fn target(columns: &[(&str, &str)]) -> PlanTarget {
         zstd_level: 3,
         file_bytes: 1 << 27,
         properties: Default::default(),
+        evolved_ids: Vec::new(),
     }
 }
 
@@ -129,6 +130,7 @@ pub(crate) fn plan(mut target: PlanTarget, warehouse: &Path) -> Plan {
         notes: Vec::new(),
         script: String::new(),
         undo: String::new(),
+        follow: None,
     }
 }
 

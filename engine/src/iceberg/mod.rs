@@ -12,6 +12,7 @@ pub mod collect;
 pub mod names;
 pub mod partition;
 pub mod read;
+pub mod round;
 pub mod schema;
 pub mod stage;
 pub mod tombstone;

@@ -17,7 +17,7 @@ use iceberg::spec::{
 use parquet::arrow::PARQUET_FIELD_ID_META_KEY;
 use skein_model::data_plane::Failure;
 use skein_model::partitioning::Transform;
-use skein_model::plan::{PlanTarget, TargetColumn};
+use skein_model::plan::PlanTarget;
 use skein_model::problem::{Code, Problem};
 use skein_model::types::{DataType, StructField};
 
@@ -60,7 +60,7 @@ impl TableShape {
         if !FORMAT_VERSIONS.contains(&target.format_version) {
             return Err(refused(target, format!("format version {} is not written", target.format_version)));
         }
-        let schema = Arc::new(iceberg_schema(&target.columns).map_err(|why| refused(target, why))?);
+        let schema = Arc::new(iceberg_schema(target).map_err(|why| refused(target, why))?);
         let spec = partition_spec(target, &schema).map_err(|why| refused(target, why))?;
         let partition_type = spec.partition_type(&schema).map_err(|error| refused(target, error.to_string()))?;
         let sort = sort_order(target).map_err(|why| refused(target, why))?;
@@ -99,18 +99,11 @@ impl TableShape {
 /// which is what readers find columns by.
 #[must_use]
 pub fn writer_schema(target: &PlanTarget) -> ArrowSchemaRef {
-    let mut ids = Ids::after(target.columns.len());
-    let fields = target.columns.iter().enumerate().map(|(position, column)| {
-        let data_type = with_ids(&arrow_type(&column.data_type), &mut ids);
-        field_with_id(&column.name, data_type, true, top_level_id(position))
+    let fields = target.columns.iter().zip(target.field_ids()).map(|(column, ids)| {
+        let data_type = with_ids(&arrow_type(&column.data_type), &mut Ids(ids.first_nested));
+        field_with_id(&column.name, data_type, true, ids.id)
     });
     Arc::new(ArrowSchema::new(fields.collect::<Fields>()))
-}
-
-/// The id of the column at `position`.
-#[must_use]
-pub fn top_level_id(position: usize) -> i32 {
-    i32::try_from(position + 1).expect("a table has fewer than 2^31 columns")
 }
 
 /// The name of a partition field as files can carry it: Avro's names have letters, digits and `_` only. Other
@@ -136,21 +129,16 @@ pub fn avro_name(name: &str) -> String {
 struct Ids(i32);
 
 impl Ids {
-    fn after(columns: usize) -> Self {
-        Self(top_level_id(columns))
-    }
-
     fn next(&mut self) -> i32 {
         self.0 += 1;
         self.0 - 1
     }
 }
 
-fn iceberg_schema(columns: &[TargetColumn]) -> Result<Schema, String> {
-    let mut ids = Ids::after(columns.len());
-    let fields = columns.iter().enumerate().map(|(position, column)| {
-        let field_type = iceberg_type(&column.data_type, &mut ids)?;
-        let field = NestedField::optional(top_level_id(position), &column.name, field_type);
+fn iceberg_schema(target: &PlanTarget) -> Result<Schema, String> {
+    let fields = target.columns.iter().zip(target.field_ids()).map(|(column, ids)| {
+        let field_type = iceberg_type(&column.data_type, &mut Ids(ids.first_nested))?;
+        let field = NestedField::optional(ids.id, &column.name, field_type);
         Ok(Arc::new(match &column.doc {
             Some(doc) => field.with_doc(doc),
             None => field,
@@ -275,7 +263,7 @@ fn partition_spec(target: &PlanTarget, schema: &SchemaRef) -> Result<PartitionSp
             .ok_or_else(|| format!("it is to be partitioned by {:?}, which is not a column of it", field.column))?;
         let offset = i32::try_from(position).map_err(|error| error.to_string())?;
         let field = UnboundPartitionField {
-            source_id: top_level_id(column),
+            source_id: target.field_ids()[column].id,
             field_id: Some(FIRST_PARTITION_FIELD_ID + offset),
             name: avro_name(&field.name),
             transform: iceberg_transform(field.transform),
@@ -290,7 +278,7 @@ fn sort_order(target: &PlanTarget) -> Result<SortOrder, String> {
         let position = target.columns.iter().position(|column| column.name == order.column);
         let position = position.ok_or_else(|| format!("it is to be sorted by {:?}, no column of it", order.column))?;
         Ok(SortField {
-            source_id: top_level_id(position),
+            source_id: target.field_ids()[position].id,
             transform: IcebergTransform::Identity,
             direction: if order.descending { SortDirection::Descending } else { SortDirection::Ascending },
             null_order: if order.nulls_first { NullOrder::First } else { NullOrder::Last },

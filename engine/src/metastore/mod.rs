@@ -13,6 +13,7 @@ mod channel;
 mod error;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;
+mod locks;
 mod objects;
 mod request;
 #[cfg(test)]
@@ -119,12 +120,14 @@ impl Session {
     pub(crate) fn partitions(
         &mut self,
         name: &TableName,
+        is_wanted: impl FnMut(&String) -> bool,
         mut each: impl FnMut(Partition),
     ) -> Result<(), MetastoreError> {
         let of = [Argument::Text(1, &name.database), Argument::Text(2, &name.table)];
         // Without a limit.
         let all = [of[0], of[1], Argument::Short(3, -1)];
-        let names = self.call("get_partition_names", &all, None, TType::List, wire::texts)?;
+        let mut names = self.call("get_partition_names", &all, None, TType::List, wire::texts)?;
+        names.retain(is_wanted);
         for page in names.chunks(PAGE) {
             let arguments = [of[0], of[1], Argument::Texts(3, page)];
             self.call("get_partitions_by_names", &arguments, None, TType::List, |input| {

@@ -55,6 +55,8 @@ pub(crate) struct Table {
     pub(crate) view_text: Option<String>,
     /// `MANAGED_TABLE`, `EXTERNAL_TABLE`, `VIRTUAL_VIEW`, `MATERIALIZED_VIEW`, `INDEX_TABLE`.
     pub(crate) kind: String,
+    /// When it was created, seconds since 1970.
+    pub(crate) created_at: Option<i32>,
 }
 
 /// A partition.
@@ -126,6 +128,7 @@ pub(super) fn table(input: &mut dyn TInputProtocol) -> thrift::Result<Table> {
     fields(input, |input, number, kind| {
         match (number, kind) {
             (3, TType::String) => table.owner = text(input)?,
+            (4, TType::I32) => table.created_at = Some(input.read_i32()?),
             (7, TType::Struct) => table.storage = storage(input)?,
             (8, TType::List) => table.partition_columns = columns(input)?,
             (9, TType::Map) => table.properties = text_map(input)?,

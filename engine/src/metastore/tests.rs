@@ -256,7 +256,7 @@ fn twenty_thousand_partitions_come_in_forty_pages() {
     });
     let mut values = Vec::new();
     let mut session = Session::open(config(&[address]).service()).unwrap();
-    session.partitions(&"m.plays".parse().unwrap(), |partition| values.extend(partition.values)).unwrap();
+    session.partitions(&"m.plays".parse().unwrap(), |_| true, |partition| values.extend(partition.values)).unwrap();
     assert_eq!(values.len(), PARTITIONS);
     assert_eq!((values[0].as_str(), values[PARTITIONS - 1].as_str()), ("k=0", "k=19999"));
     let calls: Vec<String> = calls.try_iter().collect();

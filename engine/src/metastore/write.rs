@@ -192,7 +192,7 @@ impl Session {
     }
 
     /// A call without a result; false if it was answered with the exception `declared`.
-    fn command(
+    pub(super) fn command(
         &mut self,
         name: &'static str,
         arguments: &[Argument<'_>],

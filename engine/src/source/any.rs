@@ -3,6 +3,7 @@
 //! In: a connection's requests. Out: answers of the kind that it is. Not here: the kinds (`HiveSource`, [`IcebergSource`]).
 
 use skein_model::data_plane::Failure;
+use skein_model::follow::{ListRequest, PartitionScope, SourceListing};
 use skein_model::ids::TableName;
 use skein_model::inspection::{Inspection, SourceFile, TargetState};
 use skein_model::plan::Plan;
@@ -44,9 +45,14 @@ impl Source {
     ///
     /// # Errors
     /// When it cannot even be looked at.
-    pub fn inspect(&self, dataset: &TableName, target: TargetState) -> Result<Inspection, Failure> {
+    pub fn inspect(
+        &self,
+        dataset: &TableName,
+        target: TargetState,
+        scope: &PartitionScope,
+    ) -> Result<Inspection, Failure> {
         match self {
-            Self::Hive(source) => source.inspect(dataset, target),
+            Self::Hive(source) => source.inspect_part(dataset, target, scope),
             Self::Iceberg(source) => source.inspect(dataset, target),
         }
     }
@@ -59,6 +65,17 @@ impl Source {
         match self {
             Self::Hive(source) => source.list_files(plan),
             Self::Iceberg(source) => source.list_files(plan),
+        }
+    }
+
+    /// Lists a table that may be changing.
+    ///
+    /// # Errors
+    /// When any part of it cannot be listed.
+    pub fn list_partitions(&self, request: &ListRequest) -> Result<SourceListing, Failure> {
+        match self {
+            Self::Hive(source) => source.list_partitions(request),
+            Self::Iceberg(source) => source.list_partitions(request),
         }
     }
 }

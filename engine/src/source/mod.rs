@@ -15,6 +15,7 @@ mod iceberg;
 mod inspection;
 mod listing;
 mod location;
+mod poll;
 mod probe;
 mod read;
 mod schema;
@@ -25,6 +26,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use skein_model::connection::{HiveFiles, HiveMetastore, HiveVersion};
 use skein_model::data_plane::Failure;
+use skein_model::follow::PartitionScope;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{AvroFormat, DescribedBy, Inspection, SourceFile, SourceFormat, TargetState};
 use skein_model::plan::Plan;
@@ -40,7 +42,7 @@ use description::{Description, TableDescription, table_reading};
 use findings::Findings;
 pub use iceberg::IcebergSource;
 use inspection::{avro_table, seen_files};
-use listing::{Subfolders, described_partitions};
+use listing::{Coverage, Subfolders, described_partitions};
 use location::fingerprint::Identity;
 use location::places::{Places, is_below_its_table};
 use location::{Located, Roots, tables, unreadable};
@@ -112,7 +114,17 @@ impl HiveSource {
     /// # Errors
     /// When it cannot even be looked at: the description file is missing or damaged, the metastore or a store does not answer.
     pub fn inspect(&self, dataset: &TableName, target: TargetState) -> Result<Inspection, Failure> {
-        let (description, described_by) = self.told(dataset, true)?;
+        self.inspect_part(dataset, target, &PartitionScope::All)
+    }
+
+    /// Inspects the partitions in `scope`.
+    pub(crate) fn inspect_part(
+        &self,
+        dataset: &TableName,
+        target: TargetState,
+        scope: &PartitionScope,
+    ) -> Result<Inspection, Failure> {
+        let (description, described_by) = self.told(dataset, true, scope)?;
         let mut findings = Findings::new(dataset).with_telling(self.progress.clone());
         let look = inspection::Inspector {
             source: self,
@@ -120,6 +132,7 @@ impl HiveSource {
             description: description.as_deref(),
             described_by,
             roots: self.roots(),
+            coverage: Coverage { scope, finds_signs: false },
         };
         let seen = look.at_table(&mut findings);
         let location = look.description.and_then(|description| description.tables.get(dataset)?.location.as_deref());
@@ -139,6 +152,7 @@ impl HiveSource {
             other_formats: seen.other_formats,
             partitioning: Vec::new(),
             documentation: seen.documentation,
+            absent_columns: seen.absent_columns,
             problems,
             notes,
             target,
@@ -153,10 +167,11 @@ impl HiveSource {
     pub fn list_files(&self, plan: &Plan) -> Result<Vec<SourceFile>, Failure> {
         let source = &plan.source;
         let dataset = &source.dataset;
-        let (description, described_by) = self.told(dataset, false).map_err(|failure| match failure.code() {
-            Code::NotFound => changed(dataset, "the metastore has no such table"),
-            _ => failure,
-        })?;
+        let (description, described_by) =
+            self.told(dataset, false, &PartitionScope::All).map_err(|failure| match failure.code() {
+                Code::NotFound => changed(dataset, "the metastore has no such table"),
+                _ => failure,
+            })?;
         let described = description.as_ref().and_then(|description| description.tables.get(dataset));
         let (snapshot, planned_by) = (source.described_by.acid(), source.described_by.without_acid());
         let acid = described.and_then(|table| table.acid.as_ref());
@@ -190,8 +205,14 @@ impl HiveSource {
         let columns = source.columns.iter().filter(|column| column.partition);
         let columns = columns.map(|column| (column.name.clone(), column.data_type.clone())).collect();
         let partitions = described_partitions::of(described, &located.path, columns, &mut findings);
-        let listing =
-            listing::list(&located, &roots, &partitions, &self.subfolders(dataset, described), acid, &mut findings);
+        let listing = listing::list(
+            &located,
+            &roots,
+            (&partitions, Coverage::ALL),
+            &self.subfolders(dataset, described),
+            acid,
+            &mut findings,
+        );
         let (problems, _) = findings.finish();
         if let Some(problem) = problems.into_iter().next() {
             return Err(location::failure(problem));
@@ -220,6 +241,7 @@ impl HiveSource {
         &self,
         dataset: &TableName,
         with_attachments: bool,
+        scope: &PartitionScope,
     ) -> Result<(Option<Arc<Description>>, DescribedBy), Failure> {
         match &self.origin {
             Origin::Files { config, cached } => {
@@ -228,7 +250,7 @@ impl HiveSource {
                 Ok((description, if has { DescribedBy::Description } else { DescribedBy::Footers }))
             }
             Origin::Metastore(metastore) => {
-                let said = metastore.describe(dataset, with_attachments)?.ok_or_else(|| {
+                let said = metastore.describe(dataset, with_attachments, scope)?.ok_or_else(|| {
                     let next = "Check its name; if it was dropped, apply the policy again";
                     let why = "the metastore does not have it";
                     Failure::permanent(Problem::new(Code::NotFound, "There is no such table", why, next).of(dataset))

@@ -29,7 +29,13 @@ pub(crate) enum Order<'a> {
     /// What a catalog gave out for the folder of the table at `location`, for the batches that follow.
     Credentials { location: String, vended: Vended },
     /// Look at a table. Answered.
-    Inspect { connection: ConnectionName, dataset: TableName, target: TargetState, limit_bytes: u64 },
+    Inspect {
+        connection: ConnectionName,
+        dataset: TableName,
+        target: TargetState,
+        scope: skein_model::follow::PartitionScope,
+        limit_bytes: u64,
+    },
     /// Run a batch. Answered.
     RunBatch(BatchOrder),
 }

@@ -75,6 +75,7 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         page("/console/migrations/{id}/plan", "a migration's plan", get(migration::plan)),
         page("/console/migrations/{id}/report", "a migration's report", get(migration::report)),
         page("/console/migrations/{id}/bundle", "a migration's evidence", get(pages::of_migration)),
+        page("/console/migrations/{id}/rounds", "a table's rounds", get(migration::rounds)),
         page("/console/migrations/{id}/logs", "a migration's log", get(migration::log)),
         page("/console/migrations/{id}/json", "a migration as JSON", get(migration::json)),
         page("/console/migrations/{id}/json/{document}", "a migration's documents", get(migration::document)),

@@ -38,6 +38,10 @@ pub(super) struct JobContext {
     pub(super) changed_at: u64,
     /// When its target was found published.
     pub(super) committed_at: Option<u64>,
+    /// Whether the work is of a round.
+    pub(super) has_round: bool,
+    /// Whether a changed source gets a new plan instead of a pause.
+    pub(super) tolerates_change: bool,
     pub(super) intent: Option<Intent>,
     pub(super) tombstone: Option<Tombstone>,
     /// What must stay true; for a batch it is known once its start is recorded.
@@ -70,6 +74,12 @@ impl JobContext {
             staged_at: migration.staged_at(),
             changed_at: migration.changed_at,
             committed_at: migration.committed_at,
+            has_round: migration.round().is_some(),
+            tolerates_change: migration.plan.as_ref().is_some_and(|plan| plan.rules.is_some())
+                && migration
+                    .earlier
+                    .as_ref()
+                    .is_none_or(|run| run.fruitless < skein_protocol::follow::MAX_FRUITLESS_RUNS),
             intent: migration.intent.as_deref().cloned(),
             tombstone: migration.tombstone.as_deref().cloned(),
             precondition: Precondition::work(migration, &step),

@@ -56,9 +56,10 @@ fn touched(applied: &Applied<State>) -> Touched {
     match &applied.proposal.entry {
         Entry::Requested { migrations, .. } => Touched::Some(migrations.clone()),
         Entry::Rejected { items, .. } => Touched::Some(items.iter().map(|(id, _)| *id).collect()),
-        Entry::Differs { fence, .. } | Entry::BatchFailed { fence, .. } | Entry::WorkFailed { fence, .. } => {
-            Touched::Some(vec![fence.migration])
-        }
+        Entry::Differs { fence, .. }
+        | Entry::Replanned { fence, .. }
+        | Entry::BatchFailed { fence, .. }
+        | Entry::WorkFailed { fence, .. } => Touched::Some(vec![fence.migration]),
         Entry::PolicyApplied { .. } => match &applied.answer {
             Answer::PolicyApplied { superseded, .. } => Touched::Some(superseded.clone()),
             _ => Touched::None,

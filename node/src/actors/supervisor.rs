@@ -411,7 +411,7 @@ impl SupervisorState {
 
 /// Whether the next job is about to come, and wants the plan that the actor holds.
 fn has_next(migration: &Migration, now: u64) -> bool {
-    matches!(migration.phase, Phase::Execution | Phase::Validation | Phase::Commit)
+    matches!(migration.step(), Phase::Execution | Phase::Validation | Phase::Commit)
         && !matches!(machine::next(migration, now), Step::Wait | Step::WaitUntil(_))
 }
 

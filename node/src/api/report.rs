@@ -23,6 +23,9 @@ const READS_AT_ONCE: usize = 16;
 
 /// The report of a migration as it is now.
 pub async fn report(core: &Core, migration: &Migration) -> Result<Report, DocumentError> {
+    let mut detail = core.ledger.read(|state| migration_detail(state, migration, core.env.clock.wall_millis()));
+    detail.row = core.poll_times.refresh(detail.row);
+    let migration = &*migration.as_published();
     let plan = match &migration.plan {
         Some(plan) => Some(core.document::<Plan>("the plan", plan.hash).await?),
         None => None,
@@ -31,12 +34,16 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
         Some(blob) => differing(core, migration, plan.as_ref(), blob).await?,
         None => Differing::default(),
     };
-    if let Some(intent) = &migration.intent {
+    let is_round = plan.as_ref().is_some_and(|plan| plan.round().is_some());
+    if let Some(intent) = migration.intent.as_ref().filter(|_| !is_round) {
         table = Some(core.document("the table's evidence", intent.evidence).await?);
     }
-    let outsider = plan.as_ref().zip(table.as_ref()).and_then(|(plan, table)| report::outsider(plan, table));
+    // The query for outsiders is about the rows of the first copy.
+    let is_first = migration.first_publication().is_none();
+    let outsider =
+        plan.as_ref().zip(table.as_ref()).filter(|_| is_first).and_then(|(plan, table)| report::outsider(plan, table));
     Ok(Report {
-        migration: core.ledger.read(|state| migration_detail(state, migration, core.env.clock.wall_millis())),
+        migration: detail,
         strategy: plan.as_ref().map_or_else(String::new, strategy),
         notes: plan.as_ref().map(|plan| plan.notes.clone()).unwrap_or_default(),
         verdict: report::verdict(migration, table.as_ref()),
@@ -44,7 +51,7 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
         batches: batch.into_iter().chain(batches(core, migration).await?).collect(),
         difference,
         outsider,
-        readers: readers(core, migration),
+        readers: readers(core, migration).await,
         undo: report::undo(migration, plan.as_ref()),
         table,
     })
@@ -54,12 +61,23 @@ fn strategy(plan: &Plan) -> String {
     format!("{}: {}", plan.strategy.kind.as_str(), plan.strategy.reason)
 }
 
-fn readers(core: &Core, migration: &Migration) -> Vec<skein_protocol::api::ReaderHint> {
+async fn readers(core: &Core, migration: &Migration) -> Vec<skein_protocol::api::ReaderHint> {
     let visible = migration.phase == Phase::Committed;
     let Some(intent) = migration.intent.as_ref().filter(|_| visible) else { return Vec::new() };
-    match iceberg(&core.config, &migration.target_connection) {
-        Some(connection) => report::readers(connection, &migration.target, &intent.table.metadata_location),
-        None => report::unknown_target(&migration.target_connection),
+    let Some(connection) = iceberg(&core.config, &migration.target_connection) else {
+        return report::unknown_target(&migration.target_connection);
+    };
+    let hints = |location: &str| report::readers(connection, &migration.target, location);
+    if migration.first_publication().is_none() {
+        return hints(&intent.table.metadata_location);
+    }
+    // Rounds write further metadata files, which only the catalog knows.
+    match core.act(|plane| plane.target_head(migration.target_connection.clone(), migration.target.clone())).await {
+        Ok(head) => head.map(|head| hints(&head.metadata_location)).unwrap_or_default(),
+        Err(failure) => {
+            tracing::warn!(dataset = %migration.dataset, %failure, "a report cannot say how to read the table");
+            Vec::new()
+        }
     }
 }
 

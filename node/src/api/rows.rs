@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use skein_protocol::api::{Action, BatchRow, GenerationRow, MigrationDetail, MigrationRow, PolicyRow};
+use skein_protocol::api::{Action, BatchRow, FollowStatus, GenerationRow, MigrationDetail, MigrationRow, PolicyRow};
 use skein_protocol::course;
 use skein_protocol::ids::{BatchId, BatchNo, Generation, StageNo};
 use skein_protocol::ledger::migration::BatchState;
@@ -13,6 +13,7 @@ use skein_protocol::ledger::{Migration, Phase, State};
 const MAX_BATCHES: usize = 1000;
 
 pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
+    let (follow, run, migration) = (FollowStatus::of(state, migration), migration.run, &*migration.as_published());
     let ((batches_done, batches), totals) = (migration.batch_counts(), migration.totals());
     let plan = migration.plan.as_ref();
     let policy = state.policies().get(&migration.policy).map(|record| &record.policy);
@@ -26,7 +27,7 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
         target_connection: migration.target_connection.clone(),
         generation: migration.generation,
         owner: migration.owner,
-        run: migration.run,
+        run,
         phase: migration.phase,
         from: migration.from,
         problem: migration.problem.as_ref().map(|problem| problem.code),
@@ -39,19 +40,24 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
         rows_out: totals.rows_out,
         bytes: plan.map_or(0, |plan| plan.bytes),
         changed_at: migration.changed_at,
+        follow,
     }
 }
 
 /// A migration of `state`, or one that was, at this time (milliseconds since 1970).
 pub fn migration_detail(state: &State, migration: &Migration, now: u64) -> MigrationDetail {
-    let visible = migration.phase == Phase::Committed;
+    let row = migration_row(state, migration);
+    let allowed = Action::ALL.into_iter().filter(|it| state.allows(migration, (*it).into()).is_ok()).collect();
+    let migration = &*migration.as_published();
+    // Rounds write further metadata files, which only the catalog knows.
+    let visible = migration.phase == Phase::Committed && migration.first_publication().is_none();
     let published = migration.intent.as_ref().filter(|_| visible);
     MigrationDetail {
-        row: migration_row(state, migration),
+        row,
         owner: migration.owner,
         epoch: migration.epoch,
         waits_for: course::waits_for(state, migration, now),
-        allowed: Action::ALL.into_iter().filter(|it| state.allows(migration, (*it).into()).is_ok()).collect(),
+        allowed,
         pace: course::pace(migration, now),
         spans: course::spans(migration),
         problem: migration.problem.as_deref().cloned(),

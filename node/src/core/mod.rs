@@ -4,6 +4,7 @@
 //! Not here: decisions, the actors that use it.
 
 pub(crate) mod membership;
+mod poll_times;
 pub(crate) mod supervisor;
 mod table_access;
 mod waiting;
@@ -57,6 +58,8 @@ pub struct Core {
     /// What happened last.
     pub(crate) journal: Arc<Journal>,
     pub(crate) fleet: Fleet,
+    /// The last polls of followed tables.
+    pub poll_times: poll_times::PollTimes,
     /// Work that takes no slot at the moment.
     pub(crate) waiting: Waiting,
     /// What this node proves to others.
@@ -127,6 +130,7 @@ impl Core {
             journal,
             fleet,
             waiting: Waiting::default(),
+            poll_times: Default::default(),
             identity,
             authority,
             token_sha256: OnceLock::new(),
@@ -323,11 +327,14 @@ impl Core {
     /// The policy of a migration, parsed; `None` when another generation has taken its place.
     pub(crate) fn policy_of(&self, migration: &Migration, state: &State) -> Option<Arc<Policy>> {
         let record = state.policies().get(&migration.policy)?;
-        if record.generation != migration.stands_for {
-            return None;
-        }
+        self.parsed_policy(record).filter(|_| record.generation == migration.stands_for)
+    }
+
+    /// A policy as it was applied last, parsed.
+    pub(crate) fn parsed_policy(&self, record: &skein_protocol::ledger::policies::PolicyRecord) -> Option<Arc<Policy>> {
+        let name = &record.policy.name;
         let mut cache = self.policies.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((hash, policy)) = cache.get(&migration.policy)
+        if let Some((hash, policy)) = cache.get(name)
             && *hash == record.policy.hash
         {
             return Some(policy.clone());
@@ -335,12 +342,12 @@ impl Core {
         match policy::parse(&record.policy.document) {
             Ok(policy) => {
                 let policy = Arc::new(policy);
-                cache.insert(migration.policy.clone(), (record.policy.hash, policy.clone()));
+                cache.insert(name.clone(), (record.policy.hash, policy.clone()));
                 Some(policy)
             }
             Err(errors) => {
                 let first = errors.first().map(ToString::to_string).unwrap_or_default();
-                tracing::error!(policy = %migration.policy, %first, "an applied policy does not read back");
+                tracing::error!(policy = %name, %first, "an applied policy does not read back");
                 None
             }
         }

@@ -58,12 +58,5 @@ pub(super) async fn fetch_all(core: &Core, keeper: &mut BlobReplicator) -> Resul
 /// Every document that the state names.
 fn named(state: &State) -> Vec<Hash256> {
     let audited = state.audit().sealed().iter().map(|sealed| sealed.blob);
-    state.migrations().values().flat_map(of).chain(audited).collect()
-}
-
-fn of(migration: &Migration) -> impl Iterator<Item = Hash256> {
-    let done = migration.stages.iter().flatten().filter_map(|batch| batch.done.as_ref()).map(|(hash, _)| *hash);
-    let plan = migration.plan.as_ref().map(|plan| plan.hash);
-    let evidence = migration.intent.as_ref().map(|intent| intent.evidence);
-    done.chain(plan).chain(evidence).chain(migration.refusal).chain(migration.difference)
+    state.migrations().values().flat_map(Migration::documents).chain(audited).collect()
 }

@@ -69,7 +69,7 @@ pub(crate) async fn hand_over(core: &Core) -> Result<usize, LedgerError> {
 /// Waits until the owners have recorded the batches that this node runs for them. A goodbye would discard these batches.
 pub(crate) async fn finish_borrowed(core: &Core) {
     let runs_one = |state: &State| {
-        let of_others = state.in_phase(Phase::Execution).filter(|migration| migration.owner != core.node);
+        let of_others = state.due(Phase::Execution).filter(|migration| migration.owner != core.node);
         of_others
             .flat_map(|migration| migration.stages.iter().flatten())
             .any(|batch| batch.running.and(batch.runner) == Some(core.node))
@@ -98,12 +98,15 @@ fn takers(core: &Core, state: &State) -> Vec<SeatLoad> {
 /// What `owner` has and does not work on.
 fn leftover(state: &State, owner: NodeId, idle: bool) -> Vec<(MigrationId, u64)> {
     // What has come to its end is nobody's work; a goodbye gives it to others as it is.
-    let mine = state.migrations().values().filter(|migration| migration.owner == owner && !migration.phase.is_end());
+    let mine = state
+        .migrations()
+        .values()
+        .filter(|migration| migration.owner == owner && (!migration.step().is_end() || state.follows(migration)));
     let free = mine.filter(|migration| migration.running() == 0 && (idle || rests(migration)));
     free.map(|migration| (migration.id, migration.plan.as_ref().map_or(1, |plan| plan.seconds))).collect()
 }
 
 /// Nothing but batches is ever done for it in this phase.
 fn rests(migration: &Migration) -> bool {
-    matches!(migration.phase, Phase::Queued | Phase::Approval | Phase::Ready | Phase::Paused)
+    matches!(migration.step(), Phase::Queued | Phase::Approval | Phase::Ready | Phase::Paused | Phase::Committed)
 }

@@ -79,6 +79,10 @@ impl Answering for FrameRouter {
             Kind::RunBatch => guests::answer(&core, from, &frame).await,
             Kind::Renew => admission::renew(&core, node, &frame).await,
             Kind::Sign => admission::sign(&core, &frame).await,
+            Kind::Polls => {
+                let after: u64 = wire::decode(kind, &frame).map_err(|error| malformed(&error))?;
+                encode_answer(&frame, &core.poll_times.since(after))
+            }
             Kind::LogLines => log::answer(&core, &frame),
             Kind::SignApi => admission::sign_api_of(&core, node, &frame).await,
             _ => {

@@ -4,7 +4,8 @@
 //! learners); bytes that were checked against their hash, fetched from others if need be. A blob is durable before the entry that names it is proposed. Blobs share
 //! the ledger's commits: many puts, or a put and an append, cost one sync. Not here: what is in them, and when they may go.
 
-use std::sync::Arc;
+use std::collections::BTreeSet;
+use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt};
@@ -52,6 +53,7 @@ pub struct Blobs {
     node: NodeId,
     peers: Arc<Peers>,
     holders: HoldersNow,
+    doomed: super::store::Doomed,
 }
 
 impl Blobs {
@@ -61,7 +63,7 @@ impl Blobs {
         (node, peers): (NodeId, Arc<Peers>),
         holders: HoldersNow,
     ) -> Self {
-        Self { store, blocking, node, peers, holders }
+        Self { store, blocking, node, peers, holders, doomed: Default::default() }
     }
 
     /// Stores a blob; it is durable, here and at a quorum of the voters, when this returns. Putting it again does nothing.
@@ -94,7 +96,10 @@ impl Blobs {
             return Err(LedgerError::BlobTooLarge { bytes: large.len(), limit: MAX_BLOB_BYTES });
         }
         let named = self.hash(blobs).await?;
-        let hashes = named.iter().map(|(hash, _)| *hash).collect();
+        let hashes: Vec<Hash256> = named.iter().map(|(hash, _)| *hash).collect();
+        for hash in &hashes {
+            self.doomed().remove(hash);
+        }
         self.store.write(Write::Blobs(named)).await?;
         Ok(hashes)
     }
@@ -222,6 +227,31 @@ impl Blobs {
     /// When reading failed.
     pub async fn has(&self, hash: Hash256) -> Result<bool, LedgerError> {
         self.store.has_blob(hash).await
+    }
+
+    /// The hashes of the blobs that are here.
+    pub(crate) async fn hashes(&self) -> Result<Vec<Hash256>, LedgerError> {
+        self.store.blob_hashes().await
+    }
+
+    /// Whether the last sweep found a blob unnamed, and nobody has stored it since.
+    pub(crate) fn is_doomed(&self, hash: Hash256) -> bool {
+        self.doomed().contains(&hash)
+    }
+
+    /// Removes those of `unnamed` that are doomed, and dooms the others. Returns how many went.
+    pub(crate) async fn remove_doomed(&self, unnamed: BTreeSet<Hash256>) -> Result<usize, LedgerError> {
+        let (old, new): (BTreeSet<Hash256>, _) = unnamed.into_iter().partition(|hash| self.is_doomed(*hash));
+        let count = old.len();
+        if count > 0 {
+            self.store.write(Write::RemoveBlobs(old.into_iter().collect(), self.doomed.clone())).await?;
+        }
+        *self.doomed() = new;
+        Ok(count)
+    }
+
+    fn doomed(&self) -> MutexGuard<'_, BTreeSet<Hash256>> {
+        self.doomed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn hash(&self, blobs: Vec<Vec<u8>>) -> Result<Vec<(Hash256, Vec<u8>)>, LedgerError> {

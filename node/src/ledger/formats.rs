@@ -89,6 +89,8 @@ fn traced() -> String {
         "Sign answer" => Signed,
         "SignApi" => ApiSignRequest,
         "SignApi answer" => Signed,
+        "Polls" => u64,
+        "Polls answer" => (u64, Vec<skein_protocol::rpc::calls::PollTime>),
         "LogLines" => LogCall,
         "LogLines answer" => Vec<LogLine>,
         "Refusal" => Problem,

@@ -79,6 +79,12 @@ pub struct NodeStats {
     pub batches_borrowed: u64,
     /// Documents that it fetched because it votes and lacked them.
     pub documents_fetched: u64,
+    /// Documents of old rounds that were removed.
+    pub documents_removed: u64,
+    /// Polls of followed tables.
+    pub polls: u64,
+    /// Those of them that failed.
+    pub polls_failed: u64,
     /// Connections that are left alone because they failed again and again.
     pub connections_resting: u64,
     /// Calls of the API that were answered with success.

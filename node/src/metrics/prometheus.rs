@@ -47,6 +47,8 @@ pub struct Scrape {
     pub messages_waiting: u64,
     /// Messages that were dropped unsent.
     pub messages_dropped: u64,
+    /// For each policy with `follow`: the greatest lag of its tables in seconds, their partitions that are behind, and how many are overdue.
+    pub lags: std::collections::BTreeMap<skein_protocol::ids::PolicyName, [u64; 3]>,
     /// The demand for nodes, if the fleet scales.
     pub demand: Option<FleetDemand>,
 }
@@ -62,6 +64,18 @@ pub fn render(scrape: &Scrape) -> String {
     text.head("migrations", "gauge", "Migrations by phase.");
     for (phase, count) in &scrape.phases {
         text.line("migrations", &format!("{{phase=\"{phase}\"}}"), count);
+    }
+    let of_lags = [
+        ("follow_lag_seconds", "Age of the oldest change that a policy's followed tables may lack."),
+        ("follow_partitions_behind", "Partitions of a policy's followed tables that differ from their sources."),
+        ("follow_tables_overdue", "Followed tables of a policy that are further behind than its maxLag."),
+    ];
+    for (at, (name, help)) in of_lags.into_iter().enumerate() {
+        text.head(name, "gauge", help);
+        scrape
+            .lags
+            .iter()
+            .for_each(|(policy, values)| text.line(name, &format!("{{policy=\"{policy}\"}}"), values[at]));
     }
     for (name, help, value) in [
         ("policies", "Policies.", scrape.policies),
@@ -102,6 +116,9 @@ pub fn render(scrape: &Scrape) -> String {
         ("batches_lent_total", "Batches that other nodes ran for it.", node.batches_lent),
         ("batches_borrowed_total", "Batches that it ran for other nodes.", node.batches_borrowed),
         ("documents_fetched_total", "Documents copied to this voter afterwards.", node.documents_fetched),
+        ("documents_removed_total", "Documents of old rounds that were removed.", node.documents_removed),
+        ("follow_polls_total", "Polls of followed tables.", node.polls),
+        ("follow_polls_failed_total", "Polls that failed.", node.polls_failed),
         ("invariants_broken_total", "Invariants that did not hold.", scrape.invariants_broken),
         ("messages_dropped_total", "Messages that were dropped unsent.", scrape.messages_dropped),
         ("ledger_syncs_total", "fsync calls of the ledger's storage.", ledger.syncs),

@@ -9,7 +9,7 @@ use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::{Phase, Standing};
 use skein_protocol::problem::Code;
 use skein_testing::memory::MemoryOutbound;
-use skein_testing::scripted::{Call, Effect, Fault, World};
+use skein_testing::scripted::{Call, Change, Effect, Fault, World};
 use tokio::time::sleep;
 
 use crate::failures::problem;
@@ -159,5 +159,24 @@ fn a_test_message_tells_which_receiver_fails_and_shows_no_secret() {
             json!({ "receiver": "owners (team@example.com)", "delivered": true, "why": null })
         );
         assert_eq!(site.call(Method::POST, "/v1/messages/test", r#"{"receiver":"x"}"#).await.0, StatusCode::NOT_FOUND);
+    });
+}
+
+#[test]
+fn a_table_that_stays_behind_for_longer_than_max_lag_is_one_message() {
+    simulate(async {
+        let mut ground = crate::following::ground(2);
+        configure(&mut ground.config);
+        let outbound = ground.host.outbound.clone();
+        let site = crate::following::followed(ground).await;
+        site.world.change(&table("a"), &Change::BeginOverwrite(vec![100], vec![200]));
+        sleep(3 * HOUR).await;
+        assert_eq!(chat(&outbound)[1..], ["db.a is behind its source"]);
+        let follow = &site.get("/v1/migrations/db.a").await["row"]["follow"];
+        assert_eq!(follow["problem"]["why"], "partition part=p1 has the staging folder of a running job");
+        site.world.change(&table("a"), &Change::FinishJobs);
+        sleep(HOUR).await;
+        site.assert_whole("a");
+        assert_eq!(site.get("/v1/migrations/db.a").await["row"]["follow"]["isOverdue"], false);
     });
 }

@@ -30,7 +30,7 @@ async fn upgraded(rules: &str) -> Site {
     }
     let fence = ledger.read(|state| state.migration(id).unwrap().fence());
     record(Entry::PreparationStarted(vec![fence])).await;
-    record(outcome::prepared(fence, &Planned::Ready(Box::new(old)), hash)).await;
+    record(outcome::prepared(fence, (&Planned::Ready(Box::new(old)), hash), None, Vec::new())).await;
     record(Entry::Approved { items: vec![(id, hash)], reason: "before the upgrade".to_owned() }).await;
     ledger.shutdown().await.unwrap();
     drop(ledger);

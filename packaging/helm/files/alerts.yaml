@@ -34,6 +34,13 @@ groups:
         annotations:
           summary: Migrations have failed and wait for a person.
           description: Run `skein quarantine list`.
+      - alert: SkeinLagging
+        expr: max by (namespace, job, policy) (skein_follow_tables_overdue) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Followed tables are further behind their sources than their policy's maxLag.
+          description: Run `skein list --policy {{ $labels.policy }}`.
       - alert: SkeinCannotScale
         expr: >-
           max by (namespace, job) (skein_scaling_trouble) > 0

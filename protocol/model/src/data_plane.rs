@@ -14,7 +14,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::connection::{CheckOptions, CheckStep};
 use crate::evidence::testimonies::testimony::Answer;
-use crate::evidence::{BatchEvidence, RuleCheck};
+use crate::evidence::{BatchEvidence, RowSum, RuleCheck};
+use crate::follow::{
+    CommitRequest, FileShare, ListRequest, PartitionScope, ReadRoundRequest, SourceListing, StageRoundRequest,
+    StagedRound, SumRequest, Survey, SurveyRequest, TargetHead,
+};
 use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId, ConnectionName, Epoch, MigrationId, Run, TableName, TableUuid};
 use crate::inspection::{Inspection, SourceFile};
@@ -97,6 +101,8 @@ pub struct InspectRequest {
     pub target_connection: ConnectionName,
     /// Target table.
     pub target: TableName,
+    /// The partitions to inspect.
+    pub scope: PartitionScope,
 }
 
 /// What one hand-out of a batch is about.
@@ -159,6 +165,9 @@ pub struct BatchResult {
     pub files: Vec<StagedFile>,
     /// What proves the batch.
     pub evidence: BatchEvidence,
+    /// One for each data file, in their order, if the plan is of a source that may change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub follow: Option<Vec<FileShare>>,
 }
 
 /// Asks for manifests and a metadata file over staged data files.
@@ -399,4 +408,45 @@ pub trait DataPlane: Send + Sync + 'static {
 
     /// Removes staged files that nothing refers to.
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure>;
+
+    /// Lists a source that may be changing. Anything that cannot be read fails the whole listing.
+    async fn list_partitions(&self, _request: ListRequest) -> Result<SourceListing, Failure> {
+        Err(cannot_follow())
+    }
+
+    /// The state of the table under a name; `None` when the name is free.
+    async fn target_head(&self, _connection: ConnectionName, _name: TableName) -> Result<Option<TargetHead>, Failure> {
+        Err(cannot_follow())
+    }
+
+    /// Compares a published table's live files, schema and partitioning with what is known of it.
+    async fn survey(&self, _request: SurveyRequest) -> Result<Survey, Failure> {
+        Err(cannot_follow())
+    }
+
+    /// Reads data files of a published table. Returns one sum for each.
+    async fn sum_files(&self, _request: SumRequest) -> Result<Vec<RowSum>, Failure> {
+        Err(cannot_follow())
+    }
+
+    /// Writes the manifests of a round's snapshot, durable when it returns. Nothing becomes visible.
+    async fn stage_round(&self, _request: StageRoundRequest) -> Result<StagedRound, Failure> {
+        Err(cannot_follow())
+    }
+
+    /// Reads a round's snapshot back. The reading's counts are of the files that it adds.
+    async fn read_round(&self, _request: ReadRoundRequest) -> Result<TableReading, Failure> {
+        Err(cannot_follow())
+    }
+
+    /// Sends a round's conditional commit. Whatever the answer, only the table's marker tells whether it was applied.
+    /// Fails with `STAGED_FILE_CHANGED`, and sends nothing, if a file of the snapshot is gone.
+    async fn commit_round(&self, _request: CommitRequest) -> Result<(), Failure> {
+        Err(cannot_follow())
+    }
+}
+
+fn cannot_follow() -> Failure {
+    let what = "The table cannot be followed";
+    Failure::permanent(Problem::new(Code::ConnectionKind, what, "this node has no engine", "Ask a skein-node"))
 }

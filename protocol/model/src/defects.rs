@@ -218,6 +218,18 @@ catalogue! {
     ForgetsMachinesUnderWay "scaling-forgets-machines-under-way"
         "Machines that are starting are asked for again.", seen by "never above the limit";
 
+    // Rounds.
+    RoundCommittedTwice "follow-round-committed-twice"
+        "A round whose commit had no answer is staged and committed again.", seen by "no row twice";
+    FailedListingIsDrop "follow-failed-listing-is-drop"
+        "A listing that fails counts as an empty one.", seen by "visible partitions equal the source's";
+    ForeignCommitOverwritten "follow-foreign-commit-overwritten"
+        "Files that somebody else added are taken for a compaction without reading them.", seen by "no foreign commit is lost";
+    LiveFileCollected "follow-live-file-collected"
+        "The files of a committed round are collected like those of a discarded one.", seen by "reachable files stay";
+    UnsettledPublished "follow-unsettled-published"
+        "A partition is copied while a job is writing it.", seen by "half-written partitions are not published";
+
     // Approval.
     ApprovalNotBound "approval-not-bound"
         "An approval counts for whatever plan there is.", seen by "approval is bound to the plan's hash";

@@ -7,6 +7,7 @@ pub mod data_plane;
 pub mod defects;
 pub mod evidence;
 pub mod expr;
+pub mod follow;
 pub mod glob;
 pub mod hash;
 pub mod ids;

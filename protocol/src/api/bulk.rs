@@ -148,7 +148,11 @@ impl Seen {
             let what = format!("migration {}", migration.id);
             Err(Problem::new(code, what, why, "review it and decide again").of(&migration.dataset))
         };
-        if (migration.run, migration.phase) != (self.run, self.phase) {
+        // Rounds begin all the time, and change nothing about a published table that a person decides on.
+        let is_same_run = migration.run == self.run
+            || self.phase == Phase::Committed
+                && migration.first_publication().is_some_and(|first| first.intent.run <= self.run);
+        if !is_same_run || migration.phase != self.phase {
             let run = if migration.run == self.run { String::new() } else { format!(" of run {}", migration.run) };
             let why = format!("it was in phase {} and is in phase {}{run} by now", self.phase, migration.phase);
             return refused(Code::WrongPhase, why);

@@ -68,6 +68,8 @@ kinds! {
     PublishIntent = "publish_intent",
     /// The target is visible.
     Committed = "committed",
+    /// A round of a published table ended, or its lag changed.
+    Round = "round",
     /// A person asked for a pause.
     Paused = "paused",
     /// A person let it go on.

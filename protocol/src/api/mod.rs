@@ -54,6 +54,7 @@ pub use listing::{
 };
 pub use logs::{DEFAULT_LOG_LINES, LogQuery, MAX_LOG_LINES, MigrationLog, NodeLogLine, SilentNode};
 pub use messages::{MessageTest, MessageTests, ReceiverTest};
+pub use migrations::rounds::{BehindTable, FollowStatus, PlanQuery, RoundRow, RoundsQuery, SyncRequest, partitions};
 pub use migrations::{BatchRow, MigrationDetail, MigrationRow, OutsiderProof, ReaderHint, Report};
 pub use policies::{
     ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, PlanLine, PlanTotals, PlannedDataset, PolicyDetail,

@@ -38,6 +38,8 @@ pub enum PlanLine {
     },
     /// One dataset.
     Dataset(Box<PlannedDataset>),
+    /// A published table that is behind its source. Only sent if the query asks for `lag`.
+    Behind(super::BehindTable),
     /// A failure that ends the answer.
     Failed(Problem),
     /// The last line.

@@ -50,6 +50,7 @@ pub(super) fn happened(
     let moment = Moment { index, state };
     let said = match &proposal.entry {
         Entry::PolicyApplied { policy, .. } => moment.policy(&policy.name, answer, before)?,
+        Entry::TablesFound { policy, .. } => moment.found(policy, answer)?,
         entry => moment.work(entry).or_else(|| moment.request(entry)).or_else(|| moment.nodes(entry, before))?,
     };
     let Said { kind, detail, mut migrations, policy, nodes, transfer } = said;
@@ -133,6 +134,13 @@ impl<'a> Moment<'a> {
         Some(Said { policy: Some(name), ..said(EventKind::PolicyApplied, migrations, detail) })
     }
 
+    fn found(&self, name: &PolicyName, answer: &Answer) -> Option<Said<'a>> {
+        let (name, _) = self.state.policies().get_key_value(name)?;
+        let Answer::PolicyApplied { created, .. } = answer else { return None };
+        let detail = format!("{} new tables match the policy", shown::number(created.len() as u64));
+        Some(Said { policy: Some(name), ..said(EventKind::PolicyApplied, created.clone(), detail) })
+    }
+
     /// What owners record.
     fn work(&self, entry: &Entry) -> Option<Said<'a>> {
         let one = |kind, id, detail: String| said(kind, vec![id], detail);
@@ -144,6 +152,16 @@ impl<'a> Moment<'a> {
             }
             Entry::Planned { fence, .. } => {
                 one(EventKind::Planned, fence.migration, self.line_or(fence.migration, "a plan was made"))
+            }
+            Entry::Replanned { fence, why, .. } | Entry::Postponed { fence, why, .. } => {
+                one(EventKind::PreparationStarted, fence.migration, self.line_or(fence.migration, why))
+            }
+            Entry::RoundClosed { fence, recorded: Some(_), .. } => {
+                let number = self.state.migration(fence.migration)?.following.as_ref()?.rounds;
+                one(EventKind::Round, fence.migration, format!("round {number} is done"))
+            }
+            Entry::LagChanged { fence, lag } => {
+                one(EventKind::Round, fence.migration, format!("{} partitions are behind the source", lag.behind))
             }
             Entry::Refused { fence, problem, .. } => {
                 one(EventKind::Refused, fence.migration, because(fence.migration, problem))

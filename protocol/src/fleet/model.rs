@@ -163,8 +163,9 @@ impl Model {
                     seconds,
                     files: 1,
                     notes: 0,
+                    rules: None,
                 };
-                Entry::Planned { fence: fence(id), plan }
+                Entry::Planned { fence: fence(id), plan, kept: Vec::new() }
             }
             Dispatch::Work(id, Step::Validate) => self.intent(id),
             Dispatch::Work(id, Step::Publish) => {

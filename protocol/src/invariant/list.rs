@@ -4,7 +4,7 @@ use super::Verdict;
 use super::rules::audit::{self, Audited};
 use super::rules::requests::Keyed;
 use super::rules::whole::{self, Whole};
-use super::rules::{counts, failures, history, order, ownership, publishing, transitions};
+use super::rules::{counts, failures, history, order, ownership, publishing, rounds, transitions};
 use super::step::AppliedChange;
 use super::world::{self, WorldView};
 
@@ -187,6 +187,11 @@ pub const ALL: &[Invariant] = &[
         "rollback-idempotent",
         publishing::rollback_is_idempotent,
         "A rollback takes back what is published and nothing else; asked for again, it changes nothing.",
+    ),
+    step(
+        "rounds-in-order",
+        rounds::rounds_are_in_order,
+        "A published table has one round at a time, which is recorded at most once, after its validation.",
     ),
     step(
         "changes-told",

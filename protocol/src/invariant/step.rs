@@ -47,6 +47,19 @@ pub struct AppliedChange<'a> {
 }
 
 impl AppliedChange<'_> {
+    /// Whether a round began with this entry. A sync that had to wait begins with the entry that ends the work before it.
+    #[must_use]
+    pub fn opens_round(&self) -> bool {
+        let is_replanned = matches!(self.entry, Entry::Replanned { .. });
+        self.after.has_round && !is_replanned && self.before.is_some_and(|before| before.run != self.after.run)
+    }
+
+    /// Whether the round that was open before this entry is over.
+    #[must_use]
+    pub fn ends_round(&self) -> bool {
+        self.before.is_some_and(|before| before.has_round) && (!self.after.has_round || self.opens_round())
+    }
+
     /// The fence under which the entry speaks for this migration, if it has one.
     #[must_use]
     pub fn fence(&self) -> Option<Fence> {
@@ -110,6 +123,11 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::WithdrawRefused { fence, .. }
         | Entry::TombstoneReleased { fence }
         | Entry::Collected { fence, .. }
+        | Entry::RoundOpened { fence, .. }
+        | Entry::RoundClosed { fence, .. }
+        | Entry::LagChanged { fence, .. }
+        | Entry::Replanned { fence, .. }
+        | Entry::Postponed { fence, .. }
         | Entry::BatchReturned { fence, .. } => vec![*fence],
         Entry::SessionOpened { .. }
         | Entry::PolicyApplied { .. }
@@ -138,6 +156,8 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::ViewDeleted { .. }
         | Entry::AuditSealed { .. }
         | Entry::Scaled(_)
+        | Entry::SyncRequested { .. }
+        | Entry::TablesFound { .. }
         | Entry::AlertDelivered { .. } => Vec::new(),
     }
 }
@@ -147,7 +167,7 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
 pub(super) fn named(entry: &Entry) -> Vec<MigrationId> {
     match entry {
         Entry::Approved { items, .. } | Entry::Rejected { items, .. } => items.iter().map(|(id, _)| *id).collect(),
-        Entry::Requested { migrations, .. } => migrations.clone(),
+        Entry::Requested { migrations, .. } | Entry::SyncRequested { migrations } => migrations.clone(),
         other => fences(other).into_iter().map(|fence| fence.migration).collect(),
     }
 }

@@ -6,6 +6,7 @@
 use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId, Epoch, Generation, NodeId, PolicyName, Run, SessionNo, TableUuid};
 use crate::ledger::entry::BatchTotals;
+use crate::ledger::entry::RulesApproval;
 use crate::ledger::members::{Member, Standing};
 use crate::ledger::migration::{BatchState, Migration, Phase, WithdrawReason};
 use crate::problem::Code;
@@ -57,6 +58,18 @@ pub struct MigrationView {
     pub changed_at: u64,
     /// Lines of its history.
     pub history: usize,
+    /// The phase that lists show. While a round needs nobody it is `committed`, and `phase` is the round's step.
+    pub shown: Phase,
+    /// Whether a round is open.
+    pub has_round: bool,
+    /// How many rounds were recorded, once one has begun.
+    pub rounds: Option<u64>,
+    /// The approval that the plan needs, if that is of its rules.
+    pub rules: Option<Box<RulesApproval>>,
+    /// The rules that were approved.
+    pub approved_rules: Option<Box<Hash256>>,
+    /// Results of the last run that this one may keep.
+    pub earlier: Vec<Hash256>,
 }
 
 /// A batch as far as the invariants look at it.
@@ -98,6 +111,12 @@ pub struct IntentView {
 }
 
 impl MigrationView {
+    /// Whether its table is visible and is not being rolled back.
+    #[must_use]
+    pub fn is_published(&self) -> bool {
+        self.committed_at.is_some() && self.withdrawing.is_none()
+    }
+
     /// What is seen of a migration.
     #[must_use]
     pub fn of(migration: &Migration) -> Self {
@@ -109,7 +128,7 @@ impl MigrationView {
             owner: migration.owner,
             epoch: migration.epoch,
             run: migration.run,
-            phase: migration.phase,
+            phase: migration.step(),
             from: migration.from,
             problem: migration.problem.as_ref().map(|problem| problem.code),
             plan: migration.plan.as_ref().map(|plan| Box::new((plan.hash, plan.rows))),
@@ -136,8 +155,14 @@ impl MigrationView {
                 .as_ref()
                 .map(|tombstone| Box::new((tombstone.location.clone(), tombstone.placed, tombstone.until))),
             committed_at: migration.committed_at,
-            changed_at: migration.changed_at,
+            changed_at: migration.round().map_or(migration.changed_at, |round| round.opened_at),
             history: migration.history.len(),
+            shown: migration.phase,
+            has_round: migration.round().is_some(),
+            rounds: migration.following.as_ref().filter(|one| one.first.is_some()).map(|one| one.rounds),
+            rules: migration.plan.as_ref().and_then(|plan| plan.rules.clone()),
+            approved_rules: migration.approved_rules.clone(),
+            earlier: migration.earlier.iter().flat_map(|run| run.results.iter().flatten()).map(|done| done.0).collect(),
         }
     }
 

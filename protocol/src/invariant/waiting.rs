@@ -58,7 +58,7 @@ impl Waiting {
     ) {
         let Some(record) = state.policies().get(&after.policy) else { return };
         let counted =
-            |glimpse: &MigrationView| u64::from(is_open(glimpse.phase, glimpse.generation, record.generation));
+            |glimpse: &MigrationView| u64::from(is_open(glimpse.shown, glimpse.generation, record.generation));
         // New migrations are counted with their policy.
         if let Some(before) = before
             && counted(before) != counted(after)
@@ -196,7 +196,7 @@ fn connections<'a>(state: &'a State, policy: &PolicyName) -> Option<(&'a str, &'
 /// Whether nothing else holds the policy's migrations up: other policies, or its own limit.
 fn has_room(state: &State, policy: &PolicyName) -> bool {
     let Some(record) = state.policies().get(policy) else { return false };
-    let of_policy = state.in_phase(Phase::Execution).filter(|one| one.policy == *policy);
+    let of_policy = state.due(Phase::Execution).filter(|one| one.policy == *policy);
     let running: u32 = of_policy.map(Migration::running).sum();
     record.policy.after.is_empty() && running < record.policy.max_parallel
 }

@@ -89,6 +89,9 @@ impl Watch {
             self.generations.insert(policy.name.clone(), record.generation);
             self.waiting.recount(index, state, &policy.name);
         }
+        if let Entry::TablesFound { policy, .. } = &proposal.entry {
+            self.waiting.recount(index, state, policy);
+        }
         found.violations
     }
 
@@ -106,7 +109,7 @@ impl Watch {
             let changed = |id: &MigrationId, migration: &Migration| match self.known.get(id) {
                 None => true,
                 Some(known) => {
-                    (known.owner, known.epoch, known.phase) != (migration.owner, migration.epoch, migration.phase)
+                    (known.owner, known.epoch, known.phase) != (migration.owner, migration.epoch, migration.step())
                         || known.runs()
                 }
             };
@@ -118,9 +121,10 @@ impl Watch {
             return all.filter(|(id, one)| owned(one) || changed(id, one)).map(|(id, _)| *id).collect();
         }
         let mut ids = match (entry, answer) {
-            (Entry::PolicyApplied { .. }, Answer::PolicyApplied { created, superseded, kept, .. }) => {
-                [created.as_slice(), superseded, kept].concat()
-            }
+            (
+                Entry::PolicyApplied { .. } | Entry::TablesFound { .. },
+                Answer::PolicyApplied { created, superseded, kept, .. },
+            ) => [created.as_slice(), superseded, kept].concat(),
             (entry, _) => named(entry),
         };
         ids.sort_unstable();

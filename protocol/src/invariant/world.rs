@@ -63,6 +63,8 @@ pub struct Holder {
     pub from: Option<Phase>,
     /// The metadata file and uuid of its intent.
     pub intent: Option<(String, String)>,
+    /// Whether its table gets further commits, which keep the uuid.
+    pub has_rounds: bool,
 }
 
 /// A name points at something else from now on.
@@ -96,6 +98,8 @@ impl Holder {
             run: migration.run,
             phase: migration.phase,
             from: migration.from,
+            has_rounds: migration.following.is_some()
+                || migration.plan.as_ref().is_some_and(|plan| plan.rules.is_some()),
             intent: migration
                 .intent
                 .as_ref()
@@ -183,8 +187,12 @@ pub fn no_row_twice(view: &WorldView) -> Verdict {
 /// What is visible is what an intent named.
 pub fn visible_implies_validated(view: &WorldView) -> Verdict {
     for (target, visible) in seen(view) {
-        let mut intents = target.holders.iter().filter_map(|holder| holder.intent.as_ref());
-        let named = intents.any(|(location, uuid)| (location, uuid) == (&visible.location, &visible.uuid));
+        let named = target.holders.iter().any(|holder| {
+            let is_visible = |(location, uuid): &(String, String)| {
+                *uuid == visible.uuid && (holder.has_rounds || *location == visible.location)
+            };
+            holder.intent.as_ref().is_some_and(is_visible)
+        });
         ensure(named, || format!("{} shows {}, which no intent names", target.name, visible.location))?;
     }
     Ok(())

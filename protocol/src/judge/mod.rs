@@ -130,6 +130,11 @@ pub fn problem(difference: &Difference, plan: &Plan) -> Problem {
         let next = "nothing is visible and the source is untouched; look at the report, then retry";
         (Code::Difference, next.to_owned())
     };
+    let next = if plan.round().is_some() {
+        next.replace("nothing is visible", "the published table is as before")
+    } else {
+        next
+    };
     Problem::new(code, "validation", difference.to_string(), next).of(&plan.source.dataset)
 }
 
@@ -223,8 +228,12 @@ fn columns(checks: &PlannedChecks, columns: &[ColumnEvidence]) -> Option<Differe
 /// What is compared when a filter leaves nothing.
 const KEPT_BY_FILTER: &str = "rows that the filter keeps";
 
-/// A filter that keeps no row of a table that has some is a slip, unless the policy says that all rows may go.
+/// A filter that keeps no row of a table that has some is a slip, unless the policy says that all rows may go. A round
+/// reads a part of the table, of which the filter may well keep nothing.
 fn emptied(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
+    if plan.round().is_some() {
+        return None;
+    }
     let filter = plan.rules.iter().find_map(|planned| match &planned.rule {
         Rule::Filter { sql } => Some((&planned.id, sql)),
         _ => None,

@@ -170,6 +170,11 @@ impl State {
     #[must_use]
     pub fn approved_before(&self, migration: &Migration) -> Option<Hash256> {
         let present = migration.plan.as_ref().map(|plan| plan.hash);
+        // The plans of rounds are not kept, and the run before needs no approval to be worth comparing with.
+        let first = migration.first_publication().map(|first| first.plan.hash);
+        if let Some(before) = first.or(migration.earlier.as_ref().map(|earlier| earlier.plan)) {
+            return Some(before).filter(|plan| Some(*plan) != present);
+        }
         let approved =
             |one: &Migration| one.approved.as_ref().map(|approved| approved.0).filter(|plan| Some(*plan) != present);
         let earlier = (1..migration.generation.0).rev().take(EARLIER_GENERATIONS);

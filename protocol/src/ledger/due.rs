@@ -83,7 +83,8 @@ pub(super) struct Place {
 impl Place {
     /// Where a migration stands; `None` when nothing is left to do for it.
     pub(super) fn owned(migration: &Migration) -> Option<Self> {
-        let left = migration.phase.is_active() || migration.phase.is_end() && has_rest(migration);
+        let phase = migration.step();
+        let left = phase.is_active() || phase.is_end() && has_rest(migration);
         let seconds = migration.plan.as_ref().map(|plan| plan.seconds);
         let rank = Rank {
             after_priority: u8::MAX - migration.priority,
@@ -93,10 +94,10 @@ impl Place {
         };
         left.then(|| Self {
             owner: migration.owner,
-            phase: migration.phase,
+            phase,
             policy: migration.policy.clone(),
             rank,
-            arrived: migration.changed_at,
+            arrived: migration.round().map_or(migration.changed_at, |round| round.opened_at),
             // A small one is work too.
             seconds: seconds.map(|seconds| seconds.max(1)),
         })

@@ -29,6 +29,6 @@ pub use apply::Kept;
 pub use due::Queue;
 pub use entry::{Answer, Entry};
 pub use members::{Member, Seat, Standing};
-pub use migration::{BatchState, Migration, Phase};
+pub use migration::{BatchState, Migration, Phase, following};
 pub use migrations::Migrations;
 pub use state::State;

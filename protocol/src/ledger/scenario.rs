@@ -72,6 +72,7 @@ impl Scenario {
             target_connection: "lake".into(),
             after: Vec::new(),
             datasets: tables.iter().map(|table| (TableName::new("d", *table), TableName::new(name, *table))).collect(),
+            follows: false,
         };
         change(&mut policy);
         let hash = policy.hash;
@@ -111,8 +112,9 @@ impl Scenario {
             seconds,
             files: 1,
             notes: 0,
+            rules: None,
         };
-        self.fact(Entry::Planned { fence, plan });
+        self.fact(Entry::Planned { fence, plan, kept: Vec::new() });
     }
 
     /// Starts a batch of the first stage, on the migration's owner.

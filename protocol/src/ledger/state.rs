@@ -136,6 +136,18 @@ impl State {
         self.due.of_all(phase).filter_map(|id| self.migrations.get(&id))
     }
 
+    /// Whether Skein polls the migration's source: its table is published, and its policy has `follow`.
+    #[must_use]
+    pub fn follows(&self, migration: &Migration) -> bool {
+        migration.is_published() && self.policies.get(&migration.policy).is_some_and(|record| record.policy.follows)
+    }
+
+    /// The migrations that Skein [follows](Self::follows).
+    pub fn followed(&self) -> impl Iterator<Item = &Migration> {
+        let ids = self.policies.values().filter(|record| record.policy.follows).flat_map(|record| &record.migrations);
+        ids.filter_map(|id| self.migrations.get(id)).filter(|migration| migration.is_published())
+    }
+
     /// The migrations of `owner` in `phase` with work left, what goes first coming first: by priority, then longest first,
     /// then age.
     pub fn due_of(&self, owner: NodeId, phase: Phase) -> impl Iterator<Item = &Migration> {

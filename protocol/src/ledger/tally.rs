@@ -26,7 +26,7 @@ pub(super) struct Part {
 
 impl Part {
     pub(super) fn of(migration: &Migration) -> Self {
-        let running = if migration.phase == Phase::Execution { migration.running() } else { 0 };
+        let running = if migration.step() == Phase::Execution { migration.running() } else { 0 };
         Self { running, committed: migration.phase == Phase::Committed }
     }
 }

@@ -46,7 +46,7 @@ pub fn next(migration: &Migration, now: u64) -> Step {
     let work = |step: Step| {
         if migration.work.not_before > now { Step::WaitUntil(migration.work.not_before) } else { step }
     };
-    match migration.phase {
+    match migration.step() {
         Phase::Queued => Step::StartPreparation,
         Phase::Preparation => work(Step::Prepare),
         Phase::Ready | Phase::Execution => batches(migration, now),

@@ -7,7 +7,7 @@ use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId};
 use crate::inspection::SourceFile;
 use crate::judge;
-use crate::ledger::entry::{BatchTotals, Entry, Fence, PlanSummary, Request, Work};
+use crate::ledger::entry::{BatchTotals, Entry, Fence, KeptBatch, PlanSummary, Request, RulesApproval, Work};
 use crate::plan::source_changes;
 use crate::plan::{Plan, Planned, StrategyKind};
 use crate::policy::IfUnavailable;
@@ -45,6 +45,7 @@ pub fn summary(plan: &Plan, hash: Hash256) -> PlanSummary {
         seconds: estimated_seconds(plan),
         files: plan.source.files.len() as u64,
         notes: number(plan.notes.len()),
+        rules: None,
     }
 }
 
@@ -66,9 +67,16 @@ pub fn estimated_millis(plan: &Plan) -> u64 {
 
 /// The entry for a finished preparation. The blob of the plan or refusal, named by `document`, is durable already.
 #[must_use]
-pub fn prepared(fence: Fence, planned: &Planned, document: Hash256) -> Entry {
+pub fn prepared(
+    fence: Fence,
+    (planned, document): (&Planned, Hash256),
+    rules: Option<RulesApproval>,
+    kept: Vec<KeptBatch>,
+) -> Entry {
     match planned {
-        Planned::Ready(plan) => Entry::Planned { fence, plan: summary(plan, document) },
+        Planned::Ready(plan) => {
+            Entry::Planned { fence, plan: PlanSummary { rules: rules.map(Box::new), ..summary(plan, document) }, kept }
+        }
         Planned::Refused(refusal) => {
             let problem = refusal.problems.first().cloned().unwrap_or_else(|| {
                 Problem::new(Code::Internal, "planning", "it was refused without a problem", "report this defect")
@@ -147,30 +155,22 @@ pub fn interrupted(fence: Fence, batch: (BatchId, Attempt), failures: u32, now: 
     batch_failed(fence, batch, &Failure::unknown(problem), failures, now, random)
 }
 
-/// The entry for a staged table whose evidence is not good; `None` when it is. The blob of the evidence, named by
-/// `document`, is durable already.
+/// Why the evidence of a staged table or round is not good; `None` when it is. A round that changes no row stages nothing.
 #[must_use]
-pub fn table_differs(
-    fence: Fence,
-    plan: &Plan,
-    table: &StagedTable,
-    evidence: &TableEvidence,
-    document: Hash256,
-) -> Option<Entry> {
-    let differs = |problem| Entry::Differs { fence, batch: None, problem, evidence: Some(document) };
-    if evidence.metadata_hash != table.metadata_hash {
+pub fn table_problem(plan: &Plan, table: Option<&StagedTable>, evidence: &TableEvidence) -> Option<Problem> {
+    if let Some(table) = table.filter(|table| evidence.metadata_hash != table.metadata_hash) {
         let problem = Problem::new(
             Code::StagedFileChanged,
             format!("metadata file {}", table.metadata_location),
             format!("it was written with hash {}, and reads with {}", table.metadata_hash, evidence.metadata_hash),
             "find out who writes to the target's folder; then resume: another table is staged",
         );
-        return Some(differs(problem.of(&plan.source.dataset)));
+        return Some(problem.of(&plan.source.dataset));
     }
     if defects::is(Defect::FinalCheckSkipped) {
         return None;
     }
-    judge::whole(plan, evidence).map(|difference| differs(judge::problem(&difference, plan)))
+    judge::whole(plan, evidence).map(|difference| judge::problem(&difference, plan))
 }
 
 /// The entry for a table about which the legacy engine does not say anything; `None` when the policy lets it be published all the same.

@@ -38,9 +38,9 @@ impl Precondition {
     pub fn work(migration: &Migration, step: &Step) -> Option<Self> {
         let what = match step {
             Step::Prepare | Step::Validate | Step::Publish | Step::Withdraw => {
-                What::Work(migration.phase, migration.work.attempt)
+                What::Work(migration.step(), migration.work.attempt)
             }
-            Step::ReleaseTombstone | Step::Collect => What::Rest(migration.phase),
+            Step::ReleaseTombstone | Step::Collect => What::Rest(migration.step()),
             Step::Wait | Step::WaitUntil(_) | Step::StartPreparation | Step::Batches(_) => return None,
         };
         Some(Self { run: migration.run, epoch: migration.epoch, what })
@@ -54,8 +54,8 @@ impl Precondition {
         }
         match self.what {
             What::Batch(batch, attempt) => migration.batch(batch).and_then(|batch| batch.running) == Some(attempt),
-            What::Work(phase, attempt) => migration.phase == phase && migration.work.attempt == attempt,
-            What::Rest(phase) => migration.phase == phase,
+            What::Work(phase, attempt) => migration.step() == phase && migration.work.attempt == attempt,
+            What::Rest(phase) => migration.step() == phase,
         }
     }
 }

@@ -20,6 +20,7 @@ pub(super) enum Cause {
     Quarantined(Code),
     NodeDown,
     Done(PolicyName),
+    Lagging(PolicyName),
 }
 
 impl Cause {
@@ -30,6 +31,7 @@ impl Cause {
             Self::Quarantined(_) => Event::Quarantined,
             Self::NodeDown => Event::NodeDown,
             Self::Done(_) => Event::Done,
+            Self::Lagging(_) => Event::Lagging,
         }
     }
 }
@@ -51,10 +53,12 @@ pub(super) struct Group<'a> {
 
 pub(super) fn by_cause(state: &State, now: u64) -> BTreeMap<Cause, Group<'_>> {
     let mut all: BTreeMap<Cause, Group<'_>> = BTreeMap::new();
-    for (cause, incident) in of_migrations(state).chain(of_nodes(state)).chain(of_policies(state, now)) {
+    for (cause, incident) in
+        of_migrations(state).chain(of_lags(state)).chain(of_nodes(state)).chain(of_policies(state, now))
+    {
         let told = match (&cause, state.outbox().told(&incident.topic)) {
             // A rollback makes an earlier commit the policy's last one. That is no news.
-            (Cause::Done(_), Some(told)) => told >= incident.since,
+            (Cause::Done(_) | Cause::Lagging(_), Some(told)) => told >= incident.since,
             (_, told) => told == Some(incident.since),
         };
         let group = all.entry(cause).or_default();
@@ -76,6 +80,14 @@ fn of_migrations(state: &State) -> impl Iterator<Item = (Cause, Incident<'_>)> {
         let team = state.policies().get(&migration.policy).map(|record| record.policy.owner.as_str());
         let (topic, since) = (Topic::Migration(migration.id), migration.changed_at);
         Some((cause, Incident { topic, since, team, migration: Some(migration) }))
+    })
+}
+
+fn of_lags(state: &State) -> impl Iterator<Item = (Cause, Incident<'_>)> {
+    state.followed().filter(|migration| migration.phase == Phase::Committed).filter_map(|migration| {
+        let (topic, since) = (Topic::Migration(migration.id), migration.following.as_ref()?.lag.overdue_since?);
+        let team = state.policies().get(&migration.policy).map(|record| record.policy.owner.as_str());
+        Some((Cause::Lagging(migration.policy.clone()), Incident { topic, since, team, migration: Some(migration) }))
     })
 }
 

@@ -48,11 +48,14 @@ pub enum Event {
     NodeDown,
     /// A policy is done.
     Done,
+    /// A followed table is further behind than its policy allows.
+    Lagging,
 }
 
 impl Event {
     /// All of them.
-    pub const ALL: [Self; 5] = [Self::Approval, Self::Difference, Self::Quarantined, Self::NodeDown, Self::Done];
+    pub const ALL: [Self; 6] =
+        [Self::Approval, Self::Difference, Self::Quarantined, Self::NodeDown, Self::Done, Self::Lagging];
 }
 
 /// What one receiver is told.

@@ -24,6 +24,7 @@ pub(super) fn text(state: &State, cause: &Cause, incidents: &[&Incident<'_>], ea
         Cause::Approval(policy) => approval(state, policy, &migrations),
         Cause::Difference(code) => stopped(Phase::Paused, *code, &migrations),
         Cause::Quarantined(code) => stopped(Phase::Quarantined, *code, &migrations),
+        Cause::Lagging(policy) => lagging(policy, &migrations),
         Cause::NodeDown => nodes_down(state, incidents),
         Cause::Done(policy) => done(state, policy),
     };
@@ -44,7 +45,12 @@ fn approval(state: &State, policy: &PolicyName, migrations: &[&Migration]) -> Me
             format!("/console/approvals?policy={}", encoded(&policy.0)),
         ),
     };
-    let mut details = some(migrations.iter().map(|one| format!("{} to {}", one.dataset, one.target)));
+    let mut details = some(migrations.iter().map(|one| {
+        let question = one.plan.as_ref().and_then(|plan| plan.rules.as_ref()?.question.as_ref());
+        let why =
+            question.map(|question| format!(": {}", shown::shortened(question, REASON_CHARS))).unwrap_or_default();
+        format!("{} to {}{why}", one.dataset, one.target)
+    }));
     if let Some(record) = state.policies().get(policy) {
         details.push(format!("Policy {policy} of {}, submitted by {}", record.policy.owner, record.applied_by));
         details.extend(record.approval().ok().map(|rule| {
@@ -76,6 +82,28 @@ fn stopped(phase: Phase, code: Code, migrations: &[&Migration]) -> MessageText {
     details.push(format!("{} {}", if policies.len() == 1 { "Policy" } else { "Policies" }, counted.join(", ")));
     let next = migrations.iter().find_map(|one| one.problem.as_ref()).map_or("", |problem| &problem.next);
     MessageText { title, details, next: shown::shortened(next, 2 * REASON_CHARS), page }
+}
+
+fn lagging(policy: &PolicyName, migrations: &[&Migration]) -> MessageText {
+    let (title, page) = match migrations {
+        [one] => (format!("{} is behind its source", one.dataset), format!("/console/migrations/{}", one.id)),
+        many => (
+            format!("{} tables of {policy} are behind their sources", number(many.len() as u64)),
+            format!("/console/migrations?policy={}", encoded(&policy.0)),
+        ),
+    };
+    let problem = |one: &Migration| one.following.as_ref().and_then(|following| following.lag.problem.clone());
+    let reason = |one: &&Migration| {
+        let why = problem(one).map(|problem| problem.why).unwrap_or_default();
+        format!("{}: {}", one.dataset, shown::shortened(&why, REASON_CHARS))
+    };
+    let next = migrations.iter().find_map(|one| problem(one)).map(|problem| problem.next).unwrap_or_default();
+    MessageText {
+        title,
+        details: some(migrations.iter().map(reason)),
+        next: shown::shortened(&next, 2 * REASON_CHARS),
+        page,
+    }
 }
 
 fn nodes_down(state: &State, incidents: &[&Incident<'_>]) -> MessageText {

@@ -3,6 +3,7 @@
 //! In: [`Policy`], [`Inspection`]. Out: [`Planned`]. Pure: the same input gives the same plan, byte for byte.
 //! Not here: inspecting (the engine), estimates of time (`machine::outcome`), approval.
 
+pub mod carry;
 mod columns;
 mod conversion;
 mod rules;
@@ -174,6 +175,7 @@ pub fn plan(
             location: inspection.target.location.clone(),
             format_version: policy.spec.target.format_version.unwrap_or(FORMAT_VERSION),
             columns: columns.target,
+            evolved_ids: Vec::new(),
             partitioning: columns.partitioning,
             sort: columns.sort,
             zstd_level: policy.spec.target.zstd_level.unwrap_or(ZSTD_LEVEL),
@@ -190,6 +192,7 @@ pub fn plan(
         undo: format!(
             "skein rollback {dataset} withdraws {target} if it is still what was published; the source is never touched"
         ),
+        follow: None,
     };
     // A plan without expressions names no dialect, so that it has the form of every release.
     if plan.has_expressions() {

@@ -117,6 +117,14 @@ fn cut(files: &[SourceFile]) -> Vec<Batch> {
     batches
 }
 
+/// A batch of one input.
+pub(super) fn batch_of(input: BatchInput, file: &SourceFile) -> Batch {
+    let of_groups = |(first, count): (u32, u32)| file.row_groups.iter().skip(first as usize).take(count as usize).sum();
+    let rows = input.row_groups.map(of_groups).or(file.rows);
+    let share = u128::from(file.bytes) * u128::from(rows.unwrap_or(1)) / u128::from(file.rows.unwrap_or(1).max(1));
+    Batch { inputs: vec![input], range: None, rows, bytes: u64::try_from(share).unwrap_or(file.bytes) }
+}
+
 fn pieces(position: u32, file: &SourceFile, most: u64) -> Vec<(BatchInput, u64, Option<u64>)> {
     let whole = |file: &SourceFile| vec![(BatchInput { file: position, row_groups: None }, file.bytes, file.rows)];
     let Some(all_rows) = file.rows.filter(|rows| *rows > 0 && file.bytes > most && file.row_groups.len() > 1) else {

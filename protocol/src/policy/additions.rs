@@ -25,6 +25,9 @@ impl Policy {
     /// The first part of this policy that nodes of `format` cannot read.
     #[must_use]
     pub fn newer_than(&self, format: Format) -> Option<String> {
+        if format < Format(7) && self.spec.follow.is_some() {
+            return Some("policy key follow".to_owned());
+        }
         if format < Format(6) && self.spec.validate.tolerances.invalid_utf8_percent.is_some() {
             return Some("policy key validate.tolerances.invalidUtf8Percent".to_owned());
         }

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::clean::CleanRule;
 use super::criteria::{Approval, Run, Validate};
 use super::error::PolicyCode;
+use super::follow::Follow;
 use super::rules::{Exception, SchemaRules};
 use super::selection::Source;
 use super::target::Target;
@@ -96,6 +97,9 @@ pub struct Spec {
     /// What must hold before a table is published.
     #[serde(default)]
     pub validate: Validate,
+    /// Keeps published tables equal to their sources while these are still written.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub follow: Option<Follow>,
     /// Who approves plans.
     #[serde(default)]
     pub approval: Approval,
@@ -177,6 +181,7 @@ impl Decode for Spec {
             clean: fields.or("clean", Vec::new()),
             filter: fields.with("filter", filter).flatten(),
             validate: fields.or("validate", Validate::default()),
+            follow: fields.optional("follow"),
             approval: fields.or("approval", Approval::default()),
             run: fields.or("run", Run::default()),
         })
@@ -192,6 +197,7 @@ impl Decode for Spec {
             clean: Vec::new(),
             filter: None,
             validate: Validate::default(),
+            follow: None,
             approval: Approval::default(),
             run: Run::default(),
         }

@@ -14,6 +14,7 @@ mod default_value;
 mod document;
 mod draft;
 mod error;
+mod follow;
 mod properties;
 mod quantity;
 mod revision;
@@ -37,6 +38,7 @@ pub use draft::{
     Addition, ColumnWish, Draft, FIELDS, Field, GENERAL_RULES, Looked, Moved, Selection, Shape, has_remarks,
 };
 pub use error::{PolicyCode, PolicyError};
+pub use follow::{Follow, NewColumns};
 pub(crate) use properties::may_carry_over;
 pub use properties::{MAX_PROPERTIES, MAX_PROPERTY_CHARS};
 pub use quantity::{

@@ -132,6 +132,9 @@ size! {
 /// Units of time, the greatest first.
 const TIMES: [(&str, u64); 3] = [("h", 3_600), ("min", 60), ("s", 1)];
 
+/// Units that are read and never written, so that the canonical form of a policy stays that of earlier releases.
+const OTHER_TIMES: [(&str, u64); 2] = [("d", 24 * 3_600), ("m", 60)];
+
 /// How long something may take, written with a unit: `90s`, `30min`, `2h`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TimeLimit {
@@ -139,6 +142,17 @@ pub struct TimeLimit {
 }
 
 impl TimeLimit {
+    /// So many seconds.
+    pub(super) const fn of_seconds(seconds: u64) -> Self {
+        Self { seconds }
+    }
+
+    /// In milliseconds.
+    #[must_use]
+    pub fn millis(self) -> u64 {
+        self.seconds * 1_000
+    }
+
     /// In seconds.
     #[must_use]
     pub fn seconds(self) -> u64 {
@@ -151,7 +165,8 @@ impl FromStr for TimeLimit {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let read = || {
-            let (digits, unit) = TIMES.iter().find_map(|(unit, seconds)| Some((text.strip_suffix(unit)?, seconds)))?;
+            let mut units = TIMES.iter().chain(&OTHER_TIMES);
+            let (digits, unit) = units.find_map(|(unit, seconds)| Some((text.strip_suffix(unit)?, seconds)))?;
             let digits = digits.trim_end();
             let whole = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
             whole.then(|| digits.parse::<u64>().unwrap_or(u64::MAX).saturating_mul(*unit))
@@ -159,7 +174,7 @@ impl FromStr for TimeLimit {
         match read() {
             Some(seconds) if (1..=MAX_WAIT_SECONDS).contains(&seconds) => Ok(Self { seconds }),
             Some(_) => Err(BadText::new(format!("`{text}` is out of range: 1s to {}h", MAX_WAIT_SECONDS / 3_600))),
-            None => Err(BadText::new(format!("`{text}` is not a duration: a whole number with s, min or h"))
+            None => Err(BadText::new(format!("`{text}` is not a duration: a whole number with s, m, min, h or d"))
                 .hint("for example 30min")),
         }
     }
@@ -175,8 +190,8 @@ impl fmt::Display for TimeLimit {
 
 as_text!(TimeLimit, {
     "type": "string",
-    "pattern": "^[0-9]+ ?(s|min|h)$",
-    "description": "A time: a whole number with s, min or h.",
+    "pattern": "^[0-9]+ ?(s|m|min|h|d)$",
+    "description": "A time: a whole number with s, m or min, h or d.",
     "examples": ["30min"]
 });
 
@@ -323,13 +338,17 @@ mod tests {
 
     #[test]
     fn times_have_a_unit() {
-        for (text, seconds, shown) in
-            [("90s", 90, "90s"), ("120 s", 120, "2min"), ("60min", 3_600, "1h"), ("2h", 7_200, "2h")]
-        {
+        for (text, seconds, shown) in [
+            ("90s", 90, "90s"),
+            ("120 s", 120, "2min"),
+            ("60min", 3_600, "1h"),
+            ("5m", 300, "5min"),
+            ("1d", 86_400, "24h"),
+        ] {
             let limit: TimeLimit = text.parse().unwrap();
             assert_eq!((limit.seconds(), limit.to_string().as_str()), (seconds, shown));
         }
-        for text in ["90", "0s", "-1s", "+1s", "1.5h", "1d", "200h", "s", "99999999999999999999h"] {
+        for text in ["90", "0s", "-1s", "+1s", "1.5h", "1w", "200h", "s", "99999999999999999999h"] {
             assert!(text.parse::<TimeLimit>().is_err(), "{text}");
         }
     }

@@ -6,11 +6,13 @@
 use std::collections::BTreeMap;
 
 use super::ColumnGlob;
+use super::Follow;
 use super::criteria::Run;
 use super::document::{Policy, Spec};
 use super::rules::SchemaRules;
 use super::target::NameTemplate;
 use super::witness::Witness;
+use crate::hash::Hash256;
 use crate::ids::TableName;
 
 /// Two versions of a policy.
@@ -28,6 +30,14 @@ impl Revision {
     pub fn of(before: Policy, after: Policy) -> Self {
         let same_for_all = general(before.clone()) == general(after.clone());
         Self { before: before.spec, after: after.spec, same_for_all }
+    }
+
+    /// Hash of what a policy says is done with `dataset`. It is the same with and without `follow`.
+    #[must_use]
+    pub fn key(policy: &Policy, dataset: &TableName) -> Hash256 {
+        let spec = Spec { follow: None, approval: Default::default(), ..general(policy.clone()).spec };
+        let own = (policy.spec.schema_of(dataset), tolerated(&policy.spec, dataset).collect::<Vec<_>>());
+        Hash256::of_document(&(spec, own)).expect("a policy always has a JSON form")
     }
 
     /// True when nothing changes in what is done with `dataset`, and in who approves it.
@@ -55,6 +65,7 @@ fn general(mut policy: Policy) -> Policy {
     spec.validate.tolerances.only_nulls = Vec::new();
     (spec.schema, spec.exceptions) = (SchemaRules::default(), Vec::new());
     spec.run = Run::default();
+    spec.follow = spec.follow.map(|_| Follow::default());
     spec.validate.witness = spec.validate.witness.take().map(Witness::of_plans);
     policy
 }

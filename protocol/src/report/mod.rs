@@ -25,6 +25,21 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
         Some(problem) => format!(": {}: {}", problem.code, problem.why),
         None => String::new(),
     };
+    if let Some(rounds) = migration.following.as_ref().filter(|_| migration.is_published()).map(|one| one.rounds) {
+        let rows = migration.following.as_ref().and_then(|one| one.table).map(|table| table.rows);
+        let now =
+            rows.map(|rows| format!(" It has {rows} rows after {rounds} rounds, whose evidence `skein rounds` lists."));
+        let now = now.unwrap_or_default();
+        return match (migration.phase, evidence) {
+            (Phase::Committed, Some(first)) if migration.problem.is_none() => format!(
+                "{target} is published. Its first copy equalled its source under the plan, with {} rows.{now}",
+                first.found.rows
+            ),
+            (Phase::Approval, _) => format!("{target} is published; its next round waits for an approval.{now}"),
+            (Phase::Committed, _) => format!("{target} stays published{because}.{now}"),
+            (phase, _) => format!("{target} stays published, and its rounds are {phase}{because}.{now}"),
+        };
+    }
     match (migration.phase, evidence) {
         (Phase::Committed, Some(evidence)) => {
             let removed: u64 = evidence.removed.iter().map(|removed| removed.rows.rows).sum();

@@ -47,7 +47,7 @@ pub fn summary(state: &State, wanted: &Wanted, sees: impl Fn(&PolicyRecord) -> b
         let mut own = Sum::default();
         let mut lines = Vec::new();
         for migration in record.migrations.iter().filter_map(|id| state.migration(*id)) {
-            let Some(line) = line(state, record, migration, wanted) else { continue };
+            let Some(line) = line(state, record, &migration.as_published(), wanted) else { continue };
             own.add(&line);
             all.add(&line);
             lines.push(line);

@@ -113,6 +113,18 @@ pub struct LogLine {
     pub text: String,
 }
 
+/// A node's last poll of a table. `Kind::Polls` asks with the number of the last poll that the caller knows, and is answered with the
+/// number of the newest and a list of these.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PollTime {
+    /// The table's migration.
+    pub migration: MigrationId,
+    /// Every change of the source from before this time is in the table, milliseconds since 1970.
+    pub as_of: u64,
+    /// When every partition was listed last.
+    pub scanned_at: u64,
+}
+
 /// `Kind::LogLines`: what a node wrote into its log about a migration. The answer is a list of [`LogLine`]s, the oldest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogCall {

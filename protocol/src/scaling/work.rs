@@ -37,13 +37,15 @@ pub(super) struct Work<'a> {
 
 pub(super) fn measure(state: &State, now: u64) -> Work<'_> {
     let (mut work, mut waits, correction) = (Work::default(), Waits::new(state), correction(state, now));
-    for migration in Phase::ALL.into_iter().filter(|phase| !phase.is_end()).flat_map(|phase| state.in_phase(phase)) {
+    let open = Phase::ALL.into_iter().filter(|phase| !phase.is_end());
+    let rounds = open.clone().flat_map(|phase| state.due(phase)).filter(|one| one.phase == Phase::Committed);
+    for migration in open.flat_map(|phase| state.in_phase(phase)).chain(rounds) {
         let (done, all) = migration.batch_counts();
         let batch = batch_seconds(migration) * correction;
         let seconds = if done < all { batch * f64::from(all - done) } else { STEP_SECONDS };
         let pieces = pieces(migration, now);
-        let waits_for_policy = migration.phase == Phase::Ready && waits.waits(&migration.policy);
-        if (!migration.phase.is_active() || waits_for_policy || pieces == 0)
+        let waits_for_policy = migration.step() == Phase::Ready && waits.waits(&migration.policy);
+        if (!migration.step().is_active() || waits_for_policy || pieces == 0)
             && !defects::is(Defect::ScalesForBlockedWork)
         {
             work.blocked_seconds += seconds;
@@ -74,6 +76,9 @@ fn pieces(migration: &Migration, now: u64) -> u32 {
 
 /// When the migration was applied, approved, resumed or retried, whichever came last.
 fn active_since(migration: &Migration) -> u64 {
+    if let Some(round) = migration.round() {
+        return round.opened_at.max(migration.changed_at);
+    }
     let since = migration.history.iter().rev().take_while(|item| item.phase.is_active()).last();
     since.map_or(migration.changed_at, |item| item.at_millis)
 }

@@ -108,5 +108,7 @@ kinds! {
         LogLines = 32, up to SHORT;
         /** A member without the authority's key asks one that has it for its API's certificate. */
         SignApi = 33, up to SHORT;
+        /** When a node last polled the tables that it follows. */
+        Polls = 34, up to SHORT;
     }
 }

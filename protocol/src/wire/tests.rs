@@ -29,21 +29,21 @@ fn values_survive_their_frames() {
 
 #[test]
 fn the_bytes_of_a_frame_never_change() {
-    assert_eq!(encode(Kind::LogEntry, &Shape::Unit).unwrap(), [6, 1, 0, 0]);
-    assert_eq!(encode(Kind::Vote, &Shape::One(300)).unwrap(), [6, 2, 0, 1, 251, 44, 1]);
-    let golden = [&[6, 7, 0, 2, 5][..], b"geese", &[1, 5, 2, 1], b"a", &[2, 1, 2, 1], b"b", &[0]];
+    assert_eq!(encode(Kind::LogEntry, &Shape::Unit).unwrap(), [7, 1, 0, 0]);
+    assert_eq!(encode(Kind::Vote, &Shape::One(300)).unwrap(), [7, 2, 0, 1, 251, 44, 1]);
+    let golden = [&[7, 7, 0, 2, 5][..], b"geese", &[1, 5, 2, 1], b"a", &[2, 1, 2, 1], b"b", &[0]];
     assert_eq!(encode(Kind::Proposal, &many()).unwrap(), golden.concat());
 }
 
 #[test]
 fn numbers_of_kinds_never_change() {
     let stored = [1, 2, 3, 4, 6, 7, 8];
-    let travelling = [16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33];
+    let travelling = [16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34];
     assert_eq!(Kind::STORED.map(|kind| kind as u8), stored);
     assert_eq!(Kind::TRAVELLING.map(|kind| kind as u8), travelling);
     let names: Vec<String> = Kind::TRAVELLING.iter().map(|kind| format!("{kind:?}")).collect();
     let expected = "RaftAppend RaftVote RaftSnapshot Propose ReadIndex Heartbeat BlobPut BlobGet Steal RunBatch Join \
-                    Renew Gossip Sign Refusal Answer LogLines SignApi";
+                    Renew Gossip Sign Refusal Answer LogLines SignApi Polls";
     assert_eq!(names.join(" "), expected);
     for byte in 0..=u8::MAX {
         let kind = Kind::from_byte(byte);

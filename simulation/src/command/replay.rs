@@ -66,7 +66,7 @@ pub fn main(arguments: Arguments) -> Result<ExitCode> {
     std::panic::set_hook(Box::new(|panic| eprintln!("machine {} panicked: {panic}", fleet::present().0)));
     let without = Without(without.iter().copied().collect::<BTreeSet<u32>>());
     let disks = if arguments.lying_disks { Disks::Lying } else { Disks::Honest };
-    let outcome = if *seed < elastic::FIRST_SEED { run(*seed, &without, disks) } else { elastic::run(*seed) };
+    let outcome = if elastic::SEEDS.contains(seed) { elastic::run(*seed) } else { run(*seed, &without, disks) };
     if let Some(path) = &arguments.tape {
         let lines = outcome.lines.iter().filter(|line| {
             let machine = line.split(' ').nth(1).and_then(|machine| machine.parse().ok()).unwrap_or_default();

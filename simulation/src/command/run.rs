@@ -13,6 +13,7 @@ use clap::Args;
 
 use super::child::Running;
 use super::{Summary, again};
+use crate::plan::live;
 use crate::{elastic, kinds, marks};
 
 /// One seed in so many is run twice, unless it is said otherwise.
@@ -26,7 +27,7 @@ pub struct Arguments {
     /// How many.
     #[arg(long)]
     seeds: u64,
-    /// The first of them. From 1000000000 on, the fleets scale.
+    /// The first of them. From 1000000000 on, the fleets scale; from 2000000000 on, they follow tables that change.
     #[arg(long, default_value_t = 1)]
     from: u64,
     /// Processes at once; as many as there are processors, unless given.
@@ -165,9 +166,11 @@ pub(super) fn counted<'a>(
 
 /// Prints what came of it all; the exit code.
 fn told(summaries: &[&Summary], twice: usize, different: &[u64], demand: Option<u64>) -> ExitCode {
-    let is_elastic = summaries.first().is_some_and(|summary| summary.seed >= elastic::FIRST_SEED);
-    let (wanted_faults, wanted_marks): (&[&str], &[&str]) =
-        if is_elastic { (&elastic::FAULTS, &elastic::SITUATIONS) } else { (&kinds::WANTED, &marks::WANTED) };
+    let (wanted_faults, wanted_marks): (&[&str], &[&str]) = match summaries.first().map_or(0, |summary| summary.seed) {
+        live::FIRST_SEED.. => (&live::FAULTS, &live::SITUATIONS),
+        elastic::FIRST_SEED.. => (&elastic::FAULTS, &elastic::SITUATIONS),
+        _ => (&kinds::WANTED, &marks::WANTED),
+    };
     let faults = counted(summaries, wanted_faults, |summary| &summary.inflicted);
     let marks = counted(summaries, wanted_marks, |summary| &summary.marks);
     println!("\n{:44} {:>9} {:>7}", "fault", "times", "seeds");

@@ -27,7 +27,7 @@ pub struct Arguments {
 /// When a process cannot be started, or the seed does not fail.
 pub fn main(arguments: &Arguments) -> Result<ExitCode> {
     let seed = arguments.seed;
-    if seed >= crate::elastic::FIRST_SEED {
+    if crate::elastic::SEEDS.contains(&seed) {
         bail!("seed {seed} is elastic and draws its faults on the way; read it with `replay {seed} --log info`");
     }
     let fails = |without: &BTreeSet<u32>| -> Result<Option<String>> {

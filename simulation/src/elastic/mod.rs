@@ -12,6 +12,7 @@ use course::Course;
 /// Seeds from this one on are elastic.
 pub(crate) const FIRST_SEED: u64 = 1_000_000_000;
 
+pub(crate) const SEEDS: std::ops::Range<u64> = FIRST_SEED..crate::plan::live::FIRST_SEED;
 /// The faults that must take effect in a run over many elastic seeds.
 pub(crate) const FAULTS: [&str; 8] = [
     "machine takes minutes",

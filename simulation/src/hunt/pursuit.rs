@@ -102,7 +102,11 @@ pub(super) fn hunt(wanted: &[Known], plan: &Plan, log: &Log) -> Result<Vec<Chase
 }
 
 fn pursue(defect: &str, start: u64, plan: &Plan, log: &Log) -> Result<Option<Catch>> {
-    let base = if defect.starts_with("scaling-") { crate::elastic::FIRST_SEED } else { 0 };
+    let base = match defect.split('-').next() {
+        Some("scaling") => crate::elastic::FIRST_SEED,
+        Some("follow") => crate::plan::live::FIRST_SEED,
+        _ => 0,
+    };
     let first = base + start * BETWEEN_STARTS + 1;
     let earlier = plan.earlier.iter().filter(|pin| pin.defect == defect).map(|pin| pin.subject.clone());
     let seeds = (first..first + plan.seeds).map(Subject::Seed);

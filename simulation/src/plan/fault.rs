@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use skein_testing::scripted::Weather;
+use skein_testing::scripted::{ForeignCommit, Weather};
 
 /// How a machine loses its power.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,6 +35,10 @@ pub(crate) enum SourceChange {
     RemoveFile,
     Vanish,
     VanishAndComeBack,
+    AddPartition,
+    DropPartition,
+    /// A job has the partition half written for as long as the fault lasts.
+    Overwrite,
 }
 
 /// One thing that goes wrong. Machines are numbers from 0.
@@ -77,6 +81,8 @@ pub(crate) enum Fault {
     Weather { weather: Weather, per_mille: u32 },
     /// A source changes: policy, table.
     Source { policy: usize, table: usize, change: SourceChange },
+    /// The owners of a published table commit to it.
+    Foreign { policy: usize, table: usize, commit: ForeignCommit },
     /// Somebody else creates a table under a target's name: policy, table.
     Stranger { policy: usize, table: usize },
     /// A machine's program is of the version before from its next start on; it restarts.
@@ -132,6 +138,7 @@ impl Fault {
             Self::Weather { .. } => "weather",
             Self::Source { .. } => "source",
             Self::Stranger { .. } => "stranger",
+            Self::Foreign { .. } => "foreign-commit",
             Self::OtherVersion { .. } => "other-version",
         }
     }
@@ -155,7 +162,7 @@ impl Fault {
             Self::MassDeath { machines } => machines.clone(),
             Self::CutOneWay { from: one, to: other } | Self::CutBothWays { one, other } => vec![*one, *other],
             Self::Links { machine, .. } => machine.iter().copied().collect(),
-            Self::Weather { .. } | Self::Source { .. } | Self::Stranger { .. } => Vec::new(),
+            Self::Weather { .. } | Self::Source { .. } | Self::Stranger { .. } | Self::Foreign { .. } => Vec::new(),
         }
     }
 
@@ -163,7 +170,11 @@ impl Fault {
     pub(crate) fn is_instant(&self) -> bool {
         matches!(
             self,
-            Self::ClockStep { .. } | Self::SyncError { .. } | Self::WriteError { .. } | Self::Stranger { .. }
+            Self::ClockStep { .. }
+                | Self::SyncError { .. }
+                | Self::WriteError { .. }
+                | Self::Stranger { .. }
+                | Self::Foreign { .. }
         )
     }
 }

@@ -4,6 +4,7 @@
 //! without some of them. Not here: the draws (`swarm`, `work`), doing any of it (`run`).
 
 mod fault;
+pub(crate) mod live;
 mod orders;
 mod swarm;
 mod work;
@@ -48,6 +49,8 @@ pub(crate) enum Profile {
     Quic,
     /// Nine machines and two hundred migrations.
     Large,
+    /// Three machines and four followed tables.
+    Live,
 }
 
 impl Profile {
@@ -60,6 +63,7 @@ impl Profile {
     #[must_use]
     pub(crate) fn of(seed: u64) -> Self {
         match (seed % Self::LARGE_EACH, seed % Self::QUIC_EACH) {
+            _ if seed >= live::FIRST_SEED => Self::Live,
             (0, _) => Self::Large,
             (_, 2) => Self::Quic,
             _ => Self::Small,
@@ -97,18 +101,18 @@ impl Plan {
         let machines = match profile {
             Profile::Small | Profile::Quic => 3 + size.index(3),
             Profile::Large => 9,
+            Profile::Live => 3,
         };
         let policies = work::policies(&mut part(0x776f_726b), profile, machines);
         let orders = orders::orders(&mut part(0x6f72_6465), &policies, machines);
-        let mut faults = swarm::faults(&mut part(0x6661_756c), &policies, machines);
-        faults.retain(|planned| !without.0.contains(&planned.number));
+        let faults = swarm::faults(&mut part(0x6661_756c), &policies, machines);
         let fabric = if profile == Profile::Quic { FabricKind::Quic } else { FabricKind::Messages };
         let voters = if machines >= 5 { size.one_of(&[3, 5, 5]) } else { 3 };
         let rows_per_file = size.chance(40).then_some(2);
         let snapshot_every = size.one_of(&[30, 120, 4096]);
         let arrivals = arrivals(&mut size, machines);
         let longest_call = Duration::from_millis(size.one_of(&[20, 100, 400]));
-        Self {
+        let mut plan = Self {
             machines,
             fabric,
             voters,
@@ -119,7 +123,17 @@ impl Plan {
             policies,
             orders,
             faults,
+        };
+        if profile == Profile::Live {
+            live::enliven(&mut plan, &mut part(0x6c69_7665));
         }
+        plan.faults.retain(|planned| !without.0.contains(&planned.number));
+        plan
+    }
+
+    /// Whether its policies follow their tables.
+    pub(crate) fn is_live(&self) -> bool {
+        self.policies.iter().any(|policy| policy.follows)
     }
 
     /// All tables of all policies.

@@ -16,6 +16,8 @@ const MOST_DRAINED_MILLIS: u64 = 4_000;
 pub(crate) enum Wish {
     /// An action on the migration of a table: policy, table.
     Act(&'static str, usize, usize),
+    /// A round of a table: policy, table.
+    Sync(usize, usize),
     /// The plans of a policy that wait are approved.
     Approve(usize),
     /// A policy's next generation.
@@ -38,6 +40,7 @@ impl Wish {
         match self {
             Self::Act(action, ..) => action,
             Self::Approve(_) => "approve",
+            Self::Sync(..) => "sync",
             Self::Change(_) => "policy change",
             Self::Repeat(_) => "repeated submission",
             Self::Drain(_) => "drain",

@@ -52,6 +52,7 @@ pub(crate) struct PolicyPlan {
     pub(crate) recipe: Recipe,
     pub(crate) tables: Vec<TablePlan>,
     pub(crate) approval: bool,
+    pub(crate) follows: bool,
     pub(crate) priority: u64,
     /// The policy that goes before it.
     pub(crate) after: Option<u64>,
@@ -92,6 +93,9 @@ impl PolicyPlan {
         text.push_str(&self.recipe.spec());
         let _ = writeln!(text, "  approval: {{ required: {} }}", self.approval);
         text.push_str(self.validation());
+        if self.follows {
+            text.push_str("  follow: { every: 1s, settle: 1s }\n");
+        }
         let mut run = format!("priority: {}, attempts: {}", (self.priority + generation - 1) % 101, self.attempts);
         if let Some(after) = self.after {
             let _ = write!(run, ", after: [p{after}]");
@@ -108,9 +112,10 @@ pub(super) fn policies(draw: &mut Draw, profile: Profile, machines: usize) -> Ve
     let (policies, least, most) = match profile {
         Profile::Small | Profile::Quic => (3 + draw.below(3), 2, 6),
         Profile::Large => (8, 25, 25),
+        Profile::Live => (2, 2, 2),
     };
     let mut all: Vec<PolicyPlan> = (0..policies).map(|number| policy(draw, number, (least, most), machines)).collect();
-    if draw.chance(RIVAL_CHANCE) {
+    if draw.chance(RIVAL_CHANCE) && profile != Profile::Live {
         let of = draw.index(all.len());
         let rival = rival(draw, policies, &all[of], machines);
         all.push(rival);
@@ -144,6 +149,7 @@ fn policy(draw: &mut Draw, number: u64, (least, most): (u64, u64), machines: usi
         tables: (0..tables).map(|table| self::table(draw, number, table, &recipe)).collect(),
         recipe,
         approval: draw.chance(25),
+        follows: false,
         priority: draw.below(101),
         after: (number > 0 && draw.chance(20)).then(|| draw.below(number.max(1))),
         attempts: draw.between(2, 5),

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use skein_protocol::api::MAX_PAGE;
+use skein_protocol::ids::PolicyName;
 use skein_protocol::ledger::{Standing, State};
 use skein_testing::scripted::World;
 
@@ -33,6 +34,9 @@ const AGAIN_AFTER: Duration = Duration::from_millis(500);
 const UNUSABLE: [&str; 4] = ["was used by", "was revoked", "has expired", "is not known"];
 /// What costs time to look at is looked at this often, in milliseconds.
 const LOOK: u128 = 50;
+
+/// Live seeds are longer, and their races are between calls of the data plane.
+const LIVE_QUANTUM: Duration = Duration::from_millis(5);
 
 /// A seed under way.
 pub(super) struct Course {
@@ -70,6 +74,9 @@ impl Course {
         }
         let setup = Setup { machines: plan.machines, fabric: plan.fabric, voters: plan.voters };
         let mut fleet = Fleet::new(seed, setup, world, tape);
+        if plan.is_live() {
+            fleet.set_quantum(LIVE_QUANTUM);
+        }
         for machine in &mut fleet.machines {
             machine.config.ledger.snapshot_every = plan.snapshot_every;
             machine.config.ledger.kept_after_snapshot = plan.snapshot_every / 3;
@@ -238,7 +245,9 @@ impl Course {
         for machine in &self.fleet.machines {
             let Some(node) = machine.node() else { return false };
             if node.is_changing_voters()
-                || !node.read(|state| state.migrations().values().all(|one| one.phase.is_end()))
+                || !node.read(|state| {
+                    state.migrations().values().all(|one| one.step().is_end()) && self.behind(state).is_empty()
+                })
             {
                 return false;
             }
@@ -247,6 +256,24 @@ impl Course {
         let all_here = self.plan.machines;
         indexes.windows(2).all(|pair| pair[0] == pair[1])
             && (0..all_here).all(|machine| self.arrivals.has_come(machine) && active(&self.fleet, machine) == all_here)
+    }
+
+    /// The tables of applied policies with `follow` that have no migration, or that are published and differ from their source.
+    fn behind(&self, state: &State) -> Vec<String> {
+        let applied = self
+            .plan
+            .policies
+            .iter()
+            .filter(|one| one.follows && state.policies().contains_key(&PolicyName(one.name())));
+        let tables = applied.flat_map(|policy| policy.tables.iter().map(move |table| (policy, table)));
+        let behind = tables.filter(|(policy, table)| {
+            let of_table: Vec<_> = state.migrations().values().filter(|one| one.dataset == table.name).collect();
+            let wanted = || self.world.transformed(&table.name, &policy.recipe).map(|contents| contents.rows);
+            of_table.is_empty()
+                || of_table.iter().any(|one| one.is_published())
+                    && self.world.read(&table.target).map(|seen| seen.rows) != wanted()
+        });
+        behind.map(|(_, table)| format!("{} is behind its source", table.name)).collect()
     }
 
     /// Migrations of all generations.
@@ -261,7 +288,7 @@ impl Course {
             let text = match machine.node() {
                 None => format!("no node, {:?}", machine.gave_up()),
                 Some(node) => node.read(|state| {
-                    let open: Vec<String> = open(state).collect();
+                    let open: Vec<String> = open(state).chain(self.behind(state)).collect();
                     let sessions = count_active(state);
                     let voters = if node.is_changing_voters() { "voters are changing, " } else { "" };
                     format!("{voters}{} active, {} open: {}", sessions, open.len(), open.join("; "))
@@ -275,10 +302,10 @@ impl Course {
 
 /// The migrations that are not at an end, each in a few words.
 fn open(state: &State) -> impl Iterator<Item = String> + '_ {
-    let open = state.migrations().values().filter(|migration| !migration.phase.is_end());
+    let open = state.migrations().values().filter(|migration| !migration.step().is_end());
     open.map(|migration| {
         let problem = migration.problem.as_ref().map(|problem| problem.code.to_string());
-        format!("{} {} of {} {problem:?}", migration.dataset, migration.phase, migration.owner)
+        format!("{} {} of {} {problem:?}", migration.dataset, migration.step(), migration.owner)
     })
 }
 

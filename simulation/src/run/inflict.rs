@@ -11,7 +11,7 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{Generation, MigrationId, PolicyName, Run, TableName, TableUuid};
 use skein_protocol::wire::Format;
 use skein_testing::memory::Weather as LinkWeather;
-use skein_testing::scripted::{Change, Storm, World};
+use skein_testing::scripted::{Change, ForeignCommit, Storm, World};
 
 use super::arrivals::Arrivals;
 use crate::fleet::Fleet;
@@ -92,7 +92,7 @@ impl Inflicting {
         self.present = present;
         let over: Vec<Planned> = over;
         for planned in over {
-            self.end(&planned, fleet, now);
+            self.end(&planned, fleet, world, now);
         }
         let mut postponed = Vec::new();
         while let Some(planned) = self.coming.pop_if(|planned| planned.at <= now) {
@@ -176,6 +176,9 @@ impl Inflicting {
                 *self.counts.entry("name taken by a stranger").or_default() += 1;
                 world.point(target, stranger_uuid(planned.number), &stranger_location(planned.number));
             }
+            Fault::Foreign { policy, table, commit } => {
+                world.commit(&self.policies[*policy].tables[*table].target, *commit);
+            }
             Fault::Source { policy, table, change } => {
                 self.change_source(world, (*policy, *table), *change, planned, now)
             }
@@ -190,8 +193,11 @@ impl Inflicting {
         }
     }
 
-    fn end(&mut self, planned: &Planned, fleet: &mut Fleet, now: Duration) {
+    fn end(&mut self, planned: &Planned, fleet: &mut Fleet, world: &World, now: Duration) {
         match &planned.fault {
+            Fault::Source { policy, table, change: SourceChange::Overwrite } => {
+                world.change(&self.policies[*policy].tables[*table].name, &Change::FinishJobs);
+            }
             Fault::FullDisk { machine, .. } => fleet.machines[*machine].host.storage.set_room(None),
             Fault::SlowDisk { machine, .. } => fleet.machines[*machine].host.storage.set_sync_takes(Duration::ZERO),
             Fault::ClockDrift { machine, .. } => fleet.machines[*machine].clock.set_drift(0),
@@ -285,10 +291,12 @@ impl Inflicting {
         now: Duration,
     ) {
         let name = &self.policies[policy].tables[table].name;
+        let new = self.policies[policy].number * 1_000_000 + 900_000 + u64::from(planned.number);
         let change = match change {
-            SourceChange::Append => {
-                Change::Append(vec![self.policies[policy].number * 1_000_000 + 900_000 + u64::from(planned.number)])
-            }
+            SourceChange::Append => Change::Append(vec![new]),
+            SourceChange::AddPartition => Change::AddPartition(vec![new, new + 1_000]),
+            SourceChange::DropPartition => Change::DropPartition,
+            SourceChange::Overwrite => Change::BeginOverwrite(vec![new, new + 1_000], vec![new + 2_000, new + 3_000]),
             SourceChange::Replace => Change::Replace,
             SourceChange::ReplaceQuietly => Change::ReplaceQuietly,
             SourceChange::RemoveFile => Change::RemoveFile,
@@ -313,9 +321,14 @@ impl Inflicting {
     /// Nothing goes wrong any more; who is without power gets it back.
     pub(super) fn heal(&mut self, fleet: &mut Fleet, world: &World, now: Duration) {
         for planned in std::mem::take(&mut self.present) {
-            self.end(&planned, fleet, now);
+            self.end(&planned, fleet, world, now);
         }
         self.bring_back(world, Duration::MAX);
+        for table in self.policies.iter().filter(|policy| policy.follows).flat_map(|policy| &policy.tables) {
+            world.change(&table.name, &Change::ComeBack);
+            world.change(&table.name, &Change::FinishJobs);
+            world.commit(&table.target, ForeignCommit::Undo);
+        }
         fleet.heal();
         for until in self.dark.values_mut() {
             *until = now;

@@ -61,6 +61,8 @@ impl Outside {
                 movers.remove(&policies[policy].tables[table].target);
             }
         }
+        // The auditor knows one publication for each table. The world's record judges rounds.
+        movers.retain(|_, _| !plan.is_live());
         let auditor = Auditor::new();
         Self { auditor, policies, movers, next: 0, seen: 0, quiet: None }
     }

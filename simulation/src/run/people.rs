@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use skein_protocol::ids::MigrationId;
+use skein_protocol::ledger::entry::Request;
 use skein_protocol::ledger::{Migration, Phase, State};
 
 use super::outside::{Outside, Question};
@@ -153,7 +154,7 @@ impl People {
             }
             Wish::Replay => Some(Question::Replay { migrations: Vec::new() }),
             Wish::Discard(policy) => Some(Question::Discard { policy: self.policies[policy].name() }),
-            Wish::Act(..) | Wish::Approve(_) => {
+            Wish::Act(..) | Wish::Sync(..) | Wish::Approve(_) => {
                 let node = fleet.machines[order.machine].node();
                 node.and_then(|node| node.read(|state| self.about_migrations(order.wish, state)))
             }
@@ -168,11 +169,11 @@ impl People {
     /// What a wish about migrations means to somebody who looks at a list of them.
     fn about_migrations(&self, wish: Wish, state: &State) -> Option<Question> {
         match wish {
-            Wish::Act(action, policy, table) => {
+            Wish::Act(_, policy, table) | Wish::Sync(policy, table) => {
                 let dataset = &self.policies[policy].tables[table].name;
                 let of_table = state.migrations().values().filter(|migration| migration.dataset == *dataset);
                 let newest = of_table.max_by_key(|migration| migration.generation)?;
-                Some(Question::act(action, newest))
+                Some(Question::act(wish.name(), newest))
             }
             Wish::Approve(policy) => approval(state, Some(&self.policies[policy].name())),
             _ => None,
@@ -208,6 +209,11 @@ impl People {
         let mut questions: Vec<Question> = approval(state, None).into_iter().collect();
         for migration in state.migrations().values() {
             let question = match migration.phase {
+                // A published table is never given up. Its round goes on if it has an intent, and begins again if not.
+                Phase::Paused | Phase::Quarantined if migration.is_published() && state.follows(migration) => {
+                    let may_retry = state.allows(migration, Request::Retry).is_ok();
+                    Question::act(if may_retry { "retry" } else { "resume" }, migration)
+                }
                 Phase::Paused => {
                     let times = self.resumed.entry(migration.id).or_default();
                     *times += 1;
@@ -331,6 +337,9 @@ impl Question {
         let reason = "the plan of the seed";
         let (path, body) = match self {
             Self::Submit { .. } => ("/v1/policies".to_owned(), json!({})),
+            Self::Act { action: "sync", migration, .. } => {
+                ("/v1/sync".to_owned(), json!({ "migrations": [migration] }))
+            }
             Self::Act { action, migration, .. } => {
                 ("/v1/actions".to_owned(), json!({ "action": action, "migrations": [migration], "reason": reason }))
             }

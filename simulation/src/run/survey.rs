@@ -68,7 +68,7 @@ fn expected(world: &World, plan: &Plan, target: &TableName, changed: &BTreeSet<T
     let tables = plan.policies.iter().flat_map(|policy| policy.tables.iter().map(move |table| (policy, table)));
     let mut movers = tables.filter(|(_, table)| table.target == *target);
     let (policy, table) = movers.next()?;
-    if movers.next().is_some() || changed.contains(&table.name) {
+    if movers.next().is_some() || changed.contains(&table.name) && !policy.follows {
         return None;
     }
     let contents = world.transformed(&table.name, &policy.recipe)?;

@@ -199,6 +199,7 @@ impl Warehouse {
                 location: format!("/lake/{}/{}", migration.target.database, migration.target.table),
                 occupied_by: None,
             },
+            absent_columns: Default::default(),
         }
     }
 
@@ -242,7 +243,7 @@ impl Warehouse {
                 partition: Vec::new(),
             }],
         };
-        BatchResult { files, evidence }
+        BatchResult { files, evidence, follow: None }
     }
 
     /// What a batch finds: copies fall away, everything else comes out as it must.

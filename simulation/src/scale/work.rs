@@ -288,7 +288,7 @@ impl Model<'_> {
         Some(match piece.job {
             Job::Prepare => {
                 let planned = self.warehouse.plan(self.state.migration(id)?);
-                outcome::prepared(fence, &planned, document)
+                outcome::prepared(fence, (&planned, document), None, Vec::new())
             }
             Job::Batch(batch, attempt) => {
                 let plan = self.plan_of(id);
@@ -316,10 +316,10 @@ impl Model<'_> {
         let evidences: Vec<_> = (0..count).map(|batch| self.warehouse.evidence(plan, id(batch))).collect();
         let table = self.warehouse.staged(migration, &evidences);
         let evidence = judge::table(&table.metadata_location, &evidences, Warehouse::reading(&table));
-        outcome::table_differs(fence, plan, &table, &evidence, document).unwrap_or_else(|| {
-            let hash = Warehouse::plan_hash(migration.id);
-            outcome::validated(fence, (plan, hash), table, document, &plan.source.files)
-        })
+        if let Some(problem) = outcome::table_problem(plan, Some(&table), &evidence) {
+            return Entry::Differs { fence, batch: None, problem, evidence: Some(document) };
+        }
+        outcome::validated(fence, (plan, Warehouse::plan_hash(migration.id)), table, document, &plan.source.files)
     }
 
     /// The intended table goes under its name, create-if-absent. What stands there afterwards, shortened.

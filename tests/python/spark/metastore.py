@@ -153,6 +153,7 @@ def start_metastore(folder: Path, port: int) -> subprocess.Popen:
         "hive.metastore.schema.verification": "false",
         "hive.metastore.warehouse.dir": f"{folder}/warehouse",
         "hive.metastore.server.min.threads": "4",
+        "datanucleus.connectionPoolingType": "dbcp",
         "hive.async.log.enabled": "false",
     }
     lines = [f"<property><name>{name}</name><value>{value}</value></property>" for name, value in properties.items()]
@@ -160,7 +161,7 @@ def start_metastore(folder: Path, port: int) -> subprocess.Popen:
     (folder / "conf/hive-site.xml").write_text("<configuration>" + "\n".join(lines) + "</configuration>")
     classes = f"{folder}/conf:{pyspark.__path__[0]}/jars/*"
     command = ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", f"-Dderby.stream.error.file={folder}/derby.log", "-cp", classes,
-               "org.apache.hadoop.hive.metastore.HiveMetaStore", "-p", str(port)]
+               str(Path(__file__).with_name("LockingMetastore.java")), "-p", str(port)]
     log = (folder / "metastore.log").open("w")
     server = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=folder, preexec_fn=ends_with_us)
     began = time.monotonic()

@@ -72,6 +72,7 @@ impl Lake {
             dataset: dataset.clone(),
             target_connection: "lake".into(),
             target: name.clone(),
+            scope: Default::default(),
         };
         let seen = done(runtime.block_on(engine.inspect(inspect)));
         let text = policy_of("contract", &format!("{}.*", name.database), "");

@@ -45,6 +45,28 @@ fn the_demonstration_commits_every_dataset_and_two_pairs_of_readers_agree_with_i
     assert!(data.is_empty(), "{data:?}");
 }
 
+#[test]
+fn the_live_demonstration_shows_a_round_for_each_write() {
+    let folder = tempfile::tempdir().unwrap();
+    let arguments = [
+        "demo",
+        "--dir",
+        folder.path().to_str().unwrap(),
+        "--datasets",
+        "2",
+        "--rows",
+        "300",
+        "--nodes",
+        "1",
+        "--live",
+        "--exit",
+    ];
+    let shown = Cli::alone().run(&arguments).ended_with(0).stdout;
+    for round in ["added dt=2024-01-04", "changed dt=2024-01-04", "dropped dt=2024-01-04"] {
+        assert!(shown.contains(round), "{round}: {shown}");
+    }
+}
+
 fn assert_lake_equals_source(folder: &Path) {
     let path = |relative: &str| folder.join(relative).to_str().expect("paths of tests are texts").to_owned();
     let arguments = [

@@ -104,3 +104,15 @@ fn a_table_moves_to_another_name_of_its_own_catalog_and_never_to_its_own() {
     let report = site.python(&["compare", &target, "music.plays=copies.plays"]);
     assert_eq!(report["music.plays"]["rows"], json!([198, 198]));
 }
+
+#[test]
+fn a_new_snapshot_of_a_followed_source_is_one_round() {
+    let site = Site::new();
+    site.node.cli.migrate(&policy("albums", "music.plays", "follow: { every: 1s, settle: 1h }"));
+    let follow = || site.node.cli.show("music.plays")["row"]["follow"].clone();
+    let before = follow()["rows"].as_u64().unwrap();
+    site.python(&["append", "music.plays"]);
+    skein_tests::until("the snapshot is published", || (follow()["rows"] == 2 * before).then_some(()));
+    assert_eq!(follow()["rounds"], 1);
+    site.python(&["compare", site.world.catalog().to_str().unwrap(), "music.plays=music.plays"]);
+}

@@ -26,6 +26,7 @@ fn a_released_fleet_is_upgraded_and_taken_back_under_load_and_loses_and_doubles_
     let mut fleet = Fleet::start(scratch.path(), NODES, options);
     let (rounds, datasets) = (number("SKEIN_FLEET_ROUNDS", 3), number("SKEIN_FLEET_DATASETS", 250));
     println!("| round | node, program, how the one before ended, committed by then |\n|---|---|");
+    let mut first = Vec::new();
     for round in 1..=rounds {
         let name = format!("round-{round}");
         let tables = lake.write(&format!("round_{round}"), datasets);
@@ -53,10 +54,20 @@ fn a_released_fleet_is_upgraded_and_taken_back_under_load_and_loses_and_doubles_
         client.committed(&name, u64::from(datasets));
         client.assert_published_once(&name);
         lake.agrees(&tables);
+        if round == 1 {
+            first = tables;
+        }
         fleet.assert_agreement();
         for earlier in 1..=round {
             assert_eq!(client.count(&format!("round-{earlier}"), "committed"), u64::from(datasets), "nothing is lost");
         }
     }
     assert_eq!(fleet.client().fleet()["format"], skein_protocol::wire::VERSION, "all nodes read it now");
+
+    // The release has published these tables.
+    let files = skein_tests::contents(&lake.warehouse().join("round_1.db"));
+    let (path, content) = files.iter().find(|(_, content)| content.starts_with(b"PAR1")).unwrap();
+    std::fs::write(path.with_file_name("late"), content).unwrap();
+    fleet.nodes[0].cli().run(&["sync", "--policy", "round-1", "--wait"]).ended_with(0);
+    lake.agrees(&first);
 }

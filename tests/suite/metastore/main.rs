@@ -3,9 +3,13 @@
 
 mod compatibility;
 mod expressions;
+mod following;
 mod migrating;
 mod moving;
 mod scripts;
 mod site;
+#[expect(dead_code, unused_imports, reason = "this suite needs only fleets and their nodes")]
+#[path = "../fleet/support/mod.rs"]
+mod support;
 #[path = "../witness/mod.rs"]
 mod witness;

@@ -171,6 +171,7 @@ fn question(dataset: &TableName) -> InspectRequest {
         dataset: dataset.clone(),
         target_connection: "lake".into(),
         target: dataset.clone(),
+        scope: Default::default(),
     }
 }
 

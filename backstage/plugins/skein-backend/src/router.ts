@@ -22,13 +22,13 @@ const FORWARDED: { method: 'get' | 'post'; path: RegExp; permission: BasicPermis
   { method: 'get', path: /^\/migrations\/[\da-f-]+(\/approval|\/logs)?$/, permission: skeinReadPermission },
   {
     method: 'get',
-    path: /^\/migrations\/[\da-f-]+\/(plan|report|difference)$/,
+    path: /^\/migrations\/[\da-f-]+\/(plan|report|difference|rounds)$/,
     permission: skeinReadPermission,
     slow: true,
   },
   { method: 'get', path: /^\/connections(\/[\w-]+\/tables)?$/, permission: skeinApplyPermission, slow: true },
   { method: 'post', path: /^\/actions\/preview$/, permission: skeinReadPermission },
-  { method: 'post', path: /^\/actions$/, permission: skeinOperatePermission },
+  { method: 'post', path: /^\/(actions|sync)$/, permission: skeinOperatePermission },
   { method: 'post', path: /^\/decisions$/, permission: skeinApprovePermission },
 ];
 

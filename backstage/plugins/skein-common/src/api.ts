@@ -46,6 +46,27 @@ export type MigrationRow = {
   rowsOut: number;
   bytes: number;
   changedAt: number;
+  follow?: FollowStatus;
+};
+
+export type FollowStatus = {
+  summary: string;
+  isFollowed: boolean;
+  problem: Problem | null;
+  question: string | null;
+  rounds: number;
+  rows: number;
+};
+
+export type RoundRow = {
+  number: number;
+  summary: string;
+  validatedAt: number;
+  rowsAdded: number;
+  rowsRemoved: number;
+  rows: number;
+  snapshot: string | null;
+  evidence: { found: RowSum };
 };
 export type PolicyRow = { name: string; owner: string; labels: Record<string, string> };
 
@@ -81,7 +102,10 @@ export type Approval = {
   mayReject: boolean;
   approvedBefore: string | null;
 };
-export type PlanDifference = { changes: { part: string; name: string; before: string | null; after: string | null }[] };
+export type PlanDifference = {
+  changes: { part: string; name: string; before: string | null; after: string | null }[];
+  partitions?: Record<'added' | 'changed' | 'dropped', string[]>;
+};
 
 export type Column = {
   name: string;

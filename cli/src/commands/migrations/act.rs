@@ -19,7 +19,7 @@ use crate::input::confirm;
 use crate::output::{self, note};
 
 /// Migrations in one request: keeps an entry of the ledger under a megabyte.
-const MIGRATIONS_PER_REQUEST: usize = 5_000;
+pub(super) const MIGRATIONS_PER_REQUEST: usize = 5_000;
 
 pub(crate) fn run(client: &Client, action: Action, arguments: &ActionArgs, format: Format) -> Result<Exit> {
     let verb = BulkAction::from(action).as_str();

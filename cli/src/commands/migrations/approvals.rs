@@ -21,6 +21,11 @@ pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Res
     }
     output::print(&table(&page.items))?;
     output::end_of_page(&page, if wanted.all { "plans that wait" } else { "plans that wait for you" }, false);
+    for row in page.items.iter().map(|waiting| &waiting.row) {
+        if let Some(question) = row.follow.as_ref().and_then(|follow| follow.question.as_ref()) {
+            output::say(&format!("{}: {question}\n", row.dataset))?;
+        }
+    }
     let refused = page.items.iter().filter_map(|it| Some((it.row.dataset.to_string(), it.refused.as_ref()?)));
     output::print(&output::by_cause("not for you", refused))?;
     let Some(first) = page.items.iter().find(|waiting| waiting.refused.is_none()) else {
@@ -78,6 +83,9 @@ fn text(difference: &PlanDifference) -> String {
                 text.push_str(&output::hanging(&format!("  {sign} "), value));
             }
         }
+    }
+    for (change, partition) in difference.partitions.each() {
+        text.push_str(&format!("partition {} {change}\n", output::one_line(partition)));
     }
     for part in &difference.script {
         let first = part.first();

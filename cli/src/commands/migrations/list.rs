@@ -112,6 +112,7 @@ pub(crate) fn table(rows: &[MigrationRow]) -> String {
         "?>BATCHES",
         "?>ROWS OUT",
         "PROBLEM",
+        "~LAG",
         "??SINCE",
     ]);
     for row in rows {
@@ -122,8 +123,9 @@ pub(crate) fn table(rows: &[MigrationRow]) -> String {
             row.run.to_string().into(),
             Cell::phase(row.phase),
             format!("{}/{}", row.batches_done, row.batches).into(),
-            output::number(row.rows_out).into(),
+            output::number(row.follow.as_ref().map_or(row.rows_out, |follow| follow.rows)).into(),
             row.problem.map(|code| code.to_string()).unwrap_or_default().into(),
+            row.follow.as_ref().map(|follow| follow.summary.clone()).unwrap_or_default().into(),
             output::time(row.changed_at).into(),
         ]);
     }

@@ -8,5 +8,6 @@ pub(crate) mod list;
 pub(crate) mod logs;
 mod outcome;
 pub(crate) mod quarantine;
+pub(crate) mod rounds;
 pub(crate) mod show;
 pub(crate) mod view;

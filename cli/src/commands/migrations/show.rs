@@ -60,6 +60,9 @@ fn suggest(detail: &MigrationDetail, name: &str) {
                 output::next("once the cause is gone, begin anew", &["retry", name]);
             }
         }
+        (Phase::Committed, _) if row.follow.as_ref().is_some_and(|follow| follow.rounds > 0) => {
+            output::next("see its rounds, with their evidence", &["rounds", name]);
+        }
         (Phase::Committed, _) => output::next("see the evidence, and how to read the table", &["report", name]),
         (phase, _) if phase.is_active() => output::next("follow its policy", &["wait", &row.policy.0]),
         _ => {}
@@ -91,13 +94,23 @@ fn text(detail: &MigrationDetail, names: &Names) -> String {
     }
     line("batches", &format!("{} of {}", row.batches_done, row.batches));
     line("rows", &format!("{} read, {} written", output::number(row.rows_in), output::number(row.rows_out)));
+    if let Some(follow) = &row.follow {
+        let scanned = follow.scanned_at.map(|at| format!("; all partitions listed at {}", output::time(at)));
+        line("lag", &format!("{}{}", follow.summary, scanned.unwrap_or_default()));
+        let open = follow.step.map(|step| format!("; one is in {step}")).unwrap_or_default();
+        line(
+            "rounds",
+            &format!("{}{open}; the table has {} rows", output::number(follow.rounds), output::number(follow.rows)),
+        );
+        follow.question.iter().for_each(|question| line("question", question));
+    }
     if let Some(location) = &detail.metadata_location {
         line("visible", location);
     }
     if let Some(until) = detail.empty_until {
         line("readers", &shown::empty_until(until));
     }
-    if let Some(problem) = &detail.problem {
+    if let Some(problem) = detail.problem.as_ref().or_else(|| row.follow.as_ref()?.problem.as_ref()) {
         line("problem", &format!("{}: {}", problem.code, problem.what));
         line("  why", &problem.why);
         line("  to do", &problem.next);

@@ -51,7 +51,11 @@ pub(crate) fn identify(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Fail
         holds: kept == identified,
         found: format!("{identified} identities"),
     };
-    Ok(BatchResult { files, evidence: BatchEvidence { rules: vec![check], ..BatchEvidence::default() } })
+    Ok(BatchResult {
+        files,
+        follow: work.plan().follow.as_ref().map(|_| Vec::new()),
+        evidence: BatchEvidence { rules: vec![check], ..BatchEvidence::default() },
+    })
 }
 
 struct Identifier<'a> {

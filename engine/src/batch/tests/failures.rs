@@ -42,7 +42,7 @@ fn a_staged_file_with_another_value_is_a_difference_with_the_columns_name() {
                 (0..200).map(|n| if n == 150 { "tampered".to_owned() } else { format!("text {n}") }),
             ));
             rewrite(&plan, &files[0], &RecordBatch::try_new(written.schema(), columns).unwrap());
-            write::prove(work, &files, passed, expected).unwrap()
+            write::prove(work, &files, passed, expected).unwrap().0
         });
         let difference = judge::batch(&plan, FIRST, &evidence).unwrap();
         assert_eq!(difference.column.as_deref(), Some("text"), "{difference}");
@@ -62,7 +62,7 @@ fn values_that_changed_rows_differ_though_each_column_has_them_all() {
         let mut columns = written.columns().to_vec();
         columns[0] = Arc::new(Int64Array::from_iter_values((0..200).rev()));
         rewrite(&plan, &files[0], &RecordBatch::try_new(written.schema(), columns).unwrap());
-        write::prove(work, &files, passed, expected).unwrap()
+        write::prove(work, &files, passed, expected).unwrap().0
     });
     assert!(judge::batch(&plan, FIRST, &evidence).is_some());
     let difference = evidence.first_difference.unwrap();

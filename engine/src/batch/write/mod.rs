@@ -12,9 +12,12 @@ mod sink;
 mod sorter;
 mod witness;
 
+use std::collections::BTreeMap;
+
 use arrow::error::ArrowError;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};
-use skein_model::evidence::{BatchEvidence, ColumnEvidence, ColumnReading, RuleCheck};
+use skein_model::evidence::{BatchEvidence, ColumnEvidence, ColumnReading, RuleCheck, Sum128};
+use skein_model::follow::{FileShare, Partition};
 use skein_model::plan::{Origin, Rule};
 
 use super::input::Readings;
@@ -31,25 +34,31 @@ use sink::Sink;
 
 /// Runs a writing batch.
 pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
-    let Written { files, unsynced, passed, expected } = write_files(work)?;
+    let Written { files, unsynced, passed, expected, partitions } = write_files(work)?;
     let (evidence, synced) = unsynced.sync_during(|| prove(work, &files, passed, expected));
     if let Err(error) = synced {
         return Err(of_io("writing data files", &work.path(0)?, &error));
     }
-    Ok(BatchResult { files, evidence: evidence? })
+    let (evidence, sums) = evidence?;
+    let share = |(file, partition): (&StagedFile, Partition)| FileShare { partition, sum: sums[&file.location] };
+    let follow = work.plan().follow.as_ref().map(|_| files.iter().zip(partitions).map(share).collect());
+    Ok(BatchResult { files, evidence, follow })
 }
 
 /// The files of a batch before they are read back.
 pub(super) struct Written<'a> {
     pub(super) files: Vec<StagedFile>,
     unsynced: Unsynced,
+    /// The source partition of each file, if the table is followed.
+    partitions: Vec<Partition>,
     pub(super) passed: RowPassTotals<'a>,
     pub(super) expected: Expected,
 }
 
 /// Whether the plan wants checksums.
 fn is_summed(work: &Work<'_>) -> bool {
-    work.plan().checks.batch_checksum || work.plan().checks.final_checksum
+    let plan = work.plan();
+    plan.checks.batch_checksum || plan.checks.final_checksum || plan.follow.is_some()
 }
 
 /// The first half: reads and writes.
@@ -60,12 +69,21 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
     let mut sink = Sink::new(work)?;
     let mut expecting = Expecting::new(work, &layout, summed)?;
     let pass = RowPass::new(work, summed)?;
+    let (mut partitions, mut open) = (Vec::new(), None::<&Partition>);
     let passed = pass.run(|kept| {
+        // Rows come partition by partition.
+        let partition = &plan.source.files[kept.file as usize].partition;
+        if plan.follow.is_some()
+            && let Some(ended) = open.replace(partition).filter(|open| *open != partition)
+        {
+            partitions.resize(sink.close_all()?, ended.clone());
+        }
         expecting.add(work, kept)?;
         sink.write(kept.target)
     })?;
     let (files, unsynced) = sink.finish()?;
-    Ok(Written { files, unsynced, passed, expected: expecting.expected })
+    open.into_iter().for_each(|last| partitions.resize(files.len(), last.clone()));
+    Ok(Written { files, unsynced, partitions, passed, expected: expecting.expected })
 }
 
 /// The second half: reads back and compares.
@@ -74,7 +92,7 @@ pub(super) fn prove(
     files: &[StagedFile],
     passed: RowPassTotals<'_>,
     expected: Expected,
-) -> Result<BatchEvidence, Failure> {
+) -> Result<(BatchEvidence, BTreeMap<String, Sum128>), Failure> {
     let plan = work.plan();
     let summed = is_summed(work);
     let layout = Layout::of(plan);
@@ -100,7 +118,7 @@ pub(super) fn prove(
     }
     let differs = summed && (expected.rows != found.rows || expected.lossless != found.lossless);
     let first_difference = if differs { read_back::first_difference(work, files, &layout)? } else { None };
-    Ok(BatchEvidence {
+    let evidence = BatchEvidence {
         footer_rows: passed.footer_rows,
         source: passed.source,
         removed: passed.removed,
@@ -116,7 +134,8 @@ pub(super) fn prove(
         first_difference,
         summed,
         witness: passed.witness.zip(found.witness).map(|(source, table)| source.join(table)),
-    })
+    };
+    Ok((evidence, found.file_sums))
 }
 
 fn columns(

@@ -3,6 +3,7 @@
 //! In: staged files. Out: sums, nulls and extremes as found; where they differ from what must be, the first column that
 //! does. Not here: reading through a table's metadata (`iceberg::read`), the judgement (`protocol::judge`).
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arrow::array::RecordBatch;
@@ -11,7 +12,7 @@ use parquet::arrow::arrow_reader::{
     ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder,
 };
 use skein_model::data_plane::{Failure, StagedFile};
-use skein_model::evidence::{Difference, RowSum};
+use skein_model::evidence::{Difference, RowSum, Sum128};
 
 use super::expected::Expected;
 use super::extremes::Columns;
@@ -21,7 +22,7 @@ use super::witness::WitnessRows;
 use crate::batch::dedup::distinct::distinct;
 use crate::batch::failures::{changed, refused};
 use crate::batch::work::{Counters, Work};
-use crate::checksum::RowHasher;
+use crate::checksum::{EvolvedHasher, RowHasher};
 use crate::dictionaries;
 use crate::failure::internal;
 use crate::iceberg::schema::writer_schema;
@@ -35,6 +36,8 @@ pub(crate) struct Found<'a> {
     pub(crate) distinct: Option<u64>,
     /// What the legacy engine must come to, where it is asked about the new table.
     pub(crate) witness: Option<WitnessRows<'a>>,
+    /// The sum of each file of a followed table, by its location.
+    pub(crate) file_sums: BTreeMap<String, Sum128>,
 }
 
 /// Decodes all files. `telling_apart`: counts how many rows are different, too.
@@ -56,13 +59,17 @@ pub(crate) fn read_back<'a>(
         columns: Columns::new(plan.target.columns.len(), plan.checks.min_max),
         distinct: telling_apart.then_some(0),
         witness: WitnessRows::of_table(work),
+        file_sums: BTreeMap::new(),
     };
     let mut hashes = Vec::new();
     // Equal rows have equal partitions: what is told apart is held for one partition at a time.
     let mut ordered: Vec<&StagedFile> = files.iter().collect();
     ordered.sort_by_cached_key(|file| serde_json::Value::Array(file.partition.clone()).to_string());
     let mut told_apart: Vec<u128> = Vec::new();
+    let evolved = EvolvedHasher::new(&schema, &plan.target.field_ids()).map_err(|error| refused(work, error))?;
+    let mut evolved = Some(evolved).filter(EvolvedHasher::has_added);
     for (at, file) in ordered.iter().enumerate() {
+        let (before, mut own) = (found.rows.sum.0, RowSum::default());
         for batch in Reading::of(work, file)? {
             let batch = batch?;
             let rows = batch.num_rows();
@@ -82,9 +89,17 @@ pub(crate) fn read_back<'a>(
             };
             hashed.map_err(|error| refused(work, error))?;
             add(&mut found.lossless, &hashes, rows);
+            evolved
+                .iter_mut()
+                .try_for_each(|hasher| hasher.add(&batch, &mut own))
+                .map_err(|error| refused(work, error))?;
             if telling_apart {
                 told_apart.extend_from_slice(&hashes);
             }
+        }
+        if plan.follow.is_some() {
+            let sum = if evolved.is_some() { own.sum } else { Sum128(found.rows.sum.0.wrapping_sub(before)) };
+            found.file_sums.insert(file.location.clone(), sum);
         }
         if ordered.get(at + 1).is_none_or(|next| next.partition != file.partition) {
             found.distinct = found.distinct.map(|sum| sum + distinct(&told_apart));
@@ -110,6 +125,7 @@ pub(crate) fn count<'a>(work: &Work<'a>, files: &[StagedFile], expected: &Expect
         columns: Columns { extremes: Vec::new(), ..expected.columns.clone() },
         distinct: None,
         witness: WitnessRows::of_table(work),
+        file_sums: BTreeMap::new(),
     })
 }
 

@@ -32,6 +32,8 @@ pub(crate) struct Kept<'a> {
     pub(crate) hashes: &'a [u128],
     /// The target's columns.
     pub(crate) target: &'a RecordBatch,
+    /// The position of their source file in the plan.
+    pub(crate) file: u32,
 }
 
 /// How rows that repeat others are found.
@@ -184,7 +186,7 @@ impl<'a> RowPass<'a> {
             witness.add_of_file(self.work, kept, place.file)?;
         }
         let target = self.transform.apply(kept).map_err(|error| placed(self.work, error, place, keep.as_ref()))?;
-        take(&Kept { source: kept, hashes: &self.hashes, target: &target })
+        take(&Kept { source: kept, hashes: &self.hashes, target: &target, file: place.file })
     }
 
     /// Which rows the filter keeps; nothing if it keeps all. Looks at those that it removes once more.

@@ -147,12 +147,18 @@ impl<'a> Sink<'a> {
 
     /// Ends all files; those that have rows, in the order of their numbers. They can be read, but are not durable yet.
     pub(crate) fn finish(mut self) -> Result<(Vec<StagedFile>, Unsynced), Failure> {
+        self.close_all()?;
+        self.done.sort_by_key(|(number, _)| *number);
+        Ok((self.done.into_iter().map(|(_, file)| file).collect(), self.unsynced))
+    }
+
+    /// Closes every file, so that later rows go into new ones. Returns how many files there are.
+    pub(crate) fn close_all(&mut self) -> Result<usize, Failure> {
         self.write_waiting()?;
         while let Some(file) = self.open.pop() {
             self.close(file)?;
         }
-        self.done.sort_by_key(|(number, _)| *number);
-        Ok((self.done.into_iter().map(|(_, file)| file).collect(), self.unsynced))
+        Ok(self.done.len())
     }
 
     fn wait(&mut self, name: String, partition: Vec<Value>, rows: RecordBatch) {

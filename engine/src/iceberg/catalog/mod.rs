@@ -13,6 +13,7 @@ use skein_model::connection::{IcebergCatalog, IcebergTarget};
 use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
 use skein_model::ids::TableName;
 
+use super::round::TableCommit;
 use crate::failure;
 use crate::files::{Files, Vendor};
 use crate::io_runtime::IoRuntime;
@@ -91,6 +92,19 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
     /// # Errors
     /// As [`Catalog::register`].
     fn replace(&self, request: &ReplaceRequest) -> Result<Replaced, Failure>;
+
+    /// Applies a commit if its conditions hold, and says whether it did. The table stays visible throughout.
+    ///
+    /// # Errors
+    /// As [`Catalog::register`].
+    fn commit(&self, commit: &TableCommit<'_>) -> Result<bool, Failure>;
+}
+
+/// The commit of an SQL catalog, whose `replace` is one conditional update.
+fn swap(catalog: &dyn Catalog, commit: &TableCommit<'_>) -> Result<bool, Failure> {
+    let (name, expected, replacement) = (commit.name.clone(), commit.base.to_owned(), Some(commit.write_metadata()?));
+    let request = ReplaceRequest { connection: Default::default(), name, expected, replacement };
+    Ok(catalog.replace(&request)? == Replaced::Now)
 }
 
 /// A table as a catalog lists it.

@@ -3,7 +3,7 @@
 //! In: data files with their statistics. Out: Avro files. Holds: their Avro schemas. Not here: names, the disk
 //! (`stage`), reading (`read`).
 
-use iceberg::spec::{PrimitiveLiteral, PrimitiveType, Schema};
+use iceberg::spec::{ManifestContentType, ManifestFile, PrimitiveLiteral, PrimitiveType, Schema};
 use serde_json::{Value, json};
 
 use super::avro::{Encoder, Marker, container};
@@ -18,6 +18,9 @@ mod tests;
 
 /// Status of an entry: added by the snapshot that the manifest belongs to.
 const ADDED: i64 = 1;
+/// Status of an entry: added earlier, and kept or deleted by that snapshot.
+const EXISTING: i64 = 0;
+const DELETED: i64 = 2;
 /// Content of a manifest and of a file: rows, not deletions.
 const DATA: i64 = 0;
 
@@ -37,6 +40,29 @@ pub(super) struct Entry {
     pub(super) partition: Vec<Option<PrimitiveLiteral>>,
     /// What its footer tells.
     pub(super) statistics: FileStatistics,
+    /// Absent if the manifest's own snapshot adds it.
+    pub(super) history: Option<EntryHistory>,
+}
+
+/// The numbers of a data file that an earlier snapshot added.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct EntryHistory {
+    /// Whether the manifest's own snapshot deletes it.
+    pub(super) is_deleted: bool,
+    pub(super) added_by: i64,
+    pub(super) sequence: i64,
+    pub(super) file_sequence: i64,
+    pub(super) sort_order: Option<i32>,
+    pub(super) first_row_id: Option<i64>,
+}
+
+/// The snapshot that a manifest list belongs to.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ListHeader {
+    pub(super) snapshot_id: i64,
+    pub(super) parent: Option<i64>,
+    pub(super) sequence: i64,
+    pub(super) first_row_id: u64,
 }
 
 /// A manifest that is to be named in a manifest list.
@@ -80,12 +106,16 @@ pub(super) fn manifest(
     let kinds = shape.partition_primitives();
     let mut encoder = Encoder::default();
     for entry in entries {
-        encoder.long(ADDED);
-        encoder.present();
-        encoder.long(snapshot_id);
-        // Both sequence numbers are inherited from the manifest list.
-        encoder.null();
-        encoder.null();
+        let (status, by) = match entry.history {
+            None => (ADDED, snapshot_id),
+            Some(history) if history.is_deleted => (DELETED, snapshot_id),
+            Some(history) => (EXISTING, history.added_by),
+        };
+        encoder.long(status);
+        encoder.optional_long(Some(by));
+        // An added file inherits both sequence numbers from the manifest list.
+        encoder.optional_long(entry.history.map(|history| history.sequence));
+        encoder.optional_long(entry.history.map(|history| history.file_sequence));
         data_file(&mut encoder, entry, &kinds, shape)?;
     }
     let spec = json!(shape.spec.fields()).to_string();
@@ -125,36 +155,91 @@ pub(super) fn manifest_list(
     sequence_number: i64,
     marker: Marker,
 ) -> Vec<u8> {
+    let header = ListHeader { snapshot_id, parent: None, sequence: sequence_number, first_row_id: FIRST_ROW_ID };
+    let mut next_row_id = FIRST_ROW_ID;
+    let listed: Vec<_> = manifests.iter().map(|manifest| listed_in(&header, manifest, &[], &mut next_row_id)).collect();
+    list_of(shape, &listed, &header, marker)
+}
+
+/// A new manifest as its snapshot lists it. Of its files, those of `entries` with a history are not added.
+pub(super) fn listed_in(
+    header: &ListHeader,
+    listed: &Listed,
+    entries: &[Entry],
+    next_row_id: &mut u64,
+) -> ManifestFile {
+    let earlier = |is_deleted: bool| {
+        let of = entries.iter().filter(|entry| entry.history.is_some_and(|history| history.is_deleted == is_deleted));
+        of.fold((0_u32, 0), |(files, rows), entry| (files + 1, rows + entry.statistics.rows))
+    };
+    let (existing, deleted) = (earlier(false), earlier(true));
+    let kept = entries.iter().filter_map(|entry| entry.history).filter(|history| !history.is_deleted);
+    let summary = |summary: &FieldSummary| iceberg::spec::FieldSummary {
+        contains_null: summary.contains_null,
+        contains_nan: Some(summary.contains_nan),
+        lower_bound: summary.lower.clone().map(Into::into),
+        upper_bound: summary.upper.clone().map(Into::into),
+    };
+    let first_row_id = *next_row_id;
+    *next_row_id += listed.rows - deleted.1;
+    ManifestFile {
+        manifest_path: listed.location.clone(),
+        manifest_length: signed(listed.bytes as u64),
+        partition_spec_id: SPEC_ID,
+        content: ManifestContentType::Data,
+        sequence_number: header.sequence,
+        min_sequence_number: kept.map(|history| history.sequence).min().unwrap_or(header.sequence),
+        added_snapshot_id: header.snapshot_id,
+        added_files_count: u32::try_from(listed.files).ok().map(|files| files - existing.0 - deleted.0),
+        existing_files_count: Some(existing.0),
+        deleted_files_count: Some(deleted.0),
+        added_rows_count: Some(listed.rows - existing.1 - deleted.1),
+        existing_rows_count: Some(existing.1),
+        deleted_rows_count: Some(deleted.1),
+        partitions: Some(listed.partitions.iter().map(summary).collect()),
+        key_metadata: None,
+        first_row_id: Some(first_row_id),
+    }
+}
+
+/// A manifest list over data manifests of any snapshot.
+pub(super) fn list_of(shape: &TableShape, manifests: &[ManifestFile], header: &ListHeader, marker: Marker) -> Vec<u8> {
     let mut encoder = Encoder::default();
-    let mut first_row_id = FIRST_ROW_ID;
-    for manifest in manifests {
-        encoder.string(&manifest.location);
-        encoder.count(manifest.bytes);
-        for number in [i64::from(SPEC_ID), DATA, sequence_number, sequence_number, snapshot_id] {
-            encoder.long(number);
+    for one in manifests {
+        encoder.string(&one.manifest_path);
+        let files = [one.added_files_count, one.existing_files_count, one.deleted_files_count];
+        let rows = [one.added_rows_count, one.existing_rows_count, one.deleted_rows_count];
+        [
+            one.manifest_length,
+            one.partition_spec_id.into(),
+            DATA,
+            one.sequence_number,
+            one.min_sequence_number,
+            one.added_snapshot_id,
+        ]
+        .into_iter()
+        .chain(files.map(|count| count.unwrap_or(0).into()))
+        .chain(rows.map(|count| signed(count.unwrap_or(0))))
+        .for_each(|number| encoder.long(number));
+        match &one.partitions {
+            Some(partitions) => {
+                encoder.present();
+                encoder.array(partitions.iter(), field_summary);
+            }
+            None => encoder.null(),
         }
-        // Files added, existing, deleted; then their rows.
-        encoder.count(manifest.files);
-        encoder.long(0);
-        encoder.long(0);
-        encoder.long(signed(manifest.rows));
-        encoder.long(0);
-        encoder.long(0);
-        encoder.present();
-        encoder.array(manifest.partitions.iter(), field_summary);
         // No key metadata.
         encoder.null();
         if shape.has_row_lineage() {
-            encoder.present();
-            encoder.long(signed(first_row_id));
-            first_row_id += manifest.rows;
+            encoder.optional_long(one.first_row_id.map(signed));
         }
     }
-    let (snapshot, sequence) = (snapshot_id.to_string(), sequence_number.to_string());
-    let (version, first_row_id) = (shape.format_version.to_string(), FIRST_ROW_ID.to_string());
+    let (snapshot, sequence) = (header.snapshot_id.to_string(), header.sequence.to_string());
+    let (version, first_row_id) = (shape.format_version.to_string(), header.first_row_id.to_string());
+    let parent = header.parent.map_or_else(|| "null".to_owned(), |parent| parent.to_string());
     let mut metadata: Vec<(&str, &[u8])> = vec![
         ("snapshot-id", snapshot.as_bytes()),
-        ("parent-snapshot-id", b"null"),
+        ("parent-snapshot-id", parent.as_bytes()),
         ("sequence-number", sequence.as_bytes()),
         ("format-version", version.as_bytes()),
     ];
@@ -211,15 +296,12 @@ fn data_file(
     encoder.array(statistics.split_offsets.iter(), |encoder, offset| encoder.long(*offset));
     // No equality ids.
     encoder.null();
-    if shape.sort.is_unsorted() {
-        encoder.null();
-    } else {
-        encoder.present();
-        encoder.long(shape.sort.order_id);
-    }
+    let sort_order = (!shape.sort.is_unsorted()).then_some(shape.sort.order_id);
+    encoder.optional_long(entry.history.map_or(sort_order, |history| history.sort_order.map(i64::from)));
     if shape.has_row_lineage() {
-        // The numbers of rows follow from the manifest's first; there is no deletion vector.
-        (0..LINEAGE_FIELDS).for_each(|_| encoder.null());
+        // An added file's rows are numbered from the manifest's first. There is no deletion vector.
+        encoder.optional_long(entry.history.and_then(|history| history.first_row_id));
+        (1..LINEAGE_FIELDS).for_each(|_| encoder.null());
     }
     Ok(())
 }
@@ -282,11 +364,11 @@ fn summary<'a>(
     Ok(found)
 }
 
-fn field_summary(encoder: &mut Encoder, summary: &FieldSummary) {
+fn field_summary(encoder: &mut Encoder, summary: &iceberg::spec::FieldSummary) {
     encoder.boolean(summary.contains_null);
     encoder.present();
-    encoder.boolean(summary.contains_nan);
-    for bound in [&summary.lower, &summary.upper] {
+    encoder.boolean(summary.contains_nan.unwrap_or(true));
+    for bound in [&summary.lower_bound, &summary.upper_bound] {
         match bound {
             Some(bytes) => {
                 encoder.present();

@@ -16,7 +16,7 @@ fn entry(partition: Vec<Option<PrimitiveLiteral>>) -> Entry {
         upper: BTreeMap::from([(1, 9_i32.to_le_bytes().to_vec())]),
         split_offsets: vec![4, 4_000],
     };
-    Entry { location: "/w/t/data/x.parquet".to_owned(), bytes: 5_000, partition, statistics }
+    Entry { location: "/w/t/data/x.parquet".to_owned(), bytes: 5_000, partition, statistics, history: None }
 }
 
 /// Partition fields of every type, and one value of each.

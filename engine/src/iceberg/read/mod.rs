@@ -21,10 +21,13 @@ use crate::failure;
 use crate::files::Files;
 
 mod partition_read;
+mod round;
 mod scan;
 #[cfg(test)]
 mod tests;
 
+pub(super) use partition_read::may_contain;
+pub use round::read_round;
 pub use scan::Scan;
 
 /// Sentences about differences that are kept; the first few tell what is wrong.

@@ -86,7 +86,11 @@ pub(super) fn check(
 }
 
 /// Whether a manifest with these ranges can have a file of this partition, as a reader's planning decides it.
-fn may_contain(summaries: &[FieldSummary], kinds: &[PrimitiveType], tuple: &[Option<PrimitiveLiteral>]) -> bool {
+pub(in crate::iceberg) fn may_contain(
+    summaries: &[FieldSummary],
+    kinds: &[PrimitiveType],
+    tuple: &[Option<PrimitiveLiteral>],
+) -> bool {
     summaries.iter().zip(kinds).zip(tuple).all(|((summary, kind), value)| {
         let Some(value) = value else { return summary.contains_null };
         if value.is_nan() {

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::data_plane::{Failure, StageRequest, StagedFile, StagedKind, StagedTable};
 use skein_model::hash::Hash256;
+use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 
 use super::manifest::{self, Entry, Listed};
@@ -24,6 +25,8 @@ mod tests;
 
 /// Most files in one manifest: readers take manifests side by side, and a manifest is in memory as a whole.
 const MAX_ENTRIES: usize = 4_096;
+/// The same for a followed table, where a round writes a whole manifest again to replace one file.
+const MAX_FOLLOWED_ENTRIES: usize = 256;
 /// Fewest, however many columns a table has.
 const MIN_ENTRIES: usize = 16;
 /// Columns times files in one manifest; each takes some 60 bytes, so a manifest stays below about eight megabytes.
@@ -47,13 +50,12 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedTable, Failu
         request.epoch,
         request.attempt,
     )?;
-    let mut pending = Pending { files, set: Vec::new(), bytes: 0 };
+    let mut pending = Pending::new(files);
 
     let mut manifests = Vec::new();
-    let entries = (COLUMNS_PER_MANIFEST / target.columns.len().max(1)).clamp(MIN_ENTRIES, MAX_ENTRIES);
-    for (number, chunk) in request.files.chunks(entries).enumerate() {
+    for (number, chunk) in request.files.chunks(entries_per_manifest(plan)).enumerate() {
         let path = names.manifest(number);
-        let (listed, bytes) = write_manifest(files, &shape, &names, &path, chunk)?;
+        let (listed, bytes) = write_manifest(&shape, &names, &path, &entries(files, &shape, chunk)?)?;
         manifests.push(listed);
         pending.add(path, bytes)?;
     }
@@ -96,21 +98,30 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedTable, Failu
     })
 }
 
+pub(super) fn entries_per_manifest(plan: &Plan) -> usize {
+    let most = if plan.follow.is_some() { MAX_FOLLOWED_ENTRIES } else { MAX_ENTRIES };
+    (COLUMNS_PER_MANIFEST / plan.target.columns.len().max(1)).clamp(MIN_ENTRIES, most)
+}
+
 /// Files that are complete in memory and not yet on the disk, in the order in which they get their names.
-struct Pending<'a> {
+pub(super) struct Pending<'a> {
     files: &'a Files,
     set: Vec<(String, Vec<u8>)>,
     bytes: usize,
 }
 
-impl Pending<'_> {
-    fn add(&mut self, path: String, bytes: Vec<u8>) -> Result<(), Failure> {
+impl<'a> Pending<'a> {
+    pub(super) fn new(files: &'a Files) -> Self {
+        Self { files, set: Vec::new(), bytes: 0 }
+    }
+
+    pub(super) fn add(&mut self, path: String, bytes: Vec<u8>) -> Result<(), Failure> {
         self.bytes += bytes.len();
         self.set.push((path, bytes));
         if self.bytes > MAX_PENDING_BYTES { self.write() } else { Ok(()) }
     }
 
-    fn write(&mut self) -> Result<(), Failure> {
+    pub(super) fn write(&mut self) -> Result<(), Failure> {
         write_metadata_files(self.files, &self.set)?;
         self.set.clear();
         self.bytes = 0;
@@ -128,19 +139,21 @@ pub(super) fn write_metadata_files(files: &Files, set: &[(String, Vec<u8>)]) -> 
     files.write_new_set(&borrowed).map_err(|error| failure::of_io("writing table metadata", &place(), &error))
 }
 
-fn write_manifest(
-    files: &Files,
+pub(super) fn entries(files: &Files, shape: &TableShape, chunk: &[StagedFile]) -> Result<Vec<Entry>, Failure> {
+    chunk.iter().map(|file| entry(files, shape, file)).collect()
+}
+
+pub(super) fn write_manifest(
     shape: &TableShape,
     names: &MetadataNames,
     path: &str,
-    chunk: &[StagedFile],
+    entries: &[Entry],
 ) -> Result<(Listed, Vec<u8>), Failure> {
-    let entries: Vec<Entry> = chunk.iter().map(|file| entry(files, shape, file)).collect::<Result<_, _>>()?;
     let refused = |error: value::NotAValue| failure::internal("writing a manifest", error.to_string());
     let marker = names.marker(path);
-    let bytes = manifest::manifest(shape, &entries, names.snapshot_id(), marker).map_err(refused)?;
-    let partitions = manifest::summaries(shape, &entries).map_err(refused)?;
-    let rows = chunk.iter().map(|file| file.rows).sum();
+    let bytes = manifest::manifest(shape, entries, names.snapshot_id(), marker).map_err(refused)?;
+    let partitions = manifest::summaries(shape, entries).map_err(refused)?;
+    let rows = entries.iter().map(|entry| entry.statistics.rows).sum();
     let listed = Listed { location: path.to_owned(), bytes: bytes.len(), files: entries.len(), rows, partitions };
     Ok((listed, bytes))
 }
@@ -170,6 +183,7 @@ fn entry(files: &Files, shape: &TableShape, file: &StagedFile) -> Result<Entry, 
         bytes: file.bytes,
         partition: partition_of(shape, file)?,
         statistics,
+        history: None,
     })
 }
 

@@ -90,6 +90,10 @@ pub(crate) struct TableDescription {
     pub(super) attachments: Vec<String>,
     /// Whether the rows of a skewed table are stored in a folder for each frequent value.
     pub(super) is_skewed: bool,
+    /// When the metastore created it, seconds since 1970.
+    pub(super) created_at: Option<i32>,
+    /// Partitions that the metastore has and was not asked about.
+    pub(super) skipped: Vec<skein_model::follow::Partition>,
     /// The reader of one of Spark's own CSV and JSON tables, or why it is not supported.
     pub(super) spark_reader: Option<Result<LineReader, String>>,
 }

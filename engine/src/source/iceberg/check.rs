@@ -39,12 +39,15 @@ pub(super) fn files(
     roots: &Roots,
     format: &mut IcebergFormat,
     findings: &mut Findings,
-) -> Vec<SourceFile> {
+) -> (Vec<SourceFile>, std::collections::BTreeMap<String, Vec<u32>>) {
     let listing = &files.listing;
     let tails = Tails::read(roots.places(), SelfDescribing::Parquet, listing, findings);
     let mut met: HashMap<*const FileSchema, Option<Vec<i32>>> = HashMap::new();
     let mut absent = Absent::default();
-    for ((found, promised), tail) in listing.files.iter().zip(&files.promised).zip(tails.by_file(listing)) {
+    let mut null_in = std::collections::BTreeMap::<String, Vec<u32>>::new();
+    for (((found, promised), tail), position) in
+        listing.files.iter().zip(&files.promised).zip(tails.by_file(listing)).zip(0..)
+    {
         // One that cannot be read is a problem already.
         let Some(tail) = tail else { continue };
         compare_with_manifest(found, promised, tail, findings);
@@ -53,6 +56,12 @@ pub(super) fn files(
             .or_insert_with(|| missing_in(table, format, found, &tail.schema, findings));
         for id in missing.iter().flatten() {
             lacks(table, *id, found, promised, format, &mut absent, findings);
+            let is_null =
+                |field: &&skein_model::inspection::IcebergField| field.id == *id && field.initial_default.is_none();
+            let column = table.fields.iter().zip(&table.columns).find(|(field, _)| is_null(field));
+            if let Some((_, column)) = column.filter(|_| !format.partition_values.contains_key(&found.relative)) {
+                null_in.entry(column.name.clone()).or_default().push(position);
+            }
         }
     }
     for ((name, what), (count, first)) in absent.told {
@@ -61,7 +70,7 @@ pub(super) fn files(
             listing.files.len()
         ));
     }
-    tails.files(listing)
+    (tails.files(listing), null_in)
 }
 
 fn compare_with_manifest(found: &Found, promised: &Promised, tail: &Tail, findings: &mut Findings) {

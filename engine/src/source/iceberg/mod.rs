@@ -18,6 +18,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use skein_model::connection::{IcebergTarget, is_object, published};
 use skein_model::data_plane::Failure;
+use skein_model::follow::{ListRequest, SourceListing};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{DescribedBy, IcebergFormat, Inspection, SourceFile, SourceFormat, TargetState};
@@ -131,6 +132,7 @@ impl IcebergSource {
             other_formats: Vec::new(),
             partitioning: Vec::new(),
             documentation: Default::default(),
+            absent_columns: Default::default(),
             problems: Vec::new(),
             notes: Vec::new(),
             target,
@@ -140,7 +142,8 @@ impl IcebergSource {
             let files = if findings.prevented() { None } else { DataFiles::of(&table, &roots, &mut findings) };
             if let Some(files) = files {
                 let mut format = IcebergFormat { metadata, fields: table.fields.clone(), ..IcebergFormat::default() };
-                inspection.files = check::files(&table, &files, &roots, &mut format, &mut findings);
+                (inspection.files, inspection.absent_columns) =
+                    check::files(&table, &files, &roots, &mut format, &mut findings);
                 inspection.format = Some(SourceFormat::Iceberg(format));
             }
             table.notes(&mut findings);
@@ -185,6 +188,37 @@ impl IcebergSource {
             return Err(changed(dataset, "it has another snapshot, or other columns or partitions, than was planned"));
         }
         Ok(listed)
+    }
+
+    /// Lists the files of the current snapshot. The table is one partition.
+    ///
+    /// # Errors
+    /// When its metadata cannot be read.
+    pub fn list_partitions(&self, request: &ListRequest) -> Result<SourceListing, Failure> {
+        let metadata = self.metadata_of(&request.dataset)?;
+        let mut findings = Findings::new(&request.dataset);
+        let roots = Roots::under(&self.roots, &self.places);
+        let table = Table::read(&roots, &metadata, &mut findings);
+        let is_known = request.known_version.as_ref() == Some(&metadata);
+        let files = table.as_ref().filter(|_| !is_known && !findings.prevented());
+        let files = files.and_then(|table| DataFiles::present(table, &roots, &mut findings));
+        if let Some(problem) = findings.finish().0.into_iter().next() {
+            return Err(location::failure(problem));
+        }
+        let Some(table) = table.filter(|_| is_known || files.is_some()) else {
+            return Err(changed(&request.dataset, "its metadata cannot be read"));
+        };
+        let DescribedBy::Iceberg { said, .. } = table.described_by() else { unreachable!("it is a table of Iceberg") };
+        let files = files.iter().flat_map(|files| &files.listing.files);
+        Ok(SourceListing {
+            identity: table.metadata.uuid().to_string(),
+            definition: said,
+            version: Some(metadata),
+            is_atomic: true,
+            files: files.map(|found| seen_files::source_file(found, None)).collect(),
+            skipped: if is_known { vec![Vec::new()] } else { Vec::new() },
+            ..SourceListing::default()
+        })
     }
 
     /// The metadata file that the table's name points at.

@@ -14,6 +14,8 @@ mod text_table;
 pub(crate) mod transactional;
 
 use arrow::datatypes::DataType as ArrowType;
+use std::collections::BTreeMap;
+
 use skein_model::connection::HiveVersion;
 use skein_model::ids::TableName;
 use skein_model::inspection::{
@@ -49,6 +51,7 @@ pub(super) struct Seen {
     pub(super) files: Vec<SourceFile>,
     pub(super) other_formats: Vec<OtherFormat>,
     pub(super) documentation: Documentation,
+    pub(super) absent_columns: BTreeMap<String, Vec<u32>>,
 }
 
 impl Seen {
@@ -62,6 +65,7 @@ impl Seen {
             files: Vec::new(),
             other_formats: Vec::new(),
             documentation: Documentation::default(),
+            absent_columns: BTreeMap::new(),
         }
     }
 }
@@ -73,6 +77,7 @@ pub(super) struct Inspector<'a> {
     pub(super) description: Option<&'a Description>,
     pub(super) described_by: DescribedBy,
     pub(super) roots: Roots,
+    pub(super) coverage: listing::Coverage<'a>,
 }
 
 impl Inspector<'_> {
@@ -158,7 +163,7 @@ impl Inspector<'_> {
         let mut listing = listing::list(
             &located,
             &self.roots,
-            &partitions,
+            (&partitions, self.coverage),
             &self.source.subfolders(self.dataset, Some(table)),
             acid,
             findings,
@@ -198,6 +203,8 @@ impl Inspector<'_> {
         if let Some(file_columns) = file_columns {
             if !others.is_empty() && !findings.prevented() {
                 self.at_own_formats(others, table, &file_columns, &keys, seen, findings);
+                // The files have other positions now.
+                seen.absent_columns.clear();
             }
             seen.columns = with_partitions(file_columns, partition_columns);
         }
@@ -326,6 +333,7 @@ impl Inspector<'_> {
         tails.find(&names, |tail| if format == SelfDescribing::Orc { reading.of_file(&tail.schema) } else { reading });
         let unreadable = columns::check(format, &columns, keys, &tails.known, &tails.paths(listing), reading, findings);
         seen.files = tails.files(listing);
+        seen.absent_columns = tails.absent(names.iter().copied());
         // Without a problem, each file has its tail.
         for column in unreadable.into_iter().filter(|_| tails.known.len() == listing.files.len()) {
             self.expect_only_nulls(&column, &planned, &columns, listing, &seen.files, findings);
@@ -417,7 +425,7 @@ impl Inspector<'_> {
         let listing = listing::list(
             &located,
             &self.roots,
-            &Partitions::FromFolders,
+            (&Partitions::FromFolders, self.coverage),
             &self.source.subfolders(self.dataset, None),
             None,
             findings,
@@ -457,6 +465,7 @@ impl Inspector<'_> {
             SelfDescribing::Avro => SourceFormat::Avro(AvroFormat { writer_time_zone, ..Default::default() }),
         });
         seen.files = tails.files(&listing);
+        seen.absent_columns = tails.absent(columns.iter().map(|(name, _)| name.as_str()));
         seen.columns = with_partitions(columns, keys);
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! In: listed files, their format. Out: [`Tails`], files in the form of the plan; files that cannot be read as problems.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -40,6 +41,25 @@ pub(crate) struct Tails {
 }
 
 impl Tails {
+    /// For each of these columns that some files lack, their positions.
+    pub(crate) fn absent<'a>(&self, names: impl Iterator<Item = &'a str>) -> BTreeMap<String, Vec<u32>> {
+        let lacking = |name: &str| -> Vec<u32> {
+            // Most files share their schema with the one before them.
+            let mut last = (std::ptr::null(), false);
+            let files = self.known.iter().zip(&self.of).filter(|(tail, _)| {
+                if last.0 != Arc::as_ptr(&tail.schema) {
+                    last = (
+                        Arc::as_ptr(&tail.schema),
+                        !tail.schema.is_nameless() && tail.schema.positions(name).is_empty(),
+                    );
+                }
+                last.1
+            });
+            files.filter_map(|(_, file)| u32::try_from(*file).ok()).collect()
+        };
+        names.map(|name| (name.to_owned(), lacking(name))).filter(|(_, files)| !files.is_empty()).collect()
+    }
+
     /// Reads the tails of all listed files.
     pub(crate) fn read(places: &Places, format: SelfDescribing, listing: &Listing, findings: &mut Findings) -> Self {
         let paths: Vec<&Path> = listing.files.iter().map(|found| found.path.as_path()).collect();

@@ -12,12 +12,14 @@ mod placed;
 mod streaming;
 pub(crate) mod transactional;
 mod unions;
+mod writers;
 
 use std::collections::{BTreeSet, HashSet};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use skein_model::follow::{Partition, PartitionScope, Writer};
 use skein_model::problem::Code;
 use skein_model::transactional::AcidState;
 use skein_model::types::DataType;
@@ -73,6 +75,22 @@ pub(crate) struct Subfolders {
     pub(crate) columns: Vec<String>,
 }
 
+/// How much of a table a walk reads.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Coverage<'a> {
+    pub(crate) scope: &'a PartitionScope,
+    /// Whether it searches for the signs of running jobs.
+    pub(crate) finds_signs: bool,
+}
+
+impl Coverage<'_> {
+    /// Every partition, and no signs.
+    pub(crate) const ALL: Coverage<'static> = Coverage { scope: &PartitionScope::All, finds_signs: false };
+}
+
+/// Up to so many partitions of a store are listed one by one, instead of the whole table at once.
+const LISTED_SINGLY: usize = 200;
+
 /// The folder of a skewed table's other rows, in upper case.
 const OF_OTHER_VALUES: &str = "HIVE_DEFAULT_LIST_BUCKETING_DIR_NAME";
 
@@ -100,13 +118,18 @@ pub(crate) struct Listing {
     pub(super) keys: Vec<String>,
     /// What else a transactional table has.
     pub(super) acid: AcidFiles,
+    /// Partitions that exist outside of the scope.
+    pub(super) skipped: Vec<Partition>,
+    /// As in [`skein_model::follow::SourceListing`], if signs were searched for.
+    pub(super) emptied: BTreeSet<Partition>,
+    pub(super) writers: Vec<Writer>,
 }
 
 /// Lists the data files under `table`, which is transactional if `acid` says what is committed.
 pub(super) fn list(
     table: &Located,
     roots: &Roots,
-    partitions: &Partitions,
+    (partitions, coverage): (&Partitions, Coverage<'_>),
     subfolders: &Subfolders,
     acid: Option<&AcidState>,
     findings: &mut Findings,
@@ -117,8 +140,14 @@ pub(super) fn list(
             columns.iter().map(|(name, _)| name.clone()).collect()
         }
     };
-    // One more than may be there, so that too many are noticed.
-    let tree = match roots.places().tree(&table.path, MAX_FILES + 1) {
+    let is_few = matches!(partitions, Partitions::Placed { placed, .. } if placed.len() <= LISTED_SINGLY);
+    let tree = if is_few && *coverage.scope != PartitionScope::All {
+        roots.places().shallow_tree(&table.path)
+    } else {
+        // One more than may be there, so that too many are noticed.
+        roots.places().tree(&table.path, MAX_FILES + 1)
+    };
+    let tree = match tree {
         Ok(tree) => tree,
         Err(error) => {
             findings.add(unreadable(&table.path, &error));
@@ -144,6 +173,8 @@ pub(super) fn list(
         lists: Lists::default(),
         kept: false,
         looked_at: BTreeSet::new(),
+        scope: coverage.scope,
+        signs: coverage.finds_signs.then(writers::Signs::default),
     };
     walk.look_around(&table.path);
     if let Partitions::Placed { placed, .. } = partitions {
@@ -188,6 +219,8 @@ struct Walk<'a> {
     kept: bool,
     /// Folders around the table and its partitions that were looked at.
     looked_at: BTreeSet<PathBuf>,
+    scope: &'a PartitionScope,
+    signs: Option<writers::Signs>,
 }
 
 impl Walk<'_> {
@@ -198,6 +231,9 @@ impl Walk<'_> {
         };
         if self.is_kept(folder, &names) {
             return;
+        }
+        if let Some(signs) = &mut self.signs {
+            signs.folders.insert(values.clone());
         }
         let is_partition = values.len() == self.listing.keys.len();
         let Some(state) = self.acid.take_if(|_| is_partition) else {
@@ -221,6 +257,10 @@ impl Walk<'_> {
                 );
                 continue;
             };
+            if self.skips(name, values) {
+                continue;
+            }
+            self.note_sign(&path, name, values);
             // A partition's key may begin with `_`; nothing else that does is data.
             let key = name.contains('=') && self.tree.is_folder(&path);
             if name.starts_with('.') || (name.starts_with('_') && !key) {
@@ -235,6 +275,22 @@ impl Walk<'_> {
                 Err(problem) => self.findings.add(problem),
             }
         }
+    }
+
+    /// Whether `name` is the folder of a partition outside of the scope. It is judged by its name alone, which costs no call.
+    fn skips(&mut self, name: &str, values: &[Option<String>]) -> bool {
+        if *self.scope == PartitionScope::All || name.starts_with('.') || self.within_subfolder > 0 {
+            return false;
+        }
+        let Some(Ok(level)) = partitions::key_value(name) else { return false };
+        let partition: Partition = values.iter().cloned().chain([level.value]).collect();
+        if !self.scope.skips(&partition) {
+            return false;
+        }
+        if self.belongs(&partition, name) {
+            self.listing.skipped.push(partition);
+        }
+        true
     }
 
     fn subfolder(&mut self, path: &Path, name: &str, relative: &str, values: &mut Vec<Option<String>>) {
@@ -335,6 +391,10 @@ impl Walk<'_> {
             );
         }
         if identity.bytes == 0 {
+            // Hive ends a job without rows with such a file.
+            if let Some(signs) = &mut self.signs {
+                signs.finished.insert(values.to_vec());
+            }
             return self.empty.push(relative);
         }
         if self.listing.files.len() == MAX_FILES {
@@ -360,6 +420,9 @@ impl Walk<'_> {
     fn finish(mut self) -> Listing {
         if self.kept {
             return Listing { keys: self.listing.keys, ..Listing::default() };
+        }
+        if let Some(signs) = self.signs.take() {
+            signs.tell(&mut self.listing);
         }
         let depth = self.listing.keys.len();
         let misplaced: Vec<String> = self

@@ -38,8 +38,18 @@ pub(super) fn walk(walk: &mut Walk<'_>, table: &Located, placed: &[PlacedPartiti
     if walk.is_kept(&table.path, &names) {
         return;
     }
+    for name in names.iter().filter_map(|name| name.to_str()) {
+        walk.note_sign(&table.path.join(name), name, &[]);
+    }
     let mut seen = Seen::default();
     for partition in placed {
+        if walk.scope.skips(&partition.values) {
+            walk.listing.skipped.push(partition.values.clone());
+            continue;
+        }
+        if let Some(signs) = &mut walk.signs {
+            signs.folders.insert(partition.values.clone());
+        }
         one(walk, partition, &mut seen);
     }
     if seen.missing.0 == placed.len() && !placed.is_empty() && !table.exists {
@@ -59,7 +69,7 @@ pub(super) fn walk(walk: &mut Walk<'_>, table: &Located, placed: &[PlacedPartiti
         ));
     }
     let mut beside = Beside::default();
-    if table.exists {
+    if table.exists && *walk.scope == skein_model::follow::PartitionScope::All && walk.signs.is_none() {
         beside.look(&walk.tree, &table.path, &seen.folders);
     }
     beside.tell(walk, &table.path);

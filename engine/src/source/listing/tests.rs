@@ -30,8 +30,14 @@ fn walk(folder: &TempDir, partitions: &Partitions) -> (Listing, Vec<Problem>, Ve
     let warehouse = folder.path().to_str().unwrap().to_owned();
     let roots = Roots::of(&HiveFiles::at(warehouse), &Places::local());
     let mut findings = Findings::new(&TableName::new("d", "t"));
-    let listing =
-        list(&roots.resolve(folder.path()).unwrap(), &roots, partitions, &Default::default(), None, &mut findings);
+    let listing = list(
+        &roots.resolve(folder.path()).unwrap(),
+        &roots,
+        (partitions, Coverage::ALL),
+        &Default::default(),
+        None,
+        &mut findings,
+    );
     let (problems, notes) = findings.finish();
     (listing, problems, notes)
 }
@@ -138,7 +144,8 @@ fn a_partition_or_the_data_folder_of_such_a_table_is_no_table_by_itself() {
         let roots = Roots::of(&HiveFiles::at(folder.path().to_str().unwrap().to_owned()), &Places::local());
         let mut findings = Findings::new(&TableName::new("d", "t"));
         let located = roots.resolve(&folder.path().join(part)).unwrap();
-        let listing = list(&located, &roots, &described(&[], None), &Default::default(), None, &mut findings);
+        let listing =
+            list(&located, &roots, (&described(&[], None), Coverage::ALL), &Default::default(), None, &mut findings);
         assert_eq!((names(&listing), findings.finish().0.len()), (vec![], 1), "{part}");
     }
 }
@@ -174,7 +181,7 @@ fn listed(files: &[&str], lists: &[(&str, &str)]) -> (TempDir, Listing, Vec<Prob
     let listing = list(
         &roots.resolve(&folder.path().join("t")).unwrap(),
         &roots,
-        &partitions,
+        (&partitions, Coverage::ALL),
         &Default::default(),
         None,
         &mut findings,

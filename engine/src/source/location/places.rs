@@ -138,6 +138,11 @@ impl Places {
         Ok(files.map(|(path, stat)| (folder.join(path), stat.into())).collect())
     }
 
+    /// A table's folder, without what is below the folders in it.
+    pub(crate) fn shallow_tree(&self, folder: &Path) -> io::Result<Tree> {
+        object(folder).map_or(Ok(Tree::Disk), |location| Ok(Tree::shallow(location, self.files.list_folder(location)?)))
+    }
+
     /// A table's folder with everything below it, which must be fewer than `most` objects.
     pub(crate) fn tree(&self, folder: &Path, most: usize) -> io::Result<Tree> {
         match object(folder) {

@@ -14,6 +14,7 @@ use skein_model::problem::Problem;
 use super::fingerprint::Identity;
 use super::places::object;
 use super::{Roots, forbidden, unreadable};
+use crate::files::ListedFolder;
 use crate::files::Stat;
 
 /// What Hadoop's older connectors append to a folder's name to mark it.
@@ -30,6 +31,8 @@ pub(crate) enum Tree {
         root: PathBuf,
         /// What is below.
         objects: BTreeMap<String, Identity>,
+        /// Whether only the entries of the root were listed.
+        is_shallow: bool,
     },
 }
 
@@ -45,6 +48,20 @@ pub(crate) enum Kind {
 }
 
 impl Tree {
+    /// The entries of one folder in a store, without what is below its folders.
+    pub(crate) fn shallow(root: &str, listed: ListedFolder) -> Self {
+        let unknown = Identity { bytes: 0, modified_nanos: 0, version: String::new() };
+        let files = listed.objects.into_iter().map(|(name, stat)| (format!("{root}/{name}"), stat.into()));
+        let folders = listed.folders.into_iter().map(|name| (format!("{root}/{name}/"), unknown.clone()));
+        Self::Store { root: PathBuf::from(root), objects: files.chain(folders).collect(), is_shallow: true }
+    }
+
+    /// The object that marks a folder in a store, if it has one.
+    pub(crate) fn mark_of(&self, folder: &Path) -> Option<Identity> {
+        let Self::Store { objects, .. } = self else { return None };
+        objects.get(&format!("{}/", object(folder)?)).cloned()
+    }
+
     /// The objects `found` below `root`, by their paths from there.
     pub(crate) fn of_objects(root: &str, found: Vec<(String, Stat)>) -> Self {
         let mut objects: BTreeMap<String, Identity> =
@@ -62,12 +79,12 @@ impl Tree {
                 objects.insert(format!("{folder}/"), identity);
             }
         }
-        Self::Store { root: PathBuf::from(root), objects }
+        Self::Store { root: PathBuf::from(root), objects, is_shallow: false }
     }
 
     /// Whether all that lies at `place` is known, so that nobody need be asked.
     pub(crate) fn covers(&self, place: &Path) -> bool {
-        matches!(self, Self::Store { root, .. } if place.starts_with(root))
+        matches!(self, Self::Store { root, is_shallow: false, .. } if place.starts_with(root))
     }
 
     /// The names in a folder, sorted.
@@ -106,7 +123,7 @@ impl Tree {
     pub(crate) fn is_folder(&self, place: &Path) -> bool {
         match self {
             Self::Disk => place.is_dir(),
-            Self::Store { root, objects } => {
+            Self::Store { root, objects, .. } => {
                 place == root || object(place).is_some_and(|location| has_below(objects, location))
             }
         }

@@ -7,7 +7,8 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
-use skein_protocol::api::{ActionAnswer, ActionRequest, BulkAction, DecisionRequest, PlanDecision};
+use skein_protocol::access::Permission;
+use skein_protocol::api::{ActionAnswer, ActionRequest, BulkAction, DecisionRequest, PlanDecision, SyncRequest};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::MigrationId;
 
@@ -74,6 +75,13 @@ pub(crate) async fn act(
     let fields = Fields::read(&body).map_err(oops)?;
     let asked = Asked::read(&fields).map_err(oops)?;
     check_form(&visitor, &asked.csrf)?;
+    if asked.verb == "sync" {
+        let acting = visitor.authorized(Permission::Operate, "Sync")?;
+        let request = SyncRequest { migrations: asked.chosen.iter().map(|(id, _)| *id).collect() };
+        let answer = actions::sync_on(&api, &acting.caller, request).await.map_err(oops)?;
+        let page = || inside(&visitor, "", "Sync", outcome("Sync", &asked, &answer)).into_response();
+        return Ok(back::after(&fields, Done::Synced, &answer).unwrap_or_else(page));
+    }
     // What is in quarantine is replayed from its own page.
     let verbs = BulkAction::ALL.into_iter().filter(|action| *action != BulkAction::Replay);
     let verb = verbs.into_iter().find(|action| action.as_str() == asked.verb).ok_or_else(|| {

@@ -35,6 +35,7 @@ pub(crate) enum Done {
     Drained,
     Restored,
     Revoked,
+    Synced,
 }
 
 impl Done {
@@ -47,11 +48,20 @@ impl Done {
             Self::Drained => "drained",
             Self::Restored => "restored",
             Self::Revoked => "revoked",
+            Self::Synced => "synced",
         }
     }
 
     fn all() -> impl Iterator<Item = Self> {
-        let others = [Self::Discarded, Self::Submitted, Self::Unchanged, Self::Drained, Self::Restored, Self::Revoked];
+        let others = [
+            Self::Discarded,
+            Self::Submitted,
+            Self::Unchanged,
+            Self::Drained,
+            Self::Restored,
+            Self::Revoked,
+            Self::Synced,
+        ];
         BulkAction::ALL.into_iter().map(Self::Action).chain(others)
     }
 
@@ -108,6 +118,7 @@ impl Notice {
             Done::Action(BulkAction::Retry | BulkAction::Replay) => format!("Restarted {migrations}."),
             Done::Action(BulkAction::Cancel) => format!("Cancelled {migrations}."),
             Done::Action(BulkAction::Rollback) => format!("Started to roll back {migrations}."),
+            Done::Synced => "Requested a round: it copies what has changed in the source.".to_owned(),
             Done::Discarded => format!("Discarded {migrations}."),
             Done::Submitted => format!("Submitted, with {}.", counted(count, "new migration", "new migrations")),
             Done::Unchanged => "Nothing changed: the policy is applied like this already.".to_owned(),

@@ -6,7 +6,7 @@ use skein_protocol::data_plane::{BatchRequest, Failure, StagedFile};
 use skein_protocol::ids::{BatchId, StageNo};
 use skein_protocol::ledger::Entry;
 use skein_protocol::machine::outcome;
-use skein_protocol::problem::Problem;
+use skein_protocol::problem::{Code, Problem};
 
 use super::super::job::{End, JobError, sort};
 use super::Worker;
@@ -21,6 +21,12 @@ impl Worker {
                 Entry::BatchReturned { fence: self.context.fence, batch, attempt: self.attempt }
             }
             Err(BatchError::Outdated(problem)) => return self.replan(Some(batch), problem).await,
+            Err(BatchError::Failed(Failure { problem, .. }))
+                if problem.code == Code::SourceChanged && self.context.tolerates_change =>
+            {
+                let why = format!("{}: {}", problem.what, problem.why);
+                Entry::Replanned { fence: self.context.fence, batch: Some((batch, self.attempt)), why }
+            }
             Err(BatchError::Failed(failure)) => self.batch_failure(batch, &failure),
             Err(BatchError::Document(error)) => self.batch_failure(batch, &Failure::permanent(sort(error)?)),
         };

@@ -12,6 +12,7 @@ mod publish;
 mod rebase;
 mod replan;
 mod rest;
+mod round;
 mod validate;
 mod withdraw;
 mod witness;
@@ -19,7 +20,6 @@ mod witness;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use futures::stream::{self, StreamExt, TryStreamExt};
 use skein_protocol::data_plane::{BatchResult, Failure, LoadedTable};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{Attempt, BatchId, NodeId, StageNo};
@@ -33,9 +33,8 @@ use tracing::{Instrument, Span, field};
 use super::context::{JobContext, PlanCell, PriorCell, results_of};
 use super::job::{End, Job, JobError, sort};
 use crate::core::{Core, DocumentError, Recorded};
+use crate::follow::published::documents;
 
-/// Blobs that one piece of work reads at once.
-const READS_AT_ONCE: usize = 16;
 /// Looks at a target's name in one try. Each follows a step that changes it, so two or three are usual; more means that
 /// somebody else changes it too, or that its catalog forgets.
 const LOOKS: u32 = 6;
@@ -92,6 +91,9 @@ impl Worker {
             (Job::Prepare, Err(failure)) => self.failed(Work::Prepare, &failure).await,
             (Job::Batch(batch), Err(failure)) => self.close(self.batch_failure(batch, &failure)).await,
             (Job::Validate, Err(failure)) => self.failed(Work::Validate, &failure).await,
+            (Job::Prepare, _) if self.context.has_round => self.round(Work::Prepare).await,
+            (Job::Validate, _) if self.context.has_round => self.round(Work::Validate).await,
+            (Job::Publish, _) if self.context.has_round => self.round(Work::Publish).await,
             (Job::Prepare, _) => self.prepare().await,
             (Job::Batch(batch), _) => self.batch(batch).await,
             (Job::Validate, _) => self.validate().await,
@@ -148,6 +150,17 @@ impl Worker {
         self.close(outcome::work_failed(fence, work, failure, failures, now, random)).await
     }
 
+    /// The migration as it is now; `None` if this work's run or epoch is over, so that its record is of other work.
+    fn migration(&self) -> Option<skein_protocol::ledger::Migration> {
+        let fence = self.context.fence;
+        self.core.ledger.read(|state| state.migration(fence.migration).filter(|one| one.fence() == fence).cloned())
+    }
+
+    /// The results of a plan's last stage.
+    async fn load_last_results(&self, plan: &Plan) -> Result<Vec<BatchResult>, DocumentError> {
+        self.load_results(StageNo(u32::try_from(plan.stages.len().saturating_sub(1)).unwrap_or(u32::MAX))).await
+    }
+
     /// The migration's present plan.
     async fn load_plan(&self) -> Result<Arc<Plan>, DocumentError> {
         let load = || async {
@@ -162,8 +175,7 @@ impl Worker {
         let blobs: Vec<(BatchId, Hash256)> = self.core.ledger.read(|state| {
             state.migration(self.context.id).map(|migration| results_of(migration, stage)).unwrap_or_default()
         });
-        let reads = blobs.into_iter().map(|(_, blob)| self.core.document::<BatchResult>("a batch's result", blob));
-        stream::iter(reads).buffered(READS_AT_ONCE).try_collect().await
+        documents(&self.core, "a batch's result", blobs.into_iter().map(|(_, blob)| blob).collect()).await
     }
 
     /// What stands under the target's name.

@@ -1,58 +1,67 @@
 //! Preparation: inspect the dataset, plan it, store the plan.
 
 use skein_protocol::data_plane::{Failure, InspectRequest};
-use skein_protocol::ledger::entry::Work;
+use skein_protocol::follow::PartitionScope;
+use skein_protocol::ledger::entry::{RulesApproval, Work};
+use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::machine::outcome;
-use skein_protocol::plan::Planned;
-use skein_protocol::planner;
+use skein_protocol::plan::{Plan, Planned};
+use skein_protocol::planner::carry;
 
-use super::super::job::{End, JobError};
+use super::validate::ValidateError;
 use super::{Worker, defect};
-use crate::core::DocumentError;
+use crate::actors::job::{End, JobError};
+use crate::follow::first::{self, FirstPlan};
 
 impl Worker {
     pub(super) async fn prepare(&self) -> Result<End, JobError> {
+        let Some(migration) = self.migration() else { return Ok(End::Superseded) };
+        self.finish(Work::Prepare, self.plan_first(&migration).await).await
+    }
+
+    async fn plan_first(&self, migration: &Migration) -> Result<Entry, ValidateError> {
         let known = self.core.ledger.read(|state| {
-            let migration = state.migration(self.context.id)?;
+            let migration = state.migration(migration.id)?;
             Some((self.core.policy_of(migration, state)?, migration.stands_for))
         });
-        let Some((policy, generation)) = known else {
-            let problem = defect("its policy is not there, or does not read back");
-            return self.failed(Work::Prepare, &Failure::permanent(problem)).await;
-        };
+        let unknown = || Failure::permanent(defect("its policy is not there, or does not read back"));
+        let (policy, generation) = known.ok_or_else(unknown)?;
         let request = InspectRequest {
             connection: policy.spec.source.connection.clone(),
-            dataset: self.context.dataset.clone(),
-            target_connection: self.context.target_connection.clone(),
-            target: self.context.target.clone(),
+            dataset: migration.dataset.clone(),
+            target_connection: migration.target_connection.clone(),
+            target: migration.target.clone(),
+            scope: PartitionScope::All,
         };
-        let inspection = match self.core.inspect_for(&policy.metadata.owner, request).await {
-            Ok(inspection) => inspection,
-            Err(failure) => return self.failed(Work::Prepare, &failure).await,
-        };
-        let (id, target) = (self.context.id, self.context.target.clone());
-        let plan = move || planner::plan(&policy, id, generation, &target, &inspection);
-        let stored = match self.core.compute(plan).await {
-            Ok(planned) => self.store_planned(planned).await,
-            Err(error) => Err(error),
-        };
-        match stored {
-            Ok((document, planned)) => self.close(outcome::prepared(self.context.fence, &planned, document)).await,
-            Err(error) => self.undocumented(Work::Prepare, error).await,
+        match first::plan(&self.core, policy, (migration.id, generation), request, Some(migration.changed_at)).await? {
+            FirstPlan::Made(planned, approval) => self.planned(migration, planned, approval).await,
+            FirstPlan::Wait(until, why) => Ok(Entry::Postponed { fence: self.context.fence, until, why }),
         }
     }
 
-    /// Stores the plan or refusal itself, so that a plan's blob has the plan's hash.
-    async fn store_planned(&self, planned: Planned) -> Result<(skein_protocol::hash::Hash256, Planned), DocumentError> {
-        match planned {
-            Planned::Ready(plan) => {
-                let (hash, plan) = self.core.store(plan).await?;
-                Ok((hash, Planned::Ready(plan)))
-            }
+    /// Stores a plan, with the batches that it can keep of the run before, or a refusal. A plan's blob has the plan's hash.
+    pub(super) async fn planned(
+        &self,
+        migration: &Migration,
+        planned: Planned,
+        approval: Option<RulesApproval>,
+    ) -> Result<Entry, ValidateError> {
+        let (core, mut kept) = (&self.core, Vec::new());
+        let (document, planned) = match planned {
             Planned::Refused(refusal) => {
-                let (hash, refusal) = self.core.store(refusal).await?;
-                Ok((hash, Planned::Refused(refusal)))
+                let (hash, refusal) = core.store(refusal).await?;
+                (hash, Planned::Refused(refusal))
             }
-        }
+            Planned::Ready(mut plan) => {
+                if let Some(run) = migration.earlier.clone().filter(|run| run.results.iter().any(Option::is_some)) {
+                    let earlier: Plan = core.document("the earlier plan", run.plan).await?;
+                    (kept, plan) =
+                        core.compute(move || (carry::keep_batches(&mut plan, &earlier, &run.results), plan)).await?;
+                }
+                let (hash, plan) = core.store(plan).await?;
+                (hash, Planned::Ready(plan))
+            }
+        };
+        Ok(outcome::prepared(self.context.fence, (&planned, document), approval, kept))
     }
 }

@@ -2,10 +2,14 @@
 //!
 //! Failures here end nothing and are recorded nowhere: the work is done later.
 
+use crate::actors::context::results_of;
+use crate::follow::published::documents;
+use skein_protocol::data_plane::BatchResult;
 use skein_protocol::data_plane::{CollectRequest, ReplaceRequest, Replaced};
 use skein_protocol::defects::{self, Defect};
+use skein_protocol::ids::Run;
 use skein_protocol::ids::StageNo;
-use skein_protocol::ledger::Entry;
+use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::problem::{Code, Problem};
 
 use super::super::job::{End, JobError, sort};
@@ -46,7 +50,8 @@ impl Worker {
 
     pub(super) async fn collect(&self) -> Result<End, JobError> {
         let fence = self.context.fence;
-        let keep = match self.files_to_keep().await {
+        let Some(migration) = self.migration() else { return Ok(End::Superseded) };
+        let keep = match self.files_to_keep(&migration).await {
             Ok(keep) => keep,
             Err(error) => return Ok(End::Later(sort(error)?)),
         };
@@ -54,33 +59,34 @@ impl Worker {
             Ok(plan) => plan,
             Err(error) => return Ok(End::Later(sort(error)?)),
         };
-        let request = CollectRequest {
-            connection: self.context.target_connection.clone(),
-            table_location: plan.target.location.clone(),
-            migration: fence.migration,
-            run: fence.run,
-            up_to: fence.epoch,
-            keep,
-        };
-        match self.core.act(|plane| plane.collect(request)).await {
-            Ok(collected) => {
-                let (files, bytes) = (collected.files, collected.bytes);
-                self.close(Entry::Collected { fence, files, bytes }).await
+        let (mut files, mut bytes) = (0, 0);
+        for run in migration.earlier.as_ref().map_or(fence.run, |earlier| earlier.first_run).0..=fence.run.0 {
+            let request = CollectRequest {
+                connection: self.context.target_connection.clone(),
+                table_location: plan.target.location.clone(),
+                migration: fence.migration,
+                run: Run(run),
+                up_to: fence.epoch,
+                keep: keep.clone(),
+            };
+            match self.core.act(|plane| plane.collect(request)).await {
+                Ok(collected) => (files, bytes) = (files + collected.files, bytes + collected.bytes),
+                Err(failure) => return Ok(End::Later(failure.problem)),
             }
-            Err(failure) => Ok(End::Later(failure.problem)),
         }
+        self.close(Entry::Collected { fence, files, bytes }).await
     }
 
     /// Every file in a recorded batch, in the intent, or in a tombstone. An intended table refers to what its last stage
     /// wrote: nobody needs the files of the stages before it any more.
-    async fn files_to_keep(&self) -> Result<Vec<String>, DocumentError> {
-        let stages = self.core.ledger.read(|state| state.migration(self.context.id).map_or(0, |one| one.stages.len()));
-        let stages = u32::try_from(stages).unwrap_or(u32::MAX);
+    async fn files_to_keep(&self, migration: &Migration) -> Result<Vec<String>, DocumentError> {
+        let stages = u32::try_from(migration.stages.len()).unwrap_or(u32::MAX);
         let first = if self.context.intent.is_some() { stages.saturating_sub(1) } else { 0 };
         let mut keep = Vec::new();
         let first = if defects::is(Defect::CollectReachable) { stages } else { first };
         for stage in first..stages {
-            let results = self.load_results(StageNo(stage)).await?;
+            let blobs = results_of(migration, StageNo(stage)).into_iter().map(|(_, blob)| blob).collect();
+            let results: Vec<BatchResult> = documents(&self.core, "a batch's result", blobs).await?;
             keep.extend(results.into_iter().flat_map(|result| result.files).map(|file| file.location));
         }
         keep.extend(self.context.intent.iter().map(|intent| intent.table.metadata_location.clone()));

@@ -3,17 +3,21 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::follow::FollowError;
 use skein_protocol::data_plane::{Failure, ReadRequest, RegisterRequest, StageRequest, StagedFile};
 use skein_protocol::defects::{self, Defect};
 use skein_protocol::evidence::BatchEvidence;
+use skein_protocol::evidence::TableEvidence;
+use skein_protocol::follow::{ListRequest, PartitionScope};
 use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{StageNo, TableUuid};
+use skein_protocol::ids::TableUuid;
 use skein_protocol::judge;
 use skein_protocol::ledger::Entry;
 use skein_protocol::ledger::entry::Work;
 use skein_protocol::machine::outcome;
 use skein_protocol::plan::Plan;
 use skein_protocol::problem::Problem;
+use skein_protocol::witness::{self, Scope};
 
 use super::witness::Heard;
 use super::{Worker, defect};
@@ -22,13 +26,47 @@ use crate::core::DocumentError;
 
 impl Worker {
     pub(super) async fn validate(&self) -> Result<End, JobError> {
-        match self.judge_staged().await {
+        self.finish(Work::Validate, self.judge_staged().await).await
+    }
+
+    /// Records the outcome of work that is not a batch.
+    pub(super) async fn finish(&self, work: Work, outcome: Result<Entry, ValidateError>) -> Result<End, JobError> {
+        match outcome {
             Ok(entry) => self.close(entry).await,
-            Err(ValidateError::Failed(failure)) => self.failed(Work::Validate, &failure).await,
-            Err(ValidateError::Document(error)) => self.undocumented(Work::Validate, error).await,
+            Err(ValidateError::Failed(failure)) => self.failed(work, &failure).await,
+            Err(ValidateError::Document(error)) => self.undocumented(work, error).await,
             Err(ValidateError::Outdated(problem)) => self.replan(None, problem).await,
             Err(ValidateError::Later(problem)) => Ok(End::Later(problem)),
         }
+    }
+
+    /// The entry for evidence that is not good. The legacy engine sees a followed source as it is now, so its word counts only
+    /// if the partitions that it was asked about are still those of the plan.
+    pub(super) async fn differs(
+        &self,
+        plan: &Plan,
+        problem: Problem,
+        evidence: TableEvidence,
+    ) -> Result<Entry, ValidateError> {
+        let is_witnessed = evidence.witness.as_ref().and_then(witness::first_difference).is_some();
+        if let Some(scope) = Scope::of(plan).filter(|_| is_witnessed && self.context.tolerates_change) {
+            let (connection, dataset) = (plan.source.connection.clone(), plan.source.dataset.clone());
+            let request = ListRequest {
+                connection,
+                dataset,
+                scope: PartitionScope::All,
+                known_version: None,
+                may_be_missing: true,
+            };
+            let listing = self.core.act(|plane| plane.list_partitions(request)).await?;
+            let [now, planned] = [listing.partitions(), plan.partitions()]
+                .map(|all| all.into_iter().filter(|(one, _)| scope.includes(one)));
+            if !now.eq(planned) {
+                return Ok(self.replanned("the source changed before the legacy engine answered"));
+            }
+        }
+        let evidence = Some(self.core.store(evidence).await?.0);
+        Ok(Entry::Differs { fence: self.context.fence, batch: None, problem, evidence })
     }
 
     async fn judge_staged(&self) -> Result<Entry, ValidateError> {
@@ -67,9 +105,13 @@ impl Worker {
         if let Some(heard) = heard {
             evidence.witness = self.testimony(&plan, heard, &evidences)?;
         }
-        let (document, evidence) = self.core.store(evidence).await?;
-        if let Some(differs) = outcome::table_differs(fence, &plan, &table, &evidence, document) {
-            return Ok(differs);
+        if let Some(problem) = outcome::table_problem(&plan, Some(&table), &evidence) {
+            return self.differs(&plan, problem, evidence).await;
+        }
+        let (document, _) = self.core.store(evidence).await?;
+        if plan.follow.is_some() {
+            // Later changes of the source belong to the first round.
+            return Ok(Entry::PublishIntent { fence, plan: hash, table, evidence: document });
         }
         // The last look before the intent: from here on nothing but the name changes.
         let listed = self.core.act(|plane| plane.list_source(plan.clone())).await?;
@@ -81,8 +123,7 @@ impl Worker {
         &self,
         plan: &Plan,
     ) -> Result<(Arc<Vec<StagedFile>>, Vec<BatchEvidence>), DocumentError> {
-        let last = u32::try_from(plan.stages.len().saturating_sub(1)).unwrap_or(u32::MAX);
-        let results = self.load_results(StageNo(last)).await?;
+        let results = self.load_last_results(plan).await?;
         let (mut files, mut evidences) = (Vec::new(), Vec::with_capacity(results.len()));
         for result in results {
             files.extend(result.files);
@@ -92,7 +133,7 @@ impl Worker {
     }
 
     /// What the snapshot says about where it came from.
-    fn summary(&self, plan: &Plan, hash: &Hash256) -> BTreeMap<String, String> {
+    pub(super) fn summary(&self, plan: &Plan, hash: &Hash256) -> BTreeMap<String, String> {
         let fence = self.context.fence;
         BTreeMap::from([
             ("skein.migration".to_owned(), fence.migration.to_string()),
@@ -110,6 +151,15 @@ pub(super) enum ValidateError {
     Document(DocumentError),
     /// Too much is going on already.
     Later(Problem),
+}
+
+impl From<FollowError> for ValidateError {
+    fn from(error: FollowError) -> Self {
+        match error {
+            FollowError::Failed(failure) => Self::Failed(failure),
+            FollowError::Document(error) => Self::Document(error),
+        }
+    }
 }
 
 impl From<Failure> for ValidateError {

@@ -28,7 +28,18 @@ impl Worker {
                 Ok(found) => found,
                 Err(failure) => return self.failed(Work::Withdraw, &failure).await,
             };
-            let outcome = match withdraw_verdict(self.context.intent.as_ref(), &tombstone, target, found.as_ref()) {
+            let mut verdict = withdraw_verdict(self.context.intent.as_ref(), &tombstone, target, found.as_ref());
+            if matches!(verdict, WithdrawVerdict::Modified(_))
+                && let Some(migration) = self.migration().filter(|migration| migration.first_publication().is_some())
+            {
+                verdict = match self.own_metadata(&migration).await {
+                    Ok(None) => continue,
+                    Ok(Some(Ok(expected))) => WithdrawVerdict::Replace { expected },
+                    Ok(Some(Err(problem))) => WithdrawVerdict::Modified(problem),
+                    Err(error) => return self.finish(Work::Withdraw, Err(error)).await,
+                };
+            }
+            let outcome = match verdict {
                 WithdrawVerdict::Done => {
                     let now = self.core.now();
                     let all_answered = self.context.tombstone.is_none() && last.is_none();

@@ -7,21 +7,25 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::Arc;
 
+use crate::api::request::extract::Params;
+use crate::follow::first::{self, FirstPlan};
+use crate::follow::published::Published;
 use axum::Extension;
 use axum::body::{Body, Bytes};
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use futures::stream::{self, Stream, StreamExt};
-use skein_protocol::api::{PlanLine, PlanTotals, PlannedDataset};
+use skein_protocol::api::{BehindTable, PlanLine, PlanQuery, PlanTotals, PlannedDataset};
 use skein_protocol::data_plane::{Failure, InspectRequest};
+use skein_protocol::follow::PartitionScope;
 use skein_protocol::hash::{Hash256, canonical_json};
 use skein_protocol::ids::{Generation, MigrationId, TableName};
 use skein_protocol::ledger::{Kept, State as LedgerState};
 use skein_protocol::machine::outcome::{estimated_millis, estimated_seconds};
 use skein_protocol::plan::{Planned, Refusal};
-use skein_protocol::planner;
 use skein_protocol::policy::Policy;
+use skein_protocol::problem::{Code, Problem};
 
 use super::policies::{document, may_apply, select};
 use crate::api::Api;
@@ -37,10 +41,11 @@ pub(crate) const MEDIA_TYPE: &str = "application/x-ndjson";
 pub(crate) async fn plan(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
+    Params(query): Params<PlanQuery>,
     body: Body,
 ) -> Result<Response, ApiError> {
     let (policy, _) = document(body).await?;
-    let lines = lines(Planning::of(&api.core, &caller, policy).await?);
+    let lines = lines(Planning::of(&api.core, &caller, policy).await?, query.lag);
     let body = lines.map(|line| {
         let mut json =
             serde_json::to_vec(&line).unwrap_or_else(|error| format!("{{\"error\":\"{error}\"}}").into_bytes());
@@ -94,11 +99,37 @@ impl Planning {
     }
 }
 
+impl Planning {
+    /// Lists the sources of the policy's published tables, and yields those that are behind.
+    fn behind(&self) -> impl Stream<Item = BehindTable> + Send + use<> {
+        let published: Vec<(TableName, Published)> = self.core.ledger.read(|state| {
+            let ids =
+                state.policies().get(&self.policy.metadata.name).into_iter().flat_map(|record| &record.migrations);
+            let all = ids.filter_map(|id| state.migration(*id));
+            let selected = all.filter(|one| one.is_published() && self.policy.spec.source.selects(&one.dataset));
+            selected.filter_map(|one| Some((one.dataset.clone(), Published::of(one)?))).collect()
+        });
+        let (core, team) = (self.core.clone(), self.policy.metadata.owner.clone());
+        let compare = move |(dataset, published): (TableName, Published)| {
+            let (core, team) = (core.clone(), team.clone());
+            async move {
+                match published.behind(&core, &team).await {
+                    Ok(0) => None,
+                    Ok(partitions) => Some(BehindTable { dataset, partitions: partitions as u64, problem: None }),
+                    Err(error) => Some(BehindTable { dataset, partitions: 0, problem: Some(error.into_problem()) }),
+                }
+            }
+        };
+        let at_once = (self.core.config.slots * INSPECTIONS_PER_SLOT).max(1);
+        stream::iter(published).map(compare).buffered(at_once).filter_map(std::future::ready)
+    }
+}
+
 fn count(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
-fn lines(planning: Planning) -> impl Stream<Item = PlanLine> + Send + use<> {
+fn lines(planning: Planning, with_lag: bool) -> impl Stream<Item = PlanLine> + Send + use<> {
     let Planning { settled, unchanged, .. } = planning;
     let first = PlanLine::Selected { datasets: count(planning.open.len()) + settled + unchanged, settled, unchanged };
     let planned = planning.plans(planning.open.clone());
@@ -110,7 +141,11 @@ fn lines(planning: Planning) -> impl Stream<Item = PlanLine> + Send + use<> {
     });
     let end =
         stream::once(async move { PlanLine::End(*totals.lock().unwrap_or_else(std::sync::PoisonError::into_inner)) });
-    stream::once(async { first }).chain(planned.map(|planned| PlanLine::Dataset(Box::new(planned)))).chain(end)
+    let behind = planning.behind().take(if with_lag { usize::MAX } else { 0 }).map(PlanLine::Behind);
+    stream::once(async { first })
+        .chain(planned.map(|planned| PlanLine::Dataset(Box::new(planned))))
+        .chain(behind)
+        .chain(end)
 }
 
 /// Adds a planned dataset to totals.
@@ -145,21 +180,20 @@ async fn plan_one(
         dataset: dataset.clone(),
         target_connection: policy.spec.target.connection.clone(),
         target: target.clone(),
-    };
-    let inspection = match core.inspect_for(&policy.metadata.owner, request).await {
-        Ok(inspection) => inspection,
-        Err(failure) => return refused(failure),
+        scope: PartitionScope::All,
     };
     let id = MigrationId::derive(&policy.metadata.name, generation, &dataset);
-    let name = target.clone();
-    let work = move || shown(planner::plan(&policy, id, generation, &name, &inspection));
-    match core.compute(work).await {
-        Ok(planned) => planned,
-        Err(error) => {
-            let problem = ApiError::from(error).into_problem();
-            refused(Failure::permanent(problem))
+    let problem = match first::plan(&core, policy, (id, generation), request, None).await {
+        Ok(FirstPlan::Made(planned, _)) => match core.compute(move || shown(planned)).await {
+            Ok(planned) => return planned,
+            Err(error) => ApiError::from(error).into_problem(),
+        },
+        Ok(FirstPlan::Wait(_, why)) => {
+            Problem::new(Code::SourceChanged, "the plan", why, "plan again; once the policy is applied, Skein waits")
         }
-    }
+        Err(error) => error.into_problem(),
+    };
+    refused(Failure::permanent(problem))
 }
 
 /// A plan with its hash and estimate.

@@ -216,7 +216,7 @@ impl Row {
             let place = nodes.partition_point(|node| *node < migration.owner);
             self.node = u16::try_from(place).unwrap_or(u16::MAX);
         }
-        let plan = migration.plan.as_deref();
+        let plan = migration.first_publication().map(|first| &first.plan).or(migration.plan.as_deref());
         (self.bytes, self.rows) = plan.map_or((0, None), |plan| (plan.bytes, plan.rows));
         self.strategy = plan.and_then(|plan| {
             let known = strategies.iter().position(|known| *known == plan.strategy);
@@ -227,6 +227,7 @@ impl Row {
             u8::try_from(place).ok()
         });
         self.progress = match migration.phase {
+            Phase::Committed if migration.following.is_some() => Some(1000),
             _ if migration.stages.is_empty() => None,
             // Everything is done; the batches of thousands need not be counted.
             Phase::Validation | Phase::Commit | Phase::Committed => Some(1000),

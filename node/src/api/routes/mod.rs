@@ -12,10 +12,10 @@ use skein_protocol::api::{
     ActionAnswer, ActionRequest, ApplyAnswer, ApplyQuery, ApprovalFilter, ApprovalRow, AuditFilter, AuditHeadQuery,
     AuditPage, CauseRow, ConnectionRow, DecisionRequest, DifferenceQuery, Digest, DrainRequest, EventFilter, EventPage,
     Facets, Filter, FleetDemand, FleetHistory, FleetView, HistoryQuery, JoinToken, LintAnswer, LogQuery, MessageTest,
-    MessageTests, MigrationDetail, MigrationLog, MigrationRow, NodeDetail, NodeRow, Page, PlanLine, PlannedDataset,
-    PolicyDetail, PolicyFilter, PolicyRow, Preview, PreviewRequest, QuarantineFilter, QuarantineRequest, QuarantineRow,
-    RemoveQuery, Report, ReportQuery, RevokeQuery, RevokedToken, SourceTable, Status, Summary, TableFilter,
-    TokenRequest, TokenRow, ViewRequest, ViewRow,
+    MessageTests, MigrationDetail, MigrationLog, MigrationRow, NodeDetail, NodeRow, Page, PlanLine, PlanQuery,
+    PlannedDataset, PolicyDetail, PolicyFilter, PolicyRow, Preview, PreviewRequest, QuarantineFilter,
+    QuarantineRequest, QuarantineRow, RemoveQuery, Report, ReportQuery, RevokeQuery, RevokedToken, RoundRow,
+    RoundsQuery, SourceTable, Status, Summary, SyncRequest, TableFilter, TokenRequest, TokenRow, ViewRequest, ViewRow,
 };
 use skein_protocol::audit::{Head, Record};
 use skein_protocol::connection::{CheckOptions, CheckStep};
@@ -164,7 +164,8 @@ fn of_policies() -> Vec<Route> {
             "Plan what applying a policy would do; nothing is recorded",
             (policy, Media::Lines(of::<PlanLine>)),
             post(plans::plan),
-        ),
+        )
+        .query(of::<PlanQuery>),
         Route::post(
             "/v1/policies",
             "Apply a policy; with a header Idempotency-Key, a repeated call gets its first answer",
@@ -242,6 +243,19 @@ fn of_migrations() -> Vec<Route> {
             (json::<ActionRequest>(), json::<ActionAnswer>()),
             post(actions::act),
         ),
+        Route::post(
+            "/v1/sync",
+            "Run a round of published tables now; each is done when its syncsAnswered reaches its present syncsRequested",
+            (json::<SyncRequest>(), json::<ActionAnswer>()),
+            post(actions::sync),
+        ),
+        Route::get(
+            "/v1/migrations/{id}/rounds",
+            "The rounds of a published table with their evidence, the newest first",
+            json::<Vec<RoundRow>>(),
+            get(migrations::rounds::list),
+        )
+        .query(of::<RoundsQuery>),
         Route::post(
             "/v1/actions/preview",
             "What an action or decision would do with many migrations, and what it would leave alone",

@@ -43,7 +43,12 @@ pub(crate) enum Write {
     Snapshot { meta: Vec<u8>, data: Vec<u8> },
     /// Adds blobs that are not there yet.
     Blobs(Vec<(Hash256, Vec<u8>)>),
+    /// Removes those of the blobs that are still in the shared set when the write is applied.
+    RemoveBlobs(Vec<Hash256>, Doomed),
 }
+
+/// Blobs that the next sweep may remove. Storing one takes it out.
+pub(crate) type Doomed = Arc<std::sync::Mutex<std::collections::BTreeSet<Hash256>>>;
 
 /// Gets to know that a write is durable, or why it is not.
 pub(crate) type Done = Box<dyn FnOnce(Result<(), String>) + Send>;
@@ -162,6 +167,11 @@ impl Store {
     /// The blob with this hash, as it is stored.
     pub(crate) async fn blob(&self, hash: Hash256) -> Result<Option<Vec<u8>>, LedgerError> {
         self.read(move |transaction| tables::blob(transaction, hash)).await
+    }
+
+    /// The hashes of all blobs.
+    pub(crate) async fn blob_hashes(&self) -> Result<Vec<Hash256>, LedgerError> {
+        self.read(tables::blob_hashes).await
     }
 
     /// Whether there is a blob with this hash.

@@ -86,6 +86,10 @@ pub(super) fn blob(transaction: &ReadTransaction, hash: Hash256) -> Result<Optio
     Ok(transaction.open_table(BLOBS)?.get(hash.0)?.map(|blob| blob.value().to_vec()))
 }
 
+pub(super) fn blob_hashes(transaction: &ReadTransaction) -> Result<Vec<Hash256>, redb::Error> {
+    transaction.open_table(BLOBS)?.iter()?.map(|entry| Ok(Hash256(entry?.0.value()))).collect()
+}
+
 pub(super) fn has_blob(transaction: &ReadTransaction, hash: Hash256) -> Result<bool, redb::Error> {
     Ok(transaction.open_table(BLOBS)?.get(hash.0)?.is_some())
 }
@@ -132,6 +136,14 @@ pub(super) fn apply(transaction: &WriteTransaction, write: &Write) -> Result<(),
                 pieces.retain_in(number.., |_, _| false)?;
             }
             put_meta(transaction, SNAPSHOT_META, meta)?;
+        }
+        Write::RemoveBlobs(hashes, doomed) => {
+            let mut table = transaction.open_table(BLOBS)?;
+            for hash in hashes {
+                if doomed.lock().unwrap_or_else(std::sync::PoisonError::into_inner).remove(hash) {
+                    table.remove(hash.0)?;
+                }
+            }
         }
         Write::Blobs(blobs) => {
             let mut table = transaction.open_table(BLOBS)?;

@@ -136,7 +136,7 @@ impl Write {
     fn bytes(&self) -> usize {
         match self {
             Self::Append(entries) => entries.iter().map(|(_, frame)| frame.len()).sum(),
-            Self::Truncate { .. } | Self::Purge { .. } => 0,
+            Self::Truncate { .. } | Self::Purge { .. } | Self::RemoveBlobs(..) => 0,
             Self::Vote(frame) | Self::Identity(frame) => frame.len(),
             Self::Snapshot { meta, data } => meta.len() + data.len(),
             Self::Blobs(blobs) => blobs.iter().map(|(_, bytes)| bytes.len()).sum(),

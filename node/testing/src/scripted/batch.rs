@@ -6,9 +6,10 @@
 use serde_json::Value;
 use skein_protocol::data_plane::{BatchRequest, BatchResult, Failure, StagedFile, StagedKind};
 use skein_protocol::evidence::BatchEvidence;
+use skein_protocol::follow::FileShare;
 use skein_protocol::inspection::SourceFile;
-use skein_protocol::plan::Batch;
 use skein_protocol::plan::source_changes;
+use skein_protocol::plan::{Batch, Plan};
 use skein_protocol::problem::{Code, Problem};
 
 use super::data::cells::{self, Cell};
@@ -50,13 +51,20 @@ fn strikes(strike: Option<&Strike>, wanted: impl Fn(&Effect) -> bool) -> Option<
 /// Reads what the batch is about, and computes what it is going to write.
 pub(super) fn read(inner: &mut Inner, request: &BatchRequest, strike: Option<&Strike>) -> Result<Running, Failure> {
     let plan = &request.plan;
-    if let Some(problem) = source_changes::changes(plan, &list(inner, &plan.source.dataset)) {
+    if let Some(problem) =
+        source_changes::changes(plan, &list(inner, &plan.source.dataset)).filter(|_| plan.follow.is_none())
+    {
         return Err(Failure::permanent(problem));
     }
     let batch = plan.batch(request.batch).ok_or_else(|| refuse(Code::Internal, "the batch", "the plan has none"))?;
     let files = inner.sources.get(&plan.source.dataset).and_then(Source::files).unwrap_or_default();
-    let tables: Vec<(u32, &SourceTable)> =
-        batch.inputs.iter().filter_map(|input| Some((input.file, files.get(input.file as usize)?))).collect();
+    let mut tables: Vec<(u32, &SourceTable)> = Vec::new();
+    for input in &batch.inputs {
+        let planned = &plan.source.files[input.file as usize];
+        let is_planned =
+            |table: &&SourceTable| table.file.path == planned.path && (plan.follow.is_none() || table.file == *planned);
+        tables.push((input.file, files.iter().find(is_planned).ok_or_else(|| changed(plan, planned))?));
+    }
     let inputs = tables.iter().map(|(_, table)| table.file.clone()).collect();
     let rows: Vec<Row> = tables.iter().flat_map(|(file, table)| rows_of(*file, table)).collect();
     let prior = prior(inner, request, batch)?;
@@ -182,19 +190,20 @@ pub(super) fn finish(
     strike: Option<&Strike>,
 ) -> Result<BatchResult, Failure> {
     let Running { inputs, written, mut evidence, .. } = running;
-    let dataset = &request.plan.source.dataset;
-    let present = list(inner, dataset);
-    if let Some(changed) = inputs.iter().find(|input| !present.contains(input)) {
-        let why = format!("{} is another file than when it was read", changed.path);
-        let next = "retry the migration: it plans anew";
-        let problem = Problem::new(Code::SourceChanged, "the source changed under a batch", why, next);
-        return Err(Failure::permanent(problem.of(dataset)));
+    let present = list(inner, &request.plan.source.dataset);
+    if let Some(file) = inputs.iter().find(|input| !present.contains(input)) {
+        return Err(changed(&request.plan, file));
     }
+    let mut shares = Vec::new();
     if written.iter().any(|file| file.kind == StagedKind::Data) || request.batch.stage.0 + 1 == stages(request) {
         let mut found = Vec::new();
         for file in &written {
             match inner.store.get(&file.location) {
-                Some(Object::Data(rows)) => found.extend(rows.iter().cloned()),
+                Some(Object::Data(rows)) => {
+                    let partition = file.partition.iter().map(|value| value.as_str().map(str::to_owned)).collect();
+                    shares.push(FileShare { partition, sum: rows::checksum(rows).sum });
+                    found.extend(rows.iter().cloned());
+                }
                 _ => return Err(refuse(Code::StagedFileChanged, &file.location, "it cannot be read back")),
             }
         }
@@ -205,7 +214,13 @@ pub(super) fn finish(
         }
         rows::read_back(&request.plan, &mut evidence, &found);
     }
-    Ok(BatchResult { files: written, evidence })
+    Ok(BatchResult { files: written, evidence, follow: request.plan.follow.as_ref().map(|_| shares) })
+}
+
+fn changed(plan: &Plan, file: &SourceFile) -> Failure {
+    let why = format!("{} is another file than when it was read", file.path);
+    let problem = Problem::new(Code::SourceChanged, "the source changed under a batch", why, "retry the migration");
+    Failure::permanent(problem.of(&plan.source.dataset))
 }
 
 fn stages(request: &BatchRequest) -> u32 {

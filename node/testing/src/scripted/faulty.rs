@@ -15,6 +15,11 @@ use skein_protocol::data_plane::{
     RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable, TableReading,
     TombstoneRequest,
 };
+use skein_protocol::evidence::RowSum;
+use skein_protocol::follow::{
+    CommitRequest, ListRequest, ReadRoundRequest, SourceListing, StageRoundRequest, StagedRound, SumRequest, Survey,
+    SurveyRequest, TargetHead,
+};
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::{Inspection, SourceFile};
 use skein_protocol::plan::Plan;
@@ -264,5 +269,52 @@ impl<P: DataPlane> DataPlane for Faulty<P> {
 
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {
         Ok(self.call(Call::Collect, None, self.inner.collect(request)).await?.0)
+    }
+
+    async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure> {
+        let dataset = request.dataset.clone();
+        Ok(self.call(Call::ListSource, Some(&dataset), self.inner.list_partitions(request)).await?.0)
+    }
+
+    async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
+        let target = name.clone();
+        Ok(self.call(Call::Load, Some(&target), self.inner.target_head(connection, name)).await?.0)
+    }
+
+    async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure> {
+        Ok(self.call(Call::ReadStaged, None, self.inner.survey(request)).await?.0)
+    }
+
+    async fn sum_files(&self, request: SumRequest) -> Result<Vec<RowSum>, Failure> {
+        Ok(self.call(Call::ReadStaged, None, self.inner.sum_files(request)).await?.0)
+    }
+
+    async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure> {
+        let dataset = request.added.plan.source.dataset.clone();
+        Ok(self.call(Call::Stage, Some(&dataset), self.inner.stage_round(request)).await?.0)
+    }
+
+    async fn read_round(&self, request: ReadRoundRequest) -> Result<TableReading, Failure> {
+        let dataset = request.added.plan.source.dataset.clone();
+        Ok(self.call(Call::ReadStaged, Some(&dataset), self.inner.read_round(request)).await?.0)
+    }
+
+    async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure> {
+        let strike = self.enter(Call::Replace, Some(&request.name)).await?;
+        let late = |after: Duration, name| {
+            let (faulty, request) = (self.clone(), request.clone());
+            tokio::spawn(async move {
+                sleep(after).await;
+                faulty.count(name);
+                if let Err(failure) = faulty.inner.commit_round(request).await {
+                    tracing::debug!(%failure, "a late commit came to nothing");
+                }
+            });
+        };
+        if let Some(answer) = self.changed(strike.as_ref(), || (), late) {
+            return answer;
+        }
+        self.inner.commit_round(request).await?;
+        self.after(strike, ())
     }
 }

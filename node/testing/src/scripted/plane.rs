@@ -13,6 +13,11 @@ use skein_protocol::data_plane::{
     RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable, TableReading,
     TombstoneRequest,
 };
+use skein_protocol::evidence::RowSum;
+use skein_protocol::follow::{
+    CommitRequest, ListRequest, ReadRoundRequest, SourceListing, StageRoundRequest, StagedRound, SumRequest, Survey,
+    SurveyRequest, TargetHead,
+};
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::{Inspection, SourceFile};
 use skein_protocol::plan::Plan;
@@ -23,7 +28,7 @@ use super::faults::fault::{Call, Effect};
 use super::inner::{Inner, NameChange};
 use super::source::{Change, Source};
 use super::world::World;
-use super::{batch, tables};
+use super::{batch, rounds, tables};
 
 /// A call in an ambush waits for so long, so that whoever laid it can stop the machine right there.
 const AMBUSHED: Duration = Duration::from_millis(10);
@@ -314,5 +319,40 @@ impl DataPlane for ScriptedPlane {
 
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {
         self.call(Call::Collect, None, |inner, _| Ok(tables::collect(inner, self.machine, &request))).await
+    }
+
+    async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure> {
+        self.call(Call::ListSource, Some(&request.dataset), |inner, _| rounds::list_partitions(inner, &request)).await
+    }
+
+    async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
+        let name = (connection, name);
+        self.call(Call::Load, Some(&name.1), |inner, _| Ok(rounds::head(inner, &name))).await
+    }
+
+    async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure> {
+        self.call(Call::ReadStaged, Some(&request.target.name), |inner, _| rounds::survey(inner, &request)).await
+    }
+
+    async fn sum_files(&self, request: SumRequest) -> Result<Vec<RowSum>, Failure> {
+        self.call(Call::ReadStaged, Some(&request.target.name), |inner, _| Ok(rounds::sum_files(inner, &request))).await
+    }
+
+    async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure> {
+        let dataset = &request.added.plan.source.dataset;
+        self.call(Call::Stage, Some(dataset), |inner, _| Ok(rounds::stage(inner, self.machine, &request))).await
+    }
+
+    async fn read_round(&self, request: ReadRoundRequest) -> Result<TableReading, Failure> {
+        self.read_staged(request.added).await
+    }
+
+    async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure> {
+        let commit =
+            |inner: &mut Inner, strike: Option<&Strike>| match rounds::prepare_commit(inner, self.machine, &request)? {
+                Some(change) => self.change_name(inner, change, strike).map(drop),
+                None => Ok(()),
+            };
+        self.call(Call::Replace, Some(&request.name), commit).await
     }
 }

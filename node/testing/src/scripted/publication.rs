@@ -9,7 +9,7 @@ use std::time::Duration;
 use skein_protocol::data_plane::StagedFile;
 use skein_protocol::ids::{MigrationId, Run, TableName};
 
-use super::data::cells::Cell;
+use super::data::cells::{self, Cell};
 use super::data::recipe::Recipe;
 use super::outside::{Author, Happening, What};
 use super::source::Sources;
@@ -41,6 +41,8 @@ pub(super) struct Record {
     published: BTreeMap<(MigrationId, Run), String>,
     /// Tables that were visible once and are not any more.
     withdrawn: BTreeSet<String>,
+    /// For each partition of a followed table, the oldest version of its source that it can be showing.
+    shown: BTreeMap<(String, Option<u32>), usize>,
 }
 
 /// When, and by whose call, something happens.
@@ -138,6 +140,12 @@ impl Record {
         if let (Some(from), Some(table)) = (from, before) {
             match (table.author, table.tombstone) {
                 (None, _) => self.violation(format!("{target}: the table of somebody else, {from}, was replaced")),
+                (Some(_), false) if table.history.before_foreign.is_some() => {
+                    self.violation(format!("{target}: {from} has rows of somebody else, and was overwritten"));
+                }
+                (Some(_), false) if after.is_some_and(|after| after.history.round.is_some()) => {
+                    self.mark("round committed")
+                }
                 (Some(_), false) if !after.is_some_and(|after| after.tombstone) => {
                     self.violation(format!("{target}: the published {from} went without a tombstone"));
                 }
@@ -176,10 +184,10 @@ impl Record {
                 said.push(format!("is the second publication of one run, after {first}"));
             }
         }
-        if !self.read_back.contains(location) {
+        if !self.read_back.contains(table.history.round.as_deref().unwrap_or(location)) {
             said.push("became visible and was never read back".to_owned());
         }
-        if !self.confirmed.contains(location) {
+        if !table.history.is_followed && !self.confirmed.contains(location) {
             said.push("became visible and its source was not listed after it was staged".to_owned());
         }
         let mut rows = Vec::new();
@@ -191,8 +199,48 @@ impl Record {
             }
         }
         rows.sort_unstable();
-        said.extend(self.differs(target, table, &rows, sources));
+        if table.history.is_followed {
+            said.extend(self.partition_that_differs(target, table, &rows, sources));
+        } else {
+            said.extend(self.differs(target, table, &rows, sources));
+        }
         said
+    }
+
+    /// Each partition of a followed table must be as the source had it once, with no job half done, and never go back in time.
+    fn partition_that_differs(
+        &mut self,
+        target: &TableName,
+        table: &Metadata,
+        rows: &[Vec<Cell>],
+        sources: &Sources,
+    ) -> Option<String> {
+        let (dataset, _) = table.source.as_ref()?;
+        let recipe = &self.expectations.iter().find(|one| one.target == *target && one.dataset == *dataset)?.recipe;
+        let source = sources.get(dataset)?;
+        let versions: Vec<_> = (0..source.versions().len()).map(|version| source.rows(version)).collect();
+        let versions: Vec<_> = versions.iter().map(|(columns, rows)| recipe.apply(columns, rows).rows).collect();
+        let column = table.columns.iter().position(|column| column == "part");
+        for part in source.versions().iter().flatten().map(|file| file.part).collect::<BTreeSet<_>>() {
+            let is_in = |row: &&Vec<Cell>| column.is_none_or(|at| row[at] == part.map(cells::part_name));
+            let key = (table.uuid.to_string(), part);
+            let since = self.shown.get(&key).copied();
+            if since.is_none() && !rows.iter().any(|row| is_in(&row)) {
+                continue;
+            }
+            let is_shown = |version: &usize| {
+                !source.was_busy(*version, part)
+                    && versions[*version].iter().filter(is_in).eq(rows.iter().filter(is_in))
+            };
+            let Some(version) = (since.unwrap_or(0)..versions.len()).find(is_shown) else {
+                let count = rows.iter().filter(is_in).count();
+                return Some(format!(
+                    "shows {count} rows in partition {part:?}, which {dataset} has not had since version {since:?}"
+                ));
+            };
+            self.shown.insert(key, version);
+        }
+        None
     }
 
     /// Whether a visible table is not what its source becomes, if that is known.

@@ -3,7 +3,7 @@
 //! In: tables of numbers, changes. Out: files as an inspection lists them, rows. Holds: every version that a source has
 //! had. Not here: reading on behalf of a batch (`batch`).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_protocol::ids::TableName;
 use skein_protocol::inspection::SourceFile;
@@ -33,6 +33,15 @@ pub enum Change {
     Vanish,
     /// The table is back as it was.
     ComeBack,
+    /// A new partition gets a file with these numbers.
+    AddPartition(Vec<u64>),
+    /// The first partition is dropped.
+    DropPartition,
+    /// A job replaces the last partition's files by a file with the first numbers. Its staging folder stays until
+    /// [`Change::FinishJobs`], which adds a file with the second.
+    BeginOverwrite(Vec<u64>, Vec<u64>),
+    /// All running jobs end.
+    FinishJobs,
 }
 
 impl Change {
@@ -46,6 +55,10 @@ impl Change {
             Self::RemoveFile => "source-remove-file",
             Self::Vanish => "source-vanish",
             Self::ComeBack => "source-come-back",
+            Self::AddPartition(_) => "source-add-partition",
+            Self::DropPartition => "source-drop-partition",
+            Self::BeginOverwrite(..) => "source-begin-overwrite",
+            Self::FinishJobs => "source-finish-jobs",
         }
     }
 }
@@ -60,15 +73,19 @@ pub(super) struct SourceTable {
 
 impl SourceTable {
     fn new(number: usize, serial: u64, modified_nanos: u64, values: &[u64], partitions: u32) -> Self {
-        let rows = values.len() as u64;
         let part = (partitions > 0).then(|| u32::try_from(number).unwrap_or(u32::MAX) % partitions.max(1));
+        Self::in_partition(number as u64, serial, modified_nanos, values, part)
+    }
+
+    fn in_partition(number: u64, serial: u64, modified_nanos: u64, values: &[u64], part: Option<u32>) -> Self {
+        let rows = values.len() as u64;
         let folder = part.map(|part| format!("part={}/", cells::part_name(part))).unwrap_or_default();
         let file = SourceFile {
             path: format!("{folder}part-{number:05}"),
             bytes: FILE_BYTES,
             modified_nanos,
             version: serial.to_string(),
-            partition: part.map(|part| Some(cells::part_name(part))).into_iter().collect(),
+            partition: cells::partition(part),
             rows: Some(rows),
             row_groups: vec![rows],
         };
@@ -83,6 +100,10 @@ pub(super) struct Source {
     files: Option<Vec<SourceTable>>,
     /// Everything that it ever was; the last is the present or was before it went.
     versions: Vec<Vec<SourceTable>>,
+    /// For each version, the partitions that a job had half written.
+    busy: Vec<BTreeSet<Option<u32>>>,
+    /// The running jobs by partition, each with the numbers that it has yet to write.
+    jobs: BTreeMap<Option<u32>, Vec<u64>>,
     partitions: u32,
     /// Number of the next file that is written: what tells files apart.
     serial: u64,
@@ -91,12 +112,11 @@ pub(super) struct Source {
 impl Source {
     pub(super) fn new(files: &[Vec<u64>], partitions: u32) -> Self {
         let mut source = Self { partitions, ..Self::default() };
-        let mut tables: Vec<SourceTable> = files
+        let tables: Vec<SourceTable> = files
             .iter()
             .enumerate()
             .map(|(number, values)| SourceTable::new(number, number as u64, WRITTEN_NANOS, values, partitions))
             .collect();
-        tables.sort_by(|one, other| one.file.path.cmp(&other.file.path));
         source.serial = files.len() as u64;
         source.becomes(tables);
         source
@@ -113,6 +133,16 @@ impl Source {
 
     pub(super) fn versions(&self) -> &[Vec<SourceTable>] {
         &self.versions
+    }
+
+    /// The partitions that jobs are writing.
+    pub(super) fn jobs(&self) -> impl Iterator<Item = Option<u32>> {
+        self.jobs.keys().copied()
+    }
+
+    /// Whether a job had half written a partition in a version.
+    pub(super) fn was_busy(&self, version: usize, part: Option<u32>) -> bool {
+        self.busy[version].contains(&part)
     }
 
     /// The newest version whose files are these; row counts do not matter.
@@ -150,11 +180,33 @@ impl Source {
         let Some(mut files) = self.files.clone() else { return false };
         let serial = self.serial;
         self.serial += 1;
+        let file =
+            |serial, values: &[u64], part| SourceTable::in_partition(serial, serial, CHANGED_NANOS, values, part);
         match change {
+            Change::AddPartition(values) => {
+                let part = u32::try_from(serial).expect("a handful of files") + self.partitions;
+                files.push(file(serial, values, Some(part).filter(|_| self.is_partitioned())));
+            }
+            Change::DropPartition => {
+                let Some(part) = files.first().map(|first| first.part) else { return false };
+                files.retain(|one| one.part != part);
+            }
+            Change::BeginOverwrite(first, second) => {
+                let Some(part) = files.last().map(|last| last.part) else { return false };
+                files.retain(|one| one.part != part);
+                files.push(file(serial, first, part));
+                self.jobs.insert(part, second.clone());
+            }
+            Change::FinishJobs if self.jobs.is_empty() => return false,
+            Change::FinishJobs => {
+                for (part, values) in std::mem::take(&mut self.jobs) {
+                    files.push(file(self.serial, &values, part));
+                    self.serial += 1;
+                }
+            }
             Change::Append(values) => {
                 let number = usize::try_from(serial).expect("a handful of files");
                 files.push(SourceTable::new(number, serial, CHANGED_NANOS, values, self.partitions));
-                files.sort_by(|one, other| one.file.path.cmp(&other.file.path));
             }
             Change::RemoveFile if files.is_empty() => return false,
             Change::RemoveFile => {
@@ -174,7 +226,9 @@ impl Source {
         true
     }
 
-    fn becomes(&mut self, files: Vec<SourceTable>) {
+    fn becomes(&mut self, mut files: Vec<SourceTable>) {
+        files.sort_by(|one, other| one.file.path.cmp(&other.file.path));
+        self.busy.push(self.jobs().collect());
         self.versions.push(files.clone());
         self.files = Some(files);
     }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_protocol::data_plane::StagedFile;
 use skein_protocol::evidence::Sum128;
+use skein_protocol::follow::TargetVersion;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{TableName, TableUuid};
 
@@ -22,7 +23,7 @@ pub(super) enum Object {
     /// Rows of a source that a later stage reads.
     Scratch(Vec<Row>),
     /// A table.
-    Metadata(Metadata),
+    Metadata(Box<Metadata>),
 }
 
 /// A table.
@@ -37,6 +38,21 @@ pub(super) struct Metadata {
     pub(super) author: Option<Author>,
     /// The source, and its version that was planned, if it ever had such a one.
     pub(super) source: Option<(TableName, Option<usize>)>,
+    pub(super) history: History,
+}
+
+/// The state of a table that gets further commits.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(super) struct History {
+    /// Whether its source may change while it is copied.
+    pub(super) is_followed: bool,
+    pub(super) version: TargetVersion,
+    pub(super) sequence: i64,
+    pub(super) marker: Option<String>,
+    /// The staged snapshot that this commit is of, if it is a round's.
+    pub(super) round: Option<String>,
+    /// Its version and files before somebody else changed its rows.
+    pub(super) before_foreign: Option<(TargetVersion, Vec<StagedFile>)>,
 }
 
 impl Object {
@@ -87,6 +103,14 @@ impl Store {
         }
     }
 
+    /// The rows of a data file; none if it is gone.
+    pub(super) fn rows(&self, location: &str) -> &[Vec<Cell>] {
+        match self.objects.get(location) {
+            Some(Object::Data(rows)) => rows,
+            _ => &[],
+        }
+    }
+
     /// Creates an object. False when that name was written before, by something else than the same metadata file.
     pub(super) fn create(&mut self, location: &str, object: Object) -> bool {
         let new = self.ever.insert(location.to_owned());
@@ -119,7 +143,7 @@ impl Store {
     /// All tables with their locations.
     pub(super) fn tables(&self) -> impl Iterator<Item = (&String, &Metadata)> {
         self.objects.iter().filter_map(|(location, object)| match object {
-            Object::Metadata(metadata) => Some((location, metadata)),
+            Object::Metadata(metadata) => Some((location, &**metadata)),
             _ => None,
         })
     }

@@ -21,10 +21,10 @@ use super::faults::fault::Effect;
 use super::inner::{Inner, Name};
 use super::outside::Author;
 use super::plane::list;
-use super::store::{Metadata, Object};
+use super::store::{History, Metadata, Object};
 
 pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspection, Failure> {
-    let InspectRequest { connection, dataset, target_connection, target } = request;
+    let InspectRequest { connection, dataset, target_connection, target, scope } = request;
     let Some(source) = inner.sources.get(&dataset).filter(|source| source.files().is_some()) else {
         return Err(refuse(Code::SourceUnreadable, "the table", "there is none"));
     };
@@ -36,7 +36,8 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
         described_by: DescribedBy::Description,
         format: Some(SourceFormat::Parquet(Default::default())),
         columns: cells::columns(source.is_partitioned()),
-        files: list(inner, &dataset),
+        files: list(inner, &dataset).into_iter().filter(|file| !scope.skips(&file.partition)).collect(),
+        absent_columns: Default::default(),
         other_formats: Vec::new(),
         partitioning: Vec::new(),
         documentation: Documentation::default(),
@@ -82,8 +83,9 @@ pub(super) fn stage(inner: &mut Inner, machine: Option<usize>, request: &StageRe
         hash,
         author: Some(author),
         source: Some((dataset.clone(), version)),
+        history: History { is_followed: plan.follow.is_some(), ..History::default() },
     };
-    inner.create(machine, &location, Object::Metadata(metadata), author);
+    inner.create(machine, &location, Object::Metadata(Box::new(metadata)), author);
     StagedTable {
         metadata_location: location,
         metadata_hash: hash,
@@ -187,8 +189,9 @@ pub(super) fn stage_tombstone(inner: &mut Inner, machine: Option<usize>, request
         hash: Hash256::of(location.as_bytes()),
         author: Some(author),
         source: None,
+        history: History::default(),
     };
-    inner.create(machine, &location, Object::Metadata(metadata), author);
+    inner.create(machine, &location, Object::Metadata(Box::new(metadata)), author);
     location
 }
 

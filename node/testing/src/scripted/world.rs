@@ -16,8 +16,9 @@ use super::faults::fault::{Call, Effect, Fault, Hold};
 use super::faults::weather::Storm;
 use super::inner::{Ambush, Inner, Name};
 use super::outside::{Happening, Seen};
+use super::rounds::{self, ForeignCommit};
 use super::source::{Change, Source};
-use super::store::{Metadata, Object};
+use super::store::{History, Metadata, Object};
 
 /// The source connection.
 pub const LEGACY: &str = "legacy";
@@ -184,9 +185,20 @@ impl World {
             hash: Hash256::of(location.as_bytes()),
             author: None,
             source: None,
+            history: History::default(),
         };
-        inner.store.put(location, Object::Metadata(metadata));
+        inner.store.put(location, Object::Metadata(Box::new(metadata)));
         inner.catalog.insert(in_lake(target), location.to_owned());
+    }
+
+    /// Commits to a published table as its owners would; whether that did anything.
+    pub fn commit(&self, target: &TableName, commit: ForeignCommit) -> bool {
+        let mut inner = self.lock();
+        let is_done = rounds::commit_foreign(&mut inner, &in_lake(target), commit).is_some();
+        if is_done {
+            inner.faults.count(commit.name());
+        }
+        is_done
     }
 
     /// From now on each publication under this name must show what the recipe makes of the planned version of the dataset;

@@ -17,6 +17,12 @@ use sha2::{Digest, Sha256};
 pub struct Hash256(pub [u8; 32]);
 
 impl Hash256 {
+    /// Its first 64 bits, for sets in which a collision is as good as impossible at that length.
+    #[must_use]
+    pub fn first_word(&self) -> u64 {
+        self.0.iter().take(8).fold(0, |word, byte| (word << 8) | u64::from(*byte))
+    }
+
     /// Hashes `bytes`.
     #[must_use]
     pub fn of(bytes: &[u8]) -> Self {

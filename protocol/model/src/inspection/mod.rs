@@ -359,6 +359,9 @@ pub struct Inspection {
     /// What people wrote about it.
     #[serde(default, skip_serializing_if = "Documentation::is_empty")]
     pub documentation: Documentation,
+    /// For a column, the positions of the files that certainly have no value of it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub absent_columns: BTreeMap<String, Vec<u32>>,
     /// What prevents a migration.
     pub problems: Vec<Problem>,
     /// What people should know: assumptions, oddities that do no harm.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use similar::{ChangeTag, TextDiff};
 
 use super::{Conversion, OrderBy, Origin, Plan, Rule, TargetColumn};
+use crate::follow::{PartitionChanges, partition_name};
 use crate::hash::Hash256;
 use crate::partitioning::PartitionField;
 
@@ -25,6 +26,9 @@ pub struct PlanDifference {
     pub after: Hash256,
     /// Settings, columns, rules and checks that are not the same, in this order.
     pub changes: Vec<PlanChange>,
+    /// Source partitions with other files than before.
+    #[serde(default)]
+    pub partitions: PartitionChanges,
     /// How much the earlier plan moves.
     pub size_before: PlanSize,
     /// How much the later one moves.
@@ -156,10 +160,30 @@ pub fn difference(before: &Plan, after: &Plan) -> PlanDifference {
         before: before.hash(),
         after: after.hash(),
         changes,
+        partitions: partitions(before, after),
         size_before: size(before),
         size_after: size(after),
         script: script(before, after),
     }
+}
+
+fn partitions(before: &Plan, after: &Plan) -> PartitionChanges {
+    if let Some(round) = after.round() {
+        return round.partitions.clone();
+    }
+    let (was, now) = (before.partitions(), after.partitions());
+    let mut changes = PartitionChanges::default();
+    for (partition, files) in &now {
+        let name = || partition_name(&after.source.columns, partition);
+        match was.get(partition) {
+            None => changes.added.push(name()),
+            Some(earlier) if earlier != files => changes.changed.push(name()),
+            Some(_) => {}
+        }
+    }
+    let gone = was.keys().filter(|partition| !now.contains_key(*partition));
+    changes.dropped = gone.map(|partition| partition_name(&before.source.columns, partition)).collect();
+    changes
 }
 
 /// Parts by their names, in their order.

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::follow::{FieldIds, Partition, PartitionFiles, PlanFollow, PlannedRound, nested_fields};
 use crate::hash::Hash256;
 use crate::ids::{BatchId, ConnectionName, Generation, MigrationId, PolicyName, StageNo, TableName};
 use crate::inspection::{DescribedBy, OtherFormat, SourceColumn, SourceFile, SourceFormat};
@@ -56,6 +57,9 @@ pub struct Plan {
     pub script: String,
     /// How it is undone.
     pub undo: String,
+    /// Present if the source may change while it is copied.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub follow: Option<PlanFollow>,
 }
 
 /// What SQL expressions of a plan mean. Plans without any have the first, which was the only one once.
@@ -133,8 +137,11 @@ pub struct PlanTarget {
     pub location: String,
     /// Iceberg format version.
     pub format_version: u8,
-    /// Columns in order; the field id of a top-level column is its position plus one.
+    /// Columns in order.
     pub columns: Vec<TargetColumn>,
+    /// The columns' field ids, once the schema has evolved. See [`Self::field_ids`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub evolved_ids: Vec<FieldIds>,
     /// Partition fields.
     pub partitioning: Vec<PartitionField>,
     /// The order of rows within each data file, by columns of the target; empty for the order in which they come.
@@ -147,6 +154,23 @@ pub struct PlanTarget {
     /// Properties of the table beside those that every table gets: the source's owner and comment, the policy's.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub properties: BTreeMap<String, String>,
+}
+
+impl PlanTarget {
+    /// The field ids of each column. A new table numbers its columns from 1, then their nested fields.
+    #[must_use]
+    pub fn field_ids(&self) -> Vec<FieldIds> {
+        if !self.evolved_ids.is_empty() {
+            return self.evolved_ids.clone();
+        }
+        let mut next = i32::try_from(self.columns.len() + 1).expect("a table has fewer than 2^31 columns");
+        let ids = (1..).zip(&self.columns).map(|(id, column)| {
+            let first_nested = next;
+            next += nested_fields(&column.data_type);
+            FieldIds { id, first_nested, is_added: false }
+        });
+        ids.collect()
+    }
 }
 
 /// One column of the target.
@@ -406,6 +430,26 @@ impl Plan {
     #[must_use]
     pub fn hash(&self) -> Hash256 {
         Hash256::of_document(self).expect("a plan has text keys only, so it always has a JSON form")
+    }
+
+    /// The round that it is the plan of, unless it is of a first copy.
+    #[must_use]
+    pub fn round(&self) -> Option<&PlannedRound> {
+        self.follow.as_ref()?.round.as_deref()
+    }
+
+    /// The source's files by partition.
+    #[must_use]
+    pub fn partitions(&self) -> BTreeMap<Partition, PartitionFiles> {
+        let source = &self.source;
+        if let Some(follow) = &self.follow {
+            return PartitionFiles::of(&source.files, None, &follow.contexts.iter().cloned().collect());
+        }
+        // Such a plan has no hashes of formats. Any value but 0 differs from what a listing finds.
+        let others = source.other_formats.iter().flat_map(|other| &other.files);
+        let files = others.filter_map(|file| source.files.get(*file as usize));
+        let formats = files.map(|file| (file.partition.clone(), 1)).collect();
+        PartitionFiles::of(&source.files, source.described_by.acid(), &formats)
     }
 
     /// Whether it has a filter or a check.

@@ -48,7 +48,8 @@ pub fn differences(planned: &[SourceFile], listed: &[SourceFile]) -> Option<Prob
     if more > 0 {
         why.push_str(&format!("; and {more} more"));
     }
-    let next = "retry the migration: it plans anew and asks for approval of the new plan";
+    let next = "retry the migration: it plans again, keeps the batches whose files are unchanged, and asks for approval of \
+        the new plan. For a table that is still being written, set spec.follow in the policy";
     Some(Problem::new(Code::SourceChanged, "the source changed since the plan", why, next))
 }
 

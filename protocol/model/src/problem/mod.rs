@@ -109,6 +109,7 @@ codes! {
     /** The process that read a source's files ended before it was done. */ WorkerDied = "WORKER_DIED",
     /** The caller's roles or teams do not allow this. */ Forbidden = "FORBIDDEN",
     /** The identity provider cannot be reached, or its answer cannot be used. */ IdentityProviderUnavailable = "IDENTITY_PROVIDER_UNAVAILABLE",
+    /** A followed table is further behind its source than its policy allows. */ Lagging = "LAGGING",
 }
 
 impl fmt::Display for Code {

@@ -188,7 +188,7 @@ fn pools<'a>(
     let mut pools = BTreeMap::new();
     let mut found = 0;
     for migration in state.due_of(owner, Phase::Execution).chain(merged(&ready)) {
-        if found >= most && migration.phase == Phase::Ready {
+        if found >= most && migration.step() == Phase::Ready {
             break;
         }
         let Step::Batches(mut batches) = machine::next(migration, now) else { continue };

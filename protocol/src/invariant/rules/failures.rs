@@ -158,7 +158,7 @@ pub(crate) fn stops_are_explained(step: &AppliedChange<'_>) -> Verdict {
     ensure(after.from == from, || format!("it stopped in {from:?}, and says {:?}", after.from))?;
     ensure(after.problem.is_some(), || format!("it is {} and nothing says why", after.phase))?;
     ensure(!after.runs(), || format!("it is {} and batches of it are handed out", after.phase))?;
-    let asked = matches!(step.entry, Entry::Requested { request: Request::Pause, .. });
+    let asked = matches!(step.entry, Entry::Requested { request: Request::Pause, .. } | Entry::Rejected { .. });
     ensure(asked == (after.problem == Some(Code::ByRequest)), || {
         format!("{} stopped it, and its problem is {:?}", short(step.entry), after.problem)
     })

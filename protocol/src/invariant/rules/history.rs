@@ -21,7 +21,7 @@ pub(crate) fn changes_are_told(step: &AppliedChange<'_>) -> Verdict {
         ensure(!line.what.trim().is_empty(), || format!("{} is told without a word", short(step.entry)))?;
     }
     if let Some(last) = step.told.last() {
-        ensure((last.run, last.phase) == (after.run, after.phase), || {
+        ensure(last.phase == after.shown && (last.run == after.run || step.opens_round()), || {
             format!("the history ends with {} of run {}, and it is in {}", last.phase, last.run, after.phase)
         })?;
     }
@@ -46,6 +46,9 @@ pub(crate) fn changes_are_told(step: &AppliedChange<'_>) -> Verdict {
 fn is_news(step: &AppliedChange<'_>) -> bool {
     let after = step.after;
     let Some(before) = step.before else { return true };
+    if (before.shown, after.shown) == (Phase::Committed, Phase::Committed) {
+        return false;
+    }
     // Its outcome is told, and says what was prepared.
     let begins = (before.phase, after.phase) == (Phase::Queued, Phase::Preparation);
     // Who looks after what has ended is of no interest to anybody.

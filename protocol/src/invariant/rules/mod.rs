@@ -8,5 +8,6 @@ pub(crate) mod order;
 pub(crate) mod ownership;
 pub(crate) mod publishing;
 pub(crate) mod requests;
+pub(crate) mod rounds;
 pub(crate) mod transitions;
 pub(crate) mod whole;

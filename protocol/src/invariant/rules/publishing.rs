@@ -3,6 +3,7 @@
 //! In: a [`AppliedChange`].
 
 use super::transitions::short;
+use crate::hash::Hash256;
 use crate::ids::TableUuid;
 use crate::invariant::step::AppliedChange;
 use crate::invariant::{Verdict, ensure};
@@ -29,6 +30,12 @@ pub(crate) fn approval_is_bound(step: &AppliedChange<'_>) -> Verdict {
     let moves = matches!(after.phase, Phase::Ready | Phase::Execution | Phase::Validation | Phase::Commit);
     let plan = after.plan.as_deref().map(|(hash, _)| *hash);
     ensure(!moves || plan.is_some(), || format!("it is in {} without a plan", after.phase))?;
+    if let Some(rules) = &after.rules {
+        let is_required = rules.question.is_some() || rules.are_new && after.approval_required;
+        return ensure(!moves || !is_required || after.approved_rules.as_deref() == Some(&rules.key), || {
+            format!("it is in {} with rules {}, and approved are {:?}", after.phase, rules.key, after.approved_rules)
+        });
+    }
     let approved = after.approved.as_deref().map(|(hash, _)| *hash);
     ensure(!moves || !after.approval_required || approved == plan, || {
         format!("it is in {} with plan {plan:?}, and approved is {approved:?}", after.phase)
@@ -38,6 +45,10 @@ pub(crate) fn approval_is_bound(step: &AppliedChange<'_>) -> Verdict {
 /// A run has at most one intent, which says all that is ever registered for it, under names that no other run has.
 pub(crate) fn one_intent(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
+    // Between rounds, the intent is that of the first publication.
+    if after.rounds.is_some() && !after.has_round {
+        return Ok(());
+    }
     let same_run = step.before.filter(|before| before.run == after.run);
     let held = same_run.and_then(|before| before.intent.as_ref());
     let intended = step.is_fact() && matches!(step.entry, Entry::PublishIntent { .. });
@@ -56,7 +67,9 @@ pub(crate) fn one_intent(step: &AppliedChange<'_>) -> Verdict {
         )
     })?;
     let uuid = TableUuid::derive(step.id, intent.run, &intent.plan);
-    ensure(intent.uuid == uuid, || format!("its table has uuid {}, and should have {uuid}", intent.uuid))
+    ensure(after.has_round || intent.uuid == uuid, || {
+        format!("its table has uuid {}, and should have {uuid}", intent.uuid)
+    })
 }
 
 /// A target becomes visible only after all its batches are done and validated, as exactly what was validated, once in a run.
@@ -79,17 +92,22 @@ pub(crate) fn validated_before_published(step: &AppliedChange<'_>) -> Verdict {
         ensure(first, || "it was published twice in one run".to_owned())?;
     }
     let shows = after.committed_at.is_some();
-    ensure(!shows || matches!(after.phase, Phase::Committed | Phase::RollingBack | Phase::Paused), || {
-        format!("it is in {} and is said to be visible", after.phase)
-    })?;
+    ensure(
+        !shows || after.has_round || matches!(after.phase, Phase::Committed | Phase::RollingBack | Phase::Paused),
+        || format!("it is in {} and is said to be visible", after.phase),
+    )?;
     ensure(after.phase != Phase::Committed || shows, || "it is committed, and nothing says since when".to_owned())
 }
 
 /// One result is taken for each batch, once, and stays; a batch that is done is not handed out again.
 pub(crate) fn batches_count_once(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after;
+    if step.ends_round() && after.stages.is_empty() {
+        return Ok(());
+    }
     let Some(before) = step.before.filter(|before| before.run == after.run && !before.stages.is_empty()) else {
-        return ensure(after.batches().all(|batch| batch.done.is_none()), || {
+        let is_kept = |result: Hash256| step.before.is_some_and(|before| before.earlier.contains(&result));
+        return ensure(after.batches().filter_map(|batch| batch.done).all(|(result, _)| is_kept(result)), || {
             format!("{} brought batches that were done before they were handed out", short(step.entry))
         });
     };
@@ -167,7 +185,7 @@ pub(crate) fn rollback_is_idempotent(step: &AppliedChange<'_>) -> Verdict {
     if step.is_named_twice() {
         return Ok(());
     }
-    if before.phase == Phase::Committed {
+    if before.is_published() {
         return ensure(step.is_fact() && step.after.withdrawing == Some(WithdrawReason::Rollback), || {
             "a published target was not rolled back".to_owned()
         });

@@ -12,7 +12,7 @@ use crate::problem::Code;
 pub(crate) fn legal_transitions(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after.phase;
     let Some(before) = step.before else {
-        let made = matches!(step.entry, Entry::PolicyApplied { .. });
+        let made = matches!(step.entry, Entry::PolicyApplied { .. } | Entry::TablesFound { .. });
         return ensure(made && matches!(after, Phase::Queued | Phase::Quarantined), || {
             format!("it came into being in phase {after} by {}", short(step.entry))
         });
@@ -21,6 +21,10 @@ pub(crate) fn legal_transitions(step: &AppliedChange<'_>) -> Verdict {
         return ensure(before == step.after, || {
             format!("{} was refused and changed it all the same", short(step.entry))
         });
+    }
+    // `rounds-in-order` judges these.
+    if step.opens_round() || step.ends_round() && after == Phase::Committed {
+        return Ok(());
     }
     ensure(before.phase == after && may_stay(step.entry, after) || may_pass(step, before.phase, after), || {
         format!("{} led from {} to {after}", short(step.entry), before.phase)
@@ -36,6 +40,8 @@ fn may_stay(entry: &Entry, phase: Phase) -> bool {
         | Entry::BatchFailed { .. }
         | Entry::BatchReturned { .. } => phase == P::Execution,
         Entry::WorkFailed { .. } => matches!(phase, P::Preparation | P::Validation | P::Commit | P::RollingBack),
+        Entry::Postponed { .. } => phase == P::Preparation,
+        Entry::LagChanged { .. } | Entry::SyncRequested { .. } => true,
         Entry::TombstoneStaged { .. } => phase == P::RollingBack,
         // The policy wants more people to approve.
         Entry::Approved { .. } => phase == P::Approval,
@@ -48,7 +54,14 @@ fn may_stay(entry: &Entry, phase: Phase) -> bool {
 /// The edges, each with the entries that lead along it.
 fn may_pass(step: &AppliedChange<'_>, from: Phase, to: Phase) -> bool {
     use Phase as P;
+    let has_round = step.after.has_round;
     match step.entry {
+        Entry::Replanned { .. } => {
+            to == P::Queued && (matches!(from, P::Execution | P::Validation) || from == P::Commit && has_round)
+        }
+        Entry::Rejected { .. } if has_round => (from, to) == (P::Approval, P::Paused),
+        Entry::Differs { .. } if has_round && from == P::Preparation => to == P::Paused,
+        Entry::WithdrawRefused { .. } if has_round => (from, to) == (P::RollingBack, P::Commit),
         Entry::PreparationStarted(_) => (from, to) == (P::Queued, P::Preparation),
         Entry::Planned { .. } => from == P::Preparation && matches!(to, P::Approval | P::Ready | P::Validation),
         Entry::Refused { .. } => (from, to) == (P::Preparation, P::Quarantined),
@@ -81,6 +94,9 @@ fn may_be_asked(step: &AppliedChange<'_>, request: Request, from: Phase, to: Pha
     use Phase as P;
     let Some(before) = step.before else { return false };
     match request {
+        Request::Pause if before.is_published() && from == P::Committed => to == P::Paused,
+        Request::Retry | Request::Cancel if before.is_published() => (from, to) == (P::Paused, P::Committed),
+        Request::Rollback if before.is_published() => to == P::RollingBack,
         Request::Pause => {
             let at_work =
                 matches!(from, P::Queued | P::Preparation | P::Ready | P::Execution | P::Validation | P::Commit);
@@ -109,13 +125,16 @@ fn may_be_asked(step: &AppliedChange<'_>, request: Request, from: Phase, to: Pha
 pub(crate) fn ends_absorb(step: &AppliedChange<'_>) -> Verdict {
     let Some(before) = step.before.filter(|before| before.phase.is_end()) else { return Ok(()) };
     let after = step.after;
+    if step.opens_round() || step.ends_round() {
+        return Ok(());
+    }
     if after.run != before.run {
         return ensure(matches!(step.entry, Entry::Requested { request: Request::Retry, .. }), || {
             format!("{} opened another run", short(step.entry))
         });
     }
     let asked = match step.entry {
-        Entry::Requested { request: Request::Rollback, .. } => before.phase == Phase::Committed,
+        Entry::Requested { request: Request::Rollback | Request::Pause, .. } => before.is_published(),
         Entry::Requested { request: Request::Cancel, .. } | Entry::PolicyApplied { .. } => {
             before.phase == Phase::Quarantined
         }

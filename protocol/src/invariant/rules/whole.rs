@@ -22,6 +22,8 @@ const ALERTS_KEPT: usize = 10_000;
 
 /// Records of the audit log that are in no blob yet: as many as changes wait for, what one entry may add, and what mends a fleet.
 const RECORDS_KEPT: usize = 200_000;
+/// Records of rounds that are kept for each table.
+const ROUNDS_KEPT: usize = 100;
 
 /// The state, and what is known of it from the entries alone.
 #[derive(Debug, Clone, Copy)]
@@ -89,7 +91,8 @@ pub(crate) fn counts_are_conserved(whole: &Whole<'_>) -> Verdict {
             format!("the index of {phase} lists others than those in it")
         })?;
         if phase.is_active() {
-            let due = whole.state.due(phase).filter(|migration| migration.phase == phase).count();
+            let wanted = whole.state.migrations().values().filter(|migration| migration.step() == phase).count();
+            let due = whole.state.due(phase).filter(|migration| migration.step() == phase).count();
             ensure(due == wanted, || format!("{wanted} migrations are in {phase}, and the scheduler sees {due}"))?;
         }
     }
@@ -141,6 +144,10 @@ pub(crate) fn everything_is_bounded(whole: &Whole<'_>) -> Verdict {
     for migration in state.migrations().values() {
         let (id, lines) = (migration.id, migration.history.len());
         ensure(lines <= LINES_KEPT, || format!("migration {id} has {lines} lines of history; {LINES_KEPT} may be"))?;
+        let records = migration.following.as_ref().map_or(0, |following| following.records.len());
+        ensure(records <= ROUNDS_KEPT, || {
+            format!("migration {id} has {records} records of rounds; {ROUNDS_KEPT} may be")
+        })?;
         let ordered = migration.history.windows(2).all(|pair| pair[0].index <= pair[1].index);
         ensure(ordered, || format!("the history of migration {id} is out of order"))?;
     }

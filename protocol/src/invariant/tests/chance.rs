@@ -9,13 +9,17 @@ use crate::ids::{
     Attempt, BatchId, BatchNo, Epoch, MigrationId, NodeId, Run, SessionNo, StageNo, TableName, TableUuid,
 };
 use crate::invariant::{Fed, Follower};
-use crate::ledger::entry::{AppliedPolicy, Entry, Fence, PlanSummary, Request, RequestKey, TransferReason, Work};
+use crate::ledger::entry::{
+    AppliedPolicy, Entry, Fence, PlanSummary, Request, RequestKey, RulesApproval, TransferReason, Work,
+};
 use crate::ledger::fold::{Fold, Proposal};
+use crate::ledger::following::{Lag, RecordedRound, TableState};
 use crate::ledger::members::Seat;
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::State;
 use crate::problem::{Code, Problem};
 use crate::random::Random;
+use crate::wire::Format;
 
 /// Nodes of the fleet.
 const NODES: u64 = 4;
@@ -26,6 +30,10 @@ const LOGS: u64 = 12;
 
 fn any_node(chance: &mut Random) -> NodeId {
     NodeId(1 + chance.below(NODES))
+}
+
+fn seat() -> Seat {
+    Seat { slots: 2, version: Seat::version_of("0", Format::NEWEST), ..Seat::default() }
 }
 
 fn problem(chance: &mut Random) -> Problem {
@@ -72,6 +80,7 @@ fn policy(chance: &mut Random) -> Entry {
         // Whoever waits here begins by chance all the same: that is no decision of the ledger's.
         after: Vec::new(),
         datasets: (0..tables).map(dataset).collect(),
+        follows: document == 1,
     };
     let key = chance.one_in(3).then(|| RequestKey {
         key: format!("key-{}", chance.below(5)),
@@ -83,7 +92,7 @@ fn policy(chance: &mut Random) -> Entry {
 fn of_nodes(chance: &mut Random, state: &State) -> Entry {
     let node = any_node(chance);
     let session = |node: NodeId| state.member(node).map_or(SessionNo(0), |member| member.session);
-    let seat = Seat { slots: 2, ..Seat::default() };
+    let seat = seat();
     match chance.below(8) {
         0..3 => Entry::SessionOpened { node, session: session(node).next(), seat },
         3 => Entry::SessionClosed { node, session: session(node) },
@@ -121,6 +130,11 @@ fn plan(chance: &mut Random, migration: &Migration) -> PlanSummary {
         seconds: 1 + chance.below(9),
         files: 1,
         notes: 0,
+        rules: (migration.round().is_some() || chance.one_in(3)).then(|| {
+            let (key, question) =
+                (Hash256::of(&[chance.below(2) as u8]), chance.one_in(4).then(|| "a new column".to_owned()));
+            Box::new(RulesApproval { key, are_new: migration.round().is_none(), question })
+        }),
     }
 }
 
@@ -145,14 +159,33 @@ fn of_work(chance: &mut Random, migration: &Migration) -> Entry {
     let batch = batch_of(chance, migration);
     let open = migration.batch(batch).and_then(|batch| batch.running);
     let attempt = if chance.one_in(10) { Attempt(1) } else { open.unwrap_or(migration.next_attempt) };
-    let phase = if chance.one_in(8) { chance.pick(&Phase::ALL) } else { migration.phase };
+    let phase = if chance.one_in(8) { chance.pick(&Phase::ALL) } else { migration.step() };
     match phase {
+        Phase::Execution | Phase::Validation | Phase::Commit if chance.one_in(12) => {
+            Entry::Replanned { fence, batch: open.map(|_| (batch, attempt)), why: "chance".to_owned() }
+        }
+        Phase::Preparation if chance.one_in(12) => Entry::Postponed { fence, until: 1, why: "chance".to_owned() },
+        Phase::Preparation | Phase::Validation | Phase::Commit if migration.round().is_some() && chance.one_in(3) => {
+            let (record, is_committed) = (Hash256::of(b"evidence"), phase == Phase::Commit);
+            let recorded = RecordedRound { record, index: None, table: TableState::default(), is_committed };
+            Entry::RoundClosed { fence, recorded: Some(recorded).filter(|_| !chance.one_in(4)), behind: Some(0) }
+        }
+        Phase::Committed if chance.one_in(2) => match chance.below(3) {
+            0 => Entry::SyncRequested { migrations: vec![migration.id] },
+            1 => Entry::LagChanged { fence, lag: Lag::default() },
+            _ => Entry::RoundOpened {
+                fence,
+                settled: Hash256::default(),
+                polled_at: migration.changed_at,
+                lag: Lag::default(),
+            },
+        },
         Phase::Queued => Entry::PreparationStarted(vec![fence]),
         Phase::Preparation if chance.one_in(12) => {
             Entry::Refused { fence, refusal: Hash256::of(b"refusal"), problem: problem(chance) }
         }
         Phase::Preparation if chance.one_in(4) => failed(chance, fence, Work::Prepare),
-        Phase::Preparation => Entry::Planned { fence, plan: plan(chance, migration) },
+        Phase::Preparation => Entry::Planned { fence, plan: plan(chance, migration), kept: Vec::new() },
         Phase::Approval => {
             let hash = migration.plan.as_ref().map(|plan| plan.hash).unwrap_or_default();
             let items = vec![(migration.id, if chance.one_in(5) { Hash256::of(b"another") } else { hash })];
@@ -161,7 +194,7 @@ fn of_work(chance: &mut Random, migration: &Migration) -> Entry {
                 _ => Entry::Approved { items, reason: "yes".to_owned() },
             }
         }
-        Phase::Ready | Phase::Execution if open.is_none() && phase == migration.phase => {
+        Phase::Ready | Phase::Execution if open.is_none() && phase == migration.step() => {
             let runner = if chance.one_in(4) { any_node(chance) } else { migration.owner };
             Entry::BatchStarted { fence, batch, attempt: migration.next_attempt, runner }
         }
@@ -229,7 +262,7 @@ pub(crate) fn founding() -> impl Iterator<Item = Entry> {
     (1..=NODES).map(NodeId).flat_map(|node| {
         let token = Hash256::of(&[node.0 as u8]);
         let entry = match node.0 {
-            1 => Entry::SessionOpened { node, session: SessionNo(1), seat: Seat { slots: 2, ..Seat::default() } },
+            1 => Entry::SessionOpened { node, session: SessionNo(1), seat: seat() },
             _ => Entry::MemberAdmitted { node, token, address: String::new() },
         };
         [Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new(), pool: None }, entry]

@@ -32,8 +32,9 @@ fn planned(scenario: &mut Scenario, id: MigrationId) -> Scene {
         seconds: 1,
         files: 1,
         notes: 0,
+        rules: None,
     };
-    Scene::of(scenario, id, Entry::Planned { fence, plan }).holds()
+    Scene::of(scenario, id, Entry::Planned { fence, plan, kept: Vec::new() }).holds()
 }
 
 fn started(scenario: &mut Scenario, id: MigrationId) -> Scene {

@@ -22,7 +22,14 @@ fn good() -> WorldView {
             reachable: files().collect(),
         }),
         expected: Some(rows(&[1, 1, 2])),
-        holders: vec![Holder { migration: id, run: Run(1), phase: Phase::Committed, from: None, intent }],
+        holders: vec![Holder {
+            migration: id,
+            run: Run(1),
+            phase: Phase::Committed,
+            from: None,
+            intent,
+            has_rounds: false,
+        }],
     };
     let change = |to: &str, tombstone| NameChange { target: "p.t".to_owned(), to: Some(to.to_owned()), tombstone };
     WorldView {

@@ -50,6 +50,12 @@ impl State {
     /// # Errors
     /// `WRONG_PHASE` or `TARGET_COLLISION`.
     pub fn allows(&self, migration: &Migration, request: Request) -> Result<(), Problem> {
+        // A table that was paused while it was followed stays paused when its policy loses `follow`.
+        let has_rounds =
+            migration.following.is_some() || migration.phase != Phase::Committed || self.follows(migration);
+        if migration.is_published() && has_rounds {
+            return self.allows_of_published(migration, request);
+        }
         if !request.fits(migration.phase) {
             return Err(wrong_phase(migration, request.verb()));
         }
@@ -58,6 +64,40 @@ impl State {
             Request::Retry => self.retryable(migration),
             Request::Pause | Request::Cancel | Request::Rollback => Ok(()),
         }
+    }
+
+    /// Requests about a followed or synced table are about its rounds. Only a rollback touches what is published.
+    fn allows_of_published(&self, migration: &Migration, request: Request) -> Result<(), Problem> {
+        let (phase, has_round) = (migration.phase, migration.round().is_some());
+        let fits = match request {
+            Request::Pause => {
+                matches!(phase, Phase::Committed | Phase::Approval) && (has_round || self.follows(migration))
+            }
+            Request::Resume => phase == Phase::Paused,
+            Request::Retry => matches!(phase, Phase::Paused | Phase::Quarantined),
+            Request::Cancel => phase != Phase::Committed,
+            Request::Rollback => true,
+        };
+        let refuse = |why, next| Err(Problem::new(Code::WrongPhase, request.verb(), why, next).of(&migration.dataset));
+        match request {
+            _ if !fits => Err(wrong_phase(migration, request.verb())),
+            Request::Cancel if self.follows(migration) => refuse(
+                "the table is published, and its policy follows it",
+                "pause it, remove spec.follow from the policy, or roll it back",
+            ),
+            Request::Retry | Request::Cancel if has_round && migration.intent.is_some() => {
+                refuse("the round's commit may have been applied", "resume it: that finds out")
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Refuses a sync of a table that is not published, or that waits for a person.
+    ///
+    /// # Errors
+    /// `WRONG_PHASE`.
+    pub fn allows_sync(&self, migration: &Migration) -> Result<(), Problem> {
+        if migration.phase == Phase::Committed { Ok(()) } else { Err(wrong_phase(migration, "sync")) }
     }
 
     /// Refuses an approval of `plan` by `actor`, where the migration's policy wants this of approvals.

@@ -10,12 +10,14 @@ mod policy;
 mod progress;
 mod publish;
 mod requests;
+mod rounds;
 mod views;
 
 use super::access::SignIn;
 use super::due::Place;
 use super::entry::{Answer, Entry, Fence};
 use super::fold::{Fold, Proposal};
+use super::following::EarlierRun;
 use super::migration::{HISTORY_LIMIT, HistoryItem, Migration, Phase, WorkState};
 use super::outbox;
 use super::state::{Claim, State};
@@ -100,7 +102,7 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
             policy::applied(state, stamp, policy, *owner, key.as_ref())
         }
         Entry::PreparationStarted(fences) => Ok(progress::preparation_started(state, stamp, fences)),
-        Entry::Planned { fence, plan } => progress::planned(state, stamp, *fence, plan),
+        Entry::Planned { fence, plan, kept } => progress::planned(state, stamp, *fence, plan, kept),
         Entry::Refused { fence, refusal, problem } => progress::refused(state, stamp, *fence, *refusal, problem),
         Entry::Approved { items, reason } => Ok(requests::approved(state, stamp, items, reason)),
         Entry::Rejected { items, reason } => Ok(requests::rejected(state, stamp, items, reason)),
@@ -135,6 +137,19 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::TombstoneReleased { fence } => publish::tombstone_released(state, stamp, *fence),
         Entry::Collected { fence, files, bytes } => publish::collected(state, stamp, *fence, *files, *bytes),
         Entry::AuditSealed { last, blob } => audit::sealed(state, *last, *blob),
+        Entry::RoundOpened { fence, settled, polled_at, lag } => {
+            rounds::opened(state, Stamp { at_millis: *polled_at, ..stamp }, *fence, *settled, lag)
+        }
+        Entry::RoundClosed { fence, recorded, behind } => {
+            rounds::closed(state, stamp, *fence, recorded.as_ref(), *behind)
+        }
+        Entry::SyncRequested { migrations } => Ok(requests::sync_requested(state, stamp, migrations)),
+        Entry::LagChanged { fence, lag } => rounds::lag_changed(state, stamp, *fence, lag),
+        Entry::Replanned { fence, batch, why } => progress::replanned(state, stamp, *fence, *batch, why),
+        Entry::Postponed { fence, until, why } => progress::postponed(state, stamp, *fence, *until, why),
+        Entry::TablesFound { policy, generation, datasets, selection } => {
+            policy::tables_found(state, stamp, (policy, *generation), datasets, *selection)
+        }
         Entry::Scaled(target) => {
             state.pool.record(target.clone(), state.size_point(target.machines, stamp.at_millis));
             Ok(Answer::Applied)
@@ -158,7 +173,7 @@ fn alert_delivered(state: &mut State, incident: Hash256, resolved: bool) -> Answ
 
 /// Ends a run for good, with its problem.
 fn quarantine(migration: &mut Migration, problem: Problem) {
-    migration.from = Some(migration.phase);
+    migration.from = Some(migration.step());
     migration.problem = Some(Box::new(problem.of(&migration.dataset)));
     close_batches(migration);
     migration.uncollected = true;
@@ -167,7 +182,7 @@ fn quarantine(migration: &mut Migration, problem: Problem) {
 
 /// Stops a run until somebody asks for more.
 fn pause(migration: &mut Migration, problem: Problem) {
-    migration.from = Some(migration.phase);
+    migration.from = Some(migration.step());
     migration.problem = Some(Box::new(problem.of(&migration.dataset)));
     close_batches(migration);
     migration.phase = Phase::Paused;
@@ -192,7 +207,7 @@ fn close_batches(migration: &mut Migration) {
 fn next_run(migration: &mut Migration) {
     close_batches(migration);
     migration.run = if defects::is(Defect::RetryKeepsRun) { migration.run } else { Run(migration.run.0 + 1) };
-    migration.phase = Phase::Queued;
+    migration.set_step(Phase::Queued);
     migration.from = None;
     migration.problem = None;
     migration.plan = None;
@@ -203,12 +218,31 @@ fn next_run(migration: &mut Migration) {
     migration.intent = None;
     migration.difference = None;
     migration.withdrawing = None;
-    migration.committed_at = None;
+    migration.earlier = None;
+    if migration.round().is_none() {
+        (migration.committed_at, migration.following) = (None, None);
+    }
+}
+
+/// Opens the next run, which keeps the finished batches of this one whose source files are unchanged.
+fn next_run_keeping(migration: &mut Migration) {
+    let results: Vec<_> = migration.stages.last().into_iter().flatten().map(|batch| batch.done).collect();
+    let has_progress = migration.stages.iter().flatten().any(|batch| batch.done.is_some() && batch.ended_at > 0);
+    let before = migration.earlier.take();
+    let first_run = before.as_ref().map_or(migration.run, |earlier| earlier.first_run);
+    let fruitless = before.as_ref().filter(|_| !has_progress).map_or(0, |earlier| earlier.fruitless) + 1;
+    let earlier = match &migration.plan {
+        Some(plan) => Some(Box::new(EarlierRun { first_run, plan: plan.hash, results, fruitless })),
+        None => before,
+    };
+    next_run(migration);
+    migration.earlier = earlier;
+    migration.uncollected = true;
 }
 
 /// Moves a migration on to a phase whose work starts afresh.
 fn enter(migration: &mut Migration, phase: Phase) {
-    migration.phase = phase;
+    migration.set_step(phase);
     migration.work = WorkState { attempt: migration.next_attempt, ..WorkState::default() };
     migration.next_attempt = migration.next_attempt.next();
 }
@@ -249,8 +283,12 @@ impl State {
     fn change(&mut self, id: MigrationId, stamp: Stamp<'_>, change: impl FnOnce(&mut Migration) -> Option<String>) {
         let Some(migration) = self.migrations.get_mut(&id) else { return };
         let (before, place, part) = (migration.phase, Place::owned(migration), Part::of(migration));
+        let had_round = migration.round().is_some();
         let said = change(migration);
         let after = migration.phase;
+        // A round that needs nobody leaves no line: there are thousands of them.
+        let is_routine = (before, after) == (Phase::Committed, Phase::Committed);
+        let said = said.filter(|_| !(is_routine && (had_round || migration.round().is_some())));
         if before != after {
             migration.changed_at = stamp.at_millis;
             if let Some(set) = self.by_phase.get_mut(&before).filter(|_| !defects::is(Defect::CountsDrift)) {

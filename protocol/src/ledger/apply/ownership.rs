@@ -127,7 +127,7 @@ fn transfer(
     reason: TransferReason,
 ) -> Result<(), Problem> {
     let migration = state.fenced(fence)?;
-    let unstarted = matches!(migration.phase, Phase::Queued | Phase::Ready);
+    let unstarted = matches!(migration.step(), Phase::Queued | Phase::Ready);
     // A drained node hands over whatever it does not work on at the moment.
     if migration.running() > 0 || reason == TransferReason::Steal && !unstarted {
         return Err(super::wrong_phase(migration, "transfer"));
@@ -165,7 +165,7 @@ fn seats(state: &State) -> Vec<SeatLoad> {
 
 /// Seconds of one slot that are left, roughly.
 fn seconds_left(migration: &Migration) -> u64 {
-    if !migration.phase.is_active() {
+    if !migration.step().is_active() {
         return 0;
     }
     let Some(plan) = &migration.plan else { return UNKNOWN_SECONDS };
@@ -179,7 +179,7 @@ fn seconds_left(migration: &Migration) -> u64 {
 /// Batches that dead nodes ran for owners who live are over: the owner hands them out again at once.
 fn close_run_by(state: &mut State, stamp: Stamp<'_>, death: &Death) {
     let is_dead = |node: Option<NodeId>| node.is_some_and(|node| death.nodes.contains(&node));
-    let running = state.in_phase(Phase::Execution).filter(|migration| {
+    let running = state.due(Phase::Execution).filter(|migration| {
         migration.stages.iter().flatten().any(|batch| batch.running.is_some() && is_dead(batch.runner))
     });
     let running: Vec<MigrationId> = running.map(|migration| migration.id).collect();
@@ -222,13 +222,13 @@ fn adopt(migration: &mut Migration, death: &Death, said: impl FnOnce() -> String
             }
         }
     }
-    migration.uncollected |= matches!(migration.phase, Phase::Validation | Phase::RollingBack);
+    migration.uncollected |= matches!(migration.step(), Phase::Validation | Phase::RollingBack);
     poisoned(migration).or_else(|| migration.phase.is_active().then(said))
 }
 
 /// Quarantines a migration one of whose batches takes its nodes down.
 fn poisoned(migration: &mut Migration) -> Option<String> {
-    if !matches!(migration.phase, Phase::Ready | Phase::Execution) || defects::is(Defect::PoisonNeverSeen) {
+    if !matches!(migration.step(), Phase::Ready | Phase::Execution) || defects::is(Defect::PoisonNeverSeen) {
         return None;
     }
     let mut poison = None;

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::{Kept, Stamp, end_unpublished, ownership, remember};
+use super::{Kept, Stamp, end_unpublished, ownership, remember, rounds};
 use crate::defects::{self, Defect};
+use crate::hash::Hash256;
 use crate::ids::{Attempt, Epoch, Generation, MigrationId, NodeId, PolicyName, Run, TableName};
 use crate::ledger::due::Place;
 use crate::ledger::entry::{Answer, AppliedPolicy, RequestKey};
@@ -75,7 +76,54 @@ fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: Nod
         migrations,
     };
     state.policies.insert(policy.name.clone(), record);
+    kept.iter().for_each(|id| rounds::open_if_requested(state, stamp, *id));
     Answer::PolicyApplied { generation, created, superseded, kept }
+}
+
+/// Makes migrations of tables that have appeared since the policy was applied.
+pub(super) fn tables_found(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    (name, generation): (&PolicyName, Generation),
+    datasets: &[(TableName, TableName)],
+    selection: Hash256,
+) -> Result<Answer, Problem> {
+    let Some(record) = state.policies.get(name).filter(|record| record.generation == generation) else {
+        let why = "the policy has a newer generation";
+        return Err(Problem::new(
+            Code::Stale,
+            format!("new tables of policy {name}"),
+            why,
+            "nothing: it selects again",
+        ));
+    };
+    let (policy, mut known) = (record.policy.clone(), state.datasets_of(record));
+    let Some(owner) = state.active().map(|member| member.node).next() else { return Ok(Answer::Unchanged) };
+    let new = datasets.iter().filter(|(dataset, _)| known.insert(dataset.clone()));
+    let created: Vec<MigrationId> =
+        new.map(|(dataset, target)| create(state, stamp, &policy, generation, owner, dataset, target)).collect();
+    if created.is_empty() {
+        return Ok(Answer::Unchanged);
+    }
+    ownership::spread(state, &created);
+    if let Some(record) = state.policies.get_mut(name) {
+        record.migrations.extend(&created);
+        record.datasets = selection;
+    }
+    Ok(Answer::PolicyApplied { generation, created, superseded: Vec::new(), kept: Vec::new() })
+}
+
+impl State {
+    /// The datasets that have a migration under a policy's present generation.
+    #[must_use]
+    pub fn datasets_of(&self, record: &PolicyRecord) -> BTreeSet<TableName> {
+        let all = record.migrations.iter().filter_map(|id| self.migrations.get(id));
+        all.filter(|one| one.stands_for == record.generation).map(|one| one.dataset.clone()).collect()
+    }
+}
+
+fn is_paused_by_person(migration: &Migration) -> bool {
+    migration.problem.as_ref().is_some_and(|problem| problem.code == Code::ByRequest)
 }
 
 fn in_a_circle(policy: &AppliedPolicy, circle: &[PolicyName]) -> Problem {
@@ -107,6 +155,15 @@ fn supersede(
             kept.push(*id);
             state.change(*id, stamp, |migration| {
                 migration.stands_for = generation;
+                // The new version may be meant as the cure for a round that needs a person.
+                let is_stuck = migration.is_published() && migration.phase != Phase::Committed;
+                if is_stuck
+                    && migration.round().is_some()
+                    && migration.intent.is_none()
+                    && !is_paused_by_person(migration)
+                {
+                    rounds::discard(migration);
+                }
                 Some(match why {
                     Kept::Settled => {
                         format!("kept: generation {generation} of its policy found its target published or about to be")
@@ -171,6 +228,9 @@ fn create(
         changed_at: stamp.at_millis,
         committed_at: None,
         history: Vec::new(),
+        approved_rules: None,
+        earlier: None,
+        following: None,
     };
     let key = Claim::of(&policy.target_connection, target);
     let claimed = state.claims.get(&key).filter(|_| !defects::is(Defect::ClaimIgnored));

@@ -1,10 +1,13 @@
 //! The owner's entries up to validation: plans, batches, failures, differences.
 
-use super::{Stamp, close_batches, enter, pause, quarantine, wrong_phase};
+use std::collections::BTreeSet;
+
+use super::{Stamp, close_batches, enter, next_run_keeping, pause, quarantine, wrong_phase};
 use crate::data_plane::Class;
 use crate::defects::{self, Defect};
 use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId, NodeId};
+use crate::ledger::entry::KeptBatch;
 use crate::ledger::entry::{Answer, BatchTotals, Fence, PlanSummary, Work};
 use crate::ledger::migration::{BatchState, Migration, Phase};
 use crate::ledger::state::State;
@@ -16,7 +19,7 @@ pub(super) fn preparation_started(state: &mut State, stamp: Stamp<'_>, fences: &
     let mut refused = Vec::new();
     for fence in fences {
         match state.fenced(*fence) {
-            Ok(migration) if migration.phase == Phase::Queued => {
+            Ok(migration) if migration.step() == Phase::Queued => {
                 state.change(fence.migration, stamp, |migration| {
                     enter(migration, Phase::Preparation);
                     None
@@ -29,27 +32,87 @@ pub(super) fn preparation_started(state: &mut State, stamp: Stamp<'_>, fences: &
     if refused.is_empty() { Answer::Applied } else { Answer::Partly(refused) }
 }
 
-pub(super) fn planned(state: &mut State, stamp: Stamp<'_>, fence: Fence, plan: &PlanSummary) -> Applied {
+pub(super) fn planned(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    fence: Fence,
+    plan: &PlanSummary,
+    kept: &[KeptBatch],
+) -> Applied {
     let migration = state.fenced(fence)?;
-    if migration.phase != Phase::Preparation {
+    if migration.step() != Phase::Preparation {
         return Err(wrong_phase(migration, "plan"));
     }
     state.change(fence.migration, stamp, |migration| {
         migration.stages = plan.batches.iter().map(|count| vec![BatchState::default(); *count as usize]).collect();
-        let approves = |hash: Hash256| hash == plan.hash || defects::is(Defect::ApprovalCarriesOver);
-        let approved = migration.approved.as_ref().is_some_and(|approved| approves(approved.0));
-        let short = plan.hash.short();
-        migration.plan = Some(Box::new(plan.clone()));
-        if migration.approval_required && !approved && !defects::is(Defect::ApprovalForgotten) {
-            migration.phase = Phase::Approval;
-            Some(format!("plan {short} waits for approval"))
-        } else {
-            begin(migration);
-            Some(match (migration.approval_required, approved) {
-                (true, _) => format!("plan {short} is the one that was approved before"),
-                (false, _) => format!("plan {short} needs no approval"),
-            })
+        let results = migration.earlier.as_mut().map(|earlier| std::mem::take(&mut earlier.results));
+        let results: BTreeSet<Hash256> = results.into_iter().flatten().flatten().map(|(hash, _)| hash).collect();
+        for (number, result, totals) in kept.iter().filter(|(_, result, _)| results.contains(result)) {
+            if let Some(batch) = migration.stages.last_mut().and_then(|stage| stage.get_mut(*number as usize)) {
+                batch.done = Some((*result, *totals));
+            }
         }
+        let approves = |hash: Hash256| hash == plan.hash || defects::is(Defect::ApprovalCarriesOver);
+        let (required, approved) = match &plan.rules {
+            None => (migration.approval_required, migration.approved.as_ref().is_some_and(|given| approves(given.0))),
+            Some(rules) => (
+                rules.question.is_some() || rules.are_new && migration.approval_required,
+                migration.approved_rules.as_deref() == Some(&rules.key),
+            ),
+        };
+        let mut name = format!("plan {}", plan.hash.short());
+        if !kept.is_empty() {
+            name += &format!(", which keeps {} finished batches,", kept.len());
+        }
+        migration.plan = Some(Box::new(plan.clone()));
+        if required && !approved && !defects::is(Defect::ApprovalForgotten) {
+            migration.phase = Phase::Approval;
+            let question = plan.rules.as_ref().and_then(|rules| rules.question.as_ref());
+            let why = question.map(|question| format!(": {question}")).unwrap_or_default();
+            return Some(format!("{name} waits for approval{why}"));
+        }
+        begin(migration);
+        Some(match (required, &plan.rules) {
+            (true, None) => format!("{name} is the one that was approved before"),
+            (true, Some(_)) => format!("{name} has the rules that were approved before"),
+            (false, _) => format!("{name} needs no approval"),
+        })
+    });
+    Ok(Answer::Applied)
+}
+
+pub(super) fn replanned(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    fence: Fence,
+    batch: Option<(BatchId, Attempt)>,
+    why: &str,
+) -> Applied {
+    let migration = state.fenced(fence)?;
+    let tolerates = migration.plan.as_ref().is_some_and(|plan| plan.rules.is_some());
+    let fits = match (batch, migration.step()) {
+        (Some((id, attempt)), _) => migration.batch(id).and_then(|batch| batch.running) == Some(attempt),
+        // The intent of a first publication stays until it is fulfilled or rolled back.
+        (None, step) => step == Phase::Validation || step == Phase::Commit && migration.round().is_some(),
+    };
+    if !tolerates || !fits {
+        return Err(wrong_phase(migration, "new plan"));
+    }
+    state.change(fence.migration, stamp, |migration| {
+        next_run_keeping(migration);
+        Some(format!("it is planned again: {why}"))
+    });
+    Ok(Answer::Applied)
+}
+
+pub(super) fn postponed(state: &mut State, stamp: Stamp<'_>, fence: Fence, until: u64, why: &str) -> Applied {
+    let migration = state.fenced(fence)?;
+    if migration.step() != Phase::Preparation {
+        return Err(wrong_phase(migration, "postponement"));
+    }
+    state.change(fence.migration, stamp, |migration| {
+        let is_first = std::mem::replace(&mut migration.work.not_before, until) == 0;
+        is_first.then(|| why.to_owned())
     });
     Ok(Answer::Applied)
 }
@@ -57,7 +120,7 @@ pub(super) fn planned(state: &mut State, stamp: Stamp<'_>, fence: Fence, plan: &
 /// An approved plan: to the batches, or, when it has none, straight to validation.
 pub(super) fn begin(migration: &mut Migration) {
     if migration.open_stage().is_some() {
-        migration.phase = Phase::Ready;
+        migration.set_step(Phase::Ready);
     } else {
         enter(migration, Phase::Validation);
     }
@@ -71,7 +134,7 @@ pub(super) fn refused(
     problem: &Problem,
 ) -> Applied {
     let migration = state.fenced(fence)?;
-    if migration.phase != Phase::Preparation {
+    if migration.step() != Phase::Preparation {
         return Err(wrong_phase(migration, "refusal"));
     }
     state.change(fence.migration, stamp, |migration| {
@@ -90,7 +153,7 @@ pub(super) fn batch_started(
     runner: NodeId,
 ) -> Applied {
     let migration = state.fenced(fence)?;
-    if !matches!(migration.phase, Phase::Ready | Phase::Execution) {
+    if !matches!(migration.step(), Phase::Ready | Phase::Execution) {
         return Err(wrong_phase(migration, "batch start"));
     }
     let batch = migration.batch(id).ok_or_else(|| no_batch(migration, id))?;
@@ -102,8 +165,8 @@ pub(super) fn batch_started(
         if !defects::is(Defect::AttemptNumberReused) {
             migration.next_attempt = migration.next_attempt.next();
         }
-        let first = migration.phase == Phase::Ready;
-        migration.phase = Phase::Execution;
+        let first = migration.step() == Phase::Ready;
+        migration.set_step(Phase::Execution);
         let batch = batch_mut(migration, id);
         (batch.running, batch.runner, batch.started_at) = (Some(attempt), Some(runner), stamp.at_millis);
         first.then(|| "execution began".to_owned())
@@ -140,7 +203,7 @@ pub(super) fn batch_done(
     done: (Hash256, BatchTotals),
 ) -> Applied {
     let migration = state.fenced(fence)?;
-    if migration.phase != Phase::Execution {
+    if migration.step() != Phase::Execution {
         return Err(wrong_phase(migration, "batch end"));
     }
     let of_another = migration.batch(id).is_some() && defects::is(Defect::StaleBatchEnd);
@@ -240,7 +303,7 @@ pub(super) fn work_failed(
                 migration.phase, problem.code
             ));
         }
-        let phase = migration.phase;
+        let phase = migration.step();
         let problem = match class {
             Class::Permanent => problem.clone(),
             Class::Transient => exhausted(problem, phase.as_str(), failures),
@@ -270,7 +333,8 @@ pub(super) fn differs(
         Some((id, attempt)) if migration.batch(id).and_then(|b| b.running) != Some(attempt) => {
             return Err(stale_attempt(migration, id, attempt));
         }
-        None if !matches!(migration.phase, Phase::Validation | Phase::Commit) => {
+        None if migration.step() == Phase::Preparation && migration.round().is_some() => {}
+        None if !matches!(migration.step(), Phase::Validation | Phase::Commit) => {
             return Err(wrong_phase(migration, "difference"));
         }
         _ => {}

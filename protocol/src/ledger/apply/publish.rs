@@ -1,6 +1,6 @@
 //! Publishing and taking back: intents, commits, tombstones, collected files.
 
-use super::{Stamp, enter, wrong_phase};
+use super::{Stamp, enter, rounds, wrong_phase};
 use crate::data_plane::StagedTable;
 use crate::hash::Hash256;
 use crate::ids::TableUuid;
@@ -20,7 +20,7 @@ pub(super) fn intent(
     evidence: Hash256,
 ) -> Applied {
     let migration = state.fenced(fence)?;
-    if migration.phase != Phase::Validation || migration.intent.is_some() {
+    if migration.step() != Phase::Validation || migration.intent.is_some() {
         return Err(wrong_phase(migration, "publish intent"));
     }
     if migration.plan.as_ref().map(|plan| plan.hash) != Some(plan) {
@@ -91,6 +91,7 @@ pub(super) fn withdrawn(state: &mut State, stamp: Stamp<'_>, fence: Fence, tombs
         migration.problem = None;
         migration.uncollected = true;
         migration.committed_at = None;
+        migration.following.iter_mut().for_each(|following| following.round = None);
         Some(format!("{} is withdrawn; the source was never touched", migration.target))
     });
     Ok(Answer::Applied)
@@ -107,6 +108,9 @@ pub(super) fn withdraw_refused(state: &mut State, stamp: Stamp<'_>, fence: Fence
         migration.problem = Some(Box::new(problem.clone().of(&migration.dataset)));
         migration.withdrawing = None;
         migration.tombstone = None;
+        if migration.round().is_some() {
+            enter(migration, Phase::Commit);
+        }
         Some(format!("not withdrawn: {}", problem.code))
     });
     Ok(Answer::Applied)
@@ -128,7 +132,9 @@ pub(super) fn collected(state: &mut State, stamp: Stamp<'_>, fence: Fence, files
     state.fenced(fence)?;
     state.change(fence.migration, stamp, |migration| {
         migration.uncollected = false;
-        (files > 0).then(|| format!("removed {files} staged files of {bytes} bytes that nothing refers to"))
+        let is_news = files > 0 && migration.first_publication().is_none();
+        is_news.then(|| format!("removed {files} staged files of {bytes} bytes that nothing refers to"))
     });
+    rounds::open_if_requested(state, stamp, fence.migration);
     Ok(Answer::Applied)
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Stamp, end_unpublished, enter, next_run, pause, progress, unknown};
+use super::{Stamp, end_unpublished, enter, next_run, next_run_keeping, pause, progress, rounds, unknown};
 use crate::defects::{self, Defect};
 use crate::hash::Hash256;
 use crate::ids::{MigrationId, PolicyName};
@@ -12,6 +12,10 @@ use crate::ledger::migration::{Migration, Phase, WithdrawReason};
 use crate::ledger::state::{Claim, State};
 use crate::policy::Approval;
 use crate::problem::{Code, Problem};
+use crate::wire::Format;
+
+/// The first format in which a retry keeps batches. Nodes of earlier formats must fold a retry alike.
+const KEEPS_BATCHES: Format = Format(7);
 
 pub(super) fn approved(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationId, Hash256)], reason: &str) -> Answer {
     // Thousands of plans of one policy may be approved at once: what it wants is read once.
@@ -42,6 +46,8 @@ pub(super) fn approved(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationI
             }
             if given >= wanted {
                 migration.approved = Some(Box::new((*hash, stamp.actor.to_owned(), stamp.at_millis)));
+                let rules = migration.plan.as_ref().and_then(|plan| plan.rules.as_ref());
+                migration.approved_rules = rules.map(|rules| Box::new(rules.key));
                 progress::begin(migration);
             }
             Some(with_reason(&what, reason))
@@ -61,8 +67,14 @@ pub(super) fn rejected(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationI
         state.allows_rejection(migration, hash)?;
         state.access.approvals.remove(id);
         state.change(*id, stamp, |migration| {
-            end_unpublished(migration, Phase::Cancelled);
-            Some(with_reason(&format!("plan {} was rejected", hash.short()), reason))
+            let what = with_reason(&format!("plan {} was rejected", hash.short()), reason);
+            if migration.is_published() {
+                let next = "change the source or the policy, then retry; the published table stays as it is";
+                pause(migration, Problem::new(Code::ByRequest, "the round", what.clone(), next));
+            } else {
+                end_unpublished(migration, Phase::Cancelled);
+            }
+            Some(what)
         });
         Ok(())
     })
@@ -96,6 +108,14 @@ pub(super) fn requested(
                 }
                 Request::Resume => resume(migration),
                 Request::Cancel => cancel(migration),
+                Request::Retry if migration.is_published() => {
+                    rounds::discard(migration);
+                    "the round is planned again"
+                }
+                Request::Retry if stamp.format >= KEEPS_BATCHES && is_paused_by_source(migration) => {
+                    next_run_keeping(migration);
+                    "the next run begins"
+                }
                 Request::Retry => {
                     next_run(migration);
                     "the next run begins"
@@ -107,8 +127,27 @@ pub(super) fn requested(
             };
             (!defects::is(Defect::HistoryWithoutRequests)).then(|| with_reason(said, reason))
         });
+        rounds::open_if_requested(state, stamp, *id);
         Ok(())
     })
+}
+
+pub(super) fn sync_requested(state: &mut State, stamp: Stamp<'_>, migrations: &[MigrationId]) -> Answer {
+    each(state, migrations, |state, id| {
+        state.allows_sync(state.migrations.get(id).ok_or_else(|| unknown(*id))?)?;
+        state.change(*id, stamp, |migration| {
+            let following = migration.following.get_or_insert_default();
+            following.syncs_requested += 1;
+            stamp.actor.clone_into(&mut following.requested_by);
+            None
+        });
+        rounds::open_if_requested(state, stamp, *id);
+        Ok(())
+    })
+}
+
+fn is_paused_by_source(migration: &Migration) -> bool {
+    migration.phase == Phase::Paused && migration.problem.as_ref().is_some_and(|why| why.code == Code::SourceChanged)
 }
 
 fn resume(migration: &mut Migration) -> &'static str {
@@ -116,9 +155,9 @@ fn resume(migration: &mut Migration) -> &'static str {
     migration.problem = None;
     migration.difference = None;
     match from {
-        Phase::Preparation => migration.phase = Phase::Queued,
+        Phase::Preparation => migration.set_step(Phase::Queued),
         Phase::Validation | Phase::Commit | Phase::RollingBack => enter(migration, from),
-        other => migration.phase = other,
+        other => migration.set_step(other),
     }
     for batch in migration.stages.iter_mut().flatten() {
         batch.not_before = 0;
@@ -127,7 +166,11 @@ fn resume(migration: &mut Migration) -> &'static str {
 }
 
 fn cancel(migration: &mut Migration) -> &'static str {
-    if migration.intent.is_some() && !defects::is(Defect::CancelLeavesTable) {
+    if migration.is_published() {
+        rounds::discard(migration);
+        migration.following.iter_mut().for_each(|following| following.syncs_answered = following.syncs_requested);
+        "the round is cancelled; the published table stays as it is"
+    } else if migration.intent.is_some() && !defects::is(Defect::CancelLeavesTable) {
         withdraw(migration, WithdrawReason::Cancel);
         "cancelled: the target is taken back first"
     } else {
@@ -137,6 +180,10 @@ fn cancel(migration: &mut Migration) -> &'static str {
 }
 
 fn withdraw(migration: &mut Migration, reason: WithdrawReason) {
+    // A round with an intent stays: its commit may have been applied, and it goes on if the rollback is refused.
+    if migration.round().is_some() && migration.intent.is_none() {
+        rounds::discard(migration);
+    }
     migration.withdrawing = Some(reason);
     migration.from = None;
     migration.problem = None;

@@ -7,6 +7,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::access::PersonSession;
+use super::following::{Lag, RecordedRound};
 use super::members::Seat;
 use super::members::pool::{PoolLimits, PoolTarget};
 use super::outbox::{QueuedMessage, Topic};
@@ -14,12 +15,14 @@ use super::views::{Audience, ViewId};
 use crate::access::Rights;
 use crate::data_plane::{Class, StagedTable};
 use crate::hash::Hash256;
-use crate::ids::{Attempt, BatchId, Generation, MigrationId, NodeId, SessionNo};
+use crate::ids::{Attempt, BatchId, Generation, MigrationId, NodeId, PolicyName, SessionNo, TableName};
 use crate::problem::Problem;
 
 mod parts;
 
-pub use parts::{AppliedPolicy, BatchTotals, Fence, PlanSummary, Request, RequestKey, TransferReason, Work};
+pub use parts::{
+    AppliedPolicy, BatchTotals, Fence, KeptBatch, PlanSummary, Request, RequestKey, RulesApproval, TransferReason, Work,
+};
 
 /// One fact.
 ///
@@ -55,6 +58,8 @@ pub enum Entry {
         fence: Fence,
         /// The plan.
         plan: PlanSummary,
+        /// Batches that are done already.
+        kept: Vec<KeptBatch>,
     },
     /// The dataset cannot be migrated as the policy says.
     Refused {
@@ -397,6 +402,67 @@ pub enum Entry {
     MessageSent {
         /// Which.
         message: Hash256,
+    },
+    /// A poll found work for a round.
+    RoundOpened {
+        /// For whom.
+        fence: Fence,
+        /// Blob of the partitions that have settled.
+        settled: Hash256,
+        /// When the poll began, milliseconds since 1970.
+        polled_at: u64,
+        /// The lag that the poll found.
+        lag: Lag,
+    },
+    /// A round ends.
+    RoundClosed {
+        /// For whom.
+        fence: Fence,
+        /// Its record. Absent if it changed neither the table nor the index.
+        recorded: Option<RecordedRound>,
+        /// Partitions that still differ from the source. Absent if the round was given up.
+        behind: Option<u32>,
+    },
+    /// Somebody asks for a round now.
+    SyncRequested {
+        /// Of which migrations.
+        migrations: Vec<MigrationId>,
+    },
+    /// A poll found another lag than is recorded.
+    LagChanged {
+        /// For whom.
+        fence: Fence,
+        /// The lag.
+        lag: Lag,
+    },
+    /// The source or the target changed under a run that tolerates it. The next run keeps the batches that it can.
+    Replanned {
+        /// For whom.
+        fence: Fence,
+        /// The hand-out that met the change, if it was one.
+        batch: Option<(BatchId, Attempt)>,
+        /// What changed.
+        why: String,
+    },
+    /// The first plan of a followed table waits for partitions to settle.
+    Postponed {
+        /// For whom.
+        fence: Fence,
+        /// Until when, milliseconds since 1970.
+        until: u64,
+        /// For which partitions.
+        why: String,
+    },
+    /// New tables match a policy with `follow`.
+    TablesFound {
+        /// The policy.
+        policy: PolicyName,
+        /// The generation that selected them.
+        generation: Generation,
+        /// The new datasets and their targets.
+        datasets: Vec<(TableName, TableName)>,
+        /// Hash of the whole selection, so that applying the same policy again changes nothing.
+        selection: Hash256,
     },
 }
 

@@ -50,6 +50,8 @@ pub struct AppliedPolicy {
     pub after: Vec<PolicyName>,
     /// Selected datasets and their targets, sorted.
     pub datasets: Vec<(TableName, TableName)>,
+    /// Whether it has `follow`.
+    pub follows: bool,
 }
 
 impl AppliedPolicy {
@@ -79,6 +81,7 @@ impl AppliedPolicy {
             target_connection: policy.spec.target.connection.clone(),
             after: run.after.clone(),
             datasets,
+            follows: policy.spec.follow.is_some(),
         })
     }
 }
@@ -120,7 +123,23 @@ pub struct PlanSummary {
     pub files: u64,
     /// Notes in the plan.
     pub notes: u32,
+    /// Present if an approval is of the plan's rules, whatever files the source has.
+    pub rules: Option<Box<RulesApproval>>,
 }
+
+/// The approval that a plan of a changing source needs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RulesApproval {
+    /// Hash of the rules and of the question. An approval holds for every plan with the same key.
+    pub key: Hash256,
+    /// Whether the rules are new, so that they need an approval where the policy requires one.
+    pub are_new: bool,
+    /// A change of the source that a person must approve, whatever the policy requires.
+    pub question: Option<String>,
+}
+
+/// A batch of a new plan's last stage that an earlier run has done: its number, result and totals.
+pub type KeptBatch = (u32, Hash256, BatchTotals);
 
 /// Totals of a finished batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]

@@ -52,6 +52,7 @@ fn inspection() -> Inspection {
         problems: Vec::new(),
         notes: Vec::new(),
         target: TargetState { location: "/lake/music/plays".to_owned(), occupied_by: None },
+        absent_columns: Default::default(),
     }
 }
 

@@ -81,6 +81,8 @@ pub const FIELDS: &[Field] = &[
     field("spec.validate.tolerances.filteredRowsPercent", Shape::Bare, ""),
     field("spec.validate.tolerances.invalidUtf8Percent", Shape::Bare, ""),
     field("spec.validate.tolerances.onlyNulls", Shape::Lines, ""),
+    field("spec.follow.every", Shape::Text, ""),
+    field("spec.follow.settle", Shape::Text, ""),
     field("spec.approval.required", Shape::Bare, "true"),
     field("spec.approval.by", Shape::Text, "owner"),
     field("spec.approval.count", Shape::Bare, "1"),

@@ -30,7 +30,7 @@ impl Lake {
         Self { store: Some(Store::start()), ..Self::new(root) }
     }
 
-    fn warehouse(&self) -> PathBuf {
+    pub(crate) fn warehouse(&self) -> PathBuf {
         self.root.join("legacy/warehouse")
     }
 

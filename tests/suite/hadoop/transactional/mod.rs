@@ -126,6 +126,18 @@ fn commits_and_compactions_after_the_plan_pause_and_other_writes_do_not(hive: &m
     let shown = hive.run("SELECT * FROM converted");
     assert_eq!(rows_by_stripes(&plan(hive, "converted").unwrap()), shown);
     lake.holds(&[(table.to_owned(), shown)].into());
+    for orders in
+        ["!commit\nDELETE FROM converted WHERE id % 2 = 1", "ALTER TABLE converted COMPACT 'major'\n!compact\n!clean"]
+    {
+        hive.run(orders);
+        cli.run(&["sync", table, "--wait"]).ended_with(0);
+        lake.holds(&[(table.to_owned(), hive.run("SELECT * FROM converted"))].into());
+    }
+    let rounds = cli.document(&["rounds", table]);
+    assert!(
+        rounds[0]["snapshot"].is_null() && rounds[1]["snapshot"].is_string(),
+        "a compaction changes no row: {rounds:#}"
+    );
 }
 
 fn rare(version: &'static str) {

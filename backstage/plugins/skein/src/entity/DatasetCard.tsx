@@ -44,6 +44,7 @@ export function DatasetCard(): JSX.Element {
                   ),
                   Phase: <PhaseLabel phase={row.phase} />,
                   Error: row.problem,
+                  Lag: row.follow?.summary,
                   Progress: <Progress row={row} />,
                 }}
               />

@@ -28,9 +28,9 @@ export function columns(root: string): ColumnConfig<MigrationRow>[] {
       cell: row => (
         <Cell>
           <PhaseLabel phase={row.phase} />
-          {row.problem && (
+          {(row.problem || row.follow) && (
             <Text as="div" variant="body-small" color="secondary">
-              {row.problem}
+              {row.problem ?? row.follow?.summary}
             </Text>
           )}
         </Cell>

@@ -1,18 +1,19 @@
 import { Alert, Button } from '@backstage/ui';
 import {
   type Action,
+  type ActionAnswer,
   type Approval,
   counted,
   type MigrationDetail,
   type PlanDifference,
 } from '@skein/backstage-plugin-common';
 import { useState } from 'react';
-import { useRead } from '../api/hooks';
+import { useRead, useWrite } from '../api/hooks';
 import { useRights } from '../api/rights';
 import { ActionDialog, type ActionRequest, ACTIONS } from '../parts/ActionDialog';
 import { sentence } from '../parts/format';
 import { Rows } from '../parts/layout';
-import { Await } from '../parts/problems';
+import { Await, ProblemAlert, RequestAlert } from '../parts/problems';
 import styles from '../parts/styles.module.css';
 
 /** Whose turn it is, and the buttons for what this person may do now. */
@@ -22,6 +23,8 @@ export function Actions({ detail: { row, allowed } }: { detail: MigrationDetail 
     live: true,
   }).value;
   const [request, setRequest] = useState<ActionRequest>();
+  const sync = useWrite<ActionAnswer>();
+  const maySync = row.phase === 'committed' && rights.may('resume', row.team);
   const decisions: Action[] = [];
   if (approval && !approval.refused) decisions.push('approve');
   if (approval?.mayReject) decisions.push('reject');
@@ -32,6 +35,15 @@ export function Actions({ detail: { row, allowed } }: { detail: MigrationDetail 
       {approval?.approvedBefore && <Changes key={row.plan} id={row.id} />}
       {actions.length > 0 && (
         <div className={styles.wrap}>
+          {maySync && (
+            <Button
+              variant="secondary"
+              isDisabled={sync.pending}
+              onPress={() => sync.send('/sync', { migrations: [row.id] })}
+            >
+              Sync now
+            </Button>
+          )}
           {actions.map(action => (
             <Button
               key={action}
@@ -43,6 +55,10 @@ export function Actions({ detail: { row, allowed } }: { detail: MigrationDetail 
           ))}
         </div>
       )}
+      <RequestAlert problem={sync.problem} />
+      {sync.value?.refused.map(({ migration, problem }) => (
+        <ProblemAlert key={migration} problem={problem} />
+      ))}
       {request && <ActionDialog {...request} onClose={() => setRequest(undefined)} />}
     </>
   );
@@ -72,11 +88,16 @@ function Turn({
 function Changes({ id }: { id: string }): JSX.Element {
   return (
     <Await loaded={useRead<PlanDifference>(`/migrations/${id}/difference`)}>
-      {({ changes }) => (
+      {({ changes, partitions }) => (
         <Rows
           title="Changes since the plan that was last approved"
           heads={['What', 'Before', 'Now']}
-          rows={changes.map(({ part, name, before, after }) => [`${part} ${name}`, before ?? '–', after ?? '–'])}
+          rows={[
+            ...changes.map(({ part, name, before, after }) => [`${part} ${name}`, before ?? '–', after ?? '–']),
+            ...Object.entries(partitions ?? {}).flatMap(([change, names]) =>
+              names.map(name => [`partition ${name}`, '–', change]),
+            ),
+          ]}
         />
       )}
     </Await>

@@ -7,6 +7,7 @@ import { Actions } from './Actions';
 import { Evidence } from './Evidence';
 import { Log } from './Log';
 import { PlanTab } from './PlanTab';
+import { Rounds } from './Rounds';
 import { Status } from './Status';
 
 export function MigrationView({ detail }: { detail: MigrationDetail }): JSX.Element {
@@ -15,6 +16,7 @@ export function MigrationView({ detail }: { detail: MigrationDetail }): JSX.Elem
   const tabs = {
     Plan: <PlanTab key={`${row.plan} ${row.problem}`} row={row} />,
     Evidence: <Evidence key={`${row.run} ${row.phase}`} id={row.id} />,
+    ...(row.follow && { Rounds: <Rounds key={row.follow.rounds} id={row.id} /> }),
     Batches: (
       <Rows
         title={batches.length < row.batches ? `The first ${number(batches.length)} batches` : 'Batches'}

@@ -34,11 +34,17 @@ export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
           Team: <Link href={withQuery(root, { team: row.team })}>{row.team}</Link>,
           Size: row.plan && bytes(row.bytes),
           Rows: row.rowsIn > 0 && `${number(row.rowsIn)} read, ${number(row.rowsOut)} written`,
+          Lag: row.follow?.summary,
+          Rounds: row.follow && `${number(row.follow.rounds)}; the table has ${number(row.follow.rows)} rows`,
           Progress: row.batches > 0 && <Progress row={row} />,
           'Time left': row.phase === 'execution' && pace && `about ${duration(pace.remainingSeconds * 1000)}`,
         }}
       />
       {problem && <ProblemAlert problem={problem} />}
+      {row.follow?.problem && !problem && <ProblemAlert problem={row.follow.problem} />}
+      {row.follow?.question && (
+        <Alert icon status="warning" title={`The next round needs an approval: ${row.follow.question}.`} />
+      )}
       {emptyUntil && (
         <Alert
           icon

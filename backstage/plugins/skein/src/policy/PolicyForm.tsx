@@ -128,6 +128,9 @@ export function PolicyForm({ connections, grants }: { connections: Connection[];
             <TextField label="Team" value={draft.team} onChange={team => change({ team })} />
           )}
         </div>
+        <Checkbox isSelected={draft.follow} onChange={follow => change({ follow })}>
+          The tables are still written: keep them in step every hour
+        </Checkbox>
         <Checkbox isSelected={draft.notBySubmitter} onChange={notBySubmitter => change({ notBySubmitter })}>
           Somebody other than me must approve
         </Checkbox>

@@ -13,6 +13,7 @@ export type Draft = {
   dropDuplicates: boolean;
   filter: string;
   columns: ColumnRule[];
+  follow: boolean;
   notBySubmitter: boolean;
 };
 
@@ -27,6 +28,7 @@ export function emptyDraft(given: Partial<Draft>): Draft {
     dropDuplicates: false,
     filter: '',
     columns: [],
+    follow: false,
     notBySubmitter: false,
     ...given,
   };
@@ -54,6 +56,7 @@ export function toYaml(draft: Draft): string {
       filter: draft.filter.trim() || undefined,
       clean: draft.dropDuplicates ? [{ dropDuplicates: 'exact' }] : undefined,
       schema: draft.columns.length > 0 ? schema : undefined,
+      follow: draft.follow ? { every: '1h', settle: '5m' } : undefined,
       approval: { required: true, notBySubmitter: draft.notBySubmitter },
     },
   });

@@ -16,7 +16,7 @@ use skein_model::data_plane::{Failure, LoadedTable, Outcome, RegisterRequest, Re
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
 
-use super::{Catalog, Known, Listed};
+use super::{Catalog, Known, Listed, TableCommit};
 use crate::failure;
 use crate::files::Files;
 use crate::iceberg::head;
@@ -32,6 +32,11 @@ const PREVIOUS: &str = "previous_metadata_location";
 /// The property that says what keeps the rows.
 const TABLE_TYPE: &str = "table_type";
 const ICEBERG: &str = "ICEBERG";
+/// Iceberg's table property that turns the metastore's lock off for all writers.
+const LOCK_ENABLED: &str = "engine.hive.lock-enabled";
+/// Properties in which other writers describe their last commit.
+const OF_ONE_SNAPSHOT: [&str; 7] =
+    ["current-snapshot-", "current-schema", "snapshot-count", "numFiles", "numRows", "totalSize", "metadata_hash"];
 /// To whom tables belong whose metadata names nobody.
 const OWNER: &str = "skein";
 
@@ -165,7 +170,64 @@ impl HiveCatalog {
     }
 }
 
+impl HiveCatalog {
+    /// Points `present` at the next metadata file, and keeps the properties that only the metastore has.
+    fn advance(&self, session: &mut Session, commit: &TableCommit<'_>, location: &str) -> Result<bool, Failure> {
+        let Some(present) = session.table(commit.name).map_err(looked)? else { return Ok(false) };
+        if present.properties.get(LOCATION).map(String::as_str) != Some(commit.base) {
+            return Ok(false);
+        }
+        let altered = self.table(commit.name, location, Some(commit.base), |new| {
+            let mut properties = present.properties.clone();
+            properties.retain(|name, _| !OF_ONE_SNAPSHOT.iter().any(|prefix| name.starts_with(prefix)));
+            properties.extend(new.properties.clone());
+            let owner = present.owner.as_deref().unwrap_or(new.owner);
+            let table = NewTable { owner, properties: &properties, ..*new };
+            let same = present
+                .storage
+                .columns
+                .iter()
+                .zip(new.columns)
+                .take_while(|(old, new)| (&old.name, &old.type_text) == (&new.name, &new.type_text))
+                .count();
+            match session.alter_table_if(&table, LOCATION, commit.base) {
+                // A metastore may refuse another type at a position, and lets columns go and come at the end. Leaving its
+                // columns as they are would make it refuse the commits of Iceberg's own writers.
+                Err(MetastoreError::Told { .. }) if same < present.storage.columns.len() => {
+                    let shortened =
+                        NewTable { columns: &new.columns[..same], properties: &present.properties, ..table };
+                    session.alter_table_if(&shortened, LOCATION, commit.base)?;
+                    session.alter_table_if(&table, LOCATION, commit.base)
+                }
+                outcome => outcome,
+            }
+        });
+        altered?.map(|()| true).map_err(changing)
+    }
+}
+
 impl Catalog for HiveCatalog {
+    fn commit(&self, commit: &TableCommit<'_>) -> Result<bool, Failure> {
+        let (location, mut session) = (commit.write_metadata()?, self.session()?);
+        if commit.property(LOCK_ENABLED).is_some_and(|enabled| enabled.eq_ignore_ascii_case("false")) {
+            return self.advance(&mut session, commit, &location);
+        }
+        let unlocked = |why: String| {
+            let next = format!(
+                "Check the metastore's locks (SHOW LOCKS). If it has none and is 2.3.10, 4.0 or later, set the table property \
+                {LOCK_ENABLED} to false; Skein retries automatically"
+            );
+            Failure::transient(Problem::new(Code::CatalogUnavailable, "locking the table failed", why, next))
+        };
+        let lock = session.lock(commit.name).map_err(|error| unlocked(error.to_string()))?;
+        let lock = lock.ok_or_else(|| unlocked("another writer holds its lock".to_owned()))?;
+        let outcome = self.advance(&mut session, commit, &location);
+        if let Err(error) = session.unlock(lock) {
+            tracing::warn!(table = %commit.name, %error, "a lock was not released; the next commit releases it");
+        }
+        outcome
+    }
+
     fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
         match Self::standing(&mut self.session()?, name)? {
             Standing::Free => Ok(None),

@@ -160,6 +160,10 @@ impl Catalog for PostgresCatalog {
         })
     }
 
+    fn commit(&self, commit: &super::TableCommit<'_>) -> Result<bool, Failure> {
+        super::swap(self, commit)
+    }
+
     fn replace(&self, request: &ReplaceRequest) -> Result<Replaced, Failure> {
         let (name, expected) = (&request.name, &request.expected);
         self.change(async |transaction, _| {

@@ -23,6 +23,8 @@ pub(super) enum Endpoint {
     RegisterTable,
     /// A name is freed.
     DropTable,
+    /// Commits to a table.
+    UpdateTable,
 }
 
 impl Endpoint {
@@ -36,6 +38,7 @@ impl Endpoint {
             Self::LoadTable => "GET /v1/{prefix}/namespaces/{namespace}/tables/{table}",
             Self::CreateTable => "POST /v1/{prefix}/namespaces/{namespace}/tables",
             Self::RegisterTable => "POST /v1/{prefix}/namespaces/{namespace}/register",
+            Self::UpdateTable => "POST /v1/{prefix}/namespaces/{namespace}/tables/{table}",
             Self::DropTable => "DELETE /v1/{prefix}/namespaces/{namespace}/tables/{table}",
         }
     }

@@ -99,6 +99,14 @@ impl RestCatalog {
         }
     }
 
+    /// Whether the catalog names the commit's base file, and gives the table another uuid than that file does.
+    fn has_other_account(&self, commit: &super::TableCommit<'_>) -> Result<bool, Failure> {
+        let path = ["namespaces", &commit.name.database, "tables", &commit.name.table];
+        let Answer::Ok(body) = self.client.get(&path)? else { return Ok(false) };
+        let loaded: serde_json::Value = self.client.parsed(&body)?;
+        Ok(loaded["metadata-location"] == commit.base && loaded["metadata"]["table-uuid"] != commit.uuid().to_string())
+    }
+
     fn found(&self, name: &TableName) -> Result<Option<String>, Failure> {
         Ok(self.load(name)?.map(|table| table.metadata_location))
     }
@@ -159,6 +167,20 @@ impl Catalog for RestCatalog {
             self.remove(&request.name)?;
         }
         self.point(&request.name, &request.metadata_location)
+    }
+
+    fn commit(&self, commit: &super::TableCommit<'_>) -> Result<bool, Failure> {
+        self.client.require(&[Endpoint::UpdateTable], "committing a round")?;
+        let path = ["namespaces", &commit.name.database, "tables", &commit.name.table];
+        match self.client.post(&path, &commit.request, Effect::Changes)? {
+            Answer::Ok(_) => Ok(true),
+            Answer::Conflict(_) if self.has_other_account(commit)? => Err(self.client.refused(
+                "it keeps other metadata for a registered table than the table's file has, so it cannot commit to it; \
+                tables in it cannot be followed or synced",
+            )),
+            // The caller loads the table next. If nobody else has committed, this is the only clue.
+            Answer::NotFound(why) | Answer::Conflict(why) => Err(Failure::unknown(self.client.unavailable(&why))),
+        }
     }
 
     fn replace(&self, request: &ReplaceRequest) -> Result<Replaced, Failure> {

@@ -150,6 +150,10 @@ impl Catalog for SqliteCatalog {
         })
     }
 
+    fn commit(&self, commit: &super::TableCommit<'_>) -> Result<bool, Failure> {
+        super::swap(self, commit)
+    }
+
     fn replace(&self, request: &ReplaceRequest) -> Result<Replaced, Failure> {
         let name = &request.name;
         self.change(|transaction, _| {

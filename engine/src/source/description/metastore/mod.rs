@@ -7,9 +7,11 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
+use crate::source::schema::partitions::specification;
 use sha2::{Digest, Sha256};
 use skein_model::connection::{HiveMetastore, HiveVersion};
 use skein_model::data_plane::Failure;
+use skein_model::follow::PartitionScope;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::inspection::{Documentation, HIVE_NULL_PARTITION, SourceFormat};
@@ -138,10 +140,15 @@ impl MetastoreTables {
     }
 
     /// What it says of `dataset` now, `with_attachments` also its constraints and grants; none if it has no such table.
-    pub(crate) fn describe(&self, dataset: &TableName, with_attachments: bool) -> Result<Option<Said>, Failure> {
-        let said = self
-            .session()
-            .and_then(|session| self.read(session, dataset, with_attachments).map_err(MetastoreError::into_failure));
+    pub(crate) fn describe(
+        &self,
+        dataset: &TableName,
+        with_attachments: bool,
+        scope: &PartitionScope,
+    ) -> Result<Option<Said>, Failure> {
+        let said = self.session().and_then(|session| {
+            self.read(session, dataset, with_attachments, scope).map_err(MetastoreError::into_failure)
+        });
         said.map_err(|failure| Failure { problem: failure.problem.of(dataset), ..failure })
     }
 
@@ -150,6 +157,7 @@ impl MetastoreTables {
         mut session: Session,
         dataset: &TableName,
         with_attachments: bool,
+        scope: &PartitionScope,
     ) -> Result<Option<Said>, MetastoreError> {
         let catalog = self.config.catalog.as_deref();
         let Some(table) = session.table_of(catalog, dataset)? else { return Ok(None) };
@@ -158,14 +166,19 @@ impl MetastoreTables {
             Some(kind) => session.acid_state(dataset, kind == ManagedFormat::InsertOnly)?,
             None => None,
         };
-        let mut partitions = Vec::new();
+        let (mut partitions, mut skipped) = (Vec::new(), Vec::new());
         let classes = [&table.storage.input_format, &table.storage.serde].map(Option::as_deref);
         // Such a table is refused, however many partitions it has.
         let kept = ManagedFormat::of(&merged(&table.properties, &table.storage.serde_properties), classes).is_some();
         if !table.partition_columns.is_empty() && (!kept || acid.is_some()) {
             let mut own = Own::of(&table.storage, &table.properties, self.config.hive_version);
             let name = TableName::new(in_catalog(catalog, &dataset.database), &dataset.table);
-            session.partitions(&name, |partition| partitions.push(own.place(partition)))?;
+            let is_wanted = |name: &String| {
+                let levels = (*scope != PartitionScope::All).then(|| specification(name).ok()).flatten();
+                let values = levels.map(|levels| levels.into_iter().map(|level| level.value).collect::<Vec<_>>());
+                values.filter(|values| scope.skips(values)).map(|values| skipped.push(values)).is_none()
+            };
+            session.partitions(&name, is_wanted, |partition| partitions.push(own.place(partition)))?;
         }
         // Their order in the answers says nothing.
         partitions.sort_unstable();
@@ -174,7 +187,10 @@ impl MetastoreTables {
         // They do not decide on rows, so a metastore that withholds them does not stop a migration.
         let unknown = |error| vec![format!("any constraints and grants, which could not be read ({error})")];
         let attachments = asked.map(|answer| answer.unwrap_or_else(unknown)).unwrap_or_default();
-        Ok(Some(Said { table: TableDescription { acid, attachments, ..description(table, partitions) }, hash }))
+        Ok(Some(Said {
+            table: TableDescription { acid, attachments, skipped, ..description(table, partitions) },
+            hash,
+        }))
     }
 }
 
@@ -345,6 +361,7 @@ fn description(table: Table, partitions: Vec<PlacedPartition>) -> TableDescripti
         view_text: table.view_text,
         documentation,
         is_skewed: table.storage.is_skewed,
+        created_at: table.created_at,
         ..TableDescription::default()
     };
     spark_source::apply(&mut description, &table.storage.serde_properties);

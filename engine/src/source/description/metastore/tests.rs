@@ -147,7 +147,14 @@ fn listed(root: &Path, partitions: &[(Option<&str>, &str)]) -> (Listing, Vec<Cod
     let roots = Roots::under(&[root.display().to_string()], &Places::local());
     let located = roots.resolve(&root.join("t")).unwrap();
     let partitions = Partitions::Placed { columns, placed: placed.collect() };
-    let listing = listing::list(&located, &roots, &partitions, &Default::default(), None, &mut findings);
+    let listing = listing::list(
+        &located,
+        &roots,
+        (&partitions, listing::Coverage::ALL),
+        &Default::default(),
+        None,
+        &mut findings,
+    );
     let (problems, notes) = findings.finish();
     (listing, problems.into_iter().map(|problem| problem.code).collect(), notes)
 }

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use skein_protocol::access::Permission;
-use skein_protocol::api::{Action, MigrationDetail};
+use skein_protocol::api::{Action, FollowStatus, MigrationDetail};
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::Code;
 use skein_protocol::shown;
@@ -13,7 +13,7 @@ use crate::parts::back;
 use crate::parts::form::return_key_sends_nothing;
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::empty_until;
-use crate::parts::page::{badge, encoded, explained, facts, progress, time};
+use crate::parts::page::{badge, counted, encoded, explained, facts, progress, time};
 
 /// Something that a visitor can do: what the form says, its name, the button's class.
 type Verb = (&'static str, &'static str, &'static str);
@@ -28,7 +28,8 @@ pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
             @if row.batches > 0 && row.phase != Phase::Committed {
                 p { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) " batches" (pace(detail)) }
             }
-            @if let Some(problem) = &detail.problem { (explained(problem)) }
+            @if let Some(follow) = &row.follow { (lag(follow)) }
+            @if let Some(problem) = detail.problem.as_ref().or_else(|| row.follow.as_ref()?.problem.as_ref()) { (explained(problem)) }
             (actions(visitor, subject, tab))
         }
     }
@@ -53,6 +54,17 @@ fn standing(detail: &MigrationDetail) -> Markup {
         @if let Some(until) = detail.empty_until { " " (empty_until(until)) }
         @if let Some(from) = row.from { " It was in phase " (from.as_str().replace('_', " ")) "." }
         " " small { "Changed " (time(row.changed_at)) }
+    }
+}
+
+fn lag(follow: &FollowStatus) -> Markup {
+    html! {
+        p #lag {
+            @if follow.is_followed { "Followed: " } @else { "Synced on request: " } strong { (follow.summary) } ". "
+            (counted(follow.rows, "row", "rows")) " after " (counted(follow.rounds, "round", "rounds")) "."
+            @if let Some(at) = follow.scanned_at { " " small { "All partitions listed " (time(at)) } }
+        }
+        @if let Some(question) = &follow.question { p.notice { "The next round needs an approval: " (question) "." } }
     }
 }
 
@@ -102,6 +114,9 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
         }
     }
     if visitor.may_in(&subject.detail.row.team, Permission::Operate) {
+        if subject.detail.row.phase == Phase::Committed {
+            verbs.push(("sync", "Sync now", ""));
+        }
         let ended = matches!(subject.detail.row.phase, Phase::Cancelled | Phase::RolledBack);
         // Resuming would meet the same change again.
         let needs_new_plan = subject

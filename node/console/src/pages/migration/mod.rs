@@ -7,6 +7,7 @@ mod head;
 mod log;
 mod plan;
 mod raw;
+mod rounds;
 mod schema;
 mod timeline;
 
@@ -32,8 +33,14 @@ use skein_node::api::handlers::migrations::{self, approvals};
 /// Where migrations stand in the navigation.
 const AT: &str = "/console/migrations";
 /// The tabs: what follows the migration's address, and their names.
-const TABS: [(&str, &str); 5] =
-    [("", "Overview"), ("/plan", "Plan and script"), ("/report", "Evidence"), ("/logs", "Logs"), ("/json", "JSON")];
+const TABS: [(&str, &str); 6] = [
+    ("", "Overview"),
+    ("/plan", "Plan and script"),
+    ("/report", "Evidence"),
+    ("/rounds", "Rounds"),
+    ("/logs", "Logs"),
+    ("/json", "JSON"),
+];
 
 /// A migration as a visitor sees it.
 pub(crate) struct Subject {
@@ -57,13 +64,13 @@ impl Subject {
         let title = if tab.is_empty() { row.dataset.to_string() } else { format!("{}: {name}", row.dataset) };
         let about = About::Migration(row.id);
         let tabs = html! {
-            nav aria-label="About this migration" { ul.tabs { @for (place, name) in TABS {
+            nav aria-label="About this migration" { ul.tabs { @for (place, name) in TABS.into_iter().filter(|(place, _)| *place != "/rounds" || row.follow.is_some()) {
                 li { a href={ (AT) "/" (row.id) (place) } aria-current=[(place == tab).then_some("page")] { (name) } }
             } } }
         };
         // Plans and evidence are read as they were when the page was asked for; where the migration is, changes above them.
         let content = match tab {
-            "" => live(visitor, about, html! { (head::head(visitor, self, tab)) (tabs) (content) }),
+            "" | "/rounds" => live(visitor, about, html! { (head::head(visitor, self, tab)) (tabs) (content) }),
             _ => html! { (live(visitor, about, head::head(visitor, self, tab))) (tabs) (content) },
         };
         inside(visitor, AT, &title, content)
@@ -155,3 +162,4 @@ pub(crate) use evidence::report;
 pub(crate) use log::log;
 pub(crate) use plan::plan;
 pub(crate) use raw::json;
+pub(crate) use rounds::rounds;

@@ -18,6 +18,9 @@ use skein_node::api::Api;
 use skein_node::api::error::ApiError;
 use skein_node::api::handlers::migrations::{self, approvals, documents};
 
+/// Changed partitions that a page names.
+const NAMED_PARTITIONS: usize = 100;
+
 pub(crate) async fn plan(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
@@ -79,7 +82,7 @@ pub(crate) fn whole(plan: &Plan) -> Markup {
 
 /// What changed between two plans.
 pub(crate) fn changes(difference: &PlanDifference) -> Markup {
-    let PlanDifference { changes, size_before, size_after, script, .. } = difference;
+    let PlanDifference { changes, size_before, size_after, script, partitions, .. } = difference;
     html! {
         @if difference.is_same() {
             p.notice.good { "Columns, rules, checks and script are those of plan " code { (difference.before.short()) } ", which was approved." }
@@ -90,6 +93,11 @@ pub(crate) fn changes(difference: &PlanDifference) -> Markup {
                 thead { tr { th scope="col" { "Part" } th scope="col" { "Name" } th scope="col" { "Before" } th scope="col" { "Now" } } }
                 tbody { @for change in changes { (changed(change)) } }
             } }
+        }
+        @if partitions.count() > 0 {
+            h3 { "Partitions" }
+            ul { @for (change, name) in partitions.each().take(NAMED_PARTITIONS) { li { code { (name) } " " (change) } } }
+            @if partitions.count() > NAMED_PARTITIONS { p { "And " (shown::number((partitions.count() - NAMED_PARTITIONS) as u64)) " more." } }
         }
         @if !script.is_empty() {
             h3 { "Script" }

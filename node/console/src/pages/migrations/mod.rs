@@ -50,7 +50,8 @@ pub(crate) async fn list(
     let oops = |error| ErrorPage::new(&visitor, error);
     let filter = Filter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
     let wanted = Wanted::new(filter.clone(), &visitor.caller.rights).map_err(oops)?;
-    let (rows, facets) = wanted.page_with_facets(&api, line).map_err(oops)?;
+    let (rows, facets) =
+        wanted.page_with_facets(&api, |state, migration| line(&api, state, migration)).map_err(oops)?;
     let names = NodeNames::read(&api);
     // Where one policy is asked for, the others may change as they like.
     let policy = match split_values(filter.of(FacetName::Policy).unwrap_or_default()).as_slice() {
@@ -70,9 +71,9 @@ pub(crate) async fn list(
     Ok(inside(&visitor, "/console/migrations", "Migrations", content))
 }
 
-fn line(state: &LedgerState, migration: &Migration) -> Line {
+fn line(api: &Api, state: &LedgerState, migration: &Migration) -> Line {
     let why = migration.problem.as_ref().map(|problem| shown::shortened(&problem.why, PROBLEM_CHARS));
-    Line { row: migration_row(state, migration), why }
+    Line { row: api.core.poll_times.refresh(migration_row(state, migration)), why }
 }
 
 /// All, and those of each state. A phase is a part of a state, so it is left behind.
@@ -114,7 +115,7 @@ fn table(visitor: &Visitor, filter: &Filter, rows: &Rows<Line>) -> Markup {
                     thead { tr {
                         @if chooses { th.tick scope="col" { span.unseen { "Tick" } input #tick-page.scripted type="checkbox" data-tick-all aria-label="Tick all on this page"; } }
                         (head("Dataset", SortKey::Dataset, false)) (head("Phase", SortKey::Phase, false))
-                        (head("Problem", SortKey::Code, false)) (head("Batches", SortKey::Progress, true))
+                        (head("Problem or lag", SortKey::Code, false)) (head("Batches", SortKey::Progress, true))
                         (head("Rows", SortKey::Rows, true)) (head("Size", SortKey::Size, true))
                         (head("Policy", SortKey::Policy, false))
                         (head("Changed", SortKey::Changed, true))
@@ -157,11 +158,13 @@ fn row(line: &Line, chooses: bool) -> Markup {
                 a href={ "/console/migrations/" (row.id) } { (row.dataset) } @if row.target != row.dataset { " " small { "to " (row.target) } }
             }
             td.phase title=[from] { (badge(row.phase)) }
-            td.why title=[why] { @if let Some(problem) = row.problem { (code(problem)) @if let Some(why) = why { " " small { (why) } } } }
+            td.why title=[why] { @if let Some(problem) = row.problem { (code(problem)) @if let Some(why) = why { " " small { (why) } } } @else if let Some(follow) = &row.follow {
+                @if let Some(problem) = &follow.problem { (code(problem.code)) " " } small { (follow.question.as_ref().unwrap_or(&follow.summary)) }
+            } }
             td.batches data-label="Batches" { @if row.batches > 0 {
                 progress value=(row.batches_done) max=(row.batches) aria-hidden="true" {} (row.batches_done) "/" (row.batches)
             } }
-            td.number data-label="Rows" { @match (row.rows_planned, row.phase) {
+            td.number data-label="Rows" { @match (row.follow.as_ref().map(|follow| follow.rows).or(row.rows_planned), row.phase) {
                 (Some(rows), _) => { (shown::number(rows)) }
                 (None, Phase::Committed) => { (shown::number(row.rows_in)) }
                 (None, _) => { "unknown" }

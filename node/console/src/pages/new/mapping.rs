@@ -67,6 +67,7 @@ impl Subject {
             dataset: migration.dataset.clone(),
             target_connection: migration.target_connection.clone(),
             target: migration.target.clone(),
+            scope: Default::default(),
         };
         let inspection =
             api.core.inspect_for(&sheet.shown("metadata.owner"), request).await.map_err(|failure| failure.problem)?;

@@ -345,6 +345,7 @@ impl Turn<'_> {
             target_connection: ConnectionName(sheet.shown("spec.target.connection")),
             target: dataset.clone(),
             dataset,
+            scope: Default::default(),
         };
         // Without them one writes names by heart; that is no reason to show no form.
         if let Ok(Ok(inspection)) = timeout(SAMPLE_WAIT, self.api.core.act(|plane| plane.inspect(request))).await {

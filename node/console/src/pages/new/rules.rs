@@ -72,7 +72,7 @@ pub(super) fn step(sheet: &Sheet, known: &Known) -> Markup {
             (rows(sheet))
             (checks(sheet))
             (approval(sheet))
-            (order(sheet))
+            (follow(sheet)) (order(sheet))
         }
     }
 }
@@ -212,6 +212,16 @@ fn approval(sheet: &Sheet) -> Markup {
         }))
     };
     folded("Approval", "who approves the plans", sheet.says(&["spec.approval"]), content)
+}
+
+fn follow(sheet: &Sheet) -> Markup {
+    let content = html! {
+        div.columns {
+            (text(sheet, "spec.follow.every", "Poll the source every", Look { hint: "Empty: the tables are copied once.", example: "1h", ..Look::default() }))
+            (text(sheet, "spec.follow.settle", "Copy a partition once it is unchanged for", Look { example: "5m", ..Look::default() }))
+        }
+    };
+    folded("Follow", "for tables that are still being written", sheet.says(&["spec.follow"]), content)
 }
 
 fn order(sheet: &Sheet) -> Markup {

@@ -7,7 +7,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::{Extension, Json};
 use skein_protocol::access::Permission;
-use skein_protocol::api::{ActionAnswer, ActionRequest, DecisionRequest, RefusedAction, Seen};
+use skein_protocol::api::{ActionAnswer, ActionRequest, DecisionRequest, RefusedAction, Seen, SyncRequest};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{MigrationId, PolicyName};
 use skein_protocol::ledger::policies::PolicyRecord;
@@ -57,6 +57,28 @@ pub async fn act_on(api: &Api, caller: &Caller, request: ActionRequest) -> Resul
         acted_on.filter_map(|migration| empty_until(migration, now, millis)).max()
     });
     Ok(ActionAnswer { empty_until, ..answer })
+}
+
+pub(crate) async fn sync(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Json<ActionAnswer>, ApiError> {
+    sync_on(&api, &caller, json(body).await?).await.map(Json)
+}
+
+/// Asks for a round of each table now.
+///
+/// # Errors
+/// When the request names no migration or too many, or the ledger fails.
+pub async fn sync_on(api: &Api, caller: &Caller, request: SyncRequest) -> Result<ActionAnswer, ApiError> {
+    let asked = request.migrations.into_iter().map(|id| (id, Hash256::default(), None)).collect();
+    let may = |record: &PolicyRecord, _: &Migration| {
+        caller.rights_in(&record.policy.owner, Permission::Operate, "the sync").map(drop)
+    };
+    let (asked, refused) = choose(api, caller, asked, may).await?;
+    let entry = Entry::SyncRequested { migrations: asked.iter().map(|(id, ..)| *id).collect() };
+    carry_out(api, caller, entry, &asked, refused).await
 }
 
 pub(crate) async fn decide(

@@ -5,6 +5,7 @@ pub mod approvals;
 pub mod bulk;
 pub(crate) mod logs;
 pub mod quarantine;
+pub mod rounds;
 
 use std::sync::Arc;
 
@@ -34,7 +35,9 @@ pub(crate) async fn list(
     Extension(caller): Extension<Caller>,
     Params(filter): Params<Filter>,
 ) -> Result<Json<Page<MigrationRow>>, ApiError> {
-    Wanted::new(filter, &caller.rights)?.page(&api, migration_row).map(Json)
+    Wanted::new(filter, &caller.rights)?
+        .page(&api, |state, migration| api.core.poll_times.refresh(migration_row(state, migration)))
+        .map(Json)
 }
 
 /// How many there are of each kind.
@@ -59,7 +62,8 @@ pub fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationDetail,
     let now = api.core.env.clock.wall_millis();
     api.core.ledger.read(|state| {
         let id = find(state, rights, name)?;
-        state.migration(id).map(|migration| migration_detail(state, migration, now)).ok_or_else(|| none(name))
+        let detail = migration_detail(state, state.migration(id).ok_or_else(|| none(name))?, now);
+        Ok(MigrationDetail { row: api.core.poll_times.refresh(detail.row), ..detail })
     })
 }
 
@@ -102,7 +106,7 @@ pub async fn show_report(
 pub fn documents(api: &Api, rights: &Rights, name: &str) -> Result<(Option<Hash256>, Option<Hash256>), ApiError> {
     api.core.ledger.read(|state| {
         let id = find(state, rights, name)?;
-        let migration = state.migration(id).ok_or_else(|| none(name))?;
+        let migration = state.migration(id).ok_or_else(|| none(name))?.as_published();
         Ok((migration.plan.as_ref().map(|plan| plan.hash), migration.refusal))
     })
 }
@@ -133,7 +137,7 @@ pub(crate) fn find_among<'a>(
         .collect();
     // One that was refused before it had a plan, or that ended, is not what people mean while another stands.
     let standing = |migration: &&&Migration| {
-        let refused = migration.phase == Phase::Quarantined && migration.plan.is_none();
+        let refused = migration.phase == Phase::Quarantined && migration.plan.is_none() && !migration.is_published();
         !refused && !matches!(migration.phase, Phase::Cancelled | Phase::RolledBack)
     };
     let mut meant = named.iter().filter(standing);

@@ -51,6 +51,11 @@ pub(crate) fn part_name(part: u32) -> String {
     format!("p{part}")
 }
 
+/// The values of a source partition.
+pub(crate) fn partition(part: Option<u32>) -> Vec<Cell> {
+    part.map(|part| Some(part_name(part))).into_iter().collect()
+}
+
 /// Bytes that differ for different lists of cells.
 pub(crate) fn encode<'a>(cells: impl Iterator<Item = &'a Cell>, bytes: &mut Vec<u8>) {
     for cell in cells {

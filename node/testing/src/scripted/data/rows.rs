@@ -261,7 +261,7 @@ fn moved(plan: &Plan, row: &Row) -> Result<Moved, Failure> {
 
 /// Completes the evidence with what was read back.
 pub(crate) fn read_back(plan: &Plan, evidence: &mut BatchEvidence, found: &[Vec<Cell>]) {
-    evidence.found = sum(found.iter().map(|row| row.iter()));
+    evidence.found = checksum(found);
     let lossless: Vec<usize> = plan
         .lossless_columns()
         .iter()
@@ -295,6 +295,11 @@ fn spark(rows: RowSum) -> SparkSum {
     let mut spark = SparkSum::default();
     (0..rows.rows).for_each(|_| spark.add(1));
     spark
+}
+
+/// Count and sum of a target's rows.
+pub(crate) fn checksum(rows: &[Vec<Cell>]) -> RowSum {
+    sum(rows.iter().map(|row| row.iter()))
 }
 
 /// Count and sum of source rows.

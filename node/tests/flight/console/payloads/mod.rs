@@ -90,6 +90,7 @@ fn requests(site: &Site) -> Vec<(&'static str, Value)> {
         ("/v1/policies", policy),
         ("/v1/actions", json!({ "action": "pause", "migrations": [id], "reason": "x" })),
         ("/v1/actions", json!({ "action": "resume", "migrations": [id], "seen": seen, "reason": "x" })),
+        ("/v1/sync", json!({ "migrations": [id] })),
         ("/v1/actions/preview", json!({ "action": "pause", "migrations": [id], "filter": filter })),
         (
             "/v1/decisions",

@@ -157,6 +157,13 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
         | Entry::AccessTokensUsed(_)
         | Entry::AuditSealed { .. }
         | Entry::Scaled(_)
+        | Entry::RoundOpened { .. }
+        | Entry::RoundClosed { .. }
+        | Entry::SyncRequested { .. }
+        | Entry::LagChanged { .. }
+        | Entry::Replanned { .. }
+        | Entry::Postponed { .. }
+        | Entry::TablesFound { .. }
         | Entry::ViewSaved { .. }
         | Entry::ViewDeleted { .. }
         | Entry::PreparationStarted(_)

@@ -372,7 +372,7 @@ impl Client {
         self.token.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn unavailable(&self, why: &str) -> Problem {
+    pub(super) fn unavailable(&self, why: &str) -> Problem {
         self.problem(why, "Check that the catalog runs and that the node can reach it; Skein retries automatically")
     }
 

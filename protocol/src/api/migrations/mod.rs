@@ -1,5 +1,7 @@
 //! Migrations: a row of a list, one of them whole, its report.
 
+pub(super) mod rounds;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -62,6 +64,9 @@ pub struct MigrationRow {
     pub bytes: u64,
     /// When its phase changed last, milliseconds since 1970.
     pub changed_at: u64,
+    /// How its published table stands to the source, if it is followed or was synced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub follow: Option<super::FollowStatus>,
 }
 
 /// A batch of a migration.

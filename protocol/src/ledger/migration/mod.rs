@@ -1,8 +1,11 @@
 //! One migration as the ledger keeps it.
 
+pub mod following;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::following::{EarlierRun, Following};
 use crate::data_plane::StagedTable;
 use crate::hash::Hash256;
 use crate::ids::{
@@ -275,6 +278,12 @@ pub struct Migration {
     pub committed_at: Option<u64>,
     /// What happened to it.
     pub history: Vec<HistoryItem>,
+    /// The rules that were approved last, as [`super::entry::RulesApproval::key`].
+    pub approved_rules: Option<Box<Hash256>>,
+    /// The run before this one, if its finished batches may be kept.
+    pub earlier: Option<Box<EarlierRun>>,
+    /// Rounds and lag of the published table.
+    pub following: Option<Box<Following>>,
 }
 
 impl Migration {
@@ -365,7 +374,7 @@ impl Migration {
     #[must_use]
     pub fn is_settled(&self) -> bool {
         let ended = matches!(self.phase, Phase::Cancelled | Phase::RolledBack);
-        !ended && (self.intent.is_some() || self.withdrawing.is_some())
+        !ended && (self.intent.is_some() || self.withdrawing.is_some() || self.committed_at.is_some())
     }
 
     /// True when staged files that nothing refers to may exist and are to be removed after the run's end.
@@ -383,7 +392,7 @@ impl Migration {
     /// The failing work of the present phase, in the terms of entries.
     #[must_use]
     pub fn current_work(&self) -> Option<Work> {
-        match self.phase {
+        match self.step() {
             Phase::Preparation => Some(Work::Prepare),
             Phase::Validation => Some(Work::Validate),
             Phase::Commit => Some(Work::Publish),

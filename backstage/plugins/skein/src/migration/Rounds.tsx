@@ -1,0 +1,31 @@
+import { Text } from '@backstage/ui';
+import type { RoundRow } from '@skein/backstage-plugin-common';
+import { useRead } from '../api/hooks';
+import { number, time } from '../parts/format';
+import { Rows } from '../parts/layout';
+import { Await } from '../parts/problems';
+
+export function Rounds({ id }: { id: string }): JSX.Element {
+  return (
+    <Await loaded={useRead<RoundRow[]>(`/migrations/${id}/rounds`)}>
+      {rounds =>
+        rounds.length === 0 ? (
+          <Text color="secondary">No round has changed this table since its first copy.</Text>
+        ) : (
+          <Rows
+            title="Rounds"
+            heads={['Round', 'When', 'Change', 'Added', 'Removed', 'Rows', 'Checksum', 'Snapshot']}
+            rows={rounds.map(round => [
+              round.number,
+              time(round.validatedAt),
+              round.summary,
+              ...[round.rowsAdded, round.rowsRemoved, round.rows].map(number),
+              round.evidence.found.rows > 0 && <code>{round.evidence.found.sum.slice(0, 8)}</code>,
+              round.snapshot,
+            ])}
+          />
+        )
+      }
+    </Await>
+  );
+}

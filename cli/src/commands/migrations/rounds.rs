@@ -1,0 +1,153 @@
+//! `sync` and `rounds`: published tables whose sources are still written.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use anyhow::{Result, bail};
+use skein_protocol::api::{ActionAnswer, MigrationDetail, MigrationRow, RoundRow, SyncRequest};
+use skein_protocol::ids::{MigrationId, PolicyName};
+use skein_protocol::ledger::Phase;
+
+use super::act::{MIGRATIONS_PER_REQUEST, choose, refusals};
+use crate::args::{Choice, Format};
+use crate::client::Client;
+use crate::exit::Exit;
+use crate::output::{self, Cell, Table, note};
+use crate::progress::Progress;
+
+const INTERVAL: Duration = Duration::from_millis(100);
+/// More tables are read from their policies' lists.
+const READ_SINGLY: usize = 10;
+
+pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format) -> Result<Exit> {
+    // A published table that waits for a person is asked for too: a pipeline must hear that it is not in step.
+    let mut chosen = choose(client, choice, |_| Ok("committed,approval,paused,quarantined".to_owned()))?;
+    let filtered = chosen.split_off(choice.migrations.len());
+    chosen.extend(filtered.into_iter().filter(|row| row.phase == Phase::Committed || row.follow.is_some()));
+    if chosen.is_empty() {
+        bail!("none of these tables is published\nnext: `skein list` shows their phases");
+    }
+    let mut answer = ActionAnswer::default();
+    for part in chosen.chunks(MIGRATIONS_PER_REQUEST) {
+        answer.add(client.post("/v1/sync", &SyncRequest { migrations: part.iter().map(|row| row.id).collect() })?);
+    }
+    eprint!("{}", refusals(&answer.refused));
+    let refused: BTreeSet<MigrationId> = answer.refused.iter().map(|one| one.migration).collect();
+    let accepted = if refused.is_empty() { Exit::Success } else { Exit::Failure };
+    chosen.retain(|row| !refused.contains(&row.id));
+    if !wait {
+        if !output::document(format, &answer)? && answer.done > 0 {
+            note!("sync: requested for {}", output::counted(answer.done.into(), "table", "tables"));
+            output::next("see how far they are", &["list"]);
+        }
+        return Ok(accepted);
+    }
+    let rows = await_rounds(client, chosen)?;
+    if !output::document(format, &serde_json::json!({ "tables": rows, "refused": answer.refused }))? {
+        output::print(&outcomes(&rows))?;
+    }
+    let is_in_step =
+        |row: &&MigrationRow| row.phase == Phase::Committed && row.follow.as_ref().is_some_and(|one| one.behind == 0);
+    let Some(behind) = rows.iter().find(|row| !is_in_step(row)) else { return Ok(accepted) };
+    if behind.phase == Phase::Committed {
+        note!("a job is still writing {}; sync again when it has ended", output::one_line(&behind.dataset.to_string()));
+    } else {
+        output::next("see what it waits for", &["show", &behind.id.to_string()]);
+    }
+    Ok(Exit::NotCommitted)
+}
+
+/// Waits until each table has answered the syncs that were requested so far, or needs a person.
+fn await_rounds(client: &Client, mut open: Vec<MigrationRow>) -> Result<Vec<MigrationRow>> {
+    let (mut progress, mut wanted, mut done) = (Progress::new(), BTreeMap::new(), Vec::new());
+    while !open.is_empty() {
+        for row in read_again(client, &std::mem::take(&mut open))? {
+            let counts = row.follow.as_ref().map_or((0, 0), |follow| (follow.syncs_requested, follow.syncs_answered));
+            let is_open = row.phase == Phase::Committed && counts.1 < *wanted.entry(row.id).or_insert(counts.0);
+            if is_open { open.push(row) } else { done.push(row) }
+        }
+        if !open.is_empty() {
+            progress.show(&format!("{} of {} tables are done", done.len(), done.len() + open.len()));
+            std::thread::sleep(INTERVAL);
+        }
+    }
+    progress.end("");
+    done.sort_by(|one, other| one.dataset.cmp(&other.dataset));
+    Ok(done)
+}
+
+fn read_again(client: &Client, rows: &[MigrationRow]) -> Result<Vec<MigrationRow>> {
+    if rows.len() <= READ_SINGLY {
+        let read =
+            |row: &MigrationRow| Ok(client.get::<MigrationDetail>(&format!("/v1/migrations/{}", row.id), &[])?.row);
+        return rows.iter().map(read).collect();
+    }
+    let (ids, policies): (BTreeSet<MigrationId>, BTreeSet<&PolicyName>) =
+        rows.iter().map(|row| (row.id, &row.policy)).unzip();
+    let mut found = Vec::new();
+    for policy in policies {
+        let page = client.migrations(&[("policy", policy.0.clone()), ("superseded", "true".to_owned())], u32::MAX)?;
+        found.extend(page.items.into_iter().filter(|row| ids.contains(&row.id)));
+    }
+    Ok(found)
+}
+
+fn outcomes(rows: &[MigrationRow]) -> String {
+    let mut table = Table::new(&["TABLE", "PHASE", "?>ROWS", "~LAG", "PROBLEM"]);
+    for row in rows {
+        table.row(vec![
+            row.dataset.to_string().into(),
+            Cell::phase(row.phase),
+            row.follow.as_ref().map(|follow| output::number(follow.rows)).unwrap_or_default().into(),
+            row.follow
+                .as_ref()
+                .map(|follow| follow.question.as_ref().unwrap_or(&follow.summary).clone())
+                .unwrap_or_default()
+                .into(),
+            row.problem.map(|code| code.to_string()).unwrap_or_default().into(),
+        ]);
+    }
+    table.render()
+}
+
+pub(crate) fn list(client: &Client, migration: &str, limit: u32, format: Format) -> Result<Exit> {
+    let rounds: Vec<RoundRow> =
+        client.get(&format!("/v1/migrations/{migration}/rounds"), &[("limit", limit.to_string())])?;
+    if !output::document(format, &rounds)? {
+        output::print(&table(&rounds))?;
+        if rounds.is_empty() {
+            note!("no round has changed this table");
+            output::next("copy what has changed in its source", &["sync", migration, "--wait"]);
+        }
+    }
+    Ok(Exit::Success)
+}
+
+/// One line for each round. Only a round whose rows were read back with the expected checksum has a record.
+pub(crate) fn table(rounds: &[RoundRow]) -> String {
+    let mut table = Table::new(&[
+        ">ROUND",
+        "??TIME",
+        "~CHANGE",
+        ">ADDED",
+        ">REMOVED",
+        "?>ROWS",
+        "CHECKSUM",
+        "???BY",
+        "????SNAPSHOT",
+    ]);
+    for round in rounds {
+        table.row(vec![
+            round.number.to_string().into(),
+            output::time(round.validated_at).into(),
+            round.summary.clone().into(),
+            output::number(round.rows_added).into(),
+            output::number(round.rows_removed).into(),
+            output::number(round.rows).into(),
+            round.checksum().into(),
+            round.requested_by.clone().unwrap_or_default().into(),
+            round.snapshot.clone().unwrap_or_default().into(),
+        ]);
+    }
+    table.render()
+}

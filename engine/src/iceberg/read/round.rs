@@ -1,0 +1,86 @@
+//! Reads a round's snapshot back. It must have the files of its parent, without the removed ones and with the added ones.
+
+use std::collections::BTreeSet;
+
+use iceberg::spec::{ManifestFile, ManifestStatus};
+use skein_model::data_plane::{Failure, TableReading};
+use skein_model::follow::ReadRoundRequest;
+use skein_model::hash::Hash256;
+
+use super::{Contents, Differences, ListedFile, ReadManifest, compare_files, partition_read, read_file};
+use crate::files::Files;
+use crate::iceberg::round::{entries_of, has_same_columns, manifests_of, metadata_at, partition_of, spelt, updated};
+use crate::iceberg::schema::TableShape;
+
+/// Reads the manifests that the round wrote, and those that they replace. The policy's SQL checks are not run.
+///
+/// # Errors
+/// When the metadata cannot be read at all. What merely differs is in the reading.
+pub fn read_round(from: &Files, request: &ReadRoundRequest) -> Result<TableReading, Failure> {
+    let (staged, shape) = (&request.staged, TableShape::of(&request.added.plan.target)?);
+    let (base, list) = (&staged.base.metadata_location, &staged.table.metadata_location);
+    let metadata = updated(&metadata_at(from, base)?, base, &staged.updates)?.metadata;
+    let mut differences = Differences::default();
+    if !has_same_columns(metadata.current_schema(), &shape.schema) {
+        differences.add(format!("{list}: the table's columns would not be the plan's"));
+    }
+    let before = manifests_of(from, &metadata, staged.base.version.snapshot)?;
+    let after = manifests_of(from, &metadata, metadata.current_snapshot_id())?;
+    // The files of replaced manifests, each of which a new manifest must keep or delete.
+    let mut carried: BTreeSet<(String, u64)> = BTreeSet::new();
+    for manifest in before.iter().filter(|manifest| !after.contains(manifest)) {
+        let live = entries_of(from, manifest)?.into_iter().filter(|entry| entry.is_alive());
+        carried.extend(live.map(|entry| (entry.file_path().to_owned(), entry.record_count())));
+    }
+    let mut removed: BTreeSet<String> = request.removed.iter().map(|file| spelt(from, &file.location)).collect();
+    let mut manifests = Vec::new();
+    for manifest in after.iter().filter(|manifest| !before.contains(manifest)) {
+        let mut files = Vec::new();
+        for entry in entries_of(from, manifest)? {
+            let (location, rows) = (entry.file_path().to_owned(), entry.record_count());
+            if entry.status == ManifestStatus::Added {
+                files.push(ListedFile {
+                    location,
+                    bytes: entry.file_size_in_bytes(),
+                    rows,
+                    partition: partition_of(&entry),
+                });
+            } else if removed.remove(&spelt(from, &location)) == entry.is_alive() || !carried.remove(&(location, rows))
+            {
+                differences.add(format!("{}: the manifests keep or delete it against the plan", entry.file_path()));
+            }
+        }
+        manifests.push(ReadManifest {
+            location: manifest.manifest_path.clone(),
+            partitions: manifest.partitions.clone().unwrap_or_default(),
+            promised_files: u64::from(manifest.added_files_count.unwrap_or(0)),
+            promised_rows: manifest.added_rows_count.unwrap_or(0),
+            files,
+        });
+    }
+    for location in carried.into_iter().map(|(location, _)| location).chain(removed) {
+        differences.add(format!("{location}: the new manifests neither keep nor delete it"));
+    }
+    let rows = |all: &[ManifestFile]| -> u64 {
+        all.iter().map(|one| one.added_rows_count.unwrap_or(0) + one.existing_rows_count.unwrap_or(0)).sum()
+    };
+    let kept = rows(&before).saturating_sub(request.removed.iter().map(|file| file.rows).sum());
+    let summary = metadata.current_snapshot().map(|snapshot| &snapshot.summary().additional_properties);
+    let total = summary.and_then(|summary| summary.get("total-records")?.parse::<u64>().ok());
+    if total != Some(rows(&after)) {
+        differences.add(format!("{list}: its manifests have {} rows, and its summary says {total:?}", rows(&after)));
+    }
+    let summary_rows = rows(&after).saturating_sub(kept);
+    let contents = Contents { metadata_hash: Hash256::of(&read_file(from, list)?), metadata, manifests, summary_rows };
+    let files_compared = compare_files(from, &request.added, &shape, &contents, &mut differences)?;
+    Ok(TableReading {
+        metadata_hash: contents.metadata_hash,
+        files: contents.files().count() as u64,
+        manifest_rows: contents.files().map(|file| file.rows).sum(),
+        summary_rows,
+        files_compared,
+        file_differences: differences.into_sentences(),
+        partition_read: partition_read::check(from, &request.added, &shape, &contents)?,
+        checks: Vec::new(),
+    })
+}

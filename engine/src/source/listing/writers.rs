@@ -1,0 +1,81 @@
+//! Finds the signs of jobs that are writing a table: the staging folders of Hadoop's, Spark's and Hive's committers.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use skein_model::follow::{Partition, Writer};
+
+use super::{Listing, MAX_FILES, Walk};
+use crate::source::location::fingerprint::Identity;
+use crate::source::location::tree::{Kind, Tree};
+use crate::source::schema::partitions;
+
+const STAGING_PREFIXES: [&str; 7] =
+    ["_temporary", ".spark-staging", ".hive-staging", "_tmp.", "_task_tmp.", "_SCRATCH", "_DYN"];
+/// `hdfs dfs -put` writes a file under such a name.
+const COPYING: &str = "._COPYING_";
+const FINISHED: &str = "_SUCCESS";
+/// Entries of one staging folder that are read. Its first ones tell enough.
+const MAX_ENTRIES: usize = 10_000;
+
+/// The signs that a walk has met.
+#[derive(Debug, Default)]
+pub(super) struct Signs {
+    /// The values of each folder that was walked, and of each partition that should have one.
+    pub(super) folders: BTreeSet<Partition>,
+    /// Those with the mark of a finished job.
+    pub(super) finished: BTreeSet<Partition>,
+    /// The values of the folder that a sign is in or that it stages files for, and its time.
+    writers: Vec<(Partition, u64)>,
+}
+
+impl Signs {
+    /// Adds the signs to a listing, whose partition columns are known by now.
+    pub(super) fn tell(self, listing: &mut Listing) {
+        let depth = listing.keys.len();
+        let filled: BTreeSet<&Partition> = listing.files.iter().map(|file| &file.partition).collect();
+        let is_emptied = |one: &Partition| one.len() == depth && !filled.contains(one) && !self.finished.contains(one);
+        listing.emptied = self.folders.into_iter().filter(is_emptied).collect();
+        let writer = |(values, modified_at): (Partition, u64)| Writer {
+            partition: Some(values).filter(|all| all.len() == depth),
+            modified_at,
+        };
+        listing.writers = self.writers.into_iter().map(writer).collect();
+    }
+}
+
+impl Walk<'_> {
+    /// Notes the entry `name` of the folder with these values, if it is a sign of a job.
+    pub(super) fn note_sign(&mut self, path: &Path, name: &str, values: &[Option<String>]) {
+        let Some(signs) = &mut self.signs else { return };
+        if name == FINISHED {
+            signs.finished.insert(values.to_vec());
+        }
+        if !name.ends_with(COPYING) && !STAGING_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) {
+            return;
+        }
+        // A job may end at any moment of this search, so what cannot be read any more is no error.
+        let places = self.roots.places();
+        let own = self.tree.is_folder(path).then(|| places.tree(path, MAX_FILES).ok()).flatten();
+        let tree = own.as_ref().unwrap_or(&self.tree);
+        let (mut open, mut staged) = (vec![(path.to_owned(), values.to_vec())], BTreeSet::from([values.to_vec()]));
+        let mut newest = 0;
+        for _ in 0..MAX_ENTRIES {
+            let Some((place, values)) = open.pop() else { break };
+            let identity = match tree.look(&place, self.roots) {
+                Ok(Kind::File(identity)) => Some(identity),
+                Ok(Kind::Folder) if matches!(tree, Tree::Disk) => Identity::at(&place).ok(),
+                Ok(Kind::Folder) => tree.mark_of(&place),
+                Ok(Kind::Other) | Err(_) => None,
+            };
+            newest = newest.max(identity.map_or(0, |identity| identity.modified_nanos / 1_000_000));
+            for name in tree.names(&place).unwrap_or_default() {
+                let level = name.to_str().and_then(partitions::key_value).and_then(Result::ok);
+                let below: Partition = values.iter().cloned().chain(level.map(|level| level.value)).collect();
+                staged.insert(below.clone());
+                open.push((place.join(name), below));
+            }
+        }
+        signs.writers.extend(staged.into_iter().map(|values| (values, newest)));
+    }
+}

@@ -1,0 +1,83 @@
+//! Lists a Hive table that may be changing, without a plan and without opening a file.
+
+use std::collections::BTreeMap;
+
+use skein_model::data_plane::Failure;
+use skein_model::follow::{ListRequest, SourceListing};
+use skein_model::hash::Hash256;
+use skein_model::inspection::DescribedBy;
+use skein_model::problem::{Code, Problem};
+use skein_model::transactional::AcidSnapshot;
+
+use super::description::{TableDescription, own_format};
+use super::findings::Findings;
+use super::inspection::{columns, seen_files};
+use super::listing::{self, Coverage, Partitions, described_partitions};
+use super::{HiveSource, location};
+
+impl HiveSource {
+    /// Lists the partitions in the request's scope.
+    ///
+    /// # Errors
+    /// When any part of the table cannot be listed.
+    pub fn list_partitions(&self, request: &ListRequest) -> Result<SourceListing, Failure> {
+        let dataset = &request.dataset;
+        let failed = |problem: Problem| location::failure(problem.of(dataset));
+        let (description, described_by) = self.told(dataset, false, &request.scope)?;
+        let described = description.as_ref().and_then(|description| description.tables.get(dataset));
+        let roots = self.roots();
+        let located = self.locate(dataset, described, &roots).map_err(failed)?;
+        let mut findings = Findings::new(dataset);
+        let partitions = match described {
+            None => Partitions::FromFolders,
+            Some(table) => {
+                let keys = described_partitions::ordered_keys(table, &located, roots.places());
+                described_partitions::of(described, &located.path, columns::typed(&keys, &mut findings), &mut findings)
+            }
+        };
+        if !located.exists && !request.may_be_missing && !matches!(partitions, Partitions::Placed { .. }) {
+            let what = format!("{} does not exist", located.path.display());
+            let next = "Check the location, and whether its disk is mounted; the published rows stay";
+            return Err(failed(Problem::new(Code::SourceUnreadable, what, "the table had files there", next)));
+        }
+        let acid = described.and_then(|table| table.acid.as_ref());
+        let coverage = Coverage { scope: &request.scope, finds_signs: true };
+        let subfolders = self.subfolders(dataset, described);
+        let found = listing::list(&located, &roots, (&partitions, coverage), &subfolders, acid, &mut findings);
+        if let Some(problem) = findings.finish().0.into_iter().next() {
+            return Err(failed(problem));
+        }
+        let own =
+            found.files.iter().filter_map(|file| Some((file.partition.clone(), hash(file.own.as_ref()?).first_word())));
+        let mut skipped = described.map(|table| table.skipped.clone()).unwrap_or_default();
+        skipped.extend(found.skipped);
+        Ok(SourceListing {
+            identity: described.and_then(|table| table.created_at).map(|at| at.to_string()).unwrap_or_default(),
+            definition: hash(&(described.map(definition), self.hive_version(), self.writer_zone(dataset))),
+            version: None,
+            is_atomic: acid.is_some(),
+            is_registered: matches!(described_by, DescribedBy::Metastore { .. }),
+            formats: own.collect(),
+            files: found.files.iter().map(|file| seen_files::source_file(file, None)).collect(),
+            acid: acid.map(|state| AcidSnapshot {
+                state: state.clone(),
+                delete_files: found.acid.deletes.values().map(|file| seen_files::source_file(file, None)).collect(),
+                deletions: BTreeMap::new(),
+            }),
+            skipped,
+            emptied: found.emptied,
+            writers: found.writers,
+        })
+    }
+}
+
+/// The parts of a description that decide how every file is read. Other properties may change with each write.
+fn definition(table: &TableDescription) -> impl std::fmt::Debug {
+    let format = (&table.serde, &table.input_format, own_format::read(&table.properties), &table.spark_reader);
+    (&table.columns, &table.partition_columns, format)
+}
+
+/// A hash that may differ between releases. That costs one complete inspection, or one copy of a partition with its own format.
+fn hash(value: &impl std::fmt::Debug) -> Hash256 {
+    Hash256::of(format!("{value:?}").as_bytes())
+}

@@ -1,0 +1,47 @@
+//! The rounds of a published table, with their evidence.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::{Path, State};
+use maud::html;
+use skein_node::api::Api;
+use skein_node::api::handlers::migrations::rounds::newest;
+use skein_protocol::shown;
+
+use super::Subject;
+use crate::parts::page::{ErrorPage, local_time};
+use crate::{Page, Visitor};
+
+pub(crate) async fn rounds(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Page {
+    let oops = |error| ErrorPage::new(&visitor, error);
+    let subject = Subject::find(&api, &visitor, &name).map_err(oops)?;
+    let rounds = newest(&api, &visitor.caller.rights, &name, usize::MAX).await.map_err(oops)?;
+    let content = html! {
+        @if rounds.is_empty() { p.empty { "No round has changed this table since its first copy." } } @else {
+            p.hint { "Each round is one snapshot. Its new rows were read back and compared with the source's before it was committed." }
+            div.scrolls tabindex="0" role="region" aria-label="Rounds" { table {
+                thead { tr {
+                    th scope="col" { "Round" } th scope="col" { "Time" } th scope="col" { "Change" }
+                    th.number scope="col" { "Added" } th.number scope="col" { "Removed" } th.number scope="col" { "Rows" }
+                    th scope="col" { "Checksum" } th scope="col" { "Snapshot" }
+                } }
+                tbody { @for round in &rounds { tr id={ "round-" (round.number) } {
+                    th scope="row" { a href={ "/console/blobs/" (round.record) } title="Its whole record" { (round.number) } }
+                    td data-label="Time" { (local_time(round.validated_at)) }
+                    td.wrap data-label="Change" { (round.summary) @if let Some(by) = &round.requested_by { " " small { "sync by " (by) } } }
+                    td.number data-label="Added" { (shown::number(round.rows_added)) }
+                    td.number data-label="Removed" { (shown::number(round.rows_removed)) }
+                    td.number data-label="Rows" { (shown::number(round.rows)) }
+                    td data-label="Checksum" { @if round.evidence.found.rows > 0 { code { (round.checksum()) } } }
+                    td data-label="Snapshot" { @if let Some(snapshot) = &round.snapshot { code { (snapshot) } } }
+                } } }
+            } }
+        }
+    };
+    Ok(subject.page(&visitor, "/rounds", content))
+}

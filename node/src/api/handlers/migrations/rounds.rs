@@ -1,0 +1,35 @@
+//! The rounds of a published table.
+
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use axum::{Extension, Json};
+use skein_protocol::access::Rights;
+use skein_protocol::api::{RoundRow, RoundsQuery};
+use skein_protocol::follow::RoundRecord;
+use skein_protocol::hash::Hash256;
+
+use super::{Api, ApiError, Caller, Params, find};
+use crate::follow::published::documents;
+
+pub(crate) async fn list(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    Params(query): Params<RoundsQuery>,
+) -> Result<Json<Vec<RoundRow>>, ApiError> {
+    newest(&api, &caller.rights, &name, query.limit.map_or(usize::MAX, |limit| limit as usize)).await.map(Json)
+}
+
+/// The newest rounds of a migration, the newest first.
+///
+/// # Errors
+/// When the caller sees no such migration, or a record cannot be read.
+pub async fn newest(api: &Api, rights: &Rights, name: &str, limit: usize) -> Result<Vec<RoundRow>, ApiError> {
+    let blobs: Vec<Hash256> = api.core.ledger.read(|state| {
+        let following = state.migration(find(state, rights, name)?).and_then(|migration| migration.following.as_ref());
+        Ok::<_, ApiError>(following.iter().flat_map(|one| one.records.iter().rev()).take(limit).copied().collect())
+    })?;
+    let records: Vec<RoundRecord> = documents(&api.core, "a round's record", blobs.clone()).await?;
+    Ok(blobs.into_iter().zip(records).map(|(blob, record)| RoundRow::of(blob, record)).collect())
+}

@@ -1,0 +1,86 @@
+//! On the leader: finds the new tables that policies with `follow` select.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use skein_protocol::data_plane::SelectRequest;
+use skein_protocol::ids::{ConnectionName, PolicyName, TableName};
+use skein_protocol::ledger::policies::PolicyRecord;
+use skein_protocol::ledger::{Entry, Phase, State};
+use skein_protocol::planner;
+use skein_protocol::policy::Policy;
+use tokio::time::sleep;
+
+use crate::core::Core;
+
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Searches for as long as the node runs, for each policy as often as it polls.
+pub(super) async fn find_tables(core: Arc<Core>) {
+    let mut searched_at: BTreeMap<PolicyName, u64> = BTreeMap::new();
+    loop {
+        super::until_followed(&core).await;
+        sleep(PAUSE).await;
+        if !core.ledger.is_leader() || !core.may_act() {
+            continue;
+        }
+        let now = core.now();
+        let due: Vec<Arc<Policy>> = core.ledger.read(|state| {
+            let followed = state.policies().values().filter(|record| record.policy.follows);
+            let policies = followed.filter_map(|record| Some((record, core.parsed_policy(record)?)));
+            let due = policies.filter(|(record, policy)| {
+                let last = searched_at.get(&record.policy.name).copied().unwrap_or(0).max(record.applied_at);
+                policy.spec.follow.is_some_and(|follow| now >= last + follow.every.millis())
+            });
+            due.map(|(_, policy)| policy).collect()
+        });
+        let mut listed: BTreeMap<ConnectionName, Vec<TableName>> = BTreeMap::new();
+        for policy in due {
+            let (name, connection) = (&policy.metadata.name, &policy.spec.source.connection);
+            searched_at.insert(name.clone(), now);
+            if !listed.contains_key(connection) {
+                match core.act(|plane| plane.select(SelectRequest { connection: connection.clone() })).await {
+                    Ok(tables) => drop(listed.insert(connection.clone(), tables)),
+                    Err(failure) => tracing::warn!(policy = %name, %failure, "new tables cannot be searched for now"),
+                }
+            }
+            let entry =
+                listed.get(connection).and_then(|all| core.ledger.read(|state| new_tables(&core, state, &policy, all)));
+            if let Some(entry) = entry
+                && let Err(error) = core.record(entry).await
+            {
+                tracing::warn!(policy = %name, %error, "new tables were not recorded");
+            }
+        }
+    }
+}
+
+/// The entry for those of `all` that the policy selects and has no migration of.
+fn new_tables(core: &Core, state: &State, policy: &Arc<Policy>, all: &[TableName]) -> Option<Entry> {
+    let record = state.policies().get(&policy.metadata.name)?;
+    core.parsed_policy(record).filter(|present| present == policy)?;
+    let (team, connection) = (&policy.metadata.owner, &policy.spec.source.connection);
+    let (rules, known) = (core.config.rules_of(connection), state.datasets_of(record));
+    let selected = planner::selected(policy, all).into_iter().filter(|table| rules.allow(team, table));
+    let selection: Vec<(TableName, TableName)> = selected
+        .map(|table| (policy.spec.target.name.render(&table), table))
+        .map(|(target, table)| (table, target))
+        .collect();
+    let mut datasets: Vec<_> = selection.iter().filter(|(table, _)| !known.contains(table)).cloned().collect();
+    if datasets.is_empty() {
+        return None;
+    }
+    // A source may list the policy's own targets. And without access rules, a table belongs to the team that migrates it.
+    let migrations =
+        |record: &'_ PolicyRecord| record.migrations.clone().into_iter().filter_map(|id| state.migration(id));
+    let mut taken: BTreeSet<&TableName> = migrations(record).map(|migration| &migration.target).collect();
+    let is_foreign =
+        |other: &&PolicyRecord| other.policy.owner != *team && other.policy.source_connection == *connection;
+    let foreign = state.policies().values().filter(is_foreign).filter(|_| rules.access.is_none()).flat_map(migrations);
+    taken.extend(foreign.filter(|migration| migration.phase != Phase::Cancelled).map(|migration| &migration.dataset));
+    datasets.retain(|(table, _)| !taken.contains(table));
+    let (policy, generation, selection) =
+        (record.policy.name.clone(), record.generation, PolicyRecord::hash_of(&selection));
+    (!datasets.is_empty()).then_some(Entry::TablesFound { policy, generation, datasets, selection })
+}

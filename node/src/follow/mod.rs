@@ -1,0 +1,78 @@
+//! The tasks that keep published tables in step: polls, the search for new tables, and the removal of old documents.
+//! Rounds themselves are work of the actors, and the decisions are in `skein_protocol::follow`.
+
+mod discovery;
+pub(crate) mod first;
+mod gather;
+mod poller;
+pub(crate) mod published;
+mod sweep;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::defects::{self, Defect};
+use skein_protocol::follow::{ListRequest, SourceListing};
+use skein_protocol::problem::Code;
+use tokio::time::sleep;
+
+use crate::core::{Core, DocumentError};
+use crate::task::Task;
+
+/// A listing is tried so often at once: it fails whenever a writer removes a file that it has just seen.
+const LISTINGS: u32 = 3;
+
+/// Starts the tasks. They end when these are dropped.
+pub(crate) fn start(core: &Arc<Core>) -> [Task; 4] {
+    [
+        Task::start(poller::poll_all(core.clone())),
+        Task::start(discovery::find_tables(core.clone())),
+        Task::start(gather::gather(core.clone())),
+        Task::start(sweep::keep(core.clone())),
+    ]
+}
+
+/// Why a step of following did not finish.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum FollowError {
+    #[error(transparent)]
+    Failed(#[from] Failure),
+    #[error(transparent)]
+    Document(#[from] DocumentError),
+}
+
+impl FollowError {
+    pub(crate) fn into_problem(self) -> skein_protocol::problem::Problem {
+        match self {
+            Self::Failed(Failure { problem, .. }) | Self::Document(DocumentError::Bad(problem)) => problem,
+            Self::Document(DocumentError::Ledger(error)) => error.problem(),
+        }
+    }
+}
+
+/// Lists a source for `team`, if that may read it.
+pub(crate) async fn list(core: &Core, team: &str, request: ListRequest) -> Result<SourceListing, Failure> {
+    core.check_table(team, &request.connection, &request.dataset).map_err(Failure::permanent)?;
+    let mut tries = 1;
+    loop {
+        match core.act(|plane| plane.list_partitions(request.clone())).await {
+            Err(_) if defects::is(Defect::FailedListingIsDrop) => return Ok(SourceListing::default()),
+            Err(failure) if failure.code() == Code::SourceUnreadable && tries < LISTINGS => tries += 1,
+            outcome => return outcome,
+        }
+    }
+}
+
+/// Waits until a policy has `follow`.
+async fn until_followed(core: &Core) {
+    /// A busy ledger changes thousands of times in this time.
+    const PAUSE: Duration = Duration::from_millis(250);
+    let mut changes = core.ledger.watch();
+    while !core.ledger.read(|state| state.policies().values().any(|record| record.policy.follows)) {
+        if changes.changed().await.is_err() {
+            std::future::pending::<()>().await;
+        }
+        sleep(PAUSE).await;
+    }
+}

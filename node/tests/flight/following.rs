@@ -1,0 +1,188 @@
+//! Followed tables in virtual time: first copies under change, commits without an answer, lag, and what stops growing.
+
+use std::time::Duration;
+
+use axum::http::Method;
+use serde_json::{Value, json};
+use skein_protocol::data_plane::Failure;
+use skein_protocol::ledger::Phase;
+use skein_protocol::problem::Code;
+use skein_testing::scripted::{Call, Change, Effect, Fault, ForeignCommit};
+use tokio::time::sleep;
+
+use crate::failures::problem;
+use crate::support::site::{DAWN, Ground, Site, policy, simulate, table};
+
+const FOLLOW: &str = "  follow: { every: 1min, settle: 10s, maxLag: 30min }";
+/// A poll and the settling after it fit into this time.
+const A_POLL: Duration = Duration::from_secs(90);
+
+/// A node with one slot, and a table of so many partitions of one file each.
+pub(crate) fn ground(partitions: u32) -> Ground {
+    let mut ground = Ground::new(3);
+    ground.config.slots = 1;
+    let files: Vec<Vec<u64>> = (0..u64::from(partitions)).map(|file| vec![file * 10, file * 10 + 1]).collect();
+    ground.world.add_partitioned(&table("a"), &files, partitions);
+    ground.world.expect(&table("a"), &table("a"), Default::default());
+    ground
+}
+
+pub(crate) async fn followed(ground: Ground) -> Site {
+    let site = ground.start(DAWN).await.unwrap();
+    site.apply(&policy(FOLLOW)).await;
+    site.until_committed().await;
+    site
+}
+
+async fn status(site: &Site) -> Value {
+    site.get("/v1/migrations/db.a").await["row"]["follow"].clone()
+}
+
+async fn metric(site: &Site, name: &str) -> u64 {
+    let (_, text) = site.call(Method::GET, "/metrics", "").await;
+    text.lines().find(|line| line.starts_with(name)).unwrap().rsplit(' ').next().unwrap().parse().unwrap()
+}
+
+/// Changes the last file while the second of four batches runs.
+async fn changed_half_way(spec: &str) -> Site {
+    let site = ground(4).start(DAWN).await.unwrap();
+    site.world.fault(Fault::once(Call::RunBatch, Effect::Slow(Duration::from_secs(60))).after(2));
+    site.apply(&policy(spec)).await;
+    site.until("two batches are done", |state| state.migrations().values().any(|one| one.batch_counts().0 == 2)).await;
+    site.world.change(&table("a"), &Change::Replace);
+    site
+}
+
+#[test]
+fn a_partition_that_changes_during_the_first_copy_costs_only_its_batch() {
+    simulate(async {
+        let site = changed_half_way(FOLLOW).await;
+        site.until_committed().await;
+        site.assert_whole("a");
+        assert_eq!(site.world.calls(Call::RunBatch), 5);
+    });
+}
+
+#[test]
+fn a_retry_after_a_changed_source_keeps_finished_batches_and_names_the_partition() {
+    simulate(async {
+        let site = changed_half_way("").await;
+        site.until_phase("a", Phase::Paused).await;
+        assert_eq!(site.problem("a"), "SOURCE_CHANGED");
+        let before = site.world.calls(Call::RunBatch);
+        site.act("retry", "a").await;
+        site.until_committed().await;
+        site.assert_whole("a");
+        assert_eq!(site.world.calls(Call::RunBatch) - before, 2);
+        assert_eq!(site.get("/v1/migrations/db.a/difference").await["partitions"]["changed"], json!(["part=p3"]));
+    });
+}
+
+#[test]
+fn a_day_of_idle_polls_records_nothing_and_moves_the_time_on() {
+    simulate(async {
+        let site = followed(ground(2)).await;
+        sleep(A_POLL).await;
+        let before = (site.node.status().applied_index, site.world.objects());
+        sleep(Duration::from_secs(24 * 3_600)).await;
+        assert_eq!((site.node.status().applied_index, site.world.objects()), before);
+        assert!(status(&site).await["summary"].as_str().unwrap().starts_with("in step as of 2026-01-02 00:0"));
+        assert!(metric(&site, "skein_follow_lag_seconds").await <= 60);
+    });
+}
+
+#[test]
+fn a_round_commits_once_whatever_becomes_of_the_answer() {
+    let lost = || Failure::unknown(problem(Code::CatalogUnavailable));
+    for effect in [Effect::FailAfter(lost()), Effect::Fail(lost()), Effect::LateBy(lost(), A_POLL), Effect::Conflict] {
+        simulate(async {
+            let site = followed(ground(2)).await;
+            site.world.fault(Fault::once(Call::Replace, effect));
+            for value in [100, 200, 300] {
+                site.world.grow(&table("a"), &[value]);
+                sleep(A_POLL).await;
+                site.assert_whole("a");
+            }
+            assert_eq!(status(&site).await["rounds"], 3);
+        });
+    }
+}
+
+#[test]
+fn a_compaction_between_a_rounds_validation_and_its_commit_costs_no_second_copy() {
+    simulate(async {
+        let site = followed(ground(2)).await;
+        let mut commit = site.world.hold(Call::Replace, None);
+        site.world.change(&table("a"), &Change::AddPartition(vec![100]));
+        commit.entered(1).await;
+        site.world.commit(&table("a"), ForeignCommit::Compact);
+        commit.release();
+        sleep(A_POLL).await;
+        site.assert_whole("a");
+        assert_eq!(site.world.calls(Call::RunBatch), 3);
+    });
+}
+
+#[test]
+fn a_changed_value_pauses_the_table_and_refuses_its_rollback() {
+    simulate(async {
+        let site = followed(ground(2)).await;
+        site.world.commit(&table("a"), ForeignCommit::Update);
+        site.until_phase("a", Phase::Paused).await;
+        assert_eq!(site.problem("a"), "TARGET_MODIFIED");
+        let foreign = site.world.read(&table("a"));
+        site.act("rollback", "a").await;
+        sleep(A_POLL).await;
+        assert_eq!((site.phase("a"), site.world.read(&table("a"))), (Phase::Paused, foreign));
+    });
+}
+
+#[test]
+fn an_old_partition_of_a_large_table_is_seen_by_the_rescan() {
+    simulate(async {
+        let site = ground(600).start(DAWN).await.unwrap();
+        site.apply(&policy(&FOLLOW.replace("maxLag", "rescan"))).await;
+        site.until_committed().await;
+        sleep(A_POLL).await;
+        site.world.change(&table("a"), &Change::DropPartition);
+        site.world.change(&table("a"), &Change::AddPartition(vec![9_000]));
+        sleep(A_POLL).await;
+        site.assert_whole("a");
+        // By its number, this file goes to the second partition.
+        site.world.grow(&table("a"), &[9_001]);
+        sleep(5 * A_POLL).await;
+        assert_eq!(status(&site).await["rounds"], 1);
+        sleep(20 * A_POLL).await;
+        site.assert_whole("a");
+    });
+}
+
+#[test]
+fn documents_of_old_rounds_are_removed_and_history_does_not_grow() {
+    simulate(async {
+        let site = followed(ground(1)).await;
+        let history = site.history("a");
+        let mut records = Vec::new();
+        for _ in 0..130 {
+            site.world.change(&table("a"), &Change::Replace);
+            sleep(A_POLL).await;
+            records
+                .push(site.get("/v1/migrations/db.a/rounds?limit=1").await[0]["record"].as_str().unwrap().to_owned());
+        }
+        sleep(20 * A_POLL).await;
+        let mut kept = Vec::new();
+        for record in &records {
+            kept.push(site.call(Method::GET, &format!("/v1/blobs/{record}"), "").await.0.is_success());
+        }
+        assert_eq!(kept, [[false; 30].as_slice(), &[true; 100]].concat());
+        assert!(
+            metric(&site, "skein_documents_removed_total").await >= 3 * 130,
+            "a round's partitions, plan and result go"
+        );
+        assert_eq!(site.history("a"), history);
+        site.get("/v1/migrations/db.a/report").await;
+        site.world.change(&table("a"), &Change::Replace);
+        sleep(A_POLL).await;
+        site.assert_whole("a");
+    });
+}

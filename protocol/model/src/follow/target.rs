@@ -1,0 +1,138 @@
+//! Requests of a round about the published table: its state, its files, and the commit.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::index::TargetFile;
+use crate::data_plane::{ReadRequest, StageRequest, StagedFile, StagedTable};
+use crate::ids::{ConnectionName, TableName, TableUuid};
+use crate::plan::PlanTarget;
+
+/// The ids that decide what readers of a table see. Snapshot expiry and changed properties leave them alone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct TargetVersion {
+    /// The snapshot of the main branch.
+    pub snapshot: Option<i64>,
+    /// The current schema.
+    pub schema: i32,
+    /// The default partition spec.
+    pub spec: i32,
+}
+
+/// The state of a published table, from its metadata file.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct TargetHead {
+    /// The table's uuid. Nil if its metadata cannot be Skein's.
+    pub uuid: TableUuid,
+    /// The metadata file.
+    pub metadata_location: String,
+    /// What readers see.
+    pub version: TargetVersion,
+    /// The last sequence number, of any branch.
+    pub sequence: i64,
+    /// The highest field id that was ever assigned.
+    pub last_field_id: i32,
+    /// The property `skein.round`. It names the last round that was committed, and survives snapshot expiry.
+    pub marker: Option<String>,
+}
+
+impl TargetHead {
+    /// Whether a commit that was prepared on `base` still applies. Once it does not, it never will.
+    #[must_use]
+    pub fn accepts_commit_on(&self, base: &Self) -> bool {
+        (self.uuid, self.version, self.sequence) == (base.uuid, base.version, base.sequence)
+    }
+}
+
+/// Asks how a published table differs from the files that the index has.
+#[derive(Debug, Clone)]
+pub struct SurveyRequest {
+    /// The table as Skein last wrote it.
+    pub target: PlanTarget,
+    /// The metadata file to read.
+    pub metadata_location: String,
+    /// Locations of the data files that the index has.
+    pub known: Vec<String>,
+}
+
+/// How a published table differs from the index.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Survey {
+    /// Known files that the table no longer has.
+    pub missing: Vec<String>,
+    /// Files of the table that are not known.
+    pub unknown: Vec<TargetFile>,
+    /// A change that no compaction makes, such as delete files or another schema.
+    pub objection: Option<String>,
+}
+
+/// Asks for the rows and checksums of data files, as [`super::FileShare::sum`] has them.
+#[derive(Debug, Clone)]
+pub struct SumRequest {
+    /// The table as Skein last wrote it.
+    pub target: PlanTarget,
+    /// Its metadata file.
+    pub metadata_location: String,
+    /// The files to read.
+    pub files: Vec<String>,
+}
+
+/// Asks for the manifests of a round's snapshot.
+#[derive(Debug, Clone)]
+pub struct StageRoundRequest {
+    /// The new files. Its plan has a round.
+    pub added: StageRequest,
+    /// The state of the table that the snapshot builds on.
+    pub base: TargetHead,
+    /// Files that leave the table.
+    pub removed: Arc<Vec<TargetFile>>,
+    /// Table properties to set.
+    pub properties: BTreeMap<String, String>,
+}
+
+/// A snapshot that is written and not committed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct StagedRound {
+    /// Its manifest list, as location and hash, and the totals of the files that it adds.
+    pub table: StagedTable,
+    /// The state of the table that it builds on.
+    pub base: TargetHead,
+    /// The table's version after the commit.
+    pub version: TargetVersion,
+    /// The table's marker after the commit.
+    pub marker: String,
+    /// The commit, as the updates of Iceberg's REST protocol.
+    pub updates: Vec<serde_json::Value>,
+}
+
+/// Asks to read a round's snapshot back.
+#[derive(Debug, Clone)]
+pub struct ReadRoundRequest {
+    /// The files that it must add.
+    pub added: ReadRequest,
+    /// The snapshot.
+    pub staged: StagedRound,
+    /// The files that it must remove.
+    pub removed: Arc<Vec<TargetFile>>,
+}
+
+/// Asks to commit a round, if the table still [accepts](TargetHead::accepts_commit_on) it.
+#[derive(Debug, Clone)]
+pub struct CommitRequest {
+    /// Target connection.
+    pub connection: ConnectionName,
+    /// Target table.
+    pub name: TableName,
+    /// The snapshot.
+    pub staged: StagedRound,
+    /// Its new data files, which must still exist.
+    pub files: Arc<Vec<StagedFile>>,
+    /// Snapshots from before this time are expired, milliseconds since 1970.
+    pub expire_before: u64,
+}

@@ -1,0 +1,209 @@
+//! Followed tables in the API: their lag, their rounds, and the request for a sync.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::evidence::TableEvidence;
+use crate::follow::{PartitionChanges, RoundRecord};
+use crate::hash::Hash256;
+use crate::ids::{MigrationId, TableName};
+use crate::ledger::{Migration, Phase, State};
+use crate::problem::Problem;
+use crate::shown;
+
+/// Partitions of each kind that a round's row names.
+const NAMED_PARTITIONS: usize = 100;
+
+/// How a published table stands to its source.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct FollowStatus {
+    /// In a few words: `in step as of 2026-01-02 10:05:00Z`, `3 partitions behind`.
+    pub summary: String,
+    /// Whether Skein polls its source. If not, it changes only by a sync.
+    pub is_followed: bool,
+    /// Partitions that differed from the source at the last poll or round.
+    pub behind: u32,
+    /// Every change of the source from before this time is in the table, milliseconds since 1970.
+    pub as_of: Option<u64>,
+    /// When a poll last listed every partition. In between, polls of a large table list only new and recently changed ones.
+    pub scanned_at: Option<u64>,
+    /// Whether the lag exceeds the policy's `maxLag`.
+    pub is_overdue: bool,
+    /// Why polls fail, or why the table is overdue.
+    pub problem: Option<Problem>,
+    /// The change of the source that waits for an approval.
+    pub question: Option<String>,
+    /// How many rounds there were.
+    pub rounds: u64,
+    /// The step of the open round, named as a phase.
+    pub step: Option<Phase>,
+    /// Rows of the table now.
+    pub rows: u64,
+    /// How many syncs were requested.
+    pub syncs_requested: u64,
+    /// How many of them are done.
+    pub syncs_answered: u64,
+}
+
+impl FollowStatus {
+    /// The status by the ledger; `None` unless the table is published, and is followed or was synced.
+    #[must_use]
+    pub fn of(state: &State, migration: &Migration) -> Option<Self> {
+        let is_followed = state.follows(migration);
+        if !migration.is_published() || !is_followed && migration.following.is_none() {
+            return None;
+        }
+        let none = Default::default();
+        let following = migration.following.as_deref().unwrap_or(&none);
+        let first = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref());
+        let rules = migration.plan.as_ref().and_then(|plan| plan.rules.as_ref());
+        let status = Self {
+            summary: String::new(),
+            is_followed,
+            behind: following.lag.behind,
+            as_of: Some(following.lag.as_of).filter(|at| *at > 0),
+            scanned_at: None,
+            is_overdue: following.lag.overdue_since.is_some(),
+            problem: following.lag.problem.as_deref().cloned(),
+            question: rules.filter(|_| migration.phase == Phase::Approval).and_then(|rules| rules.question.clone()),
+            rounds: following.rounds,
+            step: migration.round().map(|round| round.step),
+            rows: following.table.map(|table| table.rows).or(first.map(|intent| intent.table.rows)).unwrap_or(0),
+            syncs_requested: following.syncs_requested,
+            syncs_answered: following.syncs_answered,
+        };
+        Some(status.summarised(migration.phase))
+    }
+
+    /// The same after a poll that the ledger does not record.
+    #[must_use]
+    pub fn polled(self, phase: Phase, as_of: u64, scanned_at: u64) -> Self {
+        let known = |at: u64| Some(at).filter(|at| *at > 0);
+        Self { as_of: self.as_of.max(known(as_of)), scanned_at: known(scanned_at), ..self }.summarised(phase)
+    }
+
+    fn summarised(self, phase: Phase) -> Self {
+        let as_of = self.as_of.map(shown::time);
+        let summary = match (self.behind, as_of) {
+            (0, None) => "not compared yet".to_owned(),
+            (0, Some(time)) if phase != Phase::Committed || self.problem.is_some() => format!("last in step at {time}"),
+            (0, Some(time)) => format!("in step as of {time}"),
+            (behind, _) => format!("{} behind", partitions(behind.into())),
+        };
+        Self { summary, ..self }
+    }
+}
+
+/// A number of partitions in words.
+#[must_use]
+pub fn partitions(count: u64) -> String {
+    if count == 1 { "1 partition".to_owned() } else { format!("{} partitions", shown::number(count)) }
+}
+
+/// Asks for a round of each table now.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct SyncRequest {
+    /// Migrations whose tables are published.
+    pub migrations: Vec<MigrationId>,
+}
+
+/// Which rounds to list.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct RoundsQuery {
+    /// The newest so many; by default all that are kept.
+    pub limit: Option<u32>,
+}
+
+/// One round of a table.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RoundRow {
+    /// Its number. The first copy is not listed.
+    pub number: u64,
+    /// Its changes in a few words.
+    pub summary: String,
+    /// When it began, milliseconds since 1970.
+    pub opened_at: u64,
+    /// When it was validated.
+    pub validated_at: u64,
+    /// Who asked for it, if it was a sync.
+    pub requested_by: Option<String>,
+    /// The first hundred partitions of each kind that it took.
+    pub partitions: PartitionChanges,
+    /// Rows that it added.
+    pub rows_added: u64,
+    /// Rows that it removed.
+    pub rows_removed: u64,
+    /// Rows of the table afterwards.
+    pub rows: u64,
+    /// Id of its snapshot. Absent if no row changed.
+    pub snapshot: Option<String>,
+    /// Counts and checksums of the files that it wrote.
+    pub evidence: TableEvidence,
+    /// Blob of its whole record.
+    pub record: Hash256,
+}
+
+impl RoundRow {
+    /// The first digits of the checksum that the new rows had when they were read back; empty without new rows.
+    #[must_use]
+    pub fn checksum(&self) -> String {
+        self.evidence.found.sum.to_string().chars().take(if self.evidence.found.rows > 0 { 8 } else { 0 }).collect()
+    }
+
+    /// The row of the record in this blob.
+    #[must_use]
+    pub fn of(blob: Hash256, record: RoundRecord) -> Self {
+        let mut named = record.partitions;
+        let kinds = [("added", &mut named.added), ("changed", &mut named.changed), ("dropped", &mut named.dropped)];
+        let mut said: Vec<String> = Vec::new();
+        for (word, names) in kinds {
+            match names.as_slice() {
+                [] => {}
+                [one] => said.push(format!("{word} {one}")),
+                many => said.push(format!("{word} {}", partitions(many.len() as u64))),
+            }
+            names.truncate(NAMED_PARTITIONS);
+        }
+        said.extend(record.changes_schema.then(|| "changed the schema".to_owned()));
+        said.extend(record.has_compaction.then(|| "accepted a compaction".to_owned()));
+        said.extend(record.staged.is_none().then(|| "no row changed".to_owned()));
+        Self {
+            number: record.number,
+            summary: if said.is_empty() { "applied new rules".to_owned() } else { said.join(", ") },
+            opened_at: record.opened_at,
+            validated_at: record.table.at_millis,
+            requested_by: record.requested_by,
+            partitions: named,
+            rows_added: record.staged.as_ref().map_or(0, |staged| staged.table.rows),
+            rows_removed: record.rows_removed,
+            rows: record.table.rows,
+            snapshot: record.staged.and_then(|staged| staged.version.snapshot).map(|id| id.to_string()),
+            evidence: record.evidence,
+            record: blob,
+        }
+    }
+}
+
+/// Options of a plan.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", default)]
+pub struct PlanQuery {
+    /// Whether to list the sources of published tables, and answer with a line for each that is behind.
+    pub lag: bool,
+}
+
+/// A published table that is not known to equal its source.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct BehindTable {
+    /// The source table.
+    pub dataset: TableName,
+    /// Partitions that differ.
+    pub partitions: u64,
+    /// Why it could not be compared.
+    pub problem: Option<Problem>,
+}

@@ -1,0 +1,71 @@
+//! Which source partitions must be copied together.
+
+use std::collections::BTreeMap;
+
+use super::Partition;
+use crate::inspection::SourceColumn;
+use crate::plan::{PlannedRule, Rule};
+
+/// The partition columns by which partitions are independent of each other under a plan's rules.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Coupling(Vec<usize>);
+
+impl Coupling {
+    /// `None` if each row is independent of all others, so that new files can be appended. Duplicates can be in any
+    /// partition that a key spans, and a witness is asked about whole values of the first partition column.
+    pub(crate) fn of(columns: &[SourceColumn], rules: &[PlannedRule], is_witnessed: bool) -> Option<Self> {
+        if !is_witnessed && rules.iter().all(|planned| matches!(planned.rule, Rule::Filter { .. })) {
+            return None;
+        }
+        let separates = |(position, column): &(usize, &SourceColumn)| {
+            let is_in_keys = rules.iter().all(|planned| match &planned.rule {
+                Rule::KeepOne { key, .. } => key.contains(&column.name),
+                Rule::Filter { .. } | Rule::DropExactDuplicates => true,
+            });
+            is_in_keys && (!is_witnessed || *position == 0)
+        };
+        let keys = columns.iter().filter(|column| column.partition).enumerate();
+        Some(Self(keys.filter(separates).map(|(position, _)| position).collect()))
+    }
+
+    /// Partitions with the same class are copied together.
+    pub(crate) fn class(&self, partition: &[Option<String>]) -> Partition {
+        self.0.iter().map(|position| partition.get(*position).cloned().flatten()).collect()
+    }
+
+    /// Whether any change costs the whole table.
+    pub(super) fn is_whole_table(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+/// Disjoint sets of keys. A key that was never joined is a set of its own.
+#[derive(Debug)]
+pub(super) struct Sets<K> {
+    numbers: BTreeMap<K, usize>,
+    parents: Vec<usize>,
+}
+
+impl<K: Ord> Sets<K> {
+    pub(super) fn new() -> Self {
+        Self { numbers: BTreeMap::new(), parents: Vec::new() }
+    }
+
+    /// The number of the set that holds `key`. It is valid until the next join.
+    pub(super) fn find(&mut self, key: K) -> usize {
+        let mut at = *self.numbers.entry(key).or_insert_with(|| {
+            self.parents.push(self.parents.len());
+            self.parents.len() - 1
+        });
+        while self.parents[at] != at {
+            self.parents[at] = self.parents[self.parents[at]];
+            at = self.parents[at];
+        }
+        at
+    }
+
+    pub(super) fn join(&mut self, one: K, other: K) {
+        let (one, other) = (self.find(one), self.find(other));
+        self.parents[other] = one;
+    }
+}

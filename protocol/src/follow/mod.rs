@@ -1,0 +1,34 @@
+//! Decisions that keep a published table equal to its source. The types that the engine shares are re-exported from the model.
+//!
+//! A [poll](TableWatch) compares a listing with the table's [index](TableIndex). Partitions that differ and have settled get a
+//! [round](RoundPlanner), whose [record](RoundRecord) changes the index. [`compaction`] judges commits of others.
+
+pub mod compaction;
+pub(crate) mod coupling;
+pub mod first;
+mod index;
+mod poll;
+mod record;
+mod round;
+mod rules;
+#[cfg(test)]
+mod tests;
+
+pub use index::TableIndex;
+pub use poll::{Observation, Settled, TableWatch, next_slot};
+pub use record::{CommitVerdict, RoundOutcome, RoundRecord, commit_verdict};
+pub use round::{RoundPlanner, RoundPlanning};
+pub use skein_model::follow::*;
+
+/// Runs in a row that may be planned again without finishing a batch. After that, a changed source pauses the migration.
+pub const MAX_FRUITLESS_RUNS: u32 = 10;
+
+/// Whether a blob is a document of a round. Only those are removed once no entry names them.
+#[must_use]
+pub fn is_transient_document(json: &[u8]) -> bool {
+    #[derive(serde::Deserialize)]
+    struct Marked {
+        follow: Option<serde::de::IgnoredAny>,
+    }
+    json.starts_with(b"{") && serde_json::from_slice::<Marked>(json).is_ok_and(|marked| marked.follow.is_some())
+}

@@ -1,0 +1,151 @@
+//! Rounds begin and end. In between they are runs like any other (`progress`, `publish`).
+
+use super::{Stamp, close_batches, next_run, wrong_phase};
+use crate::defects::{self, Defect};
+use crate::hash::Hash256;
+use crate::ids::MigrationId;
+use crate::ledger::entry::{Answer, Fence};
+use crate::ledger::following::{Lag, OpenRound, Publication, ROUNDS_KEPT, RecordedRound};
+use crate::ledger::migration::{Migration, Phase};
+use crate::ledger::state::State;
+use crate::problem::Problem;
+
+type Applied = Result<Answer, Problem>;
+
+impl Migration {
+    /// Whether a round can begin. The files of the last run must be collected first: only its record says which are live.
+    #[must_use]
+    pub fn can_open_round(&self) -> bool {
+        self.step() == Phase::Committed && !self.collects()
+    }
+}
+
+pub(super) fn opened(state: &mut State, stamp: Stamp<'_>, fence: Fence, settled: Hash256, lag: &Lag) -> Applied {
+    let migration = state.fenced(fence)?;
+    if !migration.can_open_round() || !state.follows(migration) {
+        return Err(wrong_phase(migration, "round"));
+    }
+    open(state, stamp, fence.migration, Some(settled));
+    state.change(fence.migration, stamp, |migration| {
+        migration.following.get_or_insert_default().lag = lag.clone();
+        None
+    });
+    Ok(Answer::Applied)
+}
+
+/// Opens the round that a sync waits for, if one can begin now.
+pub(super) fn open_if_requested(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
+    let is_due = state.migrations.get(&id).is_some_and(|migration| {
+        let following = migration.following.as_ref();
+        following.is_some_and(|following| following.syncs_requested > following.syncs_answered)
+            && migration.can_open_round()
+    });
+    if is_due {
+        open(state, stamp, id, None);
+    }
+}
+
+fn open(state: &mut State, stamp: Stamp<'_>, id: MigrationId, settled: Option<Hash256>) {
+    let record = state.migrations.get(&id).and_then(|migration| state.policies.get(&migration.policy));
+    let Some(policy) = record.map(|record| &record.policy) else { return };
+    let settings = (policy.priority, policy.attempts, policy.approval_required);
+    state.change(id, stamp, |migration| {
+        (migration.priority, migration.attempts, migration.approval_required) = settings;
+        let following = migration.following.get_or_insert_default();
+        if following.first.is_none()
+            && let (Some(plan), Some(intent)) = (migration.plan.take(), migration.intent.take())
+        {
+            let stages = std::mem::take(&mut migration.stages);
+            following.first = Some(Publication { plan: *plan, stages, intent: *intent });
+        }
+        let answers = if settled.is_some() { following.syncs_answered } else { following.syncs_requested };
+        following.round = Some(OpenRound { step: Phase::Queued, settled, opened_at: stamp.at_millis, answers });
+        next_run(migration);
+        migration.executed_at = stamp.at_millis;
+        None
+    });
+}
+
+pub(super) fn closed(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    fence: Fence,
+    recorded: Option<&RecordedRound>,
+    behind: Option<u32>,
+) -> Applied {
+    let migration = state.fenced(fence)?;
+    let fits = match (recorded, migration.step()) {
+        (None, step) => matches!(step, Phase::Preparation | Phase::Validation | Phase::Commit),
+        (Some(round), Phase::Validation) => !round.is_committed,
+        (Some(round), Phase::Commit) => {
+            round.is_committed && migration.intent.as_ref().is_some_and(|intent| intent.evidence == round.record)
+        }
+        (Some(_), _) => false,
+    };
+    let Some(round) = migration.round().filter(|_| fits).cloned() else {
+        return Err(wrong_phase(migration, "end of a round"));
+    };
+    state.change(fence.migration, stamp, |migration| {
+        let following = migration.following.get_or_insert_default();
+        if let Some(recorded) = recorded {
+            following.rounds += 1;
+            if following.records.len() >= ROUNDS_KEPT {
+                following.records.remove(0);
+            }
+            following.records.push(recorded.record);
+            following.unfolded = if recorded.index.is_some() { 0 } else { following.unfolded + 1 };
+            following.index = recorded.index.or(following.index);
+            following.table = Some(recorded.table);
+        }
+        if let Some(behind) = behind {
+            following.syncs_answered = round.answers;
+            following.lag.behind = behind;
+            if behind == 0 {
+                following.lag = Lag { as_of: round.opened_at, ..Lag::default() };
+            }
+        }
+        let is_committed = recorded.is_some_and(|round| round.is_committed);
+        if is_committed && !defects::is(Defect::LiveFileCollected) {
+            // The batches stay: they tell a collection which files of the run are live.
+            migration.uncollected |= migration.stages.len() > 1;
+            end(migration);
+        } else {
+            discard(migration);
+        }
+        None
+    });
+    open_if_requested(state, stamp, fence.migration);
+    Ok(Answer::Applied)
+}
+
+/// Gives the open round up, if there is one, and lets following go on. No commit of the round may be under way.
+pub(super) fn discard(migration: &mut Migration) {
+    if migration.round().is_some() {
+        close_batches(migration);
+        migration.uncollected |= std::mem::take(&mut migration.stages).iter().any(|stage| !stage.is_empty());
+    }
+    end(migration);
+}
+
+fn end(migration: &mut Migration) {
+    migration.phase = Phase::Committed;
+    (migration.from, migration.problem, migration.difference, migration.refusal) = (None, None, None, None);
+    let Some(following) = &mut migration.following else { return };
+    following.round = None;
+    if let Some(first) = &following.first {
+        migration.plan = Some(Box::new(first.plan.clone()));
+        migration.intent = Some(Box::new(first.intent.clone()));
+    }
+}
+
+pub(super) fn lag_changed(state: &mut State, stamp: Stamp<'_>, fence: Fence, lag: &Lag) -> Applied {
+    let migration = state.fenced(fence)?;
+    if !migration.is_published() {
+        return Err(wrong_phase(migration, "lag"));
+    }
+    state.change(fence.migration, stamp, |migration| {
+        migration.following.get_or_insert_default().lag = lag.clone();
+        None
+    });
+    Ok(Answer::Applied)
+}

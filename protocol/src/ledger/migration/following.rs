@@ -1,0 +1,194 @@
+//! What the ledger keeps of a table after its first publication.
+//!
+//! A round is a run of the migration. It takes the steps of a first copy while the migration's phase stays `committed`, and
+//! shows another phase only when it needs a person.
+
+use std::borrow::Cow;
+
+use serde::{Deserialize, Serialize};
+
+use super::{BatchState, Intent, Migration, Phase};
+use crate::follow::TargetVersion;
+use crate::hash::Hash256;
+use crate::ids::Run;
+use crate::ledger::entry::{BatchTotals, PlanSummary};
+use crate::problem::Problem;
+
+/// Records of rounds that are kept for each table.
+pub const ROUNDS_KEPT: usize = 100;
+
+/// A published table that is followed or was synced.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Following {
+    /// The first publication, from the moment when a round takes its place in the migration.
+    pub first: Option<Publication>,
+    /// The open round.
+    pub round: Option<OpenRound>,
+    /// How many rounds were recorded.
+    pub rounds: u64,
+    /// Blobs of the newest rounds' records, the oldest first.
+    pub records: Vec<Hash256>,
+    /// Blob of the index. Before the first round it follows from the first publication.
+    pub index: Option<Hash256>,
+    /// How many of the newest records are not folded into the index.
+    pub unfolded: u32,
+    /// The table after the last recorded round.
+    pub table: Option<TableState>,
+    /// How far it is behind its source.
+    pub lag: Lag,
+    /// How many syncs were requested.
+    pub syncs_requested: u64,
+    /// How many of them a round has answered.
+    pub syncs_answered: u64,
+    /// Who requested the last one.
+    pub requested_by: String,
+}
+
+/// The run that first published a table.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Publication {
+    /// Its plan.
+    pub plan: PlanSummary,
+    /// Its batches.
+    pub stages: Vec<Vec<BatchState>>,
+    /// Its intent.
+    pub intent: Intent,
+}
+
+/// A round that has begun.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OpenRound {
+    /// Its step, named by the phase in which a first copy takes it.
+    pub step: Phase,
+    /// Blob of the partitions that a poll found settled. A sync has none: it takes every partition that no job is writing.
+    pub settled: Option<Hash256>,
+    /// When it began, milliseconds since 1970.
+    pub opened_at: u64,
+    /// The syncs that it answers.
+    pub answers: u64,
+}
+
+/// A published table after a round.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct TableState {
+    /// Its version. Another one means that somebody else has committed.
+    pub version: TargetVersion,
+    /// Rows.
+    pub rows: u64,
+    /// Bytes of its data files.
+    pub bytes: u64,
+    /// When the round ended, milliseconds since 1970.
+    pub at_millis: u64,
+}
+
+/// How far a table is behind its source. Polls that change nothing but `as_of` are not recorded.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Lag {
+    /// Partitions that differ from the source.
+    pub behind: u32,
+    /// Every change of the source from before this time is in the table. Milliseconds since 1970; 0 if unknown.
+    pub as_of: u64,
+    /// Why polls fail, or why a partition is not copied.
+    pub problem: Option<Box<Problem>>,
+    /// Since when the lag exceeds the policy's `maxLag`.
+    pub overdue_since: Option<u64>,
+}
+
+/// A round's record, as its last entry names it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordedRound {
+    /// Blob of the record.
+    pub record: Hash256,
+    /// Blob of a new index that includes it.
+    pub index: Option<Hash256>,
+    /// The table afterwards.
+    pub table: TableState,
+    /// Whether the round's snapshot was committed, so that its data files are live.
+    pub is_committed: bool,
+}
+
+/// An earlier run whose finished batches the present one may keep.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EarlierRun {
+    /// The first run whose folder may hold files of the present one.
+    pub first_run: Run,
+    /// The earlier run's plan.
+    pub plan: Hash256,
+    /// The results of its last stage, by batch. Empty once the present run has a plan.
+    pub results: Vec<Option<(Hash256, BatchTotals)>>,
+    /// Runs in a row that were planned again without finishing a batch.
+    pub fruitless: u32,
+}
+
+impl Migration {
+    /// The open round.
+    #[must_use]
+    pub fn round(&self) -> Option<&OpenRound> {
+        self.following.as_ref()?.round.as_ref()
+    }
+
+    /// The phase whose work comes next: that of the open round, or the migration's own.
+    #[must_use]
+    pub fn step(&self) -> Phase {
+        self.round().filter(|_| self.phase == Phase::Committed).map_or(self.phase, |round| round.step)
+    }
+
+    /// Moves the migration, or its open round, to `phase`.
+    pub(in crate::ledger) fn set_step(&mut self, phase: Phase) {
+        let is_routine = phase.is_active() && phase != Phase::RollingBack;
+        match self.following.as_mut().and_then(|following| following.round.as_mut()).filter(|_| is_routine) {
+            Some(round) => (round.step, self.phase) = (phase, Phase::Committed),
+            None => self.phase = phase,
+        }
+    }
+
+    /// Whether its table is visible and is not being rolled back, whatever phase a round has left it in.
+    #[must_use]
+    pub fn is_published(&self) -> bool {
+        self.committed_at.is_some() && self.withdrawing.is_none()
+    }
+
+    /// The first publication, once a round has begun.
+    #[must_use]
+    pub fn first_publication(&self) -> Option<&Publication> {
+        self.following.as_ref()?.first.as_ref()
+    }
+
+    /// The migration with the plan, batches and intent of its first publication, unless a round needs a person.
+    #[must_use]
+    pub fn as_published(&self) -> Cow<'_, Self> {
+        let is_stopped_round = self.round().is_some() && self.phase != Phase::Committed;
+        match self.first_publication().filter(|_| !is_stopped_round) {
+            None => Cow::Borrowed(self),
+            Some(first) => Cow::Owned(Self {
+                run: first.intent.run,
+                plan: Some(Box::new(first.plan.clone())),
+                stages: first.stages.clone(),
+                intent: Some(Box::new(first.intent.clone())),
+                ..self.clone()
+            }),
+        }
+    }
+
+    /// The blobs that its record names. Voters keep them, and no node removes them.
+    pub fn documents(&self) -> impl Iterator<Item = Hash256> {
+        let first = self.first_publication();
+        let stages = self.stages.iter().chain(first.into_iter().flat_map(|first| &first.stages));
+        let done = stages.flatten().filter_map(|batch| batch.done).map(|(hash, _)| hash);
+        let intents = self.intent.as_deref().into_iter().chain(first.map(|first| &first.intent));
+        let earlier = self
+            .earlier
+            .iter()
+            .flat_map(|earlier| earlier.results.iter().flatten().map(|(hash, _)| *hash).chain([earlier.plan]));
+        let rounds =
+            self.following.iter().flat_map(|following| following.records.iter().copied().chain(following.index));
+        done.chain(self.plan.as_ref().map(|plan| plan.hash))
+            .chain(first.map(|first| first.plan.hash))
+            .chain(intents.map(|intent| intent.evidence))
+            .chain(self.refusal)
+            .chain(self.difference)
+            .chain(earlier)
+            .chain(rounds)
+            .chain(self.round().and_then(|round| round.settled))
+    }
+}

@@ -1,0 +1,122 @@
+//! Keeps the finished batches of an earlier run in a new plan, where the source has changed elsewhere.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::stages;
+use crate::follow::{FileId, Partition, coupling};
+use crate::hash::Hash256;
+use crate::inspection::SourceFormat;
+use crate::ledger::entry::{BatchTotals, KeptBatch};
+use crate::plan::{Batch, BatchInput, Plan, PlanTarget, PlannedChecks};
+
+/// Cuts `plan` again so that its last stage ends with the batches of `earlier` that are still right, and returns those.
+/// `results` are of the earlier plan's last stage.
+pub fn keep_batches(plan: &mut Plan, earlier: &Plan, results: &[Option<(Hash256, BatchTotals)>]) -> Vec<KeptBatch> {
+    let Some(batches) = earlier.stages.last().map(|stage| &stage.batches).filter(|_| does_the_same(plan, earlier))
+    else {
+        return Vec::new();
+    };
+    let positions = unchanged_files(plan, earlier);
+    let moved = |batch: &Batch| {
+        let input = |input: &BatchInput| Some(BatchInput { file: positions.get(&input.file).copied()?, ..*input });
+        Some(Batch { inputs: batch.inputs.iter().map(input).collect::<Option<_>>()?, ..batch.clone() })
+    };
+    let mut kept: BTreeMap<usize, Batch> = BTreeMap::new();
+    for (number, batch) in batches.iter().enumerate() {
+        if results.get(number).is_some_and(Option::is_some) {
+            kept.extend(moved(batch).map(|batch| (number, batch)));
+        }
+    }
+    keep_whole_classes(plan, earlier, &mut kept);
+    if kept.is_empty() {
+        return Vec::new();
+    }
+    // The other row groups of a file that is done in part stay cut as they were.
+    let begun: BTreeSet<u32> = kept.values().flat_map(|batch| &batch.inputs).map(|input| input.file).collect();
+    let others = batches.iter().enumerate().filter(|(number, _)| !kept.contains_key(number));
+    let pieces = others.flat_map(|(_, batch)| &batch.inputs).filter_map(|input| {
+        let file = positions.get(&input.file).copied().filter(|file| begun.contains(file))?;
+        Some(stages::batch_of(BatchInput { file, ..*input }, &plan.source.files[file as usize]))
+    });
+    let pieces: Vec<Batch> = pieces.collect();
+    let rest: Vec<(u32, _)> = (0..).zip(&plan.source.files).filter(|(position, _)| !begun.contains(position)).collect();
+    let files: Vec<_> = rest.iter().map(|(_, file)| (*file).clone()).collect();
+    let (mut stages, _) = stages::stages(&files, &plan.rules);
+    for input in stages.iter_mut().flat_map(|stage| &mut stage.batches).flat_map(|batch| &mut batch.inputs) {
+        input.file = rest[input.file as usize].0;
+    }
+    let last = &mut stages.last_mut().expect("every plan has a stage that writes").batches;
+    last.extend(pieces);
+    let mut done = Vec::new();
+    for (number, batch) in kept {
+        let position = u32::try_from(last.len()).expect("plans count in 32 bits");
+        done.extend(results[number].map(|(result, totals)| (position, result, totals)));
+        last.push(batch);
+    }
+    plan.stages = stages;
+    plan.notes.push(format!("{} batches of the last run are kept: their source files are unchanged", done.len()));
+    done
+}
+
+/// Whether a batch writes the same files and evidence under both plans.
+fn does_the_same(plan: &Plan, earlier: &Plan) -> bool {
+    let target = |plan: &Plan| PlanTarget { properties: BTreeMap::new(), ..plan.target.clone() };
+    let checks = |plan: &Plan| {
+        let mut checks: PlannedChecks = plan.checks.clone();
+        checks.witness.iter_mut().flat_map(|witness| &mut witness.sample).for_each(Vec::clear);
+        checks
+    };
+    let (now, before) = (&plan.source, &earlier.source);
+    (&now.columns, &now.location, &plan.rules, plan.dialect)
+        == (&before.columns, &before.location, &earlier.rules, earlier.dialect)
+        && plan.follow.is_some() == earlier.follow.is_some()
+        && target(plan) == target(earlier)
+        && checks(plan) == checks(earlier)
+}
+
+/// For the files that are read as before, their positions in the new plan by those in the earlier one.
+fn unchanged_files(plan: &Plan, earlier: &Plan) -> BTreeMap<u32, u32> {
+    let present: BTreeMap<FileId, u32> = (0..).zip(&plan.source.files).map(|(at, file)| (file.id(), at)).collect();
+    let (now, before) = (plan.partitions(), earlier.partitions());
+    let is_witnessed = |plan: &Plan, partition: &Partition| {
+        let sample = plan.checks.witness.as_ref().and_then(|witness| witness.sample.as_ref());
+        sample.is_none_or(|sample| partition.first().is_some_and(|first| sample.contains(first)))
+    };
+    let unchanged = (0..).zip(&earlier.source.files).filter_map(|(was, file)| {
+        let at = *present.get(&file.id())?;
+        let is_read_alike = match (plan.source.format_of(at), earlier.source.format_of(was)) {
+            (SourceFormat::Iceberg(one), SourceFormat::Iceberg(other)) => one.fields == other.fields,
+            (one, other) => one == other,
+        };
+        let partition = &file.partition;
+        let is_same = is_read_alike
+            && plan.source.files[at as usize] == *file
+            && now.get(partition)?.context == before.get(partition)?.context
+            && is_witnessed(plan, partition) == is_witnessed(earlier, partition);
+        is_same.then_some((was, at))
+    });
+    unchanged.collect()
+}
+
+/// Where rules remove duplicates, a batch depends on every file of its partitions' classes. So it is kept only if these classes
+/// are unchanged and done completely.
+fn keep_whole_classes(plan: &Plan, earlier: &Plan, kept: &mut BTreeMap<usize, Batch>) {
+    let Some(coupling) = coupling::Coupling::of(&plan.source.columns, &plan.rules, false) else { return };
+    let (now, before) = (plan.partitions(), earlier.partitions());
+    let changed = now.keys().chain(before.keys()).filter(|partition| now.get(*partition) != before.get(*partition));
+    let mut open: BTreeSet<Partition> = changed.map(|partition| coupling.class(partition)).collect();
+    let batches = earlier.stages.last().map_or(&[][..], |stage| &stage.batches);
+    let classes = |batch: &Batch| -> BTreeSet<Partition> {
+        batch.inputs.iter().map(|input| coupling.class(&earlier.source.files[input.file as usize].partition)).collect()
+    };
+    let classes: Vec<BTreeSet<Partition>> = batches.iter().map(classes).collect();
+    loop {
+        let others = classes.iter().enumerate().filter(|(number, _)| !kept.contains_key(number));
+        open.extend(others.flat_map(|(_, classes)| classes).cloned());
+        let count = kept.len();
+        kept.retain(|number, _| classes[*number].is_disjoint(&open));
+        if kept.len() == count {
+            return;
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! Seeds in which the tables are followed: writers change the sources, and the tables' owners commit to the targets.
+
+use std::time::Duration;
+
+use skein_testing::scripted::ForeignCommit;
+
+use super::{Draw, Fault, Order, Plan, Planned, SourceChange, Wish};
+
+/// Seeds from this one on are live.
+pub(crate) const FIRST_SEED: u64 = 2_000_000_000;
+/// The faults that must take effect in a run over many live seeds.
+pub(crate) const FAULTS: [&str; 13] = [
+    "source-append",
+    "source-add-partition",
+    "source-drop-partition",
+    "source-begin-overwrite",
+    "source-vanish",
+    "source-unreadable",
+    "foreign-compaction",
+    "foreign-expiry",
+    "foreign-insert",
+    "foreign-update",
+    "catalog-late",
+    "catalog-applied-answer-lost",
+    "operator: sync",
+];
+/// The situations that must come up in it.
+pub(crate) const SITUATIONS: [&str; 7] = [
+    "round committed",
+    "round without a snapshot",
+    "planned again",
+    "new table found",
+    "late change of a name applied",
+    "late change of a name refused",
+    "target withdrawn",
+];
+/// Faults and requests are spread over so many times the usual span, so that most of them meet rounds.
+const STRETCH: u32 = 2;
+const LAST_WRITE_MILLIS: u64 = 16_000;
+
+/// Makes a plan's policies follow their tables, and adds the writers.
+pub(super) fn enliven(plan: &mut Plan, draw: &mut Draw) {
+    // A stranger's table never goes away, and a node of an old format makes the fleet refuse `follow`.
+    plan.faults.retain(|planned| !matches!(planned.fault, Fault::Stranger { .. } | Fault::OtherVersion { .. }));
+    plan.faults.iter_mut().for_each(|planned| planned.at *= STRETCH);
+    plan.orders.iter_mut().for_each(|order| order.at *= STRETCH);
+    let mut add = |at, lasts, fault| plan.faults.push(Planned { number: 0, at, lasts, fault });
+    for (policy, planned) in plan.policies.iter_mut().enumerate() {
+        (planned.follows, planned.at) = (true, planned.at / 8);
+        if draw.chance(30) {
+            let comes_late = Fault::Source { policy, table: 0, change: SourceChange::VanishAndComeBack };
+            add(Duration::ZERO, draw.millis(2_000, 8_000), comes_late);
+        }
+        for (table, source) in planned.tables.iter_mut().enumerate() {
+            source.partitions = (!planned.recipe.keep_one && draw.chance(80)).then(|| draw.one_of(&[1, 2, 3]));
+            for _ in 0..draw.between(2, 7) {
+                use SourceChange::{AddPartition, Append, DropPartition, Overwrite, Replace};
+                let change =
+                    draw.one_of(&[AddPartition, AddPartition, Append, DropPartition, Overwrite, Overwrite, Replace]);
+                add(
+                    draw.millis(0, LAST_WRITE_MILLIS),
+                    draw.millis(100, 3_000),
+                    Fault::Source { policy, table, change },
+                );
+            }
+            for _ in 0..draw.below(4) {
+                use ForeignCommit::{Compact, Expire, Insert, Update};
+                let commit = draw.one_of(&[Compact, Compact, Compact, Expire, Insert, Update]);
+                add(draw.millis(2_000, LAST_WRITE_MILLIS), Duration::ZERO, Fault::Foreign { policy, table, commit });
+            }
+            for _ in 0..draw.below(4) {
+                let (at, machine) = (draw.millis(2_000, LAST_WRITE_MILLIS), draw.index(plan.machines));
+                plan.orders.push(Order { at, machine, wish: Wish::Sync(policy, table) });
+            }
+        }
+    }
+    plan.orders.sort_by_key(|order| order.at);
+    plan.faults.sort_by_key(|planned| planned.at);
+    (0..).zip(&mut plan.faults).for_each(|(number, planned)| planned.number = number);
+}

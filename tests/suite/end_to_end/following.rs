@@ -1,0 +1,186 @@
+//! Sources that change after their publication: `sync`, rounds, approvals, and a retry that keeps batches.
+
+use std::fs;
+
+use serde_json::{Value, json};
+use skein_tests::{Cli, World, contents, policy, sized, until};
+
+const PLAYS: &str = "music.plays";
+const NO_APPROVAL: &str = "approval: { required: false }";
+
+fn rows(from: u32, more: &str) -> String {
+    format!("SELECT i + {from} AS id, 'song ' || (i % 7) AS title{more} FROM range(100) t(i)")
+}
+
+/// Writes files of `music.plays`, each with a hundred ids from this one on.
+fn write(world: &World, files: &[(&str, u32)], more: &str) {
+    let files: Vec<_> =
+        files.iter().map(|(path, from)| (format!("music.db/plays/{path}"), rows(*from, more))).collect();
+    world.write(&files.iter().map(|(path, sql)| (path.as_str(), sql.as_str())).collect::<Vec<_>>());
+}
+
+fn three_days() -> World {
+    let world = World::empty();
+    write(&world, &[("dt=1/a", 100), ("dt=2/a", 200), ("dt=3/a", 300)], "");
+    world
+}
+
+fn drop_day(world: &World, day: u32) {
+    fs::remove_dir_all(world.warehouse().join(format!("music.db/plays/dt={day}"))).expect("it can be removed");
+}
+
+/// Syncs the table; its newest round.
+#[track_caller]
+fn sync(cli: &Cli) -> Value {
+    let answer = cli.run(&["sync", PLAYS, "--wait"]);
+    assert_eq!(answer.code, 0, "{}{}{:#}", answer.stdout, answer.stderr, cli.show(PLAYS));
+    cli.document(&["rounds", PLAYS])[0].clone()
+}
+
+fn follow(cli: &Cli) -> Value {
+    cli.show(PLAYS)["row"]["follow"].clone()
+}
+
+/// A policy that polls so rarely that only a sync opens a round.
+fn followed(more: &str) -> String {
+    policy("music", "music.*", &format!("{NO_APPROVAL}\nfollow: {{ every: 7d, settle: 1s }}\n{more}"))
+}
+
+#[test]
+fn plan_tells_that_a_table_published_without_follow_is_behind_and_sync_catches_up() {
+    let world = three_days();
+    let (node, music) = (world.start(), policy("music", "music.*", NO_APPROVAL));
+    node.cli.apply(&music);
+    write(&world, &[("dt=4/a", 400), ("dt=2/a", 900)], "");
+    let plan = node.cli.run_with(&["plan", "-"], &music).ended_with(0);
+    assert!(plan.stdout.contains("music.plays is published, and 2 partitions behind its source"), "{}", plan.stdout);
+    assert_eq!(sync(&node.cli)["partitions"], json!({ "added": ["dt=4"], "changed": ["dt=2"], "dropped": [] }));
+    world.agrees(&[PLAYS], &[]);
+    assert_eq!(node.cli.run_with(&["plan", "-", "-o", "json"], &music).json()["behind"], json!([]));
+
+    let metadata = world.tables()[PLAYS]["metadata"].clone();
+    assert!(
+        node.cli.run(&["report", PLAYS]).stdout.contains(metadata.as_str().unwrap()),
+        "readers get the newest rows"
+    );
+
+    let before = contents(&world.lake());
+    assert_eq!(sync(&node.cli)["number"], 1);
+    assert!(contents(&world.lake()) == before, "a sync of an unchanged source writes nothing");
+    node.cli.run(&["bundle", PLAYS, "--file", &world.root().join("evidence.zip").display().to_string()]).ended_with(0);
+    node.cli.act("rollback", PLAYS);
+    node.cli.expect(PLAYS, "rolled_back", "");
+    node.cli.act("retry", PLAYS);
+    world.agrees(&[PLAYS], &[]);
+}
+
+#[test]
+fn a_round_touches_only_the_partitions_that_changed_in_both_format_versions() {
+    for version in [2, 3] {
+        let world = three_days();
+        let node = world.start();
+        node.cli
+            .apply(&followed("").replace("connection: lake", &format!("connection: lake, formatVersion: {version}")));
+        write(&world, &[("dt=1/late", 150), ("dt=2/a", 900), ("dt=4/a", 400)], "");
+        drop_day(&world, 3);
+        let round = sync(&node.cli);
+        assert_eq!([&round["rowsAdded"], &round["rowsRemoved"], &round["rows"]], [300, 200, 400], "{round:#}");
+        assert_eq!(round["evidence"]["found"], round["evidence"]["expected"]);
+        world.agrees(&[PLAYS], &[]);
+
+        let day = world.warehouse().join("music.db/plays/dt=4");
+        fs::rename(day.join("a"), day.join("compacted")).unwrap();
+        assert_eq!(sync(&node.cli)["snapshot"], Value::Null, "the same rows need no snapshot");
+        assert_eq!(world.tables()[PLAYS]["snapshots"], 2);
+    }
+}
+
+#[test]
+fn a_late_duplicate_is_removed_among_the_rows_that_were_published_before() {
+    let world = three_days();
+    let node = world.start();
+    node.cli.apply(&followed("clean: [{ dropDuplicates: exact }]"));
+    write(&world, &[("dt=1/again", 100), ("dt=1/late", 150)], "");
+    assert_eq!(sync(&node.cli)["rowsRemoved"], 100);
+    world.agrees(&[PLAYS], &["--distinct"]);
+
+    node.cli.apply(&followed("clean: [{ keepOne: { key: [id], orderBy: [{ column: dt, direction: desc }] } }]"));
+    assert_eq!(sync(&node.cli)["rows"], 300, "new rules reach the published table");
+    write(&world, &[("dt=5/a", 100)], "");
+    assert_eq!(sync(&node.cli)["rows"], 300);
+    let count = |day: &str| world.outside(&["count", PLAYS, &format!("dt = '{day}'")]);
+    assert_eq!([count("1"), count("5")], [0, 100], "a key spans partitions");
+}
+
+#[test]
+fn a_new_column_and_a_large_drop_wait_for_an_approval() {
+    let world = three_days();
+    let node = world.start();
+    node.cli.apply(&followed(""));
+    write(&world, &[("dt=4/a", 400)], ", i % 5 AS stars");
+    let asked = node.cli.run(&["sync", PLAYS, "--wait"]).ended_with(3);
+    assert!(asked.stdout.contains("the source has new columns: stars"), "{}", asked.stdout);
+    let difference = node.cli.run(&["show", PLAYS, "--diff"]).ended_with(2).stdout;
+    assert!(
+        difference.contains("column of the target stars") && difference.contains("partition dt=4 added"),
+        "{difference}"
+    );
+    assert_eq!(world.tables()[PLAYS]["rows"], 300);
+    node.cli.approve(PLAYS);
+    assert_eq!(sync(&node.cli)["rowsAdded"], 100, "files without the column are not copied again");
+    world.agrees(&[PLAYS], &[]);
+
+    drop_day(&world, 1);
+    drop_day(&world, 2);
+    node.cli.run(&["sync", "--policy", "music", "--wait"]).ended_with(3);
+    assert_eq!(follow(&node.cli)["question"], "2 of 4 partitions are gone from the source");
+    node.cli.run(&["reject", PLAYS, "--yes"]).ended_with(0);
+    node.cli.expect(PLAYS, "paused", "BY_REQUEST");
+    node.cli.run(&["sync", "--policy", "music"]).ended_with(1);
+    assert_eq!(world.tables()[PLAYS]["rows"], 400);
+}
+
+#[test]
+fn a_partition_with_a_staging_folder_waits_and_a_missing_table_is_no_drop() {
+    let world = three_days();
+    let (node, table) = (world.start(), world.warehouse().join("music.db/plays"));
+    node.cli.apply(&policy("music", "music.*", &format!("{NO_APPROVAL}\nfollow: {{ every: 1s, settle: 1s }}")));
+    fs::create_dir_all(table.join("dt=4/_temporary/0")).unwrap();
+    write(&world, &[("dt=4/a", 400), ("dt=5/a", 500)], "");
+    until("the finished partition is published", || (follow(&node.cli)["rows"] == 400).then_some(()));
+    node.cli.run(&["sync", PLAYS, "--wait"]).ended_with(3);
+    assert!(node.cli.run(&["list"]).stdout.contains("1 partition behind"));
+    fs::remove_dir_all(table.join("dt=4/_temporary")).unwrap();
+    until("the other one is published", || (follow(&node.cli)["rows"] == 500).then_some(()));
+
+    let away = world.root().join("unmounted");
+    fs::rename(&table, &away).unwrap();
+    until("the poll's failure is shown", || follow(&node.cli)["problem"]["code"].as_str().map(drop));
+    assert_eq!(world.tables()[PLAYS]["rows"], 500);
+    fs::rename(&away, &table).unwrap();
+    world.write(&[("music.db/songs/a", &rows(0, ""))]);
+    until("the new table is published", || {
+        (node.cli.document(&["list", "--phase", "committed"])["total"] == 2).then_some(())
+    });
+    world.agrees(&[PLAYS, "music.songs"], &[]);
+}
+
+#[test]
+fn snapshots_and_metadata_files_stop_growing_with_the_rounds() {
+    let world = three_days();
+    let (node, table) = (world.start(), world.warehouse().join("music.db/plays"));
+    node.cli.apply(&followed("").replace("settle: 1s", "settle: 1s, keep: 1s"));
+    let rounds = sized(55, 160);
+    for day in 10..10 + rounds {
+        fs::create_dir(table.join(format!("dt={day}"))).unwrap();
+        fs::copy(table.join("dt=1/a"), table.join(format!("dt={day}/a"))).unwrap();
+        node.cli.run(&["sync", PLAYS, "--wait"]).ended_with(0);
+    }
+    world.agrees(&[PLAYS], &[]);
+    let metadata = contents(&world.lake().join("music/plays/metadata"));
+    let count = |ending: &str| metadata.keys().filter(|path| path.to_string_lossy().ends_with(ending)).count();
+    assert_eq!(count(".metadata.json"), 11);
+    assert!(metadata.len() < 110, "{:#?}", metadata.keys());
+    let kept = node.cli.document(&["rounds", PLAYS, "--limit", "1000"]);
+    assert_eq!(kept.as_array().unwrap().len(), rounds.min(100));
+}
