@@ -26,6 +26,8 @@ struct Line<'a> {
     group: Group<'a>,
     record: Option<&'a PolicyRecord>,
     phase: Phase,
+    /// Its policy waits for others, which holds up first copies and no round.
+    only_rounds: bool,
     rest: Box<dyn Iterator<Item = &'a Migration> + 'a>,
     head: Option<Head<'a>>,
 }
@@ -106,12 +108,14 @@ impl<'a> Round<'a> {
         let mut lines = Vec::new();
         for phase in [Phase::Execution, Phase::Ready] {
             for group in groups(self.state, self.limits.node, phase) {
-                if phase == Phase::Ready && self.waits.waits(group.policy) {
+                let only_rounds = phase == Phase::Ready && self.waits.waits(group.policy);
+                if only_rounds && self.state.committed_of(group.policy) == 0 {
                     continue;
                 }
-                let rest = Box::new(group.in_order().filter(move |migration| owns(migration)));
+                let may_run = move |one: &&Migration| owns(one) && (!only_rounds || one.round().is_some());
+                let rest = Box::new(group.in_order().filter(may_run));
                 let record = self.state.policies().get(group.policy);
-                lines.push(Line { group, record, phase, rest, head: None });
+                lines.push(Line { group, record, phase, only_rounds, rest, head: None });
             }
         }
         lines
@@ -184,7 +188,7 @@ impl<'a> Round<'a> {
         let oldest = lines.iter().filter_map(|line| match line.phase {
             // There are few, and they are not in the order of what they wait since.
             Phase::Execution => line.group.by_age().filter(rests).min_by_key(|one| key(one)),
-            _ => line.group.by_age().find(rests),
+            _ => line.group.by_age().filter(|one| !line.only_rounds || one.round().is_some()).find(rests),
         });
         let oldest = oldest.min_by_key(|one| key(one))?;
         let (since, _) = key(oldest);

@@ -15,7 +15,14 @@ use crate::core::Recorded;
 impl Worker {
     pub(super) async fn withdraw(&self) -> Result<End, JobError> {
         let tombstone = match &self.context.tombstone {
-            Some(tombstone) => tombstone.clone(),
+            // An earlier try may have proposed a refusal that is not applied yet. This entry comes after it, and is then refused.
+            Some(tombstone) => {
+                let (fence, location) = (self.context.fence, tombstone.location.clone());
+                match self.core.record(Entry::TombstoneStaged { fence, location }).await? {
+                    Recorded::Fact => tombstone.clone(),
+                    Recorded::Superseded => return Ok(End::Superseded),
+                }
+            }
             None => match self.make_tombstone().await? {
                 Ok(tombstone) => tombstone,
                 Err(end) => return Ok(end),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
-use skein_protocol::data_plane::{Failure, StagedFile};
+use skein_protocol::data_plane::{Failure, StageRequest, StagedFile};
 use skein_protocol::evidence::RowSum;
 use skein_protocol::follow::{
     CommitRequest, ListRequest, Partition, SourceListing, StageRoundRequest, StagedRound, SumRequest, Survey,
@@ -97,7 +97,8 @@ pub(super) fn sum_files(inner: &Inner, request: &SumRequest) -> Vec<RowSum> {
 
 /// A staged snapshot is a table of the added files. Its updates are the locations of the removed ones.
 pub(super) fn stage(inner: &mut Inner, machine: Option<usize>, request: &StageRoundRequest) -> StagedRound {
-    let table = tables::stage(inner, machine, &request.added);
+    // A snapshot's time is in its commit and in none of its files, so staging it again writes the same.
+    let table = tables::stage(inner, machine, &StageRequest { at_millis: 0, ..request.added.clone() });
     let snapshot = snapshot_id(&table.metadata_location);
     StagedRound {
         base: request.base.clone(),
