@@ -187,6 +187,26 @@ step('the owner is told, finds the lineage and the evidence, and takes a table b
     await olga.press(tab, 'tab');
     await olga.sees(text);
   }
+  await olga.inspect('verification', async () => {
+    await olga.press('Verification', 'tab');
+    await olga.press('Verify every row');
+    await olga.sees('rows were read on each side');
+  });
+  await olga.press('Cut-over', 'tab');
+  await olga.press('Cut over');
+  await olga.sees('Every row of source and target is compared');
+  await olga.page.getByRole('dialog').getByRole('button', { name: 'Cut over' }).click();
+  await olga.inspect('cutover', async () => {
+    await olga.press('Cut-over', 'tab');
+    await olga.sees('waits for approval (0 of 1)');
+  });
+  const approval = ['/skein/cutovers/1/decision', { decision: 'approve' }];
+  assert.equal((await portal.call('vera', ...approval)).status, 403);
+  assert.equal((await portal.call('paul', ...approval)).status, 200);
+  await olga.sees('waits until somebody confirms');
+  await olga.press('Give up');
+  await olga.page.getByRole('dialog').getByRole('button', { name: 'Give up' }).click();
+  await olga.sees('given up at');
   await olga.press('Roll back');
   await olga.press('Roll back 1');
   await olga.seesPhase('Rolled back');

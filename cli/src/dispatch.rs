@@ -6,6 +6,7 @@ use skein_protocol::api::Action;
 use crate::args::{Arguments, Command, Format};
 use crate::client::{Client, sessions};
 use crate::commands::fleet::{messages, node};
+use crate::commands::migrations::finish::{cutover, retire, rollback, verify};
 use crate::commands::migrations::{act, approvals, decide, list, logs, quarantine, rounds, show, view};
 use crate::commands::{
     audit, bundle, connections, events, fleet, login, manual, plan, policy, report, reports, status, token, wait,
@@ -59,7 +60,12 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
         Command::Resume(action) => act::run(&client()?, Action::Resume, &action, format),
         Command::Cancel(action) => act::run(&client()?, Action::Cancel, &action, format),
         Command::Retry(action) => act::run(&client()?, Action::Retry, &action, format),
-        Command::Rollback(action) => act::run(&client()?, Action::Rollback, &action, format),
+        Command::Rollback(arguments) => rollback::run(&client()?, &arguments, format),
+        Command::Verify(arguments) => verify::run(&client()?, &arguments, format),
+        Command::Cutover(arguments) => cutover::run(&client()?, &arguments, format),
+        Command::Cutovers { number: Some(number), wait } => cutover::show(&client()?, number, wait, format),
+        Command::Cutovers { number: None, .. } => cutover::list(&client()?, format),
+        Command::Retire(arguments) => retire::run(&client()?, &arguments, format),
         Command::Sync { choice, wait } => rounds::sync(&client()?, &choice, wait, format),
         Command::Rounds { migration, limit } => rounds::list(&client()?, &migration, limit, format),
         Command::Report(report) => match &report.migration {

@@ -11,7 +11,8 @@ pub(crate) enum Exit {
     Failure,
     /// `plan`: there is something to do; `show --diff`: something changed.
     Changes,
-    /// `wait` and `apply --wait`: everything came to rest, and not every migration is committed; `sync --wait`: a table is not in step.
+    /// `wait` and `apply --wait`: everything came to rest, and not every migration is committed; `sync --wait`: a table is not in step;
+    /// `verify`: a table is not equal; `cutover`: the tables are not handed over.
     NotCommitted,
     /// `audit verify`: something was altered or left out.
     Altered,
@@ -25,7 +26,8 @@ pub(crate) const HELP: &str = "Exit codes:
   1   it failed
   2   `plan`: there is something to do; `show --diff`: something changed
   3   `wait`, `apply --wait`: everything came to rest, and not all is committed;
-      `sync --wait`: a table is still behind, or needs a person
+      `sync --wait`: a table is still behind, or needs a person;
+      `verify`: a table is not equal; `cutover`: it needs a person, or was given up
   4   `audit verify`: something was altered or left out
   64  wrong arguments
 

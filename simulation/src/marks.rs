@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use skein_protocol::ledger::entry::{Request, TransferReason};
+use skein_protocol::ledger::tasks::{Task, TaskEnd};
 use skein_protocol::ledger::{Answer, Entry, Migration};
 use skein_protocol::problem::Code;
 
@@ -90,6 +91,18 @@ pub(crate) fn of_entry(entry: &Entry, answer: &Answer) -> Vec<&'static str> {
         }
         (Entry::RoundClosed { recorded: Some(round), .. }, Answer::Applied) if !round.is_committed => {
             marks.push("round without a snapshot");
+        }
+        (Entry::TaskEnded { end, .. }, Answer::Applied) => marks.push(match **end {
+            TaskEnd::Verified(..) => "table verified",
+            TaskEnd::Refused(_) => "task refused",
+            TaskEnd::HandedOver => "table handed over",
+            TaskEnd::Reverted => "hand-over reverted",
+            TaskEnd::Retired { .. } | TaskEnd::Dropped => "source retired",
+        }),
+        (Entry::TaskRequested { task: Task::Restore(_), .. }, _) if applied => marks.push("partitions rolled back"),
+        (Entry::WrittenLate { .. }, Answer::Applied) => marks.push("late write alerted"),
+        (Entry::CutoverAdvanced { to, problem: Some(_), .. }, Answer::Applied) => {
+            marks.push(if to.is_end() { "cut-over given up" } else { "quiet time begun again" });
         }
         (Entry::Replanned { .. }, Answer::Applied) => marks.push("planned again"),
         (Entry::TablesFound { .. }, Answer::PolicyApplied { .. }) => marks.push("new table found"),

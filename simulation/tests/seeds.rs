@@ -58,8 +58,8 @@ fn fleets_that_scale_lose_no_batch_keep_their_quorum_and_stay_within_their_limit
 }
 
 #[test]
-fn followed_tables_show_whole_partitions_keep_foreign_commits_and_end_in_step() {
-    let size: &[&str] = sized(&["--seeds=20"], &["--seeds=400", "--demand=20"]);
+fn followed_tables_show_whole_partitions_keep_foreign_commits_and_end_in_step_or_handed_over() {
+    let size: &[&str] = sized(&["--seeds=20"], &["--seeds=400", "--demand=10"]);
     let output = simulate(&[&["run", "--from=2000000000", "--twice=3"], size].concat());
     assert!(output.status.success(), "{}", said(&output));
 }

@@ -5,6 +5,8 @@
   lake.py --catalog CATALOG rows                          the rows of every visible table
   lake.py --catalog CATALOG count NAMESPACE.TABLE FILTER  rows that pyiceberg finds with a row filter
   lake.py --catalog CATALOG append NAMESPACE.TABLE        appends the table's first row once more, as somebody else
+  lake.py --catalog CATALOG delete NAMESPACE.TABLE FILTER deletes rows, as somebody else
+  lake.py --catalog CATALOG compact NAMESPACE.TABLE       rewrites all rows into new files, as somebody else
   lake.py --catalog CATALOG create NAMESPACE.TABLE DIR    makes a table of somebody else, with one row, under DIR
   lake.py --catalog CATALOG remove NAMESPACE.TABLE        takes the name out of the catalog
 
@@ -62,6 +64,7 @@ def described(catalog_file: Path, tables: iceberg_target.PyIcebergTables) -> dic
                 f"{table.schema().find_column_name(field.source_id)} {field.direction} {field.null_order}"
                 for field in table.sort_order().fields
             ],
+            "refs": sorted(table.metadata.refs),
             "files": referred(table),
         }
     return out
@@ -70,7 +73,7 @@ def described(catalog_file: Path, tables: iceberg_target.PyIcebergTables) -> dic
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--catalog", type=Path, required=True)
-    parser.add_argument("verb", choices=["list", "rows", "count", "append", "create", "remove"])
+    parser.add_argument("verb", choices=["list", "rows", "count", "append", "delete", "compact", "create", "remove"])
     parser.add_argument("rest", nargs="*")
     args = parser.parse_args()
     tables = iceberg_target.PyIcebergTables(args.catalog)
@@ -90,6 +93,11 @@ def main() -> int:
     elif args.verb == "append":
         table = tables.load(iceberg_target.find(args.catalog, args.rest[0]))
         table.append(table.scan(limit=1).to_arrow())
+    elif args.verb == "delete":
+        tables.load(iceberg_target.find(args.catalog, args.rest[0])).delete(args.rest[1])
+    elif args.verb == "compact":
+        table = tables.load(iceberg_target.find(args.catalog, args.rest[0]))
+        table.overwrite(table.scan().to_arrow())
     elif args.verb == "create":
         catalog = SqlCatalog("skein", uri=f"sqlite:///{args.catalog}", warehouse=f"file://{args.rest[1]}")
         namespace, _, _ = args.rest[0].partition(".")

@@ -171,7 +171,7 @@ impl Parts {
             content: rows::content(text.as_bytes()),
             partition: Vec::new(),
         };
-        Ok(BatchResult { files: vec![file], evidence, follow: None })
+        Ok(BatchResult { files: vec![file], evidence, follow: None, verified: Default::default() })
     }
 
     fn stage(&self, request: &StageRequest) -> Result<StagedTable, Failure> {

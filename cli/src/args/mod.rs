@@ -3,6 +3,7 @@
 mod audit;
 mod connections;
 mod events;
+mod finish;
 mod fleet;
 mod list;
 mod report;
@@ -18,6 +19,7 @@ use crate::exit;
 pub(crate) use audit::{AuditCommand, AuditFilterArgs};
 pub(crate) use connections::ConnectionsArgs;
 pub(crate) use events::EventsArgs;
+pub(crate) use finish::{CutoverArgs, RetireArgs, RollbackArgs, VerifyArgs};
 pub(crate) use fleet::{
     FleetCommand, FleetInit, MessagesCommand, NodeCommand, QuarantineAction, QuarantineCommand, QuarantineFilterArgs,
 };
@@ -226,8 +228,22 @@ pub(crate) enum Command {
     Cancel(ActionArgs),
     /// Restart migrations that are quarantined, paused, cancelled or rolled back.
     Retry(ActionArgs),
-    /// Remove published tables from the catalog, unless they have changed since. The source is not affected.
-    Rollback(ActionArgs),
+    /// Remove published tables from the catalog, or roll back some partitions or a round of one (`skein docs rollback`).
+    Rollback(RollbackArgs),
+    /// Prove again that published tables equal their sources (`skein docs verify`).
+    Verify(VerifyArgs),
+    /// Hand published tables of one policy over to their writers (`skein docs cutover`).
+    Cutover(CutoverArgs),
+    /// List cut-overs, or show one.
+    Cutovers {
+        /// Its number.
+        number: Option<u64>,
+        /// Wait until it has ended or needs a person.
+        #[arg(long, requires = "number")]
+        wait: bool,
+    },
+    /// End the probation of tables that are handed over, and print the statements that free their sources' space.
+    Retire(RetireArgs),
     /// Copy what has changed in the sources of published tables now (`skein docs follow`).
     Sync {
         #[command(flatten)]

@@ -1,7 +1,7 @@
 //! `report` without a migration: what became of many in a period.
 
 use anyhow::Result;
-use skein_protocol::api::{PolicyTotals, Summary, Totals};
+use skein_protocol::api::{Milestones, PolicyTotals, Programme, Summary, Totals};
 use skein_protocol::ledger::Phase;
 
 use crate::args::{Format, ReportArgs};
@@ -84,6 +84,30 @@ fn text(summary: &Summary) -> String {
             text.push_str(&format!("\nequal     {} tables: {}", output::number(check.tables), check.check));
         }
     }
-    text.push_str("\n\neach dataset: -o csv, -o json\n");
-    text
+    format!("{}\n\n{}\neach dataset: -o csv, -o json\n", text.trim_end(), programme(&summary.programme))
+}
+
+/// Tables and bytes at each milestone: of all, by team, by wave, and at five points in time.
+fn programme(programme: &Programme) -> String {
+    let heads = Milestones::NAMES.map(|name| format!(">{}", name.to_uppercase()));
+    let mut table = Table::new(&["~TABLES"].into_iter().chain(heads.iter().map(String::as_str)).collect::<Vec<_>>());
+    let mut line =
+        |name: String, cells: [String; 5]| table.row([name].into_iter().chain(cells).map(Into::into).collect());
+    let tables = |sum: &Milestones| sum.each().map(|volume| output::number(volume.tables));
+    let bytes = |sum: &Milestones| sum.each().map(|volume| output::bytes(volume.bytes));
+    let groups =
+        [("team", &programme.teams), ("wave", &programme.waves)].into_iter().filter(|(_, group)| group.len() > 1);
+    let named = groups.flat_map(|(kind, group)| group.iter().map(move |(name, sum)| (format!("{kind} {name}"), sum)));
+    for (name, sum) in [("all".to_owned(), &programme.all)].into_iter().chain(named) {
+        line(name, tables(sum));
+        line(String::new(), bytes(sum));
+    }
+    let mut earlier: Vec<_> =
+        programme.over_time.iter().step_by(programme.over_time.len().div_ceil(5).max(1)).collect();
+    earlier.dedup_by_key(|(_, sum)| *sum);
+    for (at, sum) in earlier.into_iter().rev() {
+        let [planned, copied, _, handed_over, retired] = tables(sum);
+        line(output::time(*at), [planned, copied, String::new(), handed_over, retired]);
+    }
+    table.render()
 }

@@ -31,6 +31,15 @@ impl EvolvedHasher {
     }
 
     pub(crate) fn add(&mut self, batch: &RecordBatch, sum: &mut RowSum) -> Result<(), ChecksumError> {
+        if self.added.is_empty() {
+            return self.base.add(batch, sum);
+        }
+        self.hash(batch)?.into_iter().for_each(|row| sum.add(row));
+        Ok(())
+    }
+
+    /// The hash of each row.
+    pub(crate) fn hash(&mut self, batch: &RecordBatch) -> Result<Vec<u128>, ChecksumError> {
         let (mut rows, mut values) = (Vec::new(), Vec::new());
         self.base.hash(batch, &mut rows)?;
         for (id, column, hasher) in &mut self.added {
@@ -44,7 +53,6 @@ impl EvolvedHasher {
                 }
             }
         }
-        rows.into_iter().for_each(|row| sum.add(row));
-        Ok(())
+        Ok(rows)
     }
 }

@@ -22,9 +22,10 @@ use skein_model::data_plane::{
     TableReading, TombstoneRequest, WitnessRequest,
 };
 use skein_model::evidence::RowSum;
+use skein_model::evidence::RuleCheck;
 use skein_model::follow::{
-    CommitRequest, ListRequest, PartitionScope, ReadRoundRequest, SourceListing, StageRoundRequest, StagedRound,
-    SumRequest, Survey, SurveyRequest, TargetHead,
+    CheckRequest, CommitRequest, EntryRequest, ListRequest, PartitionScope, ReadRoundRequest, SourceEntry,
+    SourceListing, StageRoundRequest, StagedRound, SumRequest, Survey, SurveyRequest, TagRequest, TargetHead,
 };
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{Inspection, SourceFile, TargetState};
@@ -253,6 +254,18 @@ fn folder_with_credentials(files: &Files, location: String) -> Result<String, Fa
     Err(refused.unwrap_or_else(|| internal("asking for credentials", "no folder was tried")))
 }
 
+fn run_checks(files: &Files, request: &CheckRequest, cancel: &batch::Cancel) -> Result<Vec<RuleCheck>, Failure> {
+    let plan = &request.plan;
+    if plan.checks.sql.is_empty() {
+        return Ok(Vec::new());
+    }
+    let all: Vec<&str> = plan.target.columns.iter().map(|column| column.name.as_str()).collect();
+    let scan = Scan::open(files, &request.metadata_location, Some(&checks::columns_of(&plan.checks.sql, &all)))?;
+    let (schema, memory) = (scan.schema(), usize::try_from(request.memory_bytes).unwrap_or(usize::MAX));
+    checks::evaluate(&plan.checks.sql, &schema, scan.map(|batch| cancel.check().and(batch)), memory)
+        .map_err(|failure| Failure { problem: failure.problem.of(&plan.source.dataset), ..failure })
+}
+
 /// An effect of which nobody knows whether it happened, if its thread died.
 fn unclear<T>(outcome: Result<T, Failure>) -> Result<T, Failure> {
     outcome.map_err(|failure| match failure.code() {
@@ -332,16 +345,12 @@ impl DataPlane for Engine {
         let from = self.files.clone();
         blocking("reading a staged table", move |cancel| {
             let mut reading = read::read_staged(&from, &request)?;
-            let plan = &request.plan;
-            if !plan.checks.sql.is_empty() {
-                let all: Vec<&str> = plan.target.columns.iter().map(|column| column.name.as_str()).collect();
-                let columns = checks::columns_of(&plan.checks.sql, &all);
-                let scan = Scan::open(&from, &request.table.metadata_location, Some(&columns))?;
-                let (schema, memory) = (scan.schema(), usize::try_from(request.memory_bytes).unwrap_or(usize::MAX));
-                let batches = scan.map(|batch| cancel.check().and(batch));
-                reading.checks = checks::evaluate(&plan.checks.sql, &schema, batches, memory)
-                    .map_err(|failure| Failure { problem: failure.problem.of(&plan.source.dataset), ..failure })?;
-            }
+            let ReadRequest { plan, table, memory_bytes, .. } = request;
+            reading.checks = run_checks(
+                &from,
+                &CheckRequest { plan, metadata_location: table.metadata_location, memory_bytes },
+                cancel,
+            )?;
             Ok(reading)
         })
         .await
@@ -416,6 +425,26 @@ impl DataPlane for Engine {
     async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure> {
         let (target, files) = (self.target(&request.connection)?, self.files.clone());
         unclear(blocking("committing a round", move |_| round::commit(&files, &*target.catalog, &request)).await)
+    }
+
+    async fn check_table(&self, request: CheckRequest) -> Result<Vec<RuleCheck>, Failure> {
+        let files = self.files.clone();
+        blocking("checking a published table", move |cancel| run_checks(&files, &request, cancel)).await
+    }
+
+    async fn tag(&self, request: TagRequest) -> Result<(), Failure> {
+        let (target, files) = (self.target(&request.connection)?, self.files.clone());
+        unclear(blocking("tagging a snapshot", move |_| round::tag(&files, &*target.catalog, &request)).await)
+    }
+
+    async fn change_entry(&self, request: EntryRequest) -> Result<SourceEntry, Failure> {
+        let connection =
+            self.connections.get(&request.connection).ok_or_else(|| self.unknown(&request.connection))?.clone();
+        let change = move |_: &_| {
+            let service = connection.metastore().filter(|_| matches!(connection, Connection::HiveMetastore(_)));
+            crate::metastore::change_entry(service, &request)
+        };
+        unclear(blocking("changing a source's entry", change).await)
     }
 }
 

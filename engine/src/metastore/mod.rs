@@ -10,6 +10,7 @@ mod attachments;
 mod call;
 mod catalogs;
 mod channel;
+mod entries;
 mod error;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;
@@ -32,6 +33,7 @@ use skein_model::ids::TableName;
 use thrift::protocol::TType;
 
 pub(crate) use catalogs::in_catalog;
+pub(crate) use entries::change_entry;
 pub(crate) use error::MetastoreError;
 pub(crate) use objects::{Column, Partition, Storage, Table};
 

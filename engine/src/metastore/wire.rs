@@ -14,7 +14,7 @@ const MAX_TEXT_BYTES: usize = 16 << 20;
 /// Most elements of one list, set or map: more partitions than this in one table are a mistake.
 const MAX_ELEMENTS: usize = 4_000_000;
 /// Deepest nesting of structs; a partition is four deep.
-const MAX_DEPTH: usize = 32;
+pub(super) const MAX_DEPTH: usize = 32;
 
 /// The limits of an answer.
 pub(super) fn limits() -> TConfiguration {

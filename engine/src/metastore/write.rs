@@ -48,9 +48,9 @@ pub(crate) struct NewTable<'a> {
 #[derive(Debug)]
 struct NewDatabase<'a>(&'a str);
 
-/// What a change depends on.
+/// The `EnvironmentContext` of a change.
 #[derive(Debug)]
-struct Condition<'a>(&'a BTreeMap<String, String>);
+pub(super) struct Context<'a>(pub(super) &'a BTreeMap<String, String>);
 
 type Output<'a> = &'a mut dyn TOutputProtocol;
 
@@ -148,7 +148,7 @@ impl Written for NewDatabase<'_> {
     }
 }
 
-impl Written for Condition<'_> {
+impl Written for Context<'_> {
     fn fields(&self, output: Output<'_>) -> thrift::Result<()> {
         map(output, 1, self.0)
     }
@@ -180,7 +180,7 @@ impl Session {
             Argument::Text(1, &table.name.database),
             Argument::Text(2, &table.name.table),
             Argument::Struct(3, table),
-            Argument::Struct(4, &Condition(&condition)),
+            Argument::Struct(4, &Context(&condition)),
         ];
         self.command("alter_table_with_environment_context", &arguments, None).map(drop)
     }

@@ -29,7 +29,12 @@ impl Scripts {
         warehouse.add("part-0", &fixture::table(vec![("n", n)]));
         let plan = Arc::new(warehouse.plan(""));
         let scripts = Self { request: fixture::request(&plan, FIRST, &Arc::default()), warehouse };
-        let result = BatchResult { files: Vec::new(), evidence: BatchEvidence::default(), follow: None };
+        let result = BatchResult {
+            files: Vec::new(),
+            evidence: BatchEvidence::default(),
+            follow: None,
+            verified: Default::default(),
+        };
         let moved = EngineMetrics { rows_read: 7, ..EngineMetrics::default() };
         let done = Done { outcome: Ok(Answer::Batch(Box::new(result))), moved, held_bytes: 1 };
         scripts.put("done", &Report::Done(Box::new(done)));

@@ -13,6 +13,7 @@ use axum::routing::{MethodRouter, get, post};
 use skein_protocol::access::Permission;
 
 use super::bundle::pages;
+use super::pages::finish::{cutovers, tasks};
 use super::pages::fleet::{self, node};
 use super::pages::migrations::{self, filters};
 use super::pages::{
@@ -76,6 +77,17 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         page("/console/migrations/{id}/report", "a migration's report", get(migration::report)),
         page("/console/migrations/{id}/bundle", "a migration's evidence", get(pages::of_migration)),
         page("/console/migrations/{id}/rounds", "a table's rounds", get(migration::rounds)),
+        page("/console/migrations/{id}/verification", "a table's verification", get(migration::verification)),
+        form("/console/migrations/{id}/rollback", "a partial rollback", &[Operate], post(tasks::roll_back)),
+        form_page(
+            "/console/migrations/{id}/retirement",
+            "a source's retirement",
+            &[Operate],
+            get(migration::retirement),
+        ),
+        page("/console/cutovers", "the cut-overs", get(cutovers::list)),
+        page("/console/cutovers/{number}", "a cut-over", get(cutovers::show)),
+        form("/console/cutovers/{number}", "a decision about a cut-over", &[Operate, Decide], post(cutovers::decide)),
         page("/console/migrations/{id}/logs", "a migration's log", get(migration::log)),
         page("/console/migrations/{id}/json", "a migration as JSON", get(migration::json)),
         page("/console/migrations/{id}/json/{document}", "a migration's documents", get(migration::document)),

@@ -8,6 +8,7 @@ mod configuration;
 mod init;
 mod lines;
 mod otlp;
+mod programs;
 mod provider;
 mod run;
 mod sample;

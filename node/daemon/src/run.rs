@@ -94,7 +94,12 @@ async fn serve(
     let mut interrupt = signal(SignalKind::interrupt()).context("signals cannot be received")?;
     let data = config.data_dir.clone();
     let system = SystemEnv::open(Path::new(&data))?;
-    let env = Env { log: Arc::new(kept), provider: provider.clone(), ..system.env(plane) };
+    let env = Env {
+        log: Arc::new(kept),
+        provider: provider.clone(),
+        programs: Some(Arc::new(crate::programs::System)),
+        ..system.env(plane)
+    };
     if let (Some(joining), Some(part)) = (joining, &config.fleet) {
         let advertise = part.advertise.unwrap_or(part.listen);
         join(&env, &joining, advertise).await?;

@@ -54,10 +54,14 @@ fn touched(applied: &Applied<State>) -> Touched {
         return Touched::None;
     }
     match &applied.proposal.entry {
-        Entry::Requested { migrations, .. } => Touched::Some(migrations.clone()),
+        Entry::Requested { migrations, .. }
+        | Entry::TaskRequested { migrations, .. }
+        | Entry::CutoverDecided { migrations, .. }
+        | Entry::CutoverAdvanced { migrations, .. } => Touched::Some(migrations.clone()),
         Entry::Rejected { items, .. } => Touched::Some(items.iter().map(|(id, _)| *id).collect()),
         Entry::Differs { fence, .. }
         | Entry::Replanned { fence, .. }
+        | Entry::WrittenLate { fence, .. }
         | Entry::BatchFailed { fence, .. }
         | Entry::WorkFailed { fence, .. } => Touched::Some(vec![fence.migration]),
         Entry::PolicyApplied { .. } => match &applied.answer {

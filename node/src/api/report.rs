@@ -67,12 +67,17 @@ async fn readers(core: &Core, migration: &Migration) -> Vec<skein_protocol::api:
     let Some(connection) = iceberg(&core.config, &migration.target_connection) else {
         return report::unknown_target(&migration.target_connection);
     };
-    let hints = |location: &str| report::readers(connection, &migration.target, location);
+    let name = if migration.handover().is_some_and(|handover| handover.is_renamed) {
+        &migration.dataset
+    } else {
+        &migration.target
+    };
+    let hints = |location: &str| report::readers(connection, name, location);
     if migration.first_publication().is_none() {
         return hints(&intent.table.metadata_location);
     }
     // Rounds write further metadata files, which only the catalog knows.
-    match core.act(|plane| plane.target_head(migration.target_connection.clone(), migration.target.clone())).await {
+    match core.act(|plane| plane.target_head(migration.target_connection.clone(), name.clone())).await {
         Ok(head) => head.map(|head| hints(&head.metadata_location)).unwrap_or_default(),
         Err(failure) => {
             tracing::warn!(dataset = %migration.dataset, %failure, "a report cannot say how to read the table");

@@ -72,10 +72,10 @@ fn of_kind(mut value: Value, at: &str, errors: &mut Vec<ConfigError>) -> Option<
     }
 }
 
-/// Takes `access` and `approval` out of a connection: they are the node's matter, and the engine does not know them.
+/// Takes `access`, `approval` and `cutover` out of a connection: they are the node's matter, and the engine does not know them.
 fn rules(connection: &mut Value, at: &str, errors: &mut Vec<ConfigError>) -> Option<ConnectionRules> {
     let keys = connection.as_mapping_mut()?;
-    let own: Mapping = ["access", "approval"].into_iter().filter_map(|key| keys.remove_entry(key)).collect();
+    let own: Mapping = ["access", "approval", "cutover"].into_iter().filter_map(|key| keys.remove_entry(key)).collect();
     if own.get("access").is_some_and(Value::is_null) {
         errors.push(ConfigError::new(
             format!("{at}.access"),
@@ -87,6 +87,9 @@ fn rules(connection: &mut Value, at: &str, errors: &mut Vec<ConfigError>) -> Opt
     for (index, rule) in rules.access.iter().flatten().enumerate() {
         let named = rule.teams.iter().filter(|team| *team != EVERY_TEAM).cloned().collect();
         check_teams(Some(&named).filter(|named| !BTreeSet::is_empty(named)), &format!("{at}.access[{index}]"), errors);
+    }
+    if let Some(program) = rules.cutover.as_ref().and_then(|cutover| cutover.command.first()) {
+        check_absolute(&format!("{at}.cutover.command"), program, errors);
     }
     if rules.approval.is_some_and(|approval| approval.count > MAX_APPROVALS) {
         errors.push(ConfigError::new(

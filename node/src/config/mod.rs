@@ -190,7 +190,7 @@ impl Config {
     /// The rules of a connection; those that allow everything if it has none.
     #[must_use]
     pub fn rules_of(&self, connection: &ConnectionName) -> &ConnectionRules {
-        static NONE: ConnectionRules = ConnectionRules { access: None, approval: None };
+        static NONE: ConnectionRules = ConnectionRules { access: None, approval: None, cutover: None };
         self.connection_rules.get(connection).unwrap_or(&NONE)
     }
 

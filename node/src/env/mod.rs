@@ -39,6 +39,8 @@ pub struct Env {
     pub outbound: Arc<dyn Outbound>,
     /// Starts and stops the machines of the pool.
     pub provider: Option<Arc<dyn Provider>>,
+    /// Runs the commands that stop and start writers.
+    pub programs: Option<Arc<dyn crate::host::Programs>>,
     /// The node's own log.
     pub log: Arc<dyn LogLines>,
     /// Moves the bytes of migrations.

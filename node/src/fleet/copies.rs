@@ -13,15 +13,28 @@ use crate::ledger::{BlobReplicator, LedgerError};
 
 /// Whether documents are missing is looked at this often.
 const LOOK: Duration = Duration::from_secs(5);
+/// The voters are checked this often.
+const VOTERS_LOOK: Duration = Duration::from_millis(500);
+
 /// With more to fetch the next round begins after this pause.
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Keeps a voter's documents complete, for as long as the node runs.
 pub(super) async fn keep(core: Arc<Core>) {
     let mut keeper = BlobReplicator::default();
-    let mut seen = None;
+    let mut seen: Option<(u64, _)> = None;
     loop {
-        sleep(LOOK).await;
+        // Documents from before a change of voters may be on one disk alone, so a new voter does not wait.
+        let has_new_voters = || {
+            let voters = core.ledger.raft_view().voters;
+            voters.contains(&core.node) && seen.as_ref().is_none_or(|(_, known)| *known != voters)
+        };
+        for _ in 0..LOOK.as_millis() / VOTERS_LOOK.as_millis() {
+            sleep(VOTERS_LOOK).await;
+            if has_new_voters() {
+                break;
+            }
+        }
         let raft = core.ledger.raft_view();
         let index = core.ledger.read_at(|index, _| index);
         // Nothing new, nothing to look for.

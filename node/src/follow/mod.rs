@@ -1,11 +1,15 @@
-//! The tasks that keep published tables in step: polls, the search for new tables, and the removal of old documents.
+//! The tasks that keep published tables in step: polls, the search for new tables, scheduled verifications, cut-overs,
+//! probation, and the removal of old documents.
 //! Rounds themselves are work of the actors, and the decisions are in `skein_protocol::follow`.
 
+pub(crate) mod cutover;
 mod discovery;
 pub(crate) mod first;
 mod gather;
 mod poller;
+pub(crate) mod probation;
 pub(crate) mod published;
+mod schedule;
 mod sweep;
 
 use std::sync::Arc;
@@ -13,7 +17,9 @@ use std::time::Duration;
 
 use skein_protocol::data_plane::Failure;
 use skein_protocol::defects::{self, Defect};
-use skein_protocol::follow::{ListRequest, SourceListing};
+use skein_protocol::follow::{BACKUP_SUFFIX, ListRequest, SourceListing};
+use skein_protocol::ids::TableName;
+use skein_protocol::ledger::State;
 use skein_protocol::problem::Code;
 use tokio::time::sleep;
 
@@ -24,12 +30,15 @@ use crate::task::Task;
 const LISTINGS: u32 = 3;
 
 /// Starts the tasks. They end when these are dropped.
-pub(crate) fn start(core: &Arc<Core>) -> [Task; 4] {
+pub(crate) fn start(core: &Arc<Core>) -> [Task; 7] {
     [
         Task::start(poller::poll_all(core.clone())),
         Task::start(discovery::find_tables(core.clone())),
         Task::start(gather::gather(core.clone())),
         Task::start(sweep::keep(core.clone())),
+        Task::start(cutover::drive(core.clone())),
+        Task::start(probation::watch(core.clone())),
+        Task::start(schedule::verify(core.clone())),
     ]
 }
 
@@ -53,7 +62,10 @@ impl FollowError {
 
 /// Lists a source for `team`, if that may read it.
 pub(crate) async fn list(core: &Core, team: &str, request: ListRequest) -> Result<SourceListing, Failure> {
-    core.check_table(team, &request.connection, &request.dataset).map_err(Failure::permanent)?;
+    // A table that was renamed aside belongs to those who had it before.
+    let (database, table) = (&request.dataset.database, &request.dataset.table);
+    let dataset = TableName::new(database.clone(), table.strip_suffix(BACKUP_SUFFIX).unwrap_or(table));
+    core.check_table(team, &request.connection, &dataset).map_err(Failure::permanent)?;
     let mut tries = 1;
     loop {
         match core.act(|plane| plane.list_partitions(request.clone())).await {
@@ -66,10 +78,15 @@ pub(crate) async fn list(core: &Core, team: &str, request: ListRequest) -> Resul
 
 /// Waits until a policy has `follow`.
 async fn until_followed(core: &Core) {
+    until(core, |state| state.policies().values().any(|record| record.policy.follows)).await;
+}
+
+/// Waits until the ledger's state has work for a task.
+async fn until(core: &Core, has_work: impl Fn(&State) -> bool) {
     /// A busy ledger changes thousands of times in this time.
     const PAUSE: Duration = Duration::from_millis(250);
     let mut changes = core.ledger.watch();
-    while !core.ledger.read(|state| state.policies().values().any(|record| record.policy.follows)) {
+    while !core.ledger.read(&has_work) {
         if changes.changed().await.is_err() {
             std::future::pending::<()>().await;
         }

@@ -73,7 +73,7 @@ impl Poll {
             state: (first.table.uuid, following.map_or(0, |following| following.rounds)),
             lag: following.map(|following| following.lag.clone()).unwrap_or_default(),
             committed_at: migration.committed_at?,
-            is_busy: !migration.can_open_round(),
+            is_busy: !migration.can_open_round() || state.is_frozen(migration),
         })
     }
 

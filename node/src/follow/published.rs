@@ -2,14 +2,17 @@
 
 use futures::stream::{self, StreamExt, TryStreamExt};
 use skein_protocol::data_plane::{BatchResult, Failure};
+use skein_protocol::evidence::RowSum;
 use skein_protocol::follow::compaction::Compaction;
+use skein_protocol::follow::restore::Rollback;
 use skein_protocol::follow::{
-    GroupChange, ListRequest, PartitionScope, RoundRecord, SumRequest, SurveyRequest, TableIndex, TargetHead,
+    GroupChange, ListRequest, PartitionScope, RoundRecord, SumRequest, Survey, SurveyRequest, TableIndex, TargetHead,
     TargetVersion,
 };
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{ConnectionName, Run, TableName, TableUuid};
 use skein_protocol::ledger::Migration;
+use skein_protocol::ledger::tasks::Restore;
 use skein_protocol::plan::Plan;
 
 use super::FollowError;
@@ -20,9 +23,9 @@ const READS_AT_ONCE: usize = 16;
 /// The ledger's facts about a published table.
 #[derive(Debug, Clone)]
 pub(crate) struct Published {
-    connection: ConnectionName,
+    pub(crate) connection: ConnectionName,
     pub(crate) name: TableName,
-    uuid: TableUuid,
+    pub(crate) uuid: TableUuid,
     /// The first publication's metadata file.
     first_location: String,
     /// The version after the last round.
@@ -30,6 +33,8 @@ pub(crate) struct Published {
     base: IndexBase,
     /// Records that are not folded into the base.
     unfolded: Vec<Hash256>,
+    /// All records that are kept, the newest first.
+    records: Vec<Hash256>,
 }
 
 #[derive(Debug, Clone)]
@@ -59,6 +64,7 @@ impl Published {
             version: following.and_then(|following| following.table).map(|table| table.version),
             base: stored.unwrap_or_else(|| IndexBase::First(intent.plan, intent.run, results())),
             unfolded: unfolded.unwrap_or_default(),
+            records: following.iter().flat_map(|one| one.records.iter().rev()).copied().collect(),
         })
     }
 
@@ -101,16 +107,19 @@ impl Published {
         if self.is_as_recorded(head) {
             return Ok(Ok(GroupChange::default()));
         }
-        let (target, metadata_location) = (index.rules.target.clone(), head.metadata_location.clone());
-        let known = index.files().map(|file| file.location.clone()).collect();
-        let request = SurveyRequest { target: target.clone(), metadata_location: metadata_location.clone(), known };
-        let survey = core.act(|plane| plane.survey(request)).await?;
-        let compaction = match Compaction::of(index, &survey) {
-            Ok(compaction) => compaction,
-            Err(why) => return Ok(Err(why)),
-        };
-        let request = SumRequest { target, metadata_location, files: compaction.files() };
-        Ok(compaction.accept(&core.act(|plane| plane.sum_files(request)).await?, run))
+        accept(core, (index, head), &survey(core, (index, head), false).await?, run).await
+    }
+
+    /// The rollback that `wanted` describes, or why there is none.
+    pub(crate) async fn rollback(
+        &self,
+        core: &Core,
+        index: &TableIndex,
+        wanted: &Restore,
+    ) -> Result<Result<Rollback, String>, DocumentError> {
+        let records: Vec<RoundRecord> = documents(core, "a round's record", self.records.clone()).await?;
+        let (index, wanted) = (index.clone(), wanted.clone());
+        core.compute(move || Rollback::of(&index, &records, &wanted)).await
     }
 
     /// Lists the whole source for `team`, and counts the partitions that differ from the table.
@@ -120,6 +129,45 @@ impl Published {
         let listing = super::list(core, team, request).await?;
         Ok(core.compute(move || index.behind(&listing)).await?)
     }
+}
+
+/// Compares the table at `head` with its index.
+pub(crate) async fn survey(
+    core: &Core,
+    (index, head): (&TableIndex, &TargetHead),
+    checks_files: bool,
+) -> Result<Survey, Failure> {
+    let (target, metadata_location) = (index.rules.target.clone(), head.metadata_location.clone());
+    let known = index.files().map(|file| file.location.clone()).collect();
+    core.act(|plane| plane.survey(SurveyRequest { target, metadata_location, known, checks_files })).await
+}
+
+/// The change of the index if a survey shows a compaction, else the reason why it is none.
+pub(crate) async fn accept(
+    core: &Core,
+    (index, head): (&TableIndex, &TargetHead),
+    survey: &Survey,
+    run: Run,
+) -> Result<Result<GroupChange, String>, Failure> {
+    let compaction = match Compaction::of(index, survey) {
+        Ok(compaction) => compaction,
+        Err(why) => return Ok(Err(why)),
+    };
+    Ok(compaction.accept(&sum_files(core, (index, head), compaction.files()).await?, run))
+}
+
+/// The checksums of some data files of the table.
+pub(crate) async fn sum_files(
+    core: &Core,
+    (index, head): (&TableIndex, &TargetHead),
+    files: Vec<String>,
+) -> Result<Vec<RowSum>, Failure> {
+    if files.is_empty() {
+        return Ok(Vec::new());
+    }
+    let request =
+        SumRequest { target: index.rules.target.clone(), metadata_location: head.metadata_location.clone(), files };
+    core.act(|plane| plane.sum_files(request)).await
 }
 
 /// The request to list the source of an index.

@@ -8,6 +8,7 @@ pub mod files;
 mod log;
 mod network;
 mod outbound;
+mod programs;
 mod provider;
 mod wall_time;
 
@@ -22,5 +23,6 @@ pub use outbound::{
     MAX_OUTBOUND_ANSWER_BYTES, Mail, MailServer, MailTls, Outbound, OutboundAnswer, OutboundCall, OutboundError,
     OutboundMethod,
 };
+pub use programs::{ProgramCall, Programs};
 pub use provider::{Invitation, Provider};
 pub(crate) use wall_time::WallTime;

@@ -12,10 +12,12 @@ use skein_protocol::audit::Action;
 use skein_protocol::data_plane::Class;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::access::SessionKind;
+use skein_protocol::ledger::cutover::{CutoverDecision, CutoverStep};
 use skein_protocol::ledger::entry::{Request, TransferReason, Work};
 use skein_protocol::ledger::fold::{Folded, Folding, Proposal};
 use skein_protocol::ledger::migration::WithdrawReason;
 use skein_protocol::ledger::outbox::Topic;
+use skein_protocol::ledger::tasks::{Comparison, Depth, Task, TaskEnd};
 use skein_protocol::ledger::views::Audience;
 use skein_protocol::ledger::{Answer, Entry, Phase, Standing, State};
 use skein_protocol::problem::{Code, Problem};
@@ -50,6 +52,7 @@ fn traced() -> String {
     let (mut tracer, samples) = (Tracer::new(config), Samples::new());
     enums!(tracer, samples, Code, Class, Phase, Standing, Action, Role, Permission, LogLevel);
     enums!(tracer, samples, SessionKind, Topic);
+    enums!(tracer, samples, Comparison, Depth, CutoverDecision, CutoverStep, Task, TaskEnd);
     enums!(tracer, samples, Request, TransferReason, Work, WithdrawReason, Audience, Answer, Entry);
     enums!(tracer, samples, Folding<Answer>, openraft::EntryPayload<Types<State>>);
     let mut frames: BTreeMap<String, Shape> = frames!(tracer, samples,

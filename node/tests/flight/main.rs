@@ -7,6 +7,7 @@ mod api;
 mod console;
 mod crashes;
 mod failures;
+mod finishing;
 mod following;
 mod messages;
 mod old_plans;

@@ -16,8 +16,9 @@ use crate::connection::{CheckOptions, CheckStep};
 use crate::evidence::testimonies::testimony::Answer;
 use crate::evidence::{BatchEvidence, RowSum, RuleCheck};
 use crate::follow::{
-    CommitRequest, FileShare, ListRequest, PartitionScope, ReadRoundRequest, SourceListing, StageRoundRequest,
-    StagedRound, SumRequest, Survey, SurveyRequest, TargetHead,
+    CheckRequest, CommitRequest, EntryRequest, FileShare, ListRequest, PartitionScope, ReadRoundRequest, SourceEntry,
+    SourceListing, StageRoundRequest, StagedRound, SumRequest, Survey, SurveyRequest, TagRequest, TargetHead,
+    VerifiedBatch,
 };
 use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId, ConnectionName, Epoch, MigrationId, Run, TableName, TableUuid};
@@ -168,6 +169,9 @@ pub struct BatchResult {
     /// One for each data file, in their order, if the plan is of a source that may change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<Vec<FileShare>>,
+    /// Present if the batch is of a verification's last stage.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verified: Option<Box<VerifiedBatch>>,
 }
 
 /// Asks for manifests and a metadata file over staged data files.
@@ -442,6 +446,21 @@ pub trait DataPlane: Send + Sync + 'static {
     /// Sends a round's conditional commit. Whatever the answer, only the table's marker tells whether it was applied.
     /// Fails with `STAGED_FILE_CHANGED`, and sends nothing, if a file of the snapshot is gone.
     async fn commit_round(&self, _request: CommitRequest) -> Result<(), Failure> {
+        Err(cannot_follow())
+    }
+
+    /// Runs a plan's SQL checks over a published table.
+    async fn check_table(&self, _request: CheckRequest) -> Result<Vec<RuleCheck>, Failure> {
+        Err(cannot_follow())
+    }
+
+    /// Tags a snapshot, and returns once the catalog shows the tag.
+    async fn tag(&self, _request: TagRequest) -> Result<(), Failure> {
+        Err(cannot_follow())
+    }
+
+    /// Changes a source's entry in its metastore.
+    async fn change_entry(&self, _request: EntryRequest) -> Result<SourceEntry, Failure> {
         Err(cannot_follow())
     }
 }

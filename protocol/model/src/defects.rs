@@ -230,6 +230,18 @@ catalogue! {
     UnsettledPublished "follow-unsettled-published"
         "A partition is copied while a job is writing it.", seen by "half-written partitions are not published";
 
+    // Cut-over and partial rollback.
+    AnyProofCounts "cutover-any-proof-counts"
+        "The tables of a cut-over are handed over once one of them is proved.", seen by "none is handed over unless all are proved";
+    RoundAfterHandover "cutover-round-after-handover"
+        "A table is still followed after its hand-over.", seen by "no round follows a hand-over";
+    LateWriteIgnored "cutover-late-write-ignored"
+        "Nobody lists the source of a table that was handed over.", seen by "late writes are alerted";
+    RollbackUndone "cutover-rollback-undone"
+        "The next round copies a partition again that was rolled back.", seen by "held partitions stay put";
+    RollbackKeepsFiles "cutover-rollback-keeps-files"
+        "A partition's earlier files are added without removing its present ones.", seen by "visible partitions equal the source's";
+
     // Approval.
     ApprovalNotBound "approval-not-bound"
         "An approval counts for whatever plan there is.", seen by "approval is bound to the plan's hash";

@@ -6,13 +6,13 @@ use serde::Deserialize;
 
 use super::{Rights, forbidden};
 use crate::ids::{ConnectionName, TableName};
-use crate::policy::{Approval, Glob};
+use crate::policy::{Approval, CutoverRules, Glob, StopWriters};
 use crate::problem::Problem;
 
 /// Stands for all teams in a rule.
 pub const EVERY_TEAM: &str = "*";
 
-/// The keys `access` and `approval` of a connection.
+/// The keys `access`, `approval` and `cutover` of a connection.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ConnectionRules {
@@ -20,6 +20,20 @@ pub struct ConnectionRules {
     pub access: Option<Vec<TableRule>>,
     /// Without it each policy decides.
     pub approval: Option<RequiredApproval>,
+    /// Without it Skein runs no command, and changes no entry of a source's metastore.
+    pub cutover: Option<CutoverRights>,
+}
+
+/// What a cut-over may do with the tables of a source connection.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct CutoverRights {
+    /// A program and its arguments, which stops and starts the jobs that write tables.
+    pub command: Vec<String>,
+    /// Whether Hive entries may be renamed aside.
+    pub rename: bool,
+    /// Whether `skein retire` drops the entries of external tables.
+    pub drop: bool,
 }
 
 /// Tables that some teams may read as sources, or write as targets.
@@ -94,6 +108,24 @@ impl ConnectionRules {
             why,
             &format!("write `approval: {{ required: true{second}{count} }}` in the policy's spec, and apply it"),
         ))
+    }
+
+    /// Refuses a cut-over that needs what the connection does not allow.
+    ///
+    /// # Errors
+    /// `FORBIDDEN`.
+    pub fn check_cutover(&self, connection: &ConnectionName, wanted: &CutoverRules) -> Result<(), Problem> {
+        let rights = self.cutover.clone().unwrap_or_default();
+        let (asked, key) = match () {
+            () if wanted.stop == StopWriters::Command && rights.command.is_empty() => ("stop: command", "command"),
+            () if wanted.rename && !rights.rename => ("rename: true", "rename"),
+            () => return Ok(()),
+        };
+        let why = format!("the policy says `{asked}`, and connection {connection} has no cutover.{key}");
+        let next = format!(
+            "take that out of spec.cutover, or ask an administrator to set connections.{connection}.cutover.{key}"
+        );
+        Err(forbidden("the cut-over", why, &next))
     }
 
     /// `text` without the names of tables beside `own` that `team` may not use. Notes name those whose columns gave a hint, and a

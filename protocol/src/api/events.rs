@@ -70,6 +70,10 @@ kinds! {
     Committed = "committed",
     /// A round of a published table ended, or its lag changed.
     Round = "round",
+    /// A verification, a partial rollback, a hand-over, a revert or a retirement was requested, or has ended.
+    Task = "task",
+    /// A cut-over was requested, decided on, or came to its next step.
+    Cutover = "cutover",
     /// A person asked for a pause.
     Paused = "paused",
     /// A person let it go on.

@@ -54,7 +54,15 @@ pub use listing::{
 };
 pub use logs::{DEFAULT_LOG_LINES, LogQuery, MAX_LOG_LINES, MigrationLog, NodeLogLine, SilentNode};
 pub use messages::{MessageTest, MessageTests, ReceiverTest};
+pub use migrations::cutover::{
+    CutoverDecisionRequest, CutoverRequest, CutoverStepView, CutoverTable, CutoverView, HandoverRequest,
+    HandoverStatus, Retirement,
+};
 pub use migrations::rounds::{BehindTable, FollowStatus, PlanQuery, RoundRow, RoundsQuery, SyncRequest, partitions};
+pub use migrations::verification::{
+    Finding, RestoredPartition, RollbackPreview, RollbackRequest, SampleRow, VerificationReport, VerificationStatus,
+    VerifyRequest,
+};
 pub use migrations::{BatchRow, MigrationDetail, MigrationRow, OutsiderProof, ReaderHint, Report};
 pub use policies::{
     ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, PlanLine, PlanTotals, PlannedDataset, PolicyDetail,
@@ -65,8 +73,8 @@ pub use quarantine::{
     SHOWN_HISTORY,
 };
 pub use reports::{
-    CheckedTables, DatasetLine, Durations, Ends, Failures, Moved, NulledValues, OverTime, PolicyTotals, Proofs,
-    RemovedRows, ReportQuery, Summary, Totals,
+    CheckedTables, DatasetLine, Durations, Ends, Failures, Milestones, Moved, NulledValues, OverTime, PolicyTotals,
+    Programme, Proofs, RemovedRows, ReportQuery, Summary, Totals, Volume,
 };
 pub use views::{MAX_VIEW_NAME_CHARS, MAX_VIEW_QUERY_CHARS, ViewRequest, ViewRow};
 

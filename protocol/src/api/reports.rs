@@ -54,6 +54,59 @@ pub struct Summary {
     pub datasets: Vec<DatasetLine>,
     /// Further migrations: they are counted, and have no line.
     pub left_out: u64,
+    /// How far all tables had come at the end of the period, whenever they got there.
+    #[serde(default)]
+    pub programme: Programme,
+}
+
+/// The progress of all migrations from their plans to their retired sources.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Programme {
+    /// Everything together.
+    pub all: Milestones,
+    /// By the team that owns the policy.
+    pub teams: BTreeMap<String, Milestones>,
+    /// By the policy's label `wave`, or its name if it has none.
+    pub waves: BTreeMap<String, Milestones>,
+    /// At even distances, each with its time in milliseconds since 1970. The past of `inStep` is not known, and counts hand-overs.
+    pub over_time: Vec<(u64, Milestones)>,
+}
+
+/// The tables that have reached each milestone. A table counts for the earlier ones too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Milestones {
+    /// A policy selects them.
+    pub planned: Volume,
+    /// Published.
+    pub copied: Volume,
+    /// Equal to their sources at the last poll, sync or verification.
+    pub in_step: Volume,
+    /// Handed over to their writers.
+    pub handed_over: Volume,
+    /// Their sources are retired.
+    pub retired: Volume,
+}
+
+impl Milestones {
+    /// Their names, in order.
+    pub const NAMES: [&str; 5] = ["planned", "copied", "in step", "handed over", "retired"];
+
+    /// All of them, in order.
+    #[must_use]
+    pub fn each(&self) -> [Volume; 5] {
+        [self.planned, self.copied, self.in_step, self.handed_over, self.retired]
+    }
+}
+
+/// Some tables.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Volume {
+    /// How many.
+    pub tables: u64,
+    /// The size of their sources when they were first planned.
+    pub bytes: u64,
 }
 
 /// Migrations and what they moved. Rows, bytes and times are those of tables that were published in the period and still were at its end.
@@ -231,6 +284,9 @@ pub struct DatasetLine {
     pub plan: Option<Hash256>,
     /// The hash of its evidence.
     pub evidence: Option<Hash256>,
+    /// Its last verification, if that was before the end of the period.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verified: Option<super::VerificationStatus>,
 }
 
 /// What a run moved.

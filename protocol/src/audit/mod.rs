@@ -50,6 +50,14 @@ actions! {
     /** A node was removed for good. */ NodeRemoved = "node_removed",
     /** Somebody signed in to the console. */ SignedIn = "signed_in",
     /** Somebody signed out of it. */ SignedOut = "signed_out",
+    /** Partitions that differ were to be copied again. */ RepairRequested = "repair_requested",
+    /** Partitions or a round were rolled back. */ PartlyRolledBack = "partly_rolled_back",
+    /** A cut-over was requested. */ CutoverRequested = "cutover_requested",
+    /** A cut-over was approved. */ CutoverApproved = "cutover_approved",
+    /** Somebody confirmed that the writers of a cut-over are stopped, or started. */ CutoverConfirmed = "cutover_confirmed",
+    /** A cut-over was given up. */ CutoverAborted = "cutover_aborted",
+    /** Hand-overs were to be undone. */ Reverted = "reverted",
+    /** Sources were to be retired. */ Retired = "retired",
 }
 
 /// One change, and who made it.

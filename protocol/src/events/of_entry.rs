@@ -160,6 +160,15 @@ impl<'a> Moment<'a> {
                 let number = self.state.migration(fence.migration)?.following.as_ref()?.rounds;
                 one(EventKind::Round, fence.migration, format!("round {number} is done"))
             }
+            Entry::TaskEnded { fence, .. } => {
+                one(EventKind::Task, fence.migration, self.line_or(fence.migration, "its task has ended"))
+            }
+            Entry::WrittenLate { fence, problem, .. } => {
+                one(EventKind::Differs, fence.migration, self.line_or(fence.migration, &problem.why))
+            }
+            Entry::CutoverAdvanced { number, migrations, to, .. } => {
+                said(EventKind::Cutover, migrations.clone(), format!("cut-over {number}: {}", to.name()))
+            }
             Entry::LagChanged { fence, lag } => {
                 one(EventKind::Round, fence.migration, format!("{} partitions are behind the source", lag.behind))
             }
@@ -225,6 +234,16 @@ impl<'a> Moment<'a> {
             Entry::Rejected { items, reason } => {
                 self.of_several(EventKind::Rejected, ids(items), &with_reason("their plans were rejected", reason))
             }
+            Entry::TaskRequested { migrations, task, reason } => self.of_several(
+                EventKind::Task,
+                migrations.clone(),
+                &with_reason(&format!("their {} is requested", task.name()), reason),
+            ),
+            Entry::CutoverRequested { migrations, .. } | Entry::CutoverDecided { migrations, .. } => said(
+                EventKind::Cutover,
+                migrations.clone(),
+                self.line_or(*migrations.first()?, "a cut-over was decided on"),
+            ),
             Entry::Requested { migrations, request, reason } => {
                 let (kind, together) = match request {
                     Request::Pause => (EventKind::Paused, "paused by request"),

@@ -35,7 +35,7 @@ fn shown(state: &State) -> BTreeMap<MigrationId, (Phase, u64)> {
 #[test]
 fn whatever_changes_a_migration_is_an_event_that_names_it_with_its_phase() {
     let mut kinds = BTreeSet::new();
-    for log in 1..=6 {
+    for log in 1..=12 {
         let (mut chance, mut state, mut founding) = (Random(log), State::default(), founding());
         for index in 1..3_000 {
             let entry = founding.next().unwrap_or_else(|| entry(&mut chance, &state));
@@ -108,7 +108,7 @@ fn a_request_that_is_repeated_with_its_key_is_one_event() {
     let mut chance = Random(3);
     let keyed = loop {
         let entry = entry(&mut chance, &State::default());
-        if matches!(&entry, Entry::PolicyApplied { key: Some(_), .. }) {
+        if matches!(&entry, Entry::PolicyApplied { key: Some(_), policy, .. } if !policy.follows) {
             break entry;
         }
     };

@@ -11,7 +11,7 @@ use crate::ids::{Run, TableName};
 use crate::problem::{Code, Problem};
 
 /// Groups of a compaction get numbers from here on, so that none has the id of a batch's group.
-const FIRST_NUMBER: u32 = 1 << 31;
+pub(super) const FIRST_NUMBER: u32 = 1 << 31;
 
 /// Groups that lost files, and the files that must hold their rows now.
 #[derive(Debug, Default)]

@@ -8,6 +8,7 @@ use super::{
     FileGroup, FileShare, Fingerprint, GroupChange, GroupId, GroupSource, Partition, SourceListing, TargetFile, rules,
 };
 use crate::data_plane::{BatchResult, StagedFile};
+use crate::defects::{self, Defect};
 use crate::evidence::Sum128;
 use crate::ids::Run;
 use crate::plan::Plan;
@@ -20,6 +21,9 @@ pub struct TableIndex {
     pub rules: Box<Plan>,
     /// Every live data file is in exactly one of them.
     pub groups: Vec<FileGroup>,
+    /// Partitions that were rolled back. Rounds leave them alone.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub held: BTreeSet<Partition>,
 }
 
 /// What the index knows of a source partition.
@@ -34,7 +38,7 @@ impl TableIndex {
     /// The index of a first publication, from the results of its last stage.
     #[must_use]
     pub fn of_first(plan: &Plan, run: Run, results: &[BatchResult]) -> Self {
-        Self { rules: Box::new(rules::of(plan)), groups: groups_of(plan, run, results) }
+        Self { rules: Box::new(rules::of(plan)), groups: groups_of(plan, run, results), held: BTreeSet::new() }
     }
 
     /// Applies a change.
@@ -44,6 +48,31 @@ impl TableIndex {
             self.groups.retain(|group| !removed.contains(&group.id));
         }
         self.groups.extend_from_slice(&change.added);
+    }
+
+    /// Applies a change, and returns the one that undoes it.
+    pub(super) fn change_undoably(&mut self, change: &GroupChange) -> GroupChange {
+        let added = self.groups_of(&change.removed).cloned().collect();
+        self.change(change);
+        GroupChange { removed: change.added.iter().map(|group| group.id).collect(), added }
+    }
+
+    /// The partitions of a complete listing that differ from the table, each with its fingerprint.
+    #[must_use]
+    pub fn changed(&self, listing: &SourceListing) -> BTreeMap<Partition, Fingerprint> {
+        differences(&self.partitions(), listing)
+    }
+
+    /// The partitions that no round copies.
+    pub(super) fn left_alone(&self) -> &BTreeSet<Partition> {
+        static NONE: BTreeSet<Partition> = BTreeSet::new();
+        if defects::is(Defect::RollbackUndone) { &NONE } else { &self.held }
+    }
+
+    /// A source partition's name.
+    #[must_use]
+    pub fn name(&self, partition: &Partition) -> String {
+        super::partition_name(&self.rules.source.columns, partition)
     }
 
     /// All live data files.
@@ -140,5 +169,11 @@ pub(super) fn groups_of(plan: &Plan, run: Run, results: &[BatchResult]) -> Vec<F
 
 fn target_file(file: &StagedFile) -> TargetFile {
     let partition = serde_json::Value::from(file.partition.clone()).to_string();
-    TargetFile { location: file.location.clone(), rows: file.rows, bytes: file.bytes, partition }
+    TargetFile {
+        location: file.location.clone(),
+        rows: file.rows,
+        bytes: file.bytes,
+        partition,
+        content: Some(file.content),
+    }
 }

@@ -5,19 +5,23 @@
 
 pub mod compaction;
 pub(crate) mod coupling;
+pub mod cutover;
 pub mod first;
 mod index;
 mod poll;
 mod record;
+pub mod restore;
+pub mod retire;
 mod round;
 mod rules;
 #[cfg(test)]
 mod tests;
+pub mod verify;
 
 pub use index::TableIndex;
 pub use poll::{Observation, Settled, TableWatch, next_slot};
 pub use record::{CommitVerdict, RoundOutcome, RoundRecord, commit_verdict};
-pub use round::{RoundPlanner, RoundPlanning};
+pub use round::{RoundPlanner, RoundPlanning, add_target_batches};
 pub use skein_model::follow::*;
 
 /// Runs in a row that may be planned again without finishing a batch. After that, a changed source pauses the migration.

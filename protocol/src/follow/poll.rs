@@ -41,6 +41,7 @@ pub struct TableWatch {
     known: BTreeMap<Partition, Known>,
     /// The partitions that a partial poll skips.
     cold: BTreeSet<Partition>,
+    held: BTreeSet<Partition>,
     keys: Vec<SourceColumn>,
     planned: Option<PlanFollow>,
     pending: BTreeMap<Partition, Pending>,
@@ -84,6 +85,7 @@ impl TableWatch {
         self.cold = by_age.into_iter().map(|(_, partition)| partition.clone()).collect();
         self.keys = index.rules.source.columns.iter().filter(|column| column.partition).cloned().collect();
         self.planned.clone_from(&index.rules.follow);
+        self.held.clone_from(index.left_alone());
         self.version = None;
     }
 
@@ -110,7 +112,9 @@ impl TableWatch {
         let last_poll = if self.polled_at > 0 { self.polled_at } else { in_step_at };
         let mut found = Observation { settled: None, behind: 0, as_of: began, waiting: None, again_at: None };
         let (mut settled, mut oldest) = (Settled::default(), u64::MAX);
-        for (partition, fingerprint) in differences(&self.known, listing) {
+        for (partition, fingerprint) in
+            differences(&self.known, listing).into_iter().filter(|(one, _)| !self.held.contains(one))
+        {
             let earlier = before.get(&partition);
             let same = earlier.filter(|earlier| earlier.fingerprint == fingerprint);
             let unchanged_since = same.map_or(now, |same| same.unchanged_since);

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::compaction::merged_sources;
+use super::compaction::{FIRST_NUMBER, merged_sources};
 use super::index::groups_of;
 use super::{
     FileGroup, GroupChange, Partition, PartitionChanges, PlannedRound, StagedRound, TableIndex, TargetFile, TargetHead,
     rules,
 };
-use crate::data_plane::BatchResult;
+use crate::data_plane::{BatchResult, StagedFile};
 use crate::evidence::{RowSum, Sum128, TableEvidence};
 use crate::ids::Run;
 use crate::ledger::following::TableState;
@@ -51,12 +51,21 @@ pub struct RoundRecord {
     pub changes: Vec<GroupChange>,
     /// The rules from now on, if they are other than before.
     pub rules: Option<Box<Plan>>,
+    /// The changes that lead back to the index before it, in order. Absent if it changed the rules for rows or columns.
+    pub undo: Option<Vec<GroupChange>>,
+    /// The partitions that are held after it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub held: Vec<Partition>,
+    /// Whether it was a rollback.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_rollback: bool,
 }
 
 impl RoundRecord {
     /// Applies the round to the index that it was planned on.
     pub fn apply(&self, index: &mut TableIndex) {
         self.changes.iter().for_each(|change| index.change(change));
+        index.held = self.held.iter().cloned().collect();
         if let Some(rules) = &self.rules {
             index.rules.clone_from(rules);
         }
@@ -74,9 +83,12 @@ impl RoundRecord {
 pub struct RoundOutcome {
     /// The files that leave the table; `None` if its rows and schema stay as they are, so that it needs no snapshot.
     pub removed: Option<Vec<TargetFile>>,
+    /// Files of earlier rounds that return.
+    pub restored: Vec<StagedFile>,
     /// Table properties that differ from those of the last round.
     pub properties: BTreeMap<String, String>,
     change: GroupChange,
+    undo: Option<Vec<GroupChange>>,
     rules: Option<Box<Plan>>,
     /// Rows and bytes of the table afterwards.
     totals: (u64, u64),
@@ -86,8 +98,8 @@ impl RoundOutcome {
     /// Compares the batches' files with those that they replace. `index` is the one that the round was planned on.
     #[must_use]
     pub fn of(mut index: TableIndex, (plan, round): (&Plan, &PlannedRound), run: Run, results: &[BatchResult]) -> Self {
-        index.change(&round.regrouped);
-        let added = groups_of(plan, run, results);
+        let ungrouped = index.change_undoably(&round.regrouped);
+        let added = round.restored.clone().unwrap_or_else(|| groups_of(plan, run, results));
         let replaced: Vec<&FileGroup> = index.groups_of(&round.replaced).collect();
         let mut rules = rules::of(plan);
         let is_same_schema = !round.changes_schema && rules.target.field_ids() == index.rules.target.field_ids();
@@ -95,7 +107,16 @@ impl RoundOutcome {
             Some(groups) => (None, groups),
             None => (Some(replaced.iter().flat_map(|group| &group.files).cloned().collect()), added),
         };
+        let (removed, restored) = match removed {
+            Some(removed) if round.restored.is_some() => super::restore::exchanged(removed, &added),
+            removed => (removed, Vec::new()),
+        };
         let approved = &index.rules;
+        let has_same_rows =
+            is_same_schema && rules.rules == approved.rules && rules.target.columns == approved.target.columns;
+        if round.restored.is_some() {
+            rules = (**approved).clone();
+        }
         let is_new = |(name, value): &(&String, &String)| approved.target.properties.get(*name) != Some(*value);
         let properties =
             rules.target.properties.iter().filter(is_new).map(|(name, value)| (name.clone(), value.clone()));
@@ -109,9 +130,9 @@ impl RoundOutcome {
         }
         let rules = (rules != **approved).then(|| Box::new(rules));
         let change = GroupChange { removed: round.replaced.clone(), added };
-        index.change(&change);
+        let undo = Some(vec![index.change_undoably(&change), ungrouped]).filter(|_| has_same_rows);
         let totals = index.files().fold((0, 0), |(rows, bytes), file| (rows + file.rows, bytes + file.bytes));
-        Self { removed, properties, change, rules, totals }
+        Self { removed, restored, properties, change, undo, rules, totals }
     }
 
     /// The round's record, made at `now`.
@@ -131,13 +152,26 @@ impl RoundOutcome {
             partitions: round.partitions.clone(),
             postponed: round.postponed,
             changes_schema: round.changes_schema,
-            has_compaction: round.regrouped.added.iter().any(|group| !round.regrouped.removed.contains(&group.id)),
+            has_compaction: round
+                .regrouped
+                .added
+                .iter()
+                .any(|group| group.id.1 >= FIRST_NUMBER && !round.regrouped.removed.contains(&group.id)),
             rows_removed: self.removed.iter().flatten().map(|file| file.rows).sum(),
-            table: TableState { version, rows: self.totals.0, bytes: self.totals.1, at_millis: now },
+            table: TableState {
+                version,
+                rows: self.totals.0,
+                bytes: self.totals.1,
+                at_millis: now,
+                held: u32::try_from(round.held.len()).unwrap_or(u32::MAX),
+            },
             evidence,
             staged,
             changes: vec![round.regrouped.clone(), self.change],
             rules: self.rules,
+            undo: self.undo,
+            held: round.held.clone(),
+            is_rollback: round.restored.is_some(),
         }
     }
 }

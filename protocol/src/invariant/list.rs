@@ -194,6 +194,11 @@ pub const ALL: &[Invariant] = &[
         "A published table has one round at a time, which is recorded at most once, after its validation.",
     ),
     step(
+        "handover-proved",
+        rounds::handovers_are_proved,
+        "No table of a cut-over is handed over unless the final proof holds for all, and no round or rollback follows a hand-over.",
+    ),
+    step(
         "changes-told",
         history::changes_are_told,
         "Every change of phase, run, approval or owner is in the history, with time, actor and reason.",

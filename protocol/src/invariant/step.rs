@@ -124,6 +124,8 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::TombstoneReleased { fence }
         | Entry::Collected { fence, .. }
         | Entry::RoundOpened { fence, .. }
+        | Entry::TaskEnded { fence, .. }
+        | Entry::WrittenLate { fence, .. }
         | Entry::RoundClosed { fence, .. }
         | Entry::LagChanged { fence, .. }
         | Entry::Replanned { fence, .. }
@@ -157,6 +159,10 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::AuditSealed { .. }
         | Entry::Scaled(_)
         | Entry::SyncRequested { .. }
+        | Entry::TaskRequested { .. }
+        | Entry::CutoverRequested { .. }
+        | Entry::CutoverDecided { .. }
+        | Entry::CutoverAdvanced { .. }
         | Entry::TablesFound { .. }
         | Entry::AlertDelivered { .. } => Vec::new(),
     }
@@ -167,7 +173,12 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
 pub(super) fn named(entry: &Entry) -> Vec<MigrationId> {
     match entry {
         Entry::Approved { items, .. } | Entry::Rejected { items, .. } => items.iter().map(|(id, _)| *id).collect(),
-        Entry::Requested { migrations, .. } | Entry::SyncRequested { migrations } => migrations.clone(),
+        Entry::Requested { migrations, .. }
+        | Entry::SyncRequested { migrations }
+        | Entry::TaskRequested { migrations, .. }
+        | Entry::CutoverRequested { migrations, .. }
+        | Entry::CutoverDecided { migrations, .. }
+        | Entry::CutoverAdvanced { migrations, .. } => migrations.clone(),
         other => fences(other).into_iter().map(|fence| fence.migration).collect(),
     }
 }

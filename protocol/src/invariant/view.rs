@@ -9,6 +9,7 @@ use crate::ledger::entry::BatchTotals;
 use crate::ledger::entry::RulesApproval;
 use crate::ledger::members::{Member, Standing};
 use crate::ledger::migration::{BatchState, Migration, Phase, WithdrawReason};
+use crate::ledger::tasks::{Comparison, Depth, Task};
 use crate::problem::Code;
 
 /// A migration as far as the invariants look at it.
@@ -70,6 +71,14 @@ pub struct MigrationView {
     pub approved_rules: Option<Box<Hash256>>,
     /// Results of the last run that this one may keep.
     pub earlier: Vec<Hash256>,
+    /// The task that waits or runs.
+    pub task: Option<Box<Task>>,
+    /// Whether the open round does that task.
+    pub is_task: bool,
+    /// Depth and result of its last verification, and how many rounds it had then.
+    pub verified: Option<(Depth, Comparison, u64)>,
+    /// Whether its hand-over is recorded.
+    pub has_handover: bool,
 }
 
 /// A batch as far as the invariants look at it.
@@ -117,6 +126,12 @@ impl MigrationView {
         self.committed_at.is_some() && self.withdrawing.is_none()
     }
 
+    /// Whether its table is handed over, or is being handed over or taken back.
+    #[must_use]
+    pub fn is_handed_over(&self) -> bool {
+        self.has_handover || matches!(self.task.as_deref(), Some(Task::HandOver | Task::Revert))
+    }
+
     /// What is seen of a migration.
     #[must_use]
     pub fn of(migration: &Migration) -> Self {
@@ -158,6 +173,10 @@ impl MigrationView {
             changed_at: migration.round().map_or(migration.changed_at, |round| round.opened_at),
             history: migration.history.len(),
             shown: migration.phase,
+            task: migration.task().cloned().map(Box::new),
+            is_task: migration.open_task().is_some(),
+            verified: migration.verified().map(|verified| (verified.depth, verified.result, verified.rounds)),
+            has_handover: migration.handover().is_some(),
             has_round: migration.round().is_some(),
             rounds: migration.following.as_ref().filter(|one| one.first.is_some()).map(|one| one.rounds),
             rules: migration.plan.as_ref().and_then(|plan| plan.rules.clone()),

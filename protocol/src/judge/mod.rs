@@ -35,6 +35,10 @@ pub fn batch(plan: &Plan, id: BatchId, evidence: &BatchEvidence) -> Option<Diffe
             evidence.source.rows,
         )));
     }
+    // Its sums are compared when all batches are done.
+    if plan.verification().is_some() {
+        return None;
+    }
     sums(checks.batch_count, checks.batch_checksum && evidence.summed, &Sums::of_batch(evidence))
         .or_else(|| evidence.first_difference.clone())
         .or_else(|| columns(checks, &evidence.columns))

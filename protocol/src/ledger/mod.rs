@@ -6,6 +6,7 @@
 
 pub mod access;
 pub mod audit;
+pub mod cutover;
 pub mod entry;
 pub mod fold;
 pub mod members;
@@ -29,6 +30,6 @@ pub use apply::Kept;
 pub use due::Queue;
 pub use entry::{Answer, Entry};
 pub use members::{Member, Seat, Standing};
-pub use migration::{BatchState, Migration, Phase, following};
+pub use migration::{BatchState, Migration, Phase, following, tasks};
 pub use migrations::Migrations;
 pub use state::State;

@@ -26,6 +26,8 @@ pub enum Topic {
     Node(NodeId),
     /// A policy.
     Policy(PolicyName),
+    /// A cut-over.
+    Cutover(u64),
 }
 
 /// Where one message goes.
@@ -115,6 +117,9 @@ pub(super) fn queued(
     outbox.told.extend(incidents.iter().cloned());
     if incidents.iter().any(|(topic, _)| matches!(topic, Topic::Node(_))) {
         outbox.told.retain(|topic, _| !matches!(topic, Topic::Node(node) if !members.contains_key(node)));
+    }
+    if incidents.iter().any(|(topic, _)| matches!(topic, Topic::Cutover(_))) {
+        outbox.told.retain(|topic, _| !matches!(topic, Topic::Cutover(number) if !state.cutovers.contains_key(number)));
     }
     outbox.waiting.extend_from_slice(messages);
     let mut left: BTreeMap<String, usize> = BTreeMap::new();

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::access::Access;
 use super::audit::AuditLog;
+use super::cutover::Cutover;
 use super::due::{Due, Queue};
 use super::entry::{Answer, RequestKey};
 use super::members::pool::{Pool, SizePoint};
@@ -16,6 +17,7 @@ use super::outbox::Outbox;
 use super::policies::PolicyRecord;
 use super::tally::Tally;
 use super::views::{View, ViewId};
+use crate::defects::{self, Defect};
 use crate::hash::Hash256;
 use crate::ids::{ConnectionName, Generation, MigrationId, NodeId, PolicyName, TableName};
 use crate::wire::Format;
@@ -52,6 +54,8 @@ pub struct State {
     pub(super) pool: Pool,
     /// Messages for people.
     pub(super) outbox: Outbox,
+    /// Cut-overs by number.
+    pub(super) cutovers: BTreeMap<u64, Cutover>,
     /// Running batches and what is through, policy by policy. It follows from the migrations and has no stored form.
     #[serde(skip)]
     pub(super) tally: Tally,
@@ -75,6 +79,7 @@ struct Stored {
     raised_to: Option<Format>,
     pool: Pool,
     outbox: Outbox,
+    cutovers: BTreeMap<u64, Cutover>,
 }
 
 impl From<Stored> for State {
@@ -96,6 +101,7 @@ impl From<Stored> for State {
             raised_to: stored.raised_to,
             pool: stored.pool,
             outbox: stored.outbox,
+            cutovers: stored.cutovers,
             tally,
         }
     }
@@ -136,16 +142,16 @@ impl State {
         self.due.of_all(phase).filter_map(|id| self.migrations.get(&id))
     }
 
-    /// Whether Skein polls the migration's source: its table is published, and its policy has `follow`.
+    /// Whether Skein polls the migration's source: its table is published and not handed over, and its policy has `follow`.
     #[must_use]
     pub fn follows(&self, migration: &Migration) -> bool {
-        migration.is_published() && self.policies.get(&migration.policy).is_some_and(|record| record.policy.follows)
+        is_ours(migration) && self.policies.get(&migration.policy).is_some_and(|record| record.policy.follows)
     }
 
     /// The migrations that Skein [follows](Self::follows).
     pub fn followed(&self) -> impl Iterator<Item = &Migration> {
         let ids = self.policies.values().filter(|record| record.policy.follows).flat_map(|record| &record.migrations);
-        ids.filter_map(|id| self.migrations.get(id)).filter(|migration| migration.is_published())
+        ids.filter_map(|id| self.migrations.get(id)).filter(|migration| is_ours(migration))
     }
 
     /// The migrations of `owner` in `phase` with work left, what goes first coming first: by priority, then longest first,
@@ -297,6 +303,10 @@ impl State {
         let standing = self.migrations.values().filter(|m| m.target == *target && m.target_connection == *connection);
         standing.filter_map(|migration| migration.tombstone.as_deref()).find(|tombstone| tombstone.location == location)
     }
+}
+
+fn is_ours(migration: &Migration) -> bool {
+    migration.is_published() && (!migration.is_handed_over() || defects::is(Defect::RoundAfterHandover))
 }
 
 /// Parts of a state that a test changes, to see that somebody notices.

@@ -117,7 +117,11 @@ pub fn totals(result: &BatchResult) -> BatchTotals {
     BatchTotals {
         rows_in: evidence.source.rows,
         rows_removed: evidence.removed.iter().map(|removed| removed.rows.rows).sum(),
-        rows_out: result.files.iter().map(|file| file.rows).sum(),
+        rows_out: if result.verified.is_some() {
+            evidence.kept.rows
+        } else {
+            result.files.iter().map(|file| file.rows).sum()
+        },
         bytes_out: result.files.iter().map(|file| file.bytes).sum(),
         files: u32::try_from(result.files.len()).unwrap_or(u32::MAX),
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Event;
 use crate::ids::PolicyName;
+use crate::ledger::cutover::CutoverStep;
 use crate::ledger::outbox::Topic;
 use crate::ledger::policies::PolicyRecord;
 use crate::ledger::{Migration, Phase, Standing, State};
@@ -21,6 +22,8 @@ pub(super) enum Cause {
     NodeDown,
     Done(PolicyName),
     Lagging(PolicyName),
+    /// A cut-over waits for a person, has trouble, or has ended.
+    Cutover(u64, Event),
 }
 
 impl Cause {
@@ -32,6 +35,7 @@ impl Cause {
             Self::NodeDown => Event::NodeDown,
             Self::Done(_) => Event::Done,
             Self::Lagging(_) => Event::Lagging,
+            Self::Cutover(_, event) => *event,
         }
     }
 }
@@ -53,8 +57,11 @@ pub(super) struct Group<'a> {
 
 pub(super) fn by_cause(state: &State, now: u64) -> BTreeMap<Cause, Group<'_>> {
     let mut all: BTreeMap<Cause, Group<'_>> = BTreeMap::new();
-    for (cause, incident) in
-        of_migrations(state).chain(of_lags(state)).chain(of_nodes(state)).chain(of_policies(state, now))
+    for (cause, incident) in of_migrations(state)
+        .chain(of_lags(state))
+        .chain(of_cutovers(state, now))
+        .chain(of_nodes(state))
+        .chain(of_policies(state, now))
     {
         let told = match (&cause, state.outbox().told(&incident.topic)) {
             // A rollback makes an earlier commit the policy's last one. That is no news.
@@ -88,6 +95,28 @@ fn of_lags(state: &State) -> impl Iterator<Item = (Cause, Incident<'_>)> {
         let (topic, since) = (Topic::Migration(migration.id), migration.following.as_ref()?.lag.overdue_since?);
         let team = state.policies().get(&migration.policy).map(|record| record.policy.owner.as_str());
         Some((Cause::Lagging(migration.policy.clone()), Incident { topic, since, team, migration: Some(migration) }))
+    })
+}
+
+fn of_cutovers(state: &State, now: u64) -> impl Iterator<Item = (Cause, Incident<'_>)> {
+    state.cutovers().values().filter_map(move |cutover| {
+        let event = match cutover.step {
+            step if step.is_end() && now > cutover.since().saturating_add(DONE_NEWS_MILLIS) => return None,
+            CutoverStep::Approval if cutover.approved_by.len() < cutover.settings.approvals.into() => Event::Approval,
+            CutoverStep::Stop if !cutover.settings.has_command => Event::Approval,
+            CutoverStep::Done => Event::Done,
+            CutoverStep::Stop | CutoverStep::Switch | CutoverStep::Resume | CutoverStep::Aborted
+                if cutover.problem.is_some() =>
+            {
+                Event::Difference
+            }
+            _ => return None,
+        };
+        let (topic, team) = (
+            Topic::Cutover(cutover.number),
+            state.policies().get(&cutover.policy).map(|record| record.policy.owner.as_str()),
+        );
+        Some((Cause::Cutover(cutover.number, event), Incident { topic, since: cutover.since(), team, migration: None }))
     })
 }
 

@@ -25,6 +25,7 @@ pub(super) fn text(state: &State, cause: &Cause, incidents: &[&Incident<'_>], ea
         Cause::Difference(code) => stopped(Phase::Paused, *code, &migrations),
         Cause::Quarantined(code) => stopped(Phase::Quarantined, *code, &migrations),
         Cause::Lagging(policy) => lagging(policy, &migrations),
+        Cause::Cutover(number, _) => cutover(state, *number),
         Cause::NodeDown => nodes_down(state, incidents),
         Cause::Done(policy) => done(state, policy),
     };
@@ -103,6 +104,29 @@ fn lagging(policy: &PolicyName, migrations: &[&Migration]) -> MessageText {
         details: some(migrations.iter().map(reason)),
         next: shown::shortened(&next, 2 * REASON_CHARS),
         page,
+    }
+}
+
+fn cutover(state: &State, number: u64) -> MessageText {
+    let view =
+        state.cutovers().get(&number).map(|cutover| crate::api::CutoverView::of(state, cutover, cutover.since()));
+    let mut details = some(
+        view.iter()
+            .flat_map(|view| &view.tables)
+            .map(|table| table.dataset.to_string())
+            .collect::<Vec<_>>()
+            .into_iter(),
+    );
+    let problem = view.as_ref().and_then(|view| view.problem.as_ref());
+    details.extend(problem.map(|problem| shown::shortened(&problem.why, REASON_CHARS)));
+    MessageText {
+        title: view
+            .as_ref()
+            .map(|view| format!("Cut-over {number} of {}: {}", view.policy, view.summary))
+            .unwrap_or_default(),
+        details,
+        next: problem.map_or("Open the cut-over to see its steps.", |problem| &problem.next).to_owned(),
+        page: format!("/console/cutovers/{number}"),
     }
 }
 

@@ -23,7 +23,8 @@ pub fn keep_batches(plan: &mut Plan, earlier: &Plan, results: &[Option<(Hash256,
     };
     let mut kept: BTreeMap<usize, Batch> = BTreeMap::new();
     for (number, batch) in batches.iter().enumerate() {
-        if results.get(number).is_some_and(Option::is_some) {
+        // A verification's batches over the target have no inputs, and are cut anew.
+        if results.get(number).is_some_and(Option::is_some) && !batch.inputs.is_empty() {
             kept.extend(moved(batch).map(|batch| (number, batch)));
         }
     }

@@ -42,8 +42,11 @@ const MOST_NAME_BYTES: usize = 200;
 /// The datasets of `all` that a policy selects, sorted.
 #[must_use]
 pub fn selected(policy: &Policy, all: &[TableName]) -> Vec<TableName> {
-    let mut chosen: Vec<TableName> =
-        all.iter().filter(|dataset| policy.spec.source.selects(dataset)).cloned().collect();
+    let mut chosen: Vec<TableName> = all
+        .iter()
+        .filter(|dataset| policy.spec.source.selects(dataset) && !dataset.table.ends_with(crate::follow::BACKUP_SUFFIX))
+        .cloned()
+        .collect();
     chosen.sort();
     chosen.dedup();
     chosen

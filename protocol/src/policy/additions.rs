@@ -25,8 +25,16 @@ impl Policy {
     /// The first part of this policy that nodes of `format` cannot read.
     #[must_use]
     pub fn newer_than(&self, format: Format) -> Option<String> {
-        if format < Format(7) && self.spec.follow.is_some() {
-            return Some("policy key follow".to_owned());
+        let spec = &self.spec;
+        let keys =
+            [("follow", spec.follow.is_some()), ("verify", spec.verify.is_some()), ("cutover", spec.cutover.is_some())];
+        let waits_long =
+            spec.validate.witness.as_ref().is_some_and(|witness| witness.time_limit.seconds() > 7 * 24 * 3_600);
+        if waits_long && format < Format(7) {
+            return Some("a witness's timeLimit above 7d".to_owned());
+        }
+        if let Some((key, _)) = keys.into_iter().find(|(_, is_set)| *is_set && format < Format(7)) {
+            return Some(format!("policy key {key}"));
         }
         if format < Format(6) && self.spec.validate.tolerances.invalid_utf8_percent.is_some() {
             return Some("policy key validate.tolerances.invalidUtf8Percent".to_owned());

@@ -39,6 +39,7 @@ pub(super) fn find(policy: &Policy) -> Vec<Finding> {
     finder.order();
     finder.approval();
     finder.witness();
+    finder.cutover();
     for (index, exception) in policy.spec.exceptions.iter().enumerate() {
         finder.columns = Columns::of(&exception.schema);
         finder.columns_of(&exception.schema, &Path::of("spec.exceptions").item(index).key("schema"));
@@ -369,6 +370,14 @@ impl Finder<'_> {
                 let message = "nobody is asked to approve: `required` is false".to_owned();
                 self.say(Path::of(&format!("spec.approval.{key}")), message, Some("leave one of them out"));
             }
+        }
+    }
+
+    fn cutover(&mut self) {
+        if let Some(rules) = self.policy.spec.cutover.filter(|rules| rules.timeout <= rules.quiet) {
+            let message =
+                format!("the timeout of {} leaves no room for the quiet time of {}", rules.timeout, rules.quiet);
+            self.say(Path::of("spec.cutover"), message, Some("make `timeout` longer than `quiet`"));
         }
     }
 

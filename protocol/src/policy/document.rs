@@ -100,6 +100,12 @@ pub struct Spec {
     /// Keeps published tables equal to their sources while these are still written.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<Follow>,
+    /// Verifies published tables on a schedule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verify: Option<super::Verify>,
+    /// How tables are handed over to their writers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cutover: Option<super::CutoverRules>,
     /// Who approves plans.
     #[serde(default)]
     pub approval: Approval,
@@ -182,6 +188,8 @@ impl Decode for Spec {
             filter: fields.with("filter", filter).flatten(),
             validate: fields.or("validate", Validate::default()),
             follow: fields.optional("follow"),
+            verify: fields.optional("verify"),
+            cutover: fields.optional("cutover"),
             approval: fields.or("approval", Approval::default()),
             run: fields.or("run", Run::default()),
         })
@@ -198,6 +206,8 @@ impl Decode for Spec {
             filter: None,
             validate: Validate::default(),
             follow: None,
+            verify: None,
+            cutover: None,
             approval: Approval::default(),
             run: Run::default(),
         }

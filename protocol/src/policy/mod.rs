@@ -38,6 +38,7 @@ pub use draft::{
     Addition, ColumnWish, Draft, FIELDS, Field, GENERAL_RULES, Looked, Moved, Selection, Shape, has_remarks,
 };
 pub use error::{PolicyCode, PolicyError};
+pub use follow::finish::{CutoverRules, StopWriters, Verify};
 pub use follow::{Follow, NewColumns};
 pub(crate) use properties::may_carry_over;
 pub use properties::{MAX_PROPERTIES, MAX_PROPERTY_CHARS};

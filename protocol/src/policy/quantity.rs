@@ -25,8 +25,8 @@ pub const MAX_FILE_BYTES: u64 = 64 << 30;
 pub const MIN_DATA_BYTES: u64 = 1 << 20;
 /// Most: more than any table has.
 pub const MAX_DATA_BYTES: u64 = 1 << 60;
-/// Longest time that a policy may let others wait.
-pub const MAX_WAIT_SECONDS: u64 = 7 * 24 * 3_600;
+/// The longest time of a policy.
+pub const MAX_WAIT_SECONDS: u64 = 366 * 24 * 3_600;
 
 const UNITS: [(&str, u64); 3] = [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
 
@@ -173,7 +173,9 @@ impl FromStr for TimeLimit {
         };
         match read() {
             Some(seconds) if (1..=MAX_WAIT_SECONDS).contains(&seconds) => Ok(Self { seconds }),
-            Some(_) => Err(BadText::new(format!("`{text}` is out of range: 1s to {}h", MAX_WAIT_SECONDS / 3_600))),
+            Some(_) => {
+                Err(BadText::new(format!("`{text}` is out of range: 1s to {}d", MAX_WAIT_SECONDS / (24 * 3_600))))
+            }
             None => Err(BadText::new(format!("`{text}` is not a duration: a whole number with s, m, min, h or d"))
                 .hint("for example 30min")),
         }
@@ -348,7 +350,7 @@ mod tests {
             let limit: TimeLimit = text.parse().unwrap();
             assert_eq!((limit.seconds(), limit.to_string().as_str()), (seconds, shown));
         }
-        for text in ["90", "0s", "-1s", "+1s", "1.5h", "1w", "200h", "s", "99999999999999999999h"] {
+        for text in ["90", "0s", "-1s", "+1s", "1.5h", "1w", "367d", "s", "99999999999999999999h"] {
             assert!(text.parse::<TimeLimit>().is_err(), "{text}");
         }
     }

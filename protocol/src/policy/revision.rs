@@ -64,7 +64,7 @@ fn general(mut policy: Policy) -> Policy {
     spec.target.name = NameTemplate::default();
     spec.validate.tolerances.only_nulls = Vec::new();
     (spec.schema, spec.exceptions) = (SchemaRules::default(), Vec::new());
-    spec.run = Run::default();
+    (spec.run, spec.verify, spec.cutover) = (Run::default(), None, None);
     spec.follow = spec.follow.map(|_| Follow::default());
     spec.validate.witness = spec.validate.witness.take().map(Witness::of_plans);
     policy

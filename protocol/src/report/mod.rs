@@ -4,6 +4,7 @@
 //! report's type (`api`).
 
 pub mod period;
+mod programme;
 pub mod proofs;
 pub mod summary;
 mod witness;
@@ -16,6 +17,7 @@ use crate::evidence::TableEvidence;
 use crate::ids::{ConnectionName, TableName};
 use crate::ledger::migration::{Migration, Phase};
 use crate::plan::Plan;
+use crate::shown;
 
 /// What became of a migration, in one sentence.
 #[must_use]
@@ -25,20 +27,38 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
         Some(problem) => format!(": {}: {}", problem.code, problem.why),
         None => String::new(),
     };
-    if let Some(rounds) = migration.following.as_ref().filter(|_| migration.is_published()).map(|one| one.rounds) {
-        let rows = migration.following.as_ref().and_then(|one| one.table).map(|table| table.rows);
-        let now =
-            rows.map(|rows| format!(" It has {rows} rows after {rounds} rounds, whose evidence `skein rounds` lists."));
-        let now = now.unwrap_or_default();
-        return match (migration.phase, evidence) {
-            (Phase::Committed, Some(first)) if migration.problem.is_none() => format!(
-                "{target} is published. Its first copy equalled its source under the plan, with {} rows.{now}",
-                first.found.rows
+    let validated_at = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref());
+    let validated_at = shown::time(validated_at.map_or(migration.changed_at, |intent| intent.at_millis));
+    if migration.following.is_some() && migration.is_published() {
+        let standing = match (migration.phase, migration.handover()) {
+            (Phase::Committed, Some(handover)) => {
+                format!("{target} was handed over to its writers at {}.", shown::time(handover.at_millis))
+            }
+            (Phase::Committed, None) if migration.problem.is_none() => format!("{target} is published."),
+            (Phase::Approval, _) => format!("{target} is published; its next round waits for an approval."),
+            (Phase::Committed, _) => format!("{target} stays published{because}."),
+            (phase, _) => format!(
+                "{target} stays published, and is {phase} since {}{because}.",
+                shown::time(migration.changed_at)
             ),
-            (Phase::Approval, _) => format!("{target} is published; its next round waits for an approval.{now}"),
-            (Phase::Committed, _) => format!("{target} stays published{because}.{now}"),
-            (phase, _) => format!("{target} stays published, and its rounds are {phase}{because}.{now}"),
         };
+        let verified =
+            migration.verified().map(|one| format!(" Verified at {}: {}.", shown::time(one.at_millis), one.summary));
+        let first = evidence.filter(|_| migration.phase == Phase::Committed).map(|first| {
+            format!(
+                " Its first copy equalled its source under the plan at {validated_at}, with {} rows.",
+                first.found.rows
+            )
+        });
+        let rounds = migration.following.as_ref().and_then(|one| {
+            let (table, rounds) = (one.table?, one.rounds);
+            let at = shown::time(table.at_millis);
+            Some(format!(
+                " It had {} rows at {at}, after {rounds} rounds whose evidence `skein rounds` lists.",
+                table.rows
+            ))
+        });
+        return [Some(standing), verified, first, rounds].into_iter().flatten().collect();
     }
     match (migration.phase, evidence) {
         (Phase::Committed, Some(evidence)) => {
@@ -56,7 +76,7 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
             };
             match &migration.problem {
                 None => format!(
-                    "{target} is published and equals its source under the plan: {kept}; no difference was found.{nulls}"
+                    "{target} is published and equals its source under the plan as of {validated_at}: {kept}; no difference was found.{nulls}"
                 ),
                 Some(problem) => format!(
                     "{target} stays published ({kept}): it was not withdrawn, {}: {}",
@@ -142,6 +162,7 @@ pub fn readers(connection: &IcebergTarget, target: &TableName, metadata_location
 #[must_use]
 pub fn undo(migration: &Migration, plan: Option<&Plan>) -> String {
     match migration.phase {
+        _ if migration.is_handed_over() => format!("skein cutover {} --revert", migration.id),
         Phase::Committed => plan.map_or_else(|| format!("skein rollback {}", migration.id), |plan| plan.undo.clone()),
         Phase::RolledBack | Phase::Cancelled => "Nothing is left to undo.".to_owned(),
         _ => format!("skein cancel {}", migration.id),

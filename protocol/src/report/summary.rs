@@ -77,6 +77,7 @@ pub fn summary(state: &State, wanted: &Wanted, sees: impl Fn(&PolicyRecord) -> b
         proofs: None,
         datasets,
         left_out,
+        programme: super::programme::programme(state, state.policies().values().filter(is_wanted), wanted.to),
     }
 }
 
@@ -137,6 +138,7 @@ fn line(state: &State, record: &PolicyRecord, migration: &Migration, wanted: &Wa
             .map(|approved| approved.1.clone()),
         plan: plan.map(|plan| plan.hash),
         evidence: migration.intent.as_ref().filter(|_| present).map(|intent| intent.evidence),
+        verified: migration.verified().filter(|verified| verified.at_millis < wanted.to).map(Into::into),
     })
 }
 

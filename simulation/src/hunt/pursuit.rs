@@ -104,7 +104,7 @@ pub(super) fn hunt(wanted: &[Known], plan: &Plan, log: &Log) -> Result<Vec<Chase
 fn pursue(defect: &str, start: u64, plan: &Plan, log: &Log) -> Result<Option<Catch>> {
     let base = match defect.split('-').next() {
         Some("scaling") => crate::elastic::FIRST_SEED,
-        Some("follow") => crate::plan::live::FIRST_SEED,
+        Some("follow" | "cutover") => crate::plan::live::FIRST_SEED,
         _ => 0,
     };
     let first = base + start * BETWEEN_STARTS + 1;

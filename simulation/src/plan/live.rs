@@ -9,7 +9,7 @@ use super::{Draw, Fault, Order, Plan, Planned, SourceChange, Wish};
 /// Seeds from this one on are live.
 pub(crate) const FIRST_SEED: u64 = 2_000_000_000;
 /// The faults that must take effect in a run over many live seeds.
-pub(crate) const FAULTS: [&str; 13] = [
+pub(crate) const FAULTS: [&str; 18] = [
     "source-append",
     "source-add-partition",
     "source-drop-partition",
@@ -23,9 +23,14 @@ pub(crate) const FAULTS: [&str; 13] = [
     "catalog-late",
     "catalog-applied-answer-lost",
     "operator: sync",
+    "operator: verify",
+    "operator: repair",
+    "operator: round rollback",
+    "operator: cutover",
+    "operator: revert",
 ];
 /// The situations that must come up in it.
-pub(crate) const SITUATIONS: [&str; 7] = [
+pub(crate) const SITUATIONS: [&str; 15] = [
     "round committed",
     "round without a snapshot",
     "planned again",
@@ -33,6 +38,14 @@ pub(crate) const SITUATIONS: [&str; 7] = [
     "late change of a name applied",
     "late change of a name refused",
     "target withdrawn",
+    "table verified",
+    "partitions rolled back",
+    "quiet time begun again",
+    "cut-over given up",
+    "table handed over",
+    "late write alerted",
+    "hand-over reverted",
+    "source retired",
 ];
 /// Faults and requests are spread over so many times the usual span, so that most of them meet rounds.
 const STRETCH: u32 = 2;
@@ -74,7 +87,50 @@ pub(super) fn enliven(plan: &mut Plan, draw: &mut Draw) {
             }
         }
     }
+    finish(plan, draw);
     plan.orders.sort_by_key(|order| order.at);
     plan.faults.sort_by_key(|planned| planned.at);
     (0..).zip(&mut plan.faults).for_each(|(number, planned)| planned.number = number);
+}
+
+/// Adds verifications, partial rollbacks and cut-overs. The writers know nothing of them.
+fn finish(plan: &mut Plan, draw: &mut Draw) {
+    for (policy, planned) in plan.policies.iter().enumerate() {
+        let mut add = |draw: &mut Draw, at, name, table| {
+            plan.orders.push(Order { at, machine: draw.index(plan.machines), wish: Wish::Finish(name, policy, table) });
+        };
+        for table in 0..planned.tables.len() {
+            // A repair removes the rows of others, which the world's record would take for a loss.
+            let has_foreign_rows = plan.faults.iter().any(|planned| {
+                matches!(planned.fault, Fault::Foreign { policy: one, table: other, commit: ForeignCommit::Insert | ForeignCommit::Update } if (one, other) == (policy, table))
+            });
+            let repair = if has_foreign_rows { "verify" } else { "repair" };
+            for _ in 0..draw.below(3) {
+                let name =
+                    draw.one_of(&["verify", repair, "partition rollback", "partition removal", "round rollback"]);
+                let at = draw.millis(2_000, LAST_WRITE_MILLIS);
+                add(draw, at, name, table);
+            }
+        }
+        if draw.chance(65) {
+            let mut at = draw.millis(5_000, LAST_WRITE_MILLIS - 2_000);
+            for turn in 0..12 {
+                let name = if turn % 4 == 0 {
+                    "cutover"
+                } else if turn == 11 {
+                    draw.one_of(&["abort", "revert", "go on"])
+                } else {
+                    "go on"
+                };
+                let table = draw.index(planned.tables.len());
+                add(draw, at, name, table);
+                at += draw.millis(200, 900);
+            }
+            if draw.chance(50) {
+                let late =
+                    Fault::Source { policy, table: draw.index(planned.tables.len()), change: SourceChange::Append };
+                plan.faults.push(Planned { number: 0, at, lasts: Duration::ZERO, fault: late });
+            }
+        }
+    }
 }

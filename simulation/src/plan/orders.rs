@@ -18,6 +18,8 @@ pub(crate) enum Wish {
     Act(&'static str, usize, usize),
     /// A round of a table: policy, table.
     Sync(usize, usize),
+    /// A step towards the end of a published table's migration, by its name: policy, table.
+    Finish(&'static str, usize, usize),
     /// The plans of a policy that wait are approved.
     Approve(usize),
     /// A policy's next generation.
@@ -38,7 +40,7 @@ impl Wish {
     /// Its name in counts.
     pub(crate) fn name(self) -> &'static str {
         match self {
-            Self::Act(action, ..) => action,
+            Self::Act(action, ..) | Self::Finish(action, ..) => action,
             Self::Approve(_) => "approve",
             Self::Sync(..) => "sync",
             Self::Change(_) => "policy change",

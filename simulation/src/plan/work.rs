@@ -94,7 +94,9 @@ impl PolicyPlan {
         let _ = writeln!(text, "  approval: {{ required: {} }}", self.approval);
         text.push_str(self.validation());
         if self.follows {
-            text.push_str("  follow: { every: 1s, settle: 1s }\n");
+            text.push_str(
+                "  follow: { every: 1s, settle: 1s }\n  cutover: { quiet: 1s, timeout: 8s, probation: 1s }\n",
+            );
         }
         let mut run = format!("priority: {}, attempts: {}", (self.priority + generation - 1) % 101, self.attempts);
         if let Some(after) = self.after {

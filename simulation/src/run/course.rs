@@ -245,9 +245,7 @@ impl Course {
         for machine in &self.fleet.machines {
             let Some(node) = machine.node() else { return false };
             if node.is_changing_voters()
-                || !node.read(|state| {
-                    state.migrations().values().all(|one| one.step().is_end()) && self.behind(state).is_empty()
-                })
+                || !node.read(|state| open(state).next().is_none() && self.behind(state).is_empty())
             {
                 return false;
             }
@@ -300,13 +298,15 @@ impl Course {
     }
 }
 
-/// The migrations that are not at an end, each in a few words.
+/// The migrations and cut-overs that are not at an end, each in a few words.
 fn open(state: &State) -> impl Iterator<Item = String> + '_ {
-    let open = state.migrations().values().filter(|migration| !migration.step().is_end());
+    let open = state.migrations().values().filter(|migration| !migration.step().is_end() || migration.task().is_some());
+    let cutovers = state.cutovers().values().filter(|cutover| !cutover.step.is_end());
     open.map(|migration| {
         let problem = migration.problem.as_ref().map(|problem| problem.code.to_string());
         format!("{} {} of {} {problem:?}", migration.dataset, migration.step(), migration.owner)
     })
+    .chain(cutovers.map(|cutover| format!("cut-over {} at {:?}", cutover.number, cutover.step)))
 }
 
 fn count_active(state: &State) -> usize {

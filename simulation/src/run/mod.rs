@@ -4,6 +4,7 @@
 
 mod arrivals;
 mod course;
+mod finishing;
 mod inflict;
 mod judge;
 mod outside;

@@ -29,6 +29,8 @@ pub(super) enum Question {
     Replay { migrations: Vec<(MigrationId, TableName)> },
     /// What of a policy is in quarantine is given up.
     Discard { policy: String },
+    /// A request of which the auditor knows nothing.
+    Post { path: String, body: serde_json::Value },
 }
 
 /// The auditor's ears and eyes.
@@ -116,6 +118,7 @@ impl Outside {
                 };
                 Request::Approve(known.map(item).collect())
             }
+            Question::Post { path, .. } => Request::Other(path.clone()),
             Question::Drain { node, .. } => Request::Other(format!("drain {node}")),
             Question::Replay { migrations } if migrations.is_empty() => Request::Replay(None),
             Question::Replay { migrations } => {

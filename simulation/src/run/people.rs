@@ -12,6 +12,7 @@ use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::entry::Request;
 use skein_protocol::ledger::{Migration, Phase, State};
 
+use super::finishing;
 use super::outside::{Outside, Question};
 use crate::client::{self, Call, DEADLINE, Said, Underway};
 use crate::fleet::Fleet;
@@ -154,7 +155,7 @@ impl People {
             }
             Wish::Replay => Some(Question::Replay { migrations: Vec::new() }),
             Wish::Discard(policy) => Some(Question::Discard { policy: self.policies[policy].name() }),
-            Wish::Act(..) | Wish::Sync(..) | Wish::Approve(_) => {
+            Wish::Act(..) | Wish::Sync(..) | Wish::Finish(..) | Wish::Approve(_) => {
                 let node = fleet.machines[order.machine].node();
                 node.and_then(|node| node.read(|state| self.about_migrations(order.wish, state)))
             }
@@ -169,11 +170,14 @@ impl People {
     /// What a wish about migrations means to somebody who looks at a list of them.
     fn about_migrations(&self, wish: Wish, state: &State) -> Option<Question> {
         match wish {
-            Wish::Act(_, policy, table) | Wish::Sync(policy, table) => {
+            Wish::Act(_, policy, table) | Wish::Finish(_, policy, table) | Wish::Sync(policy, table) => {
                 let dataset = &self.policies[policy].tables[table].name;
                 let of_table = state.migrations().values().filter(|migration| migration.dataset == *dataset);
                 let newest = of_table.max_by_key(|migration| migration.generation)?;
-                Some(Question::act(wish.name(), newest))
+                match wish {
+                    Wish::Finish(name, ..) => finishing::question(name, newest, state),
+                    _ => Some(Question::act(wish.name(), newest)),
+                }
             }
             Wish::Approve(policy) => approval(state, Some(&self.policies[policy].name())),
             _ => None,
@@ -207,7 +211,12 @@ impl People {
     /// What the caretaker would do about the state.
     fn concerns(&mut self, state: &State) -> Vec<Question> {
         let mut questions: Vec<Question> = approval(state, None).into_iter().collect();
+        questions.extend(state.cutovers().values().filter_map(finishing::go_on));
         for migration in state.migrations().values() {
+            if let Some(question) = finishing::concern(migration, state) {
+                questions.push(question);
+                continue;
+            }
             let question = match migration.phase {
                 // A published table is never given up. Its round goes on if it has an intent, and begins again if not.
                 Phase::Paused | Phase::Quarantined if migration.is_published() && state.follows(migration) => {
@@ -337,6 +346,7 @@ impl Question {
         let reason = "the plan of the seed";
         let (path, body) = match self {
             Self::Submit { .. } => ("/v1/policies".to_owned(), json!({})),
+            Self::Post { path, body } => (path.clone(), body.clone()),
             Self::Act { action: "sync", migration, .. } => {
                 ("/v1/sync".to_owned(), json!({ "migrations": [migration] }))
             }

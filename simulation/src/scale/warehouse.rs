@@ -243,7 +243,7 @@ impl Warehouse {
                 partition: Vec::new(),
             }],
         };
-        BatchResult { files, evidence, follow: None }
+        BatchResult { verified: None, files, evidence, follow: None }
     }
 
     /// What a batch finds: copies fall away, everything else comes out as it must.

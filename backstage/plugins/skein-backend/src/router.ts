@@ -22,13 +22,20 @@ const FORWARDED: { method: 'get' | 'post'; path: RegExp; permission: BasicPermis
   { method: 'get', path: /^\/migrations\/[\da-f-]+(\/approval|\/logs)?$/, permission: skeinReadPermission },
   {
     method: 'get',
-    path: /^\/migrations\/[\da-f-]+\/(plan|report|difference|rounds)$/,
+    path: /^\/migrations\/[\da-f-]+\/(plan|report|difference|rounds|verification|retirement)$/,
     permission: skeinReadPermission,
     slow: true,
   },
   { method: 'get', path: /^\/connections(\/[\w-]+\/tables)?$/, permission: skeinApplyPermission, slow: true },
   { method: 'post', path: /^\/actions\/preview$/, permission: skeinReadPermission },
-  { method: 'post', path: /^\/(actions|sync)$/, permission: skeinOperatePermission },
+  { method: 'post', path: /^\/(actions|sync|verify|revert|retire)$/, permission: skeinOperatePermission },
+  { method: 'get', path: /^\/(reports|cutovers\/\d+)$/, permission: skeinReadPermission, slow: true },
+  {
+    method: 'post',
+    path: /^\/(cutovers|migrations\/[\da-f-]+\/rollback)$/,
+    permission: skeinOperatePermission,
+    slow: true,
+  },
   { method: 'post', path: /^\/decisions$/, permission: skeinApprovePermission },
 ];
 
@@ -46,6 +53,11 @@ export function createRouter(people: People, httpAuth: HttpAuthService): express
       response.set('cache-control', 'no-store').json(await call({ path: `/v1${request.path}${search}`, body, slow }));
     });
   }
+  router.post(/^\/cutovers\/\d+\/decision$/, async (request, response) => {
+    const permission = text(request, 'decision') === 'approve' ? skeinApprovePermission : skeinOperatePermission;
+    const call = await caller(request, permission);
+    response.json(await call({ path: `/v1${request.path}`, body: JSON.stringify(request.body) }));
+  });
   router.post('/plan', async (request, response) => {
     response.json(await planPolicy(await caller(request, skeinApplyPermission), text(request, 'policy')));
   });

@@ -56,7 +56,58 @@ export type FollowStatus = {
   question: string | null;
   rounds: number;
   rows: number;
+  task: string | null;
+  taskProblem: Problem | null;
+  verified: { atMillis: number; result: Comparison; summary: string } | null;
+  cutover: [number, string] | null;
+  handover: { probationUntil: number; retiredAt: number | null } | null;
 };
+
+export type Comparison = 'equal' | 'behind' | 'unknown' | 'differs';
+
+export type VerificationReport = {
+  atMillis: number;
+  result: Comparison;
+  summary: string;
+  columns: string[];
+  findings: {
+    partition: string | null;
+    what: string;
+    columns: string[];
+    samples: { isSource: boolean; values: (string | null)[] }[];
+  }[];
+  more: number;
+};
+
+export type CutoverDecision = 'approve' | 'confirm' | 'abort';
+
+export type Cutover = {
+  number: number;
+  step: string;
+  summary: string;
+  steps: { name: string; what: string; beganAt: number | null }[];
+  tables: { dataset: string; target: string; summary: string; problem: Problem | null }[];
+  allowed: CutoverDecision[];
+  problem: Problem | null;
+};
+
+export type RollbackPreview = {
+  rounds: number;
+  partitions: {
+    partition: string;
+    beforeRound: number | null;
+    isRemoved: boolean;
+    rowsNow: number | null;
+    rowsAfter: number | null;
+  }[];
+};
+
+export type Retirement = { files: number; bytes: number; drop: string | null; commands: string[]; isDropped: boolean };
+
+export type Milestones = Record<
+  'planned' | 'copied' | 'inStep' | 'handedOver' | 'retired',
+  { tables: number; bytes: number }
+>;
 
 export type RoundRow = {
   number: number;

@@ -22,20 +22,35 @@ use crate::output::{self, note};
 pub(super) const MIGRATIONS_PER_REQUEST: usize = 5_000;
 
 pub(crate) fn run(client: &Client, action: Action, arguments: &ActionArgs, format: Format) -> Result<Exit> {
-    let verb = BulkAction::from(action).as_str();
+    carry_out(client, action, &chosen(client, action, arguments)?, arguments, format)
+}
+
+/// The migrations that an action is about; at least one.
+pub(super) fn chosen(client: &Client, action: Action, arguments: &ActionArgs) -> Result<Vec<MigrationRow>> {
     let phases = |filter: &Filter| match &arguments.phase {
         Some(phases) => Ok(phases.clone()),
         None => allowed_phases(client, action, filter),
     };
     let chosen = choose(client, &arguments.choice, phases)?;
-    let ids: Vec<MigrationId> = chosen.iter().map(|row| row.id).collect();
-    if ids.is_empty() {
-        bail!("no migration is chosen: none of these is in a phase that allows {verb}");
+    if chosen.is_empty() {
+        bail!("no migration is chosen: none of these is in a phase that allows {}", BulkAction::from(action).as_str());
     }
+    Ok(chosen)
+}
+
+pub(super) fn carry_out(
+    client: &Client,
+    action: Action,
+    chosen: &[MigrationRow],
+    arguments: &ActionArgs,
+    format: Format,
+) -> Result<Exit> {
+    let verb = BulkAction::from(action).as_str();
+    let ids: Vec<MigrationId> = chosen.iter().map(|row| row.id).collect();
     let ends = matches!(action, Action::Cancel | Action::Rollback);
     // Scripts that end one migration have never been asked.
     let asks = ids.len() > 1 || (ends && std::io::stdin().is_terminal());
-    let question = match chosen.as_slice() {
+    let question = match chosen {
         [row] => format!("{verb} {}?", row.dataset),
         several => format!("{verb} {} migrations?", several.len()),
     };
@@ -49,10 +64,10 @@ pub(crate) fn run(client: &Client, action: Action, arguments: &ActionArgs, forma
         whole.add(client.post("/v1/actions", &request)?);
     }
     if ends {
-        await_ends(client, &mut whole, &chosen)?;
+        await_ends(client, &mut whole, chosen)?;
     }
     let goes_on = matches!(action, Action::Resume | Action::Retry);
-    finish(&whole, verb, if goes_on { Then::Wait } else { Then::List }, &chosen, format)
+    finish(&whole, verb, if goes_on { Then::Wait } else { Then::List }, chosen, format)
 }
 
 /// What a person does after an action.

@@ -4,6 +4,7 @@ pub(crate) mod act;
 pub(crate) mod approvals;
 pub(crate) mod attention;
 pub(crate) mod decide;
+pub(crate) mod finish;
 pub(crate) mod list;
 pub(crate) mod logs;
 mod outcome;

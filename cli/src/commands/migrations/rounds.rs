@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Result, bail};
-use skein_protocol::api::{ActionAnswer, MigrationDetail, MigrationRow, RoundRow, SyncRequest};
+use skein_protocol::api::{ActionAnswer, FollowStatus, MigrationDetail, MigrationRow, RoundRow, SyncRequest};
 use skein_protocol::ids::{MigrationId, PolicyName};
 use skein_protocol::ledger::Phase;
 
@@ -15,18 +15,12 @@ use crate::exit::Exit;
 use crate::output::{self, Cell, Table, note};
 use crate::progress::Progress;
 
-const INTERVAL: Duration = Duration::from_millis(100);
+pub(super) const INTERVAL: Duration = Duration::from_millis(100);
 /// More tables are read from their policies' lists.
 const READ_SINGLY: usize = 10;
 
 pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format) -> Result<Exit> {
-    // A published table that waits for a person is asked for too: a pipeline must hear that it is not in step.
-    let mut chosen = choose(client, choice, |_| Ok("committed,approval,paused,quarantined".to_owned()))?;
-    let filtered = chosen.split_off(choice.migrations.len());
-    chosen.extend(filtered.into_iter().filter(|row| row.phase == Phase::Committed || row.follow.is_some()));
-    if chosen.is_empty() {
-        bail!("none of these tables is published\nnext: `skein list` shows their phases");
-    }
+    let mut chosen = published(client, choice)?;
     let mut answer = ActionAnswer::default();
     for part in chosen.chunks(MIGRATIONS_PER_REQUEST) {
         answer.add(client.post("/v1/sync", &SyncRequest { migrations: part.iter().map(|row| row.id).collect() })?);
@@ -57,13 +51,35 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format)
     Ok(Exit::NotCommitted)
 }
 
+/// The tables that are named, and the published ones that the filters select.
+pub(super) fn published(client: &Client, choice: &Choice) -> Result<Vec<MigrationRow>> {
+    // A published table that waits for a person is asked for too: a pipeline must hear that it is not in step.
+    let mut chosen = choose(client, choice, |_| Ok("committed,approval,paused,quarantined".to_owned()))?;
+    let filtered = chosen.split_off(choice.migrations.len());
+    chosen.extend(filtered.into_iter().filter(|row| row.phase == Phase::Committed || row.follow.is_some()));
+    if chosen.is_empty() {
+        bail!("none of these tables is published\nnext: `skein list` shows their phases");
+    }
+    Ok(chosen)
+}
+
 /// Waits until each table has answered the syncs that were requested so far, or needs a person.
-fn await_rounds(client: &Client, mut open: Vec<MigrationRow>) -> Result<Vec<MigrationRow>> {
-    let (mut progress, mut wanted, mut done) = (Progress::new(), BTreeMap::new(), Vec::new());
+fn await_rounds(client: &Client, open: Vec<MigrationRow>) -> Result<Vec<MigrationRow>> {
+    let mut wanted = BTreeMap::new();
+    await_tables(client, open, |id, follow| follow.syncs_answered < *wanted.entry(id).or_insert(follow.syncs_requested))
+}
+
+/// Waits until no table is busy any more. One that needs a person is not waited for.
+pub(super) fn await_tables(
+    client: &Client,
+    mut open: Vec<MigrationRow>,
+    mut is_busy: impl FnMut(MigrationId, &FollowStatus) -> bool,
+) -> Result<Vec<MigrationRow>> {
+    let (mut progress, mut done) = (Progress::new(), Vec::new());
     while !open.is_empty() {
         for row in read_again(client, &std::mem::take(&mut open))? {
-            let counts = row.follow.as_ref().map_or((0, 0), |follow| (follow.syncs_requested, follow.syncs_answered));
-            let is_open = row.phase == Phase::Committed && counts.1 < *wanted.entry(row.id).or_insert(counts.0);
+            let is_open =
+                row.phase == Phase::Committed && row.follow.as_ref().is_some_and(|follow| is_busy(row.id, follow));
             if is_open { open.push(row) } else { done.push(row) }
         }
         if !open.is_empty() {

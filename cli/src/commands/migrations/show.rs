@@ -103,6 +103,15 @@ fn text(detail: &MigrationDetail, names: &Names) -> String {
             &format!("{}{open}; the table has {} rows", output::number(follow.rounds), output::number(follow.rows)),
         );
         follow.question.iter().for_each(|question| line("question", question));
+        if let Some(verified) = &follow.verified {
+            line("verified", &format!("{}: {}", output::time(verified.at_millis), verified.summary));
+        }
+        follow.task.iter().for_each(|task| line("task", task));
+        follow.task_problem.iter().for_each(|problem| line("not done", &format!("{}: {}", problem.what, problem.why)));
+        follow.cutover.iter().for_each(|(number, step)| line("cut-over", &format!("{number}: {}", step.name())));
+        if let Some(handover) = follow.handover.as_ref().filter(|handover| handover.retired_at.is_none()) {
+            line("probation", &format!("until {}", output::time(handover.probation_until)));
+        }
     }
     if let Some(location) = &detail.metadata_location {
         line("visible", location);

@@ -53,6 +53,7 @@ pub(crate) fn identify(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Fail
     };
     Ok(BatchResult {
         files,
+        verified: None,
         follow: work.plan().follow.as_ref().map(|_| Vec::new()),
         evidence: BatchEvidence { rules: vec![check], ..BatchEvidence::default() },
     })

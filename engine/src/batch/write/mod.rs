@@ -10,6 +10,7 @@ mod read_back;
 mod rows;
 mod sink;
 mod sorter;
+mod verify;
 mod witness;
 
 use std::collections::BTreeMap;
@@ -34,6 +35,9 @@ use sink::Sink;
 
 /// Runs a writing batch.
 pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
+    if let Some((round, planned)) = work.plan().round().zip(work.plan().verification()) {
+        return verify::verify(work, round, planned);
+    }
     let Written { files, unsynced, passed, expected, partitions } = write_files(work)?;
     let (evidence, synced) = unsynced.sync_during(|| prove(work, &files, passed, expected));
     if let Err(error) = synced {
@@ -42,7 +46,7 @@ pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let (evidence, sums) = evidence?;
     let share = |(file, partition): (&StagedFile, Partition)| FileShare { partition, sum: sums[&file.location] };
     let follow = work.plan().follow.as_ref().map(|_| files.iter().zip(partitions).map(share).collect());
-    Ok(BatchResult { files, evidence, follow })
+    Ok(BatchResult { files, evidence, follow, verified: None })
 }
 
 /// The files of a batch before they are read back.

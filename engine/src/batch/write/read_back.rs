@@ -70,7 +70,7 @@ pub(crate) fn read_back<'a>(
     let mut evolved = Some(evolved).filter(EvolvedHasher::has_added);
     for (at, file) in ordered.iter().enumerate() {
         let (before, mut own) = (found.rows.sum.0, RowSum::default());
-        for batch in Reading::of(work, file)? {
+        for batch in Reading::at(work, &file.location)? {
             let batch = batch?;
             let rows = batch.num_rows();
             found.columns.add(batch.columns()).map_err(|error| internal("looking at columns", error.to_string()))?;
@@ -114,7 +114,7 @@ pub(crate) fn read_back<'a>(
 pub(crate) fn count<'a>(work: &Work<'a>, files: &[StagedFile], expected: &Expected) -> Result<Found<'a>, Failure> {
     let mut sum = RowSum::default();
     for file in files {
-        let rows = Reading::of(work, file)?.footer_rows;
+        let rows = Reading::at(work, &file.location)?.footer_rows;
         sum.rows += u64::try_from(rows)
             .map_err(|_| changed(work.plan(), &file.location, "its footer has a negative row count"))?;
     }
@@ -144,7 +144,7 @@ pub(crate) fn first_difference(
     RowPass::new(work, false)?
         .run(|kept| hasher.add_each(kept.target, &mut expected).map_err(|error| refused(work, error)))?;
     for file in files {
-        for batch in Reading::of(work, file)? {
+        for batch in Reading::at(work, &file.location)? {
             hasher.add_each(&batch?, &mut found).map_err(|error| refused(work, error))?;
         }
     }
@@ -171,7 +171,7 @@ pub(crate) fn first_difference(
 }
 
 /// A staged file that is read.
-struct Reading<'a> {
+pub(super) struct Reading<'a> {
     work: &'a Work<'a>,
     place: &'a str,
     reader: ParquetRecordBatchReader,
@@ -179,9 +179,8 @@ struct Reading<'a> {
 }
 
 impl<'a> Reading<'a> {
-    fn of(work: &'a Work<'a>, file: &'a StagedFile) -> Result<Self, Failure> {
+    pub(super) fn at(work: &'a Work<'a>, place: &'a str) -> Result<Self, Failure> {
         let plan = work.plan();
-        let place = file.location.as_str();
         let unreadable = |why: String| changed(plan, place, &why);
         let opened = work.files.open(place).map_err(|error| unreadable(error.to_string()))?;
         let options = ArrowReaderOptions::new().with_skip_arrow_metadata(true);

@@ -262,7 +262,7 @@ fn name_of(partition: &[Value]) -> String {
 }
 
 /// Whether every partition field comes from a column that has one value in each source file.
-fn is_uniform(plan: &Plan) -> bool {
+pub(super) fn is_uniform(plan: &Plan) -> bool {
     plan.target.partitioning.iter().all(|field| {
         let column = plan.target.columns.iter().find(|column| column.name == field.column);
         column.is_some_and(|column| match &column.origin {

@@ -6,7 +6,7 @@ use std::io::ErrorKind;
 use iceberg::spec::TableMetadata;
 use serde_json::{Value, json};
 use skein_model::data_plane::Failure;
-use skein_model::follow::CommitRequest;
+use skein_model::follow::{CommitRequest, HANDOVER_TAG, TagRequest};
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
 use uuid::Uuid;
@@ -20,6 +20,8 @@ use crate::iceberg::stage::write_metadata_files;
 
 /// Snapshots that the main branch keeps at most. Each makes the metadata file longer, which every reader loads.
 const SNAPSHOTS_KEPT: usize = 100;
+/// Loads of a table while it is tagged. The second one usually shows the tag.
+const TAG_TRIES: usize = 4;
 
 /// A conditional commit, in the forms that catalogs take.
 #[derive(Debug)]
@@ -111,6 +113,37 @@ pub fn commit(files: &Files, catalog: &dyn Catalog, request: &CommitRequest) -> 
     Ok(())
 }
 
+/// Gives a snapshot the hand-over's tag, unless it has it.
+///
+/// # Errors
+/// When the table or the snapshot is gone, or the catalog does not show the tag afterwards.
+pub fn tag(files: &Files, catalog: &dyn Catalog, request: &TagRequest) -> Result<(), Failure> {
+    let what = format!("tagging snapshot {} of {}", request.snapshot, request.name);
+    let gone = |why: &str| {
+        let next = "Run `skein cutover --revert` for the table, and find out who changed it";
+        Failure::permanent(Problem::new(Code::TargetModified, &what, why, next))
+    };
+    for _ in 0..TAG_TRIES {
+        let base = catalog.load(&request.name)?.filter(|table| table.uuid == request.uuid);
+        let base = base.ok_or_else(|| gone("the table is no longer under its name"))?.metadata_location;
+        let bytes = read(files, &base)?;
+        let (head, metadata): (Head, TableMetadata) = (parse(&base, &bytes)?, parse(&base, &bytes)?);
+        if head.refs.get(HANDOVER_TAG).is_some_and(|tag| tag["snapshot-id"] == request.snapshot) {
+            return Ok(());
+        }
+        metadata.snapshot_by_id(request.snapshot).ok_or_else(|| gone("the snapshot has been expired"))?;
+        let updates = [
+            json!({"action": "set-snapshot-ref", "ref-name": HANDOVER_TAG, "type": "tag", "snapshot-id": request.snapshot}),
+        ];
+        let next = updated(&metadata, &base, &updates)?.metadata;
+        let body = json!({"requirements": [{"type": "assert-table-uuid", "uuid": request.uuid}], "updates": updates});
+        catalog.commit(&TableCommit { name: &request.name, base: &base, request: body, files, next: &next })?;
+    }
+    let (why, next) =
+        ("the catalog does not show the tag", "Check who else commits to the table; Skein retries automatically");
+    Err(Failure::transient(Problem::new(Code::CatalogUnavailable, what, why, next)))
+}
+
 fn unsendable(why: String) -> Failure {
     let next = "Nothing: the round is given up, and the next one copies its partitions again";
     Failure::permanent(Problem::new(Code::StagedFileChanged, "the round cannot be committed", why, next))
@@ -127,7 +160,7 @@ fn check_files(files: &Files, request: &CommitRequest, next: &TableMetadata) -> 
     check(&request.staged.table.metadata_location)?;
     let own = manifests_of(files, next, snapshot)?.into_iter().filter(|one| Some(one.added_snapshot_id) == snapshot);
     own.map(|manifest| manifest.manifest_path).try_for_each(|manifest| check(&manifest))?;
-    request.files.iter().try_for_each(|file| check(&file.location))
+    request.files.iter().try_for_each(|file| check(file))
 }
 
 /// The snapshots that a commit expires, and those whose manifests must stay.

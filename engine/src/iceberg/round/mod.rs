@@ -19,7 +19,7 @@ use skein_model::ids::{TableName, TableUuid};
 use skein_model::problem::{Code, Problem};
 use uuid::Uuid;
 
-pub use commit::{TableCommit, commit};
+pub use commit::{TableCommit, commit, tag};
 pub use stage::stage_round;
 pub use survey::{sum_files, survey};
 
@@ -90,7 +90,7 @@ fn unreadable(location: &str, error: &dyn std::fmt::Display) -> Failure {
     ))
 }
 
-pub(super) fn metadata_at(files: &Files, location: &str) -> Result<TableMetadata, Failure> {
+pub(crate) fn metadata_at(files: &Files, location: &str) -> Result<TableMetadata, Failure> {
     parse(location, &read(files, location)?)
 }
 
@@ -125,7 +125,7 @@ pub(super) fn partition_of(entry: &ManifestEntry) -> Vec<Option<PrimitiveLiteral
 }
 
 /// A file's location in one spelling, whoever wrote it down.
-pub(super) fn spelt(files: &Files, location: &str) -> String {
+pub(crate) fn spelt(files: &Files, location: &str) -> String {
     table_place(location).map_or_else(|_| location.to_owned(), |place| files.published(&place))
 }
 

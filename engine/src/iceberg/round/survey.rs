@@ -1,21 +1,24 @@
 //! Compares a published table with the files that Skein knows, and sums the rows of files that others wrote.
 
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
 
 use iceberg::spec::{DataFileFormat, ManifestContentType};
 use serde_json::Value;
 use skein_model::data_plane::Failure;
 use skein_model::evidence::RowSum;
-use skein_model::follow::{SumRequest, Survey, SurveyRequest, TargetFile};
+use skein_model::follow::{DamagedFile, SumRequest, Survey, SurveyRequest, TargetFile};
 
 use super::{entries_of, has_same_columns, manifests_of, metadata_at, partition_of, spelt};
 use crate::batch::Cancel;
 use crate::checksum::EvolvedHasher;
-use crate::failure::internal;
+use crate::failure::{internal, of_io};
 use crate::files::Files;
 use crate::iceberg::read::Scan;
 use crate::iceberg::schema::{SPEC_ID, TableShape};
 use crate::iceberg::value;
+
+const CHECKED_AT_ONCE: usize = 32;
 
 /// Reads every manifest of the current snapshot. Snapshot history is never trusted: it can be expired.
 ///
@@ -31,7 +34,7 @@ pub fn survey(files: &Files, request: &SurveyRequest) -> Result<Survey, Failure>
         return objection("it has another partitioning or format version than Skein gave it".to_owned());
     }
     let mut known: BTreeMap<String, &String> = request.known.iter().map(|file| (spelt(files, file), file)).collect();
-    let (kinds, mut unknown) = (shape.partition_primitives(), Vec::new());
+    let (kinds, mut unknown, mut live) = (shape.partition_primitives(), Vec::new(), Vec::new());
     for manifest in manifests_of(files, &metadata, metadata.current_snapshot_id())? {
         for entry in entries_of(files, &manifest)?.iter().filter(|entry| entry.is_alive()) {
             let location = entry.file_path();
@@ -41,18 +44,47 @@ pub fn survey(files: &Files, request: &SurveyRequest) -> Result<Survey, Failure>
             if entry.file_format() != DataFileFormat::Parquet || manifest.partition_spec_id != SPEC_ID {
                 return objection(format!("{location} is not a Parquet file of the table's partitioning"));
             }
-            if known.remove(&spelt(files, location)).is_none() {
-                let values =
-                    kinds.iter().zip(partition_of(entry)).map(|(kind, one)| value::to_json(kind, one.as_ref()));
-                let values: Value = values
-                    .collect::<Result<_, _>>()
-                    .map_err(|error| internal("reading a manifest", error.to_string()))?;
-                let (rows, bytes) = (entry.record_count(), entry.file_size_in_bytes());
-                unknown.push(TargetFile { location: location.to_owned(), rows, bytes, partition: values.to_string() });
+            let is_known = known.remove(&spelt(files, location)).is_some();
+            if is_known && !request.checks_files {
+                continue;
             }
+            let values = kinds.iter().zip(partition_of(entry)).map(|(kind, one)| value::to_json(kind, one.as_ref()));
+            let values: Value =
+                values.collect::<Result<_, _>>().map_err(|error| internal("reading a manifest", error.to_string()))?;
+            let (rows, bytes, partition) = (entry.record_count(), entry.file_size_in_bytes(), values.to_string());
+            let file = TargetFile { location: location.to_owned(), rows, bytes, partition, content: None };
+            unknown.extend((!is_known).then(|| file.clone()));
+            live.extend(request.checks_files.then_some(file));
         }
     }
-    Ok(Survey { missing: known.into_values().cloned().collect(), unknown, objection: None })
+    Ok(Survey {
+        missing: known.into_values().cloned().collect(),
+        unknown,
+        damaged: damaged(files, &live)?,
+        objection: None,
+    })
+}
+
+/// The files that are missing or have another length. Writers wait for this during a cut-over, so it asks for several at once.
+fn damaged(files: &Files, live: &[TargetFile]) -> Result<Vec<DamagedFile>, Failure> {
+    let check = |file: &TargetFile| {
+        let why = match files.length(&spelt(files, &file.location)) {
+            Ok(bytes) if bytes == file.bytes => return None,
+            Ok(bytes) => format!("it has {bytes} bytes, and {} were written", file.bytes),
+            Err(error) if error.kind() == ErrorKind::NotFound => "it is missing".to_owned(),
+            Err(error) => return Some(Err(of_io("checking a data file", &file.location, &error))),
+        };
+        Some(Ok(DamagedFile { partition: file.partition.clone(), why: format!("{}: {why}", file.location) }))
+    };
+    std::thread::scope(|scope| {
+        let chunks = live.chunks(live.len().div_ceil(CHECKED_AT_ONCE).max(CHECKED_AT_ONCE));
+        let threads: Vec<_> =
+            chunks.map(|chunk| scope.spawn(|| chunk.iter().filter_map(check).collect::<Vec<_>>())).collect();
+        threads
+            .into_iter()
+            .flat_map(|thread| thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+            .collect()
+    })
 }
 
 /// Reads data files by field id, and returns the sum of each.

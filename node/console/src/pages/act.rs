@@ -10,9 +10,10 @@ use maud::{Markup, html};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{ActionAnswer, ActionRequest, BulkAction, DecisionRequest, PlanDecision, SyncRequest};
 use skein_protocol::hash::Hash256;
-use skein_protocol::ids::MigrationId;
+use skein_protocol::ids::{MigrationId, PolicyName};
 
 use super::bulk::{Words, words};
+use super::finish::{cutovers, tasks};
 use super::migration::Subject;
 use crate::Visitor;
 use crate::parts::back::{self, BACK};
@@ -23,7 +24,7 @@ use crate::parts::page::{ErrorPage, explained, inside};
 use crate::session::check_form;
 use skein_node::api::Api;
 use skein_node::api::error::ApiError;
-use skein_node::api::handlers::migrations::actions;
+use skein_node::api::handlers::migrations::{actions, tasks::request as request_task};
 
 /// A form about migrations.
 #[derive(Debug, Default)]
@@ -39,7 +40,7 @@ struct Asked {
 
 impl Asked {
     fn read(fields: &Fields) -> Result<Self, ApiError> {
-        fields.only(&["csrf", "verb", "reason", BACK, "chosen", CONFIRMED])?;
+        fields.only(&["csrf", "verb", "reason", BACK, "chosen", "policy", CONFIRMED])?;
         let chosen = |value: &str| {
             let (id, plan) = value.split_once(':').map_or((value, None), |(id, plan)| (id, Some(plan)));
             let id = id.parse().map_err(|_| invalid(format!("{id:?} is not a migration")))?;
@@ -75,9 +76,29 @@ pub(crate) async fn act(
     let fields = Fields::read(&body).map_err(oops)?;
     let asked = Asked::read(&fields).map_err(oops)?;
     check_form(&visitor, &asked.csrf)?;
+    let migrations: Vec<MigrationId> = match fields.one("policy") {
+        "" => asked.chosen.iter().map(|(id, _)| *id).collect(),
+        policy => cutovers::remaining(&api, &PolicyName(policy.to_owned())),
+    };
+    if asked.verb == "cutover" {
+        let acting = visitor.authorized(Permission::Operate, "Cut over")?;
+        return cutovers::request(&api, &acting, &fields, migrations, &asked.back).await.map_err(oops);
+    }
+    if let Some((task, button, does)) = tasks::of_verb(&asked.verb) {
+        let acting = visitor.authorized(Permission::Operate, button)?;
+        let (at, address, title) =
+            ("/console/migrations", "/console/act", format!("{button} {}?", asked.subject(&api, &visitor)));
+        let question = does.map(|does| Question { at, address, title, does, button, ends: true, back: &asked.back });
+        if let Some(page) = question.and_then(|question| question.page(&visitor, &fields)) {
+            return Ok(page.into_response());
+        }
+        let answer = request_task(&api, &acting.caller, migrations, task, &asked.reason).await.map_err(oops)?;
+        let page = || inside(&visitor, "", button, outcome(button, &asked, &answer)).into_response();
+        return Ok(back::after(&fields, Done::Requested, &answer).unwrap_or_else(page));
+    }
     if asked.verb == "sync" {
         let acting = visitor.authorized(Permission::Operate, "Sync")?;
-        let request = SyncRequest { migrations: asked.chosen.iter().map(|(id, _)| *id).collect() };
+        let request = SyncRequest { migrations };
         let answer = actions::sync_on(&api, &acting.caller, request).await.map_err(oops)?;
         let page = || inside(&visitor, "", "Sync", outcome("Sync", &asked, &answer)).into_response();
         return Ok(back::after(&fields, Done::Synced, &answer).unwrap_or_else(page));
@@ -123,7 +144,7 @@ async fn carry_out(api: &Api, visitor: &Visitor, verb: BulkAction, asked: &Asked
 
 fn outcome(name: &str, asked: &Asked, answer: &ActionAnswer) -> Markup {
     html! {
-        p role="status" { (name) ": accepted for " (answer.done) " of " (asked.chosen.len()) "." }
+        p role="status" { (name) ": accepted for " (answer.done) " of " (asked.chosen.len().max(answer.done as usize + answer.refused.len())) "." }
         @if let Some(until) = answer.empty_until { p { (empty_until(until)) } }
         @for refused in &answer.refused { (explained(&refused.problem)) }
         p { a.button href=(asked.back) { "Back" } }

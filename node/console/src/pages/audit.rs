@@ -58,11 +58,16 @@ fn words(action: Action) -> String {
 /// What an action does to what runs, as a colour and a sign.
 fn badge(action: Action) -> Markup {
     let (kind, sign) = match action {
-        Action::PolicyApplied | Action::Resumed | Action::Retried | Action::NodeRestored => ("runs", "▶"),
-        Action::PlansApproved => ("good", "✓"),
-        Action::PlansRejected | Action::Cancelled | Action::NodeRemoved => ("bad", "✕"),
+        Action::PolicyApplied
+        | Action::Resumed
+        | Action::Retried
+        | Action::NodeRestored
+        | Action::RepairRequested
+        | Action::CutoverRequested => ("runs", "▶"),
+        Action::PlansApproved | Action::CutoverApproved | Action::CutoverConfirmed | Action::Retired => ("good", "✓"),
+        Action::PlansRejected | Action::Cancelled | Action::NodeRemoved | Action::CutoverAborted => ("bad", "✕"),
         Action::Paused | Action::NodeDrained => ("held", "‖"),
-        Action::RolledBack => ("back", "↶"),
+        Action::RolledBack | Action::PartlyRolledBack | Action::Reverted => ("back", "↶"),
         Action::TokenIssued | Action::JoinTokenIssued | Action::NodeAdmitted => ("asks", "+"),
         Action::TokenRevoked | Action::JoinTokenRevoked => ("asks", "−"),
         Action::SignedIn => ("waits", "→"),

@@ -6,6 +6,7 @@ pub(crate) mod approvals;
 pub(crate) mod audit;
 pub(crate) mod bulk;
 pub(crate) mod errors;
+pub(crate) mod finish;
 pub(crate) mod fleet;
 pub(crate) mod migration;
 pub(crate) mod migrations;

@@ -13,6 +13,7 @@ use skein_protocol::api::{DatasetLine, Failures, OverTime, Proofs, ReportQuery, 
 use skein_protocol::ledger::Phase;
 use skein_protocol::shown;
 
+use super::finish::programme;
 use crate::parts::chart::{self, Axes, Part};
 use crate::parts::page::{ErrorPage, badge, code, encoded, inside, local_time};
 use crate::{Page, Visitor};
@@ -137,6 +138,7 @@ pub(crate) fn whole(summary: &Summary, query: Option<&ReportQuery>) -> Markup {
                 }
                 @if !summary.failures.is_empty() { section.card { h2 { "Why some failed" } (failures(&summary.failures)) } }
             }
+            (programme::section(&summary.programme))
             (proofs(summary, query))
             (policies(summary, query.is_some()))
             (datasets(summary, query.is_some()))
@@ -163,9 +165,12 @@ fn verdict(totals: &Totals) -> String {
     let published = count(totals, Phase::Committed);
     let tables = if published == 1 { "table was" } else { "tables were" };
     let proven = if totals.proven == published {
-        "each was read back and equals its source under its plan".to_owned()
+        "each was read back and equalled its source under its plan at the time below".to_owned()
     } else {
-        format!("{} of them were read back and equal their sources under their plans", shown::number(totals.proven))
+        format!(
+            "{} of them were read back and equalled their sources under their plans at the times below",
+            shown::number(totals.proven)
+        )
     };
     if published == 0 {
         "No table was published.".to_owned()
@@ -335,7 +340,10 @@ fn dataset(line: &DatasetLine, links: bool) -> Markup {
             @if line.target != line.dataset { br; small { "to " (line.target) } }
         }
         td data-label="Came to" { (badge(line.phase)) @if let Some(problem) = line.problem { " " (code(problem)) } }
-        td data-label="At" { (local_time(line.since)) }
+        td data-label="At" {
+            (local_time(line.since))
+            @if let Some(verified) = &line.verified { br; small { "verified " (local_time(verified.at_millis)) ": " (verified.result.name()) } }
+        }
         td.number data-label="Rows read" { (moved(|moved| shown::number(moved.rows_read))) }
         td.number data-label="Removed" { (moved(|moved| shown::number(moved.rows_removed))) }
         td.number data-label="Published" { (moved(|moved| shown::number(moved.rows_written))) }

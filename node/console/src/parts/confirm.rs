@@ -32,6 +32,11 @@ pub(crate) struct Question<'a> {
 impl Question<'_> {
     /// The page that asks; None when the form says that the person has confirmed.
     pub(crate) fn page(&self, visitor: &Visitor, fields: &Fields) -> Option<Markup> {
+        self.page_with(visitor, fields, html! {})
+    }
+
+    /// The same with a preview.
+    pub(crate) fn page_with(&self, visitor: &Visitor, fields: &Fields, preview: Markup) -> Option<Markup> {
         if fields.has(CONFIRMED) {
             return None;
         }
@@ -39,6 +44,7 @@ impl Question<'_> {
         let content = html! {
             form.card.question method="post" action=(self.address) {
                 p { (self.does) }
+                (preview)
                 @if !reason.is_empty() { p { "For the history: " q { (reason) } } }
                 (return_key_sends_nothing())
                 @for (name, value) in fields.pairs() { input type="hidden" name=(name) value=(value); }

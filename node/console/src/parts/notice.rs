@@ -36,6 +36,10 @@ pub(crate) enum Done {
     Restored,
     Revoked,
     Synced,
+    /// A task of published tables was requested.
+    Requested,
+    /// A decision about a cut-over was recorded.
+    Decided,
 }
 
 impl Done {
@@ -49,6 +53,8 @@ impl Done {
             Self::Restored => "restored",
             Self::Revoked => "revoked",
             Self::Synced => "synced",
+            Self::Requested => "requested",
+            Self::Decided => "decided",
         }
     }
 
@@ -61,6 +67,8 @@ impl Done {
             Self::Restored,
             Self::Revoked,
             Self::Synced,
+            Self::Requested,
+            Self::Decided,
         ];
         BulkAction::ALL.into_iter().map(Self::Action).chain(others)
     }
@@ -119,6 +127,8 @@ impl Notice {
             Done::Action(BulkAction::Cancel) => format!("Cancelled {migrations}."),
             Done::Action(BulkAction::Rollback) => format!("Started to roll back {migrations}."),
             Done::Synced => "Requested a round: it copies what has changed in the source.".to_owned(),
+            Done::Requested => format!("Requested for {}.", counted(count, "table", "tables")),
+            Done::Decided => "Your decision is recorded.".to_owned(),
             Done::Discarded => format!("Discarded {migrations}."),
             Done::Submitted => format!("Submitted, with {}.", counted(count, "new migration", "new migrations")),
             Done::Unchanged => "Nothing changed: the policy is applied like this already.".to_owned(),

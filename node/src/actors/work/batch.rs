@@ -69,7 +69,7 @@ impl Worker {
     }
 
     /// All files that the stage before `stage` wrote.
-    async fn load_prior(&self, stage: StageNo) -> Result<Arc<Vec<StagedFile>>, DocumentError> {
+    pub(super) async fn load_prior(&self, stage: StageNo) -> Result<Arc<Vec<StagedFile>>, DocumentError> {
         let Some(before) = stage.0.checked_sub(1) else { return Ok(Arc::default()) };
         let load = || async {
             let results = self.load_results(StageNo(before)).await?;

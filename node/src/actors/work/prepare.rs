@@ -58,6 +58,7 @@ impl Worker {
                     (kept, plan) =
                         core.compute(move || (carry::keep_batches(&mut plan, &earlier, &run.results), plan)).await?;
                 }
+                skein_protocol::follow::add_target_batches(&mut plan);
                 let (hash, plan) = core.store(plan).await?;
                 (hash, Planned::Ready(plan))
             }

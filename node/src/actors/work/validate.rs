@@ -17,7 +17,7 @@ use skein_protocol::ledger::entry::Work;
 use skein_protocol::machine::outcome;
 use skein_protocol::plan::Plan;
 use skein_protocol::problem::Problem;
-use skein_protocol::witness::{self, Scope};
+use skein_protocol::witness::{self, Scope, Testimony};
 
 use super::witness::Heard;
 use super::{Worker, defect};
@@ -40,30 +40,35 @@ impl Worker {
         }
     }
 
-    /// The entry for evidence that is not good. The legacy engine sees a followed source as it is now, so its word counts only
-    /// if the partitions that it was asked about are still those of the plan.
+    /// Whether the legacy engine disagrees because the source has changed. It sees a followed source as it is now, so its word
+    /// counts only if the partitions that it was asked about are still those of the plan.
+    pub(super) async fn is_witness_outdated(
+        &self,
+        plan: &Plan,
+        testimony: Option<&Testimony>,
+    ) -> Result<bool, Failure> {
+        let disagrees = testimony.and_then(witness::first_difference).is_some();
+        let Some(scope) = Scope::of(plan).filter(|_| disagrees && self.context.tolerates_change) else {
+            return Ok(false);
+        };
+        let (connection, dataset) = (plan.source.connection.clone(), plan.source.dataset.clone());
+        let request =
+            ListRequest { connection, dataset, scope: PartitionScope::All, known_version: None, may_be_missing: true };
+        let listing = self.core.act(|plane| plane.list_partitions(request)).await?;
+        let [now, planned] =
+            [listing.partitions(), plan.partitions()].map(|all| all.into_iter().filter(|(one, _)| scope.includes(one)));
+        Ok(!now.eq(planned))
+    }
+
+    /// The entry for evidence that is not good.
     pub(super) async fn differs(
         &self,
         plan: &Plan,
         problem: Problem,
         evidence: TableEvidence,
     ) -> Result<Entry, ValidateError> {
-        let is_witnessed = evidence.witness.as_ref().and_then(witness::first_difference).is_some();
-        if let Some(scope) = Scope::of(plan).filter(|_| is_witnessed && self.context.tolerates_change) {
-            let (connection, dataset) = (plan.source.connection.clone(), plan.source.dataset.clone());
-            let request = ListRequest {
-                connection,
-                dataset,
-                scope: PartitionScope::All,
-                known_version: None,
-                may_be_missing: true,
-            };
-            let listing = self.core.act(|plane| plane.list_partitions(request)).await?;
-            let [now, planned] = [listing.partitions(), plan.partitions()]
-                .map(|all| all.into_iter().filter(|(one, _)| scope.includes(one)));
-            if !now.eq(planned) {
-                return Ok(self.replanned("the source changed before the legacy engine answered"));
-            }
+        if self.is_witness_outdated(plan, evidence.witness.as_ref()).await? {
+            return Ok(self.replanned("the source changed before the legacy engine answered"));
         }
         let evidence = Some(self.core.store(evidence).await?.0);
         Ok(Entry::Differs { fence: self.context.fence, batch: None, problem, evidence })

@@ -224,6 +224,7 @@ mod tests {
             approved_by: Some("-1+1".to_owned()),
             plan: None,
             evidence: None,
+            verified: Default::default(),
         };
         let text = csv(&[line]).unwrap();
         let (head, row) = text.split_once("\r\n").unwrap();

@@ -1,6 +1,7 @@
 //! The one table of routes: the router and the OpenAPI document are both made of it.
 
 mod access;
+mod finishing;
 
 use std::sync::Arc;
 
@@ -113,6 +114,7 @@ pub(super) fn all() -> Vec<Route> {
         of_policies(),
         of_connections(),
         of_migrations(),
+        finishing::of_finishing(),
         of_views(),
         of_reports(),
         of_quarantine(),

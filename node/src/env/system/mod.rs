@@ -136,6 +136,7 @@ impl SystemEnv {
             network: Arc::new(SystemNetwork),
             fabrics: Arc::new(self.fabrics()),
             provider: None,
+            programs: None,
             outbound: Arc::new(SystemOutbound),
             // Who owns the process has its log.
             log: Arc::new(NoLog),

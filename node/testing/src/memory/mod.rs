@@ -88,6 +88,7 @@ impl MemoryHost {
             network: Arc::new(self.network.clone()),
             fabrics: Arc::new(HostFabrics::new(self.fabric.clone(), Pulse::of(self.storage.handle()))),
             provider: None,
+            programs: None,
             outbound: Arc::new(self.outbound.clone()),
             log: Arc::new(self.log.clone()),
             data_plane,

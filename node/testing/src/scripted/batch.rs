@@ -6,7 +6,7 @@
 use serde_json::Value;
 use skein_protocol::data_plane::{BatchRequest, BatchResult, Failure, StagedFile, StagedKind};
 use skein_protocol::evidence::BatchEvidence;
-use skein_protocol::follow::FileShare;
+use skein_protocol::follow::{FileShare, VerifiedBatch};
 use skein_protocol::inspection::SourceFile;
 use skein_protocol::plan::source_changes;
 use skein_protocol::plan::{Batch, Plan};
@@ -34,6 +34,7 @@ pub(super) struct Running {
     left: Vec<Unwritten>,
     written: Vec<StagedFile>,
     evidence: BatchEvidence,
+    verified: Option<Box<VerifiedBatch>>,
 }
 
 #[derive(Debug)]
@@ -69,17 +70,26 @@ pub(super) fn read(inner: &mut Inner, request: &BatchRequest, strike: Option<&St
     let rows: Vec<Row> = tables.iter().flat_map(|(file, table)| rows_of(*file, table)).collect();
     let prior = prior(inner, request, batch)?;
     let kind = plan.stage(request.batch.stage).map(|stage| stage.kind);
+    let mut verified = None;
     let (left, evidence) = match rows::make(plan, kind, batch.range, &rows, &prior)? {
         Made::Scratch(files, evidence) => {
             let files = files.into_iter().map(|(kind, rows)| (kind, Object::Scratch(rows), Vec::new()));
             (named(request, files.collect()), *evidence)
+        }
+        Made::Data(moved, evidence) if plan.verification().is_some() => {
+            let made: Vec<_> =
+                moved.iter().map(|row| (cells::partition(row.part), std::slice::from_ref(&row.target))).collect();
+            verified = plan
+                .verification()
+                .map(|planned| Box::new(super::rounds::verified(inner, planned, batch.range, &made)));
+            (Vec::new(), *evidence)
         }
         Made::Data(mut moved, evidence) => {
             spoil(inner, &mut moved, strike);
             (named(request, packed(request, moved, inner.rows_per_file)), *evidence)
         }
     };
-    Ok(Running { inputs, left, written: Vec::new(), evidence })
+    Ok(Running { inputs, left, written: Vec::new(), evidence, verified })
 }
 
 /// Lets rows or nulls get lost on the way.
@@ -189,7 +199,7 @@ pub(super) fn finish(
     running: Running,
     strike: Option<&Strike>,
 ) -> Result<BatchResult, Failure> {
-    let Running { inputs, written, mut evidence, .. } = running;
+    let Running { inputs, written, mut evidence, verified, .. } = running;
     let present = list(inner, &request.plan.source.dataset);
     if let Some(file) = inputs.iter().find(|input| !present.contains(input)) {
         return Err(changed(&request.plan, file));
@@ -214,7 +224,7 @@ pub(super) fn finish(
         }
         rows::read_back(&request.plan, &mut evidence, &found);
     }
-    Ok(BatchResult { files: written, evidence, follow: request.plan.follow.as_ref().map(|_| shares) })
+    Ok(BatchResult { files: written, evidence, follow: request.plan.follow.as_ref().map(|_| shares), verified })
 }
 
 fn changed(plan: &Plan, file: &SourceFile) -> Failure {

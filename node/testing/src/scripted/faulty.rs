@@ -15,10 +15,10 @@ use skein_protocol::data_plane::{
     RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable, TableReading,
     TombstoneRequest,
 };
-use skein_protocol::evidence::RowSum;
+use skein_protocol::evidence::{RowSum, RuleCheck};
 use skein_protocol::follow::{
-    CommitRequest, ListRequest, ReadRoundRequest, SourceListing, StageRoundRequest, StagedRound, SumRequest, Survey,
-    SurveyRequest, TargetHead,
+    CheckRequest, CommitRequest, EntryRequest, ListRequest, ReadRoundRequest, SourceEntry, SourceListing,
+    StageRoundRequest, StagedRound, SumRequest, Survey, SurveyRequest, TagRequest, TargetHead,
 };
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::{Inspection, SourceFile};
@@ -316,5 +316,17 @@ impl<P: DataPlane> DataPlane for Faulty<P> {
         }
         self.inner.commit_round(request).await?;
         self.after(strike, ())
+    }
+
+    async fn check_table(&self, request: CheckRequest) -> Result<Vec<RuleCheck>, Failure> {
+        Ok(self.call(Call::ReadStaged, None, self.inner.check_table(request)).await?.0)
+    }
+
+    async fn tag(&self, request: TagRequest) -> Result<(), Failure> {
+        self.call(Call::Replace, None, self.inner.tag(request)).await.map(drop)
+    }
+
+    async fn change_entry(&self, request: EntryRequest) -> Result<SourceEntry, Failure> {
+        Ok(self.call(Call::Replace, None, self.inner.change_entry(request)).await?.0)
     }
 }

@@ -15,8 +15,8 @@ use skein_protocol::data_plane::{
 };
 use skein_protocol::evidence::RowSum;
 use skein_protocol::follow::{
-    CommitRequest, ListRequest, ReadRoundRequest, SourceListing, StageRoundRequest, StagedRound, SumRequest, Survey,
-    SurveyRequest, TargetHead,
+    CommitRequest, EntryRequest, ListRequest, ReadRoundRequest, SourceEntry, SourceListing, StageRoundRequest,
+    StagedRound, SumRequest, Survey, SurveyRequest, TagRequest, TargetHead,
 };
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::{Inspection, SourceFile};
@@ -354,5 +354,17 @@ impl DataPlane for ScriptedPlane {
                 None => Ok(()),
             };
         self.call(Call::Replace, Some(&request.name), commit).await
+    }
+
+    async fn tag(&self, request: TagRequest) -> Result<(), Failure> {
+        let tag = |inner: &mut Inner, _: Option<&Strike>| {
+            inner.record.mark("snapshot tagged");
+            Ok(())
+        };
+        self.call(Call::Stage, Some(&request.name), tag).await
+    }
+
+    async fn change_entry(&self, request: EntryRequest) -> Result<SourceEntry, Failure> {
+        self.call(Call::ListSource, Some(&request.dataset), |_, _| Ok(SourceEntry::Unregistered)).await
     }
 }

@@ -43,6 +43,8 @@ pub(super) struct Record {
     withdrawn: BTreeSet<String>,
     /// For each partition of a followed table, the oldest version of its source that it can be showing.
     shown: BTreeMap<(String, Option<u32>), usize>,
+    /// The rows of each partition that was rolled back.
+    held: BTreeMap<(String, Option<u32>), Vec<Vec<Cell>>>,
 }
 
 /// When, and by whose call, something happens.
@@ -224,6 +226,20 @@ impl Record {
         for part in source.versions().iter().flatten().map(|file| file.part).collect::<BTreeSet<_>>() {
             let is_in = |row: &&Vec<Cell>| column.is_none_or(|at| row[at] == part.map(cells::part_name));
             let key = (table.uuid.to_string(), part);
+            let (held, is_rollback) = &table.history.held;
+            let (is_held, now) =
+                (held.contains(&cells::partition(part)), rows.iter().filter(is_in).cloned().collect::<Vec<_>>());
+            match self.held.remove(&key).filter(|_| is_held && !is_rollback) {
+                Some(before) if before != now => {
+                    return Some(format!("changes partition {part:?}, which was rolled back"));
+                }
+                // A rollback may go back in time, and out of the table.
+                _ if is_held => {
+                    self.shown.remove(&key);
+                    self.held.insert(key.clone(), now);
+                }
+                _ => {}
+            }
             let since = self.shown.get(&key).copied();
             if since.is_none() && !rows.iter().any(|row| is_in(&row)) {
                 continue;

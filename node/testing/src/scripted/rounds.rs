@@ -6,8 +6,9 @@ use serde_json::Value;
 use skein_protocol::data_plane::{Failure, StageRequest, StagedFile};
 use skein_protocol::evidence::RowSum;
 use skein_protocol::follow::{
-    CommitRequest, ListRequest, Partition, SourceListing, StageRoundRequest, StagedRound, SumRequest, Survey,
-    SurveyRequest, TargetFile, TargetHead, TargetVersion, Writer,
+    CommitRequest, DamagedFile, ListRequest, Partition, PartitionSum, PlannedVerification, SourceListing,
+    StageRoundRequest, StagedRound, SumRequest, Survey, SurveyRequest, TargetFile, TargetHead, TargetVersion,
+    VerifiedBatch, Writer,
 };
 use skein_protocol::hash::Hash256;
 use skein_protocol::problem::Code;
@@ -87,12 +88,53 @@ pub(super) fn survey(inner: &Inner, request: &SurveyRequest) -> Result<Survey, F
         rows: file.rows,
         bytes: file.bytes,
         partition: Value::from(file.partition.clone()).to_string(),
+        content: None,
     });
-    Ok(Survey { missing: missing.cloned().collect(), unknown: unknown.collect(), objection: None })
+    let damaged = live.iter().filter(|file| request.checks_files && inner.store.get(&file.location).is_none());
+    let damaged = damaged.map(|file| DamagedFile {
+        partition: Value::from(file.partition.clone()).to_string(),
+        why: format!("{} is missing", file.location),
+    });
+    Ok(Survey {
+        missing: missing.cloned().collect(),
+        unknown: unknown.collect(),
+        damaged: damaged.collect(),
+        objection: None,
+    })
 }
 
 pub(super) fn sum_files(inner: &Inner, request: &SumRequest) -> Vec<RowSum> {
     request.files.iter().map(|file| checksum(inner.store.rows(file))).collect()
+}
+
+/// The sums of a verification's batch over some files of the target, or else over the rows that it made of the source.
+pub(super) fn verified(
+    inner: &Inner,
+    planned: &PlannedVerification,
+    range: Option<u32>,
+    made: &[(Partition, &[Vec<Cell>])],
+) -> VerifiedBatch {
+    let mut batch = VerifiedBatch::default();
+    for (source, rows) in made {
+        batch.sums.push(PartitionSum {
+            source: Some(source.clone()),
+            target: Value::from(source.clone()).to_string(),
+            sum: checksum(rows),
+        });
+    }
+    for file in range.into_iter().flat_map(|chunk| &planned.files[chunk as usize]) {
+        let (partition, found) = (file.partition.clone(), inner.store.get(&file.location).map(Object::content));
+        if found.is_none() || file.content.is_some_and(|content| Some(content) != found) {
+            batch.damaged.push(DamagedFile { partition, why: format!("{} is missing or changed", file.location) });
+        } else {
+            batch.sums.push(PartitionSum {
+                source: None,
+                target: partition,
+                sum: checksum(inner.store.rows(&file.location)),
+            });
+        }
+    }
+    batch
 }
 
 /// A staged snapshot is a table of the added files. Its updates are the locations of the removed ones.
@@ -127,12 +169,11 @@ pub(super) fn prepare_commit(
     }
     let kept = base.files.iter().filter(|file| staged.updates.iter().all(|removed| *removed != *file.location));
     let history = History {
-        is_followed: true,
         version: staged.version,
         sequence: head.sequence + 1,
         marker: Some(staged.marker.clone()),
         round: Some(staged.table.metadata_location.clone()),
-        before_foreign: None,
+        ..added.history.clone()
     };
     let next = Metadata { files: kept.chain(&added.files).cloned().collect(), history, ..added.clone() };
     let location =

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_protocol::data_plane::StagedFile;
 use skein_protocol::evidence::Sum128;
-use skein_protocol::follow::TargetVersion;
+use skein_protocol::follow::{Partition, TargetVersion};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{TableName, TableUuid};
 
@@ -51,6 +51,8 @@ pub(super) struct History {
     pub(super) marker: Option<String>,
     /// The staged snapshot that this commit is of, if it is a round's.
     pub(super) round: Option<String>,
+    /// The partitions that were rolled back, and whether this commit is a rollback.
+    pub(super) held: (Vec<Partition>, bool),
     /// Its version and files before somebody else changed its rows.
     pub(super) before_foreign: Option<(TargetVersion, Vec<StagedFile>)>,
 }

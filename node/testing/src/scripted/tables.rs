@@ -83,7 +83,11 @@ pub(super) fn stage(inner: &mut Inner, machine: Option<usize>, request: &StageRe
         hash,
         author: Some(author),
         source: Some((dataset.clone(), version)),
-        history: History { is_followed: plan.follow.is_some(), ..History::default() },
+        history: History {
+            is_followed: plan.follow.is_some(),
+            held: plan.round().map(|round| (round.held.clone(), round.restored.is_some())).unwrap_or_default(),
+            ..History::default()
+        },
     };
     inner.create(machine, &location, Object::Metadata(Box::new(metadata)), author);
     StagedTable {

@@ -54,6 +54,9 @@ pub struct TargetFile {
     pub bytes: u64,
     /// Its Iceberg partition: a JSON array of single values, as a string.
     pub partition: String,
+    /// The hash of its bytes, if Skein wrote it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub content: Option<Sum128>,
 }
 
 /// A change of the index.

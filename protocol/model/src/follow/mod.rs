@@ -1,21 +1,27 @@
 //! The types with which a published table is kept equal to its source: listings of the source, the index that says which
 //! target files hold the rows of which source files, and the requests of a round to the data plane.
 
+mod handover;
 mod index;
 mod listing;
+mod sketch;
 mod target;
+mod verify;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use handover::{BACKUP_SUFFIX, EntryChange, EntryRequest, HANDOVER_TAG, SourceEntry, TagRequest, backup_name};
 pub use index::{FileGroup, GroupChange, GroupId, GroupSource, TargetFile};
 pub use listing::{
     FileId, Fingerprint, ListRequest, Partition, PartitionFiles, PartitionScope, SourceListing, Writer, partition_name,
 };
+pub use sketch::RowSketch;
 pub use target::{
     CommitRequest, ReadRoundRequest, StageRoundRequest, StagedRound, SumRequest, Survey, SurveyRequest, TargetHead,
     TargetVersion,
 };
+pub use verify::{CheckRequest, DamagedFile, PartitionSum, PlannedVerification, Probe, RowDetails, VerifiedBatch};
 
 use crate::evidence::Sum128;
 use crate::hash::Hash256;
@@ -63,6 +69,34 @@ pub struct PlannedRound {
     pub postponed: u32,
     /// Whether the table gets another schema.
     pub changes_schema: bool,
+    /// The partitions that rounds leave alone after this one, because they were rolled back.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub held: Vec<Partition>,
+    /// If it is a rollback: the groups of earlier rounds that return.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restored: Option<Vec<FileGroup>>,
+    /// Present if it only compares the table with its source.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verification: Option<PlannedVerification>,
+}
+
+impl PlannedRound {
+    /// A round that changes nothing.
+    #[must_use]
+    pub fn empty(number: u64, base: TargetHead) -> Self {
+        Self {
+            number,
+            base,
+            regrouped: GroupChange::default(),
+            replaced: Vec::new(),
+            partitions: PartitionChanges::default(),
+            postponed: 0,
+            changes_schema: false,
+            held: Vec::new(),
+            restored: None,
+            verification: None,
+        }
+    }
 }
 
 /// Source partitions that differ between two states of a table, by name.

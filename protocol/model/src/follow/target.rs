@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::index::TargetFile;
-use crate::data_plane::{ReadRequest, StageRequest, StagedFile, StagedTable};
+use crate::data_plane::{ReadRequest, StageRequest, StagedTable};
 use crate::ids::{ConnectionName, TableName, TableUuid};
 use crate::plan::PlanTarget;
 
@@ -58,6 +58,8 @@ pub struct SurveyRequest {
     pub metadata_location: String,
     /// Locations of the data files that the index has.
     pub known: Vec<String>,
+    /// Whether to ask the store for the length of every live data file.
+    pub checks_files: bool,
 }
 
 /// How a published table differs from the index.
@@ -67,6 +69,8 @@ pub struct Survey {
     pub missing: Vec<String>,
     /// Files of the table that are not known.
     pub unknown: Vec<TargetFile>,
+    /// Live files that are not in the store, or have another length there.
+    pub damaged: Vec<super::DamagedFile>,
     /// A change that no compaction makes, such as delete files or another schema.
     pub objection: Option<String>,
 }
@@ -131,8 +135,8 @@ pub struct CommitRequest {
     pub name: TableName,
     /// The snapshot.
     pub staged: StagedRound,
-    /// Its new data files, which must still exist.
-    pub files: Arc<Vec<StagedFile>>,
+    /// Locations of the data files that it adds, which must still exist.
+    pub files: Vec<String>,
     /// Snapshots from before this time are expired, milliseconds since 1970.
     pub expire_before: u64,
 }

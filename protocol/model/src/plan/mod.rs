@@ -438,6 +438,12 @@ impl Plan {
         self.follow.as_ref()?.round.as_deref()
     }
 
+    /// What it compares, if it is the plan of a verification.
+    #[must_use]
+    pub fn verification(&self) -> Option<&crate::follow::PlannedVerification> {
+        self.round()?.verification.as_ref()
+    }
+
     /// The source's files by partition.
     #[must_use]
     pub fn partitions(&self) -> BTreeMap<Partition, PartitionFiles> {

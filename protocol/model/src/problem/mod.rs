@@ -110,6 +110,8 @@ codes! {
     /** The caller's roles or teams do not allow this. */ Forbidden = "FORBIDDEN",
     /** The identity provider cannot be reached, or its answer cannot be used. */ IdentityProviderUnavailable = "IDENTITY_PROVIDER_UNAVAILABLE",
     /** A followed table is further behind its source than its policy allows. */ Lagging = "LAGGING",
+    /** The source of a table that was handed over has been written again. */ LateWrite = "LATE_WRITE",
+    /** A cut-over could not go on, or a step of it failed. */ CutoverFailed = "CUTOVER_FAILED",
 }
 
 impl fmt::Display for Code {

@@ -1,6 +1,8 @@
 //! Migrations: a row of a list, one of them whole, its report.
 
+pub(super) mod cutover;
 pub(super) mod rounds;
+pub(super) mod verification;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

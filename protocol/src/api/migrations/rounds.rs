@@ -3,10 +3,13 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::cutover::HandoverStatus;
+use super::verification::VerificationStatus;
 use crate::evidence::TableEvidence;
 use crate::follow::{PartitionChanges, RoundRecord};
 use crate::hash::Hash256;
 use crate::ids::{MigrationId, TableName};
+use crate::ledger::cutover::CutoverStep;
 use crate::ledger::{Migration, Phase, State};
 use crate::problem::Problem;
 use crate::shown;
@@ -44,6 +47,18 @@ pub struct FollowStatus {
     pub syncs_requested: u64,
     /// How many of them are done.
     pub syncs_answered: u64,
+    /// Partitions that were rolled back, and that rounds leave alone until the migration is resumed.
+    pub held: u32,
+    /// The task that waits or runs: `verification`, `repair`, `partial rollback` and so on.
+    pub task: Option<String>,
+    /// Why the last task was not done.
+    pub task_problem: Option<Problem>,
+    /// The last verification.
+    pub verified: Option<VerificationStatus>,
+    /// The number and step of its last cut-over.
+    pub cutover: Option<(u64, CutoverStep)>,
+    /// Present once it is handed over.
+    pub handover: Option<HandoverStatus>,
 }
 
 impl FollowStatus {
@@ -72,6 +87,18 @@ impl FollowStatus {
             rows: following.table.map(|table| table.rows).or(first.map(|intent| intent.table.rows)).unwrap_or(0),
             syncs_requested: following.syncs_requested,
             syncs_answered: following.syncs_answered,
+            held: migration.held(),
+            task: migration.task().map(|task| task.name().to_owned()),
+            task_problem: following.task_problem.as_deref().cloned(),
+            verified: migration.verified().map(Into::into),
+            cutover: state.cutover_of(migration).map(|cutover| (cutover.number, cutover.step)),
+            handover: migration.handover().map(|handover| HandoverStatus {
+                at_millis: handover.at_millis,
+                name: if handover.is_renamed { &migration.dataset } else { &migration.target }.clone(),
+                snapshot: handover.snapshot.map(|id| id.to_string()),
+                probation_until: handover.probation_until,
+                retired_at: handover.retired.map(|(at, _)| at),
+            }),
         };
         Some(status.summarised(migration.phase))
     }
@@ -90,6 +117,13 @@ impl FollowStatus {
             (0, Some(time)) if phase != Phase::Committed || self.problem.is_some() => format!("last in step at {time}"),
             (0, Some(time)) => format!("in step as of {time}"),
             (behind, _) => format!("{} behind", partitions(behind.into())),
+        };
+        let summary = match &self.handover {
+            Some(HandoverStatus { retired_at: Some(at), .. }) => format!("retired at {}", shown::time(*at)),
+            Some(handover) => format!("handed over at {}", shown::time(handover.at_millis)),
+            None if self.held > 0 && self.behind == 0 => format!("{} rolled back", partitions(self.held.into())),
+            None if self.held > 0 => format!("{summary}, {} rolled back", self.held),
+            None => summary,
         };
         Self { summary, ..self }
     }
@@ -158,7 +192,8 @@ impl RoundRow {
     #[must_use]
     pub fn of(blob: Hash256, record: RoundRecord) -> Self {
         let mut named = record.partitions;
-        let kinds = [("added", &mut named.added), ("changed", &mut named.changed), ("dropped", &mut named.dropped)];
+        let [changed, dropped] = if record.is_rollback { ["rolled back", "took out"] } else { ["changed", "dropped"] };
+        let kinds = [("added", &mut named.added), (changed, &mut named.changed), (dropped, &mut named.dropped)];
         let mut said: Vec<String> = Vec::new();
         for (word, names) in kinds {
             match names.as_slice() {
@@ -173,7 +208,11 @@ impl RoundRow {
         said.extend(record.staged.is_none().then(|| "no row changed".to_owned()));
         Self {
             number: record.number,
-            summary: if said.is_empty() { "applied new rules".to_owned() } else { said.join(", ") },
+            summary: if said.is_empty() {
+                if record.rules.is_some() { "applied new rules" } else { "removed rows of others" }.to_owned()
+            } else {
+                said.join(", ")
+            },
             opened_at: record.opened_at,
             validated_at: record.table.at_millis,
             requested_by: record.requested_by,

@@ -7,6 +7,7 @@ use crate::audit::{Head, Record, follows};
 use crate::invariant::{Verdict, ensure};
 use crate::ledger::entry::{Answer, Entry};
 use crate::ledger::fold::Proposal;
+use crate::ledger::tasks::Task;
 
 /// An applied entry and the records that it left.
 #[derive(Debug, Clone, Copy)]
@@ -55,7 +56,11 @@ fn is_change(entry: &Entry, answer: &Answer, new_generation: bool) -> bool {
     match entry {
         Entry::PolicyApplied { .. } => new_generation,
         Entry::Approved { items, .. } | Entry::Rejected { items, .. } => some(items.len()),
-        Entry::Requested { migrations, .. } => some(migrations.len()),
+        Entry::TaskRequested { task: Task::Verify { repair: false, .. }, .. } => false,
+        Entry::Requested { migrations, .. }
+        | Entry::TaskRequested { migrations, .. }
+        | Entry::CutoverRequested { migrations, .. }
+        | Entry::CutoverDecided { migrations, .. } => some(migrations.len()),
         Entry::JoinTokenIssued { .. }
         | Entry::JoinTokenRevoked { .. }
         | Entry::MemberAdmitted { .. }
@@ -79,6 +84,9 @@ fn reason(entry: &Entry) -> &str {
         | Entry::Approved { reason, .. }
         | Entry::Rejected { reason, .. }
         | Entry::Requested { reason, .. }
+        | Entry::TaskRequested { reason, .. }
+        | Entry::CutoverRequested { reason, .. }
+        | Entry::CutoverDecided { reason, .. }
         | Entry::JoinTokenIssued { reason, .. }
         | Entry::JoinTokenRevoked { reason, .. }
         | Entry::MemberRemoved { reason, .. }

@@ -6,6 +6,7 @@ use crate::invariant::step::AppliedChange;
 use crate::invariant::{Verdict, ensure};
 use crate::ledger::entry::Entry;
 use crate::ledger::migration::Phase;
+use crate::ledger::tasks::Task;
 
 /// Rows read are rows written and rows removed, batch by batch; together they are what the footers said, and what is published.
 pub(crate) fn rows_are_conserved(step: &AppliedChange<'_>) -> Verdict {
@@ -31,6 +32,7 @@ pub(crate) fn rows_are_conserved(step: &AppliedChange<'_>) -> Verdict {
     }
     if entered
         && after.phase == Phase::Commit
+        && !(after.is_task && matches!(after.task.as_deref(), Some(Task::Restore(_))))
         && let Some(intent) = &after.intent
         && matches!(step.entry, Entry::PublishIntent { .. })
     {

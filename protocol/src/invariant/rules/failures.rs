@@ -154,7 +154,10 @@ pub(crate) fn stops_are_explained(step: &AppliedChange<'_>) -> Verdict {
     if !entered || !matches!(after.phase, Phase::Paused | Phase::Quarantined) {
         return Ok(());
     }
-    let from = step.before.map_or(Some(Phase::Queued), |before| Some(before.phase));
+    // A task has ended before its result stops the table.
+    let has_ended = matches!(step.entry, Entry::TaskEnded { .. } | Entry::WrittenLate { .. });
+    let from =
+        Some(if has_ended { Phase::Committed } else { step.before.map_or(Phase::Queued, |before| before.phase) });
     ensure(after.from == from, || format!("it stopped in {from:?}, and says {:?}", after.from))?;
     ensure(after.problem.is_some(), || format!("it is {} and nothing says why", after.phase))?;
     ensure(!after.runs(), || format!("it is {} and batches of it are handed out", after.phase))?;

@@ -15,7 +15,9 @@ pub(crate) const PATIENCE_MILLIS: u64 = 16 * 60 * 1000;
 
 /// A migration's first batch is handed out only when all migrations of every policy that its own waits for are committed.
 pub(crate) fn dependencies_are_respected(step: &AppliedChange<'_>) -> Verdict {
-    let begins = step.before.is_some_and(|before| before.phase == Phase::Ready) && step.after.phase == Phase::Execution;
+    let begins = step.before.is_some_and(|before| before.phase == Phase::Ready)
+        && step.after.phase == Phase::Execution
+        && !step.after.has_round;
     ensure(!begins || step.unmet.is_empty(), || format!("it began before {:?} were through", step.unmet))
 }
 

@@ -185,7 +185,7 @@ pub(crate) fn rollback_is_idempotent(step: &AppliedChange<'_>) -> Verdict {
     if step.is_named_twice() {
         return Ok(());
     }
-    if before.is_published() {
+    if before.is_published() && !before.is_handed_over() {
         return ensure(step.is_fact() && step.after.withdrawing == Some(WithdrawReason::Rollback), || {
             "a published target was not rolled back".to_owned()
         });

@@ -2,6 +2,8 @@
 
 use super::transitions::short;
 use crate::invariant::{AppliedChange, Verdict, ensure};
+use crate::ledger::cutover::CutoverStep;
+use crate::ledger::tasks::{Comparison, Depth, Task};
 use crate::ledger::{Entry, Phase};
 
 /// One round at a time begins on a published table, and is recorded at most once, after validation.
@@ -34,5 +36,25 @@ pub(crate) fn rounds_are_in_order(step: &AppliedChange<'_>) -> Verdict {
     let wanted = before.rounds.unwrap_or(0) + u64::from(closed.flatten().is_some());
     ensure(after.rounds.is_none_or(|rounds| rounds == wanted), || {
         format!("{} left it with {:?} rounds, and it should have {wanted}", entry(), after.rounds)
+    })
+}
+
+/// A hand-over begins only on a table that is proved as it is. The entry that begins it names every table of the cut-over.
+pub(crate) fn handovers_are_proved(step: &AppliedChange<'_>) -> Verdict {
+    let (Some(before), after) = (step.before, step.after) else { return Ok(()) };
+    let begins = step.is_fact() && matches!(step.entry, Entry::CutoverAdvanced { to: CutoverStep::HandOver, .. });
+    ensure(begins == (after.is_handed_over() && !before.is_handed_over()), || {
+        format!("{} began a hand-over: {}", short(step.entry), !begins)
+    })?;
+    let proof = before.rounds.map(|rounds| (Depth::Final, Comparison::Equal, rounds));
+    ensure(!begins || proof.is_some() && before.verified == proof && before.phase == Phase::Committed, || {
+        format!(
+            "it is handed over in {} after {:?} rounds, and its last verification is {:?}",
+            before.phase, before.rounds, before.verified
+        )
+    })?;
+    let may_change_rows = after.has_round && (!after.is_task || after.task.as_deref().is_some_and(Task::changes_rows));
+    ensure(!after.is_handed_over() || !may_change_rows && after.is_published(), || {
+        format!("{} changes a table that is handed over", short(step.entry))
     })
 }

@@ -6,6 +6,7 @@ use crate::invariant::step::{AppliedChange, is_about_nodes};
 use crate::invariant::{Verdict, ensure};
 use crate::ledger::entry::{Entry, Request};
 use crate::ledger::migration::Phase;
+use crate::ledger::tasks::Task;
 use crate::problem::Code;
 
 /// A migration changes its phase only along the edges that the entry allows.
@@ -26,22 +27,25 @@ pub(crate) fn legal_transitions(step: &AppliedChange<'_>) -> Verdict {
     if step.opens_round() || step.ends_round() && after == Phase::Committed {
         return Ok(());
     }
-    ensure(before.phase == after && may_stay(step.entry, after) || may_pass(step, before.phase, after), || {
+    ensure(before.phase == after && may_stay(step, after) || may_pass(step, before.phase, after), || {
         format!("{} led from {} to {after}", short(step.entry), before.phase)
     })
 }
 
 /// Whether an accepted entry may leave a migration in the phase that it is in.
-fn may_stay(entry: &Entry, phase: Phase) -> bool {
+fn may_stay(step: &AppliedChange<'_>, phase: Phase) -> bool {
     use Phase as P;
-    match entry {
+    match step.entry {
         Entry::BatchStarted { .. }
         | Entry::BatchDone { .. }
         | Entry::BatchFailed { .. }
         | Entry::BatchReturned { .. } => phase == P::Execution,
         Entry::WorkFailed { .. } => matches!(phase, P::Preparation | P::Validation | P::Commit | P::RollingBack),
         Entry::Postponed { .. } => phase == P::Preparation,
-        Entry::LagChanged { .. } | Entry::SyncRequested { .. } => true,
+        Entry::LagChanged { .. } | Entry::SyncRequested { .. } | Entry::TaskRequested { .. } => true,
+        Entry::CutoverRequested { .. } | Entry::CutoverDecided { .. } | Entry::CutoverAdvanced { .. } => true,
+        // Held partitions are released by the next round.
+        Entry::Requested { request: Request::Resume, .. } => step.after.task.as_deref() == Some(&Task::Release),
         Entry::TombstoneStaged { .. } => phase == P::RollingBack,
         // The policy wants more people to approve.
         Entry::Approved { .. } => phase == P::Approval,
@@ -59,6 +63,9 @@ fn may_pass(step: &AppliedChange<'_>, from: Phase, to: Phase) -> bool {
         Entry::Replanned { .. } => {
             to == P::Queued && (matches!(from, P::Execution | P::Validation) || from == P::Commit && has_round)
         }
+        Entry::TaskEnded { .. } => matches!(from, P::Preparation | P::Validation) && to == P::Paused,
+        Entry::WrittenLate { .. } => step.after.has_handover && to == P::Paused,
+        Entry::TaskRequested { .. } => (from, to) == (P::Paused, P::Committed),
         Entry::Rejected { .. } if has_round => (from, to) == (P::Approval, P::Paused),
         Entry::Differs { .. } if has_round && from == P::Preparation => to == P::Paused,
         Entry::WithdrawRefused { .. } if has_round => (from, to) == (P::RollingBack, P::Commit),
@@ -134,6 +141,7 @@ pub(crate) fn ends_absorb(step: &AppliedChange<'_>) -> Verdict {
         });
     }
     let asked = match step.entry {
+        Entry::WrittenLate { .. } => before.has_handover,
         Entry::Requested { request: Request::Rollback | Request::Pause, .. } => before.is_published(),
         Entry::Requested { request: Request::Cancel, .. } | Entry::PolicyApplied { .. } => {
             before.phase == Phase::Quarantined

@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use super::totals;
 use crate::data_plane::{Class, StagedTable};
+use crate::follow::cutover::{Next, next};
 use crate::hash::Hash256;
 use crate::ids::{
     Attempt, BatchId, BatchNo, Epoch, MigrationId, NodeId, Run, SessionNo, StageNo, TableName, TableUuid,
 };
 use crate::invariant::{Fed, Follower};
+use crate::ledger::cutover::{CutoverDecision, CutoverSettings, CutoverStep};
 use crate::ledger::entry::{
     AppliedPolicy, Entry, Fence, PlanSummary, Request, RequestKey, RulesApproval, TransferReason, Work,
 };
@@ -17,6 +19,7 @@ use crate::ledger::following::{Lag, RecordedRound, TableState};
 use crate::ledger::members::Seat;
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::State;
+use crate::ledger::tasks::{Comparison, Depth, Restore, Task, TaskEnd, Verified};
 use crate::problem::{Code, Problem};
 use crate::random::Random;
 use crate::wire::Format;
@@ -161,6 +164,9 @@ fn of_work(chance: &mut Random, migration: &Migration) -> Entry {
     let attempt = if chance.one_in(10) { Attempt(1) } else { open.unwrap_or(migration.next_attempt) };
     let phase = if chance.one_in(8) { chance.pick(&Phase::ALL) } else { migration.step() };
     match phase {
+        Phase::Preparation | Phase::Validation if migration.open_task().is_some() && !chance.one_in(3) => {
+            Entry::TaskEnded { fence, end: Box::new(task_end(chance, migration)) }
+        }
         Phase::Execution | Phase::Validation | Phase::Commit if chance.one_in(12) => {
             Entry::Replanned { fence, batch: open.map(|_| (batch, attempt)), why: "chance".to_owned() }
         }
@@ -232,8 +238,113 @@ fn failed(chance: &mut Random, fence: Fence, work: Work) -> Entry {
     Entry::WorkFailed { fence, work, problem: problem(chance), class: class(chance), retry_at: 0 }
 }
 
+fn task_end(chance: &mut Random, migration: &Migration) -> TaskEnd {
+    let document = Hash256::of(b"evidence");
+    match migration.task().filter(|_| !chance.one_in(12)) {
+        Some(Task::Verify { depth, .. }) => {
+            let result = if chance.one_in(5) {
+                chance.pick(&[Comparison::Behind, Comparison::Differs])
+            } else {
+                Comparison::Equal
+            };
+            let rounds = migration.following.as_ref().map_or(0, |following| following.rounds);
+            let verified = Verified {
+                depth: *depth,
+                result,
+                summary: "chance".to_owned(),
+                at_millis: 1,
+                behind: 0,
+                version: Default::default(),
+                rounds,
+                document,
+            };
+            TaskEnd::Verified(verified, (result == Comparison::Differs).then(|| problem(chance)))
+        }
+        Some(Task::HandOver) => TaskEnd::HandedOver,
+        Some(Task::Revert) => TaskEnd::Reverted,
+        Some(Task::Retire) => TaskEnd::Retired { document, drops: chance.one_in(2) },
+        Some(Task::DropEntry) => TaskEnd::Dropped,
+        _ => TaskEnd::Refused(problem(chance)),
+    }
+}
+
+/// A step of an open cut-over, or else a request about a published table.
+fn of_finishing(chance: &mut Random, state: &State) -> Option<Entry> {
+    let reason = "chance".to_owned();
+    if let Some(cutover) = state.cutovers().values().find(|cutover| !cutover.step.is_end()) {
+        let (number, migrations, turn) = (cutover.number, cutover.tables.clone(), cutover.turn);
+        return Some(match next(state, cutover, cutover.since() + 1) {
+            _ if chance.one_in(6) => {
+                let to = chance.pick(&[
+                    CutoverStep::Verify,
+                    CutoverStep::Quiet,
+                    CutoverStep::Proof,
+                    CutoverStep::HandOver,
+                    CutoverStep::Done,
+                ]);
+                Entry::CutoverAdvanced { number, migrations, turn, to, problem: None }
+            }
+            _ if chance.one_in(40) => {
+                Entry::CutoverDecided { number, migrations, decision: CutoverDecision::Abort, reason }
+            }
+            Next::Go(to, problem) => Entry::CutoverAdvanced { number, migrations, turn, to, problem },
+            Next::Run(_, to) => Entry::CutoverAdvanced { number, migrations, turn, to, problem: None },
+            _ if matches!(cutover.step, CutoverStep::Approval | CutoverStep::Stop) => Entry::CutoverDecided {
+                number,
+                migrations,
+                decision: chance.pick(&[CutoverDecision::Approve, CutoverDecision::Confirm]),
+                reason,
+            },
+            _ => {
+                let table = state.migration(chance.pick(&migrations))?;
+                of_work(chance, table)
+            }
+        });
+    }
+    let published: Vec<&Migration> = state.migrations().values().filter(|one| one.is_published()).collect();
+    let table = *published.get(chance.below(published.len().max(1) as u64) as usize)?;
+    let task = match chance.below(6) {
+        0 => Task::Verify { depth: Depth::Full, repair: chance.one_in(2) },
+        1 => Task::Restore(Restore::default()),
+        2 if table.handover().is_some() => {
+            return Some(Entry::WrittenLate {
+                fence: fence(chance, table),
+                late: 1 + chance.below(2),
+                problem: problem(chance),
+            });
+        }
+        _ if table.handover().is_some() => {
+            if chance.one_in(2) {
+                Task::Revert
+            } else {
+                Task::Retire
+            }
+        }
+        _ => {
+            let settings = CutoverSettings {
+                approvals: chance.below(2) as u8,
+                has_command: chance.one_in(2),
+                timeout_millis: 1_000_000,
+                ..CutoverSettings::default()
+            };
+            let others = published.iter().filter(|one| one.policy == table.policy && chance.one_in(3));
+            return Some(Entry::CutoverRequested {
+                migrations: others.map(|one| one.id).chain([table.id]).collect(),
+                settings,
+                reason,
+            });
+        }
+    };
+    Some(Entry::TaskRequested { migrations: vec![table.id], task, reason })
+}
+
 /// Something that is proposed in this state.
 pub(crate) fn entry(chance: &mut Random, state: &State) -> Entry {
+    if chance.one_in(5)
+        && let Some(entry) = of_finishing(chance, state)
+    {
+        return entry;
+    }
     let ids: Vec<MigrationId> = state.migrations().keys().copied().collect();
     let kind = if ids.is_empty() { chance.below(10) } else { chance.below(100) };
     match kind {

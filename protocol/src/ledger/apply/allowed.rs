@@ -73,15 +73,21 @@ impl State {
             Request::Pause => {
                 matches!(phase, Phase::Committed | Phase::Approval) && (has_round || self.follows(migration))
             }
-            Request::Resume => phase == Phase::Paused,
+            Request::Resume => {
+                phase == Phase::Paused
+                    || phase == Phase::Committed && migration.held() > 0 && migration.task().is_none()
+            }
             Request::Retry => matches!(phase, Phase::Paused | Phase::Quarantined),
-            Request::Cancel => phase != Phase::Committed,
+            Request::Cancel => phase != Phase::Committed || migration.open_task().is_some(),
             Request::Rollback => true,
         };
         let refuse = |why, next| Err(Problem::new(Code::WrongPhase, request.verb(), why, next).of(&migration.dataset));
         match request {
             _ if !fits => Err(wrong_phase(migration, request.verb())),
-            Request::Cancel if self.follows(migration) => refuse(
+            Request::Pause | Request::Cancel | Request::Rollback if migration.is_handed_over() => {
+                Err(super::tasks::handed_over(migration, request.verb()))
+            }
+            Request::Cancel if self.follows(migration) && migration.open_task().is_none() => refuse(
                 "the table is published, and its policy follows it",
                 "pause it, remove spec.follow from the policy, or roll it back",
             ),
@@ -97,7 +103,18 @@ impl State {
     /// # Errors
     /// `WRONG_PHASE`.
     pub fn allows_sync(&self, migration: &Migration) -> Result<(), Problem> {
-        if migration.phase == Phase::Committed { Ok(()) } else { Err(wrong_phase(migration, "sync")) }
+        match migration.phase {
+            _ if migration.is_handed_over() && self.is_frozen(migration) => {
+                Err(super::tasks::handed_over(migration, "sync"))
+            }
+            _ if self.is_frozen(migration) => {
+                let next = "wait for the cut-over; it copies what its final proof finds";
+                Err(Problem::new(Code::WrongPhase, "sync", "the table is being handed over", next)
+                    .of(&migration.dataset))
+            }
+            Phase::Committed => Ok(()),
+            _ => Err(wrong_phase(migration, "sync")),
+        }
     }
 
     /// Refuses an approval of `plan` by `actor`, where the migration's policy wants this of approvals.

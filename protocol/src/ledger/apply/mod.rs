@@ -3,6 +3,7 @@
 mod access;
 mod allowed;
 mod audit;
+mod cutovers;
 mod kept;
 mod members;
 mod ownership;
@@ -11,6 +12,7 @@ mod progress;
 mod publish;
 mod requests;
 mod rounds;
+mod tasks;
 mod views;
 
 use super::access::SignIn;
@@ -149,6 +151,20 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::Postponed { fence, until, why } => progress::postponed(state, stamp, *fence, *until, why),
         Entry::TablesFound { policy, generation, datasets, selection } => {
             policy::tables_found(state, stamp, (policy, *generation), datasets, *selection)
+        }
+        Entry::TaskRequested { migrations, task, reason } => {
+            Ok(tasks::requested(state, stamp, migrations, task, reason))
+        }
+        Entry::TaskEnded { fence, end } => tasks::ended(state, stamp, *fence, end),
+        Entry::WrittenLate { fence, late, problem } => tasks::written_late(state, stamp, *fence, *late, problem),
+        Entry::CutoverRequested { migrations, settings, reason } => {
+            cutovers::requested(state, stamp, migrations, *settings, reason)
+        }
+        Entry::CutoverDecided { number, migrations, decision, reason } => {
+            cutovers::decided(state, stamp, (*number, migrations), *decision, reason)
+        }
+        Entry::CutoverAdvanced { number, migrations, turn, to, problem } => {
+            cutovers::advanced(state, stamp, (*number, migrations), (*turn, *to), problem.as_ref())
         }
         Entry::Scaled(target) => {
             state.pool.record(target.clone(), state.size_point(target.machines, stamp.at_millis));

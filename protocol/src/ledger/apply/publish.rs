@@ -7,6 +7,7 @@ use crate::ids::TableUuid;
 use crate::ledger::entry::{Answer, Fence};
 use crate::ledger::migration::{Intent, Phase, Tombstone, WithdrawReason};
 use crate::ledger::state::State;
+use crate::ledger::tasks::Task;
 use crate::problem::{Code, Problem};
 
 type Applied = Result<Answer, Problem>;
@@ -20,7 +21,8 @@ pub(super) fn intent(
     evidence: Hash256,
 ) -> Applied {
     let migration = state.fenced(fence)?;
-    if migration.step() != Phase::Validation || migration.intent.is_some() {
+    let publishes = migration.open_task().is_none_or(Task::changes_rows);
+    if migration.step() != Phase::Validation || migration.intent.is_some() || !publishes {
         return Err(wrong_phase(migration, "publish intent"));
     }
     if migration.plan.as_ref().map(|plan| plan.hash) != Some(plan) {

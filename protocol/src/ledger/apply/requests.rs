@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Stamp, end_unpublished, enter, next_run, next_run_keeping, pause, progress, rounds, unknown};
+use super::{Stamp, end_unpublished, enter, next_run, next_run_keeping, pause, progress, rounds, tasks, unknown};
 use crate::defects::{self, Defect};
 use crate::hash::Hash256;
 use crate::ids::{MigrationId, PolicyName};
@@ -10,6 +10,7 @@ use crate::ledger::access::Approval as Given;
 use crate::ledger::entry::{Answer, Request};
 use crate::ledger::migration::{Migration, Phase, WithdrawReason};
 use crate::ledger::state::{Claim, State};
+use crate::ledger::tasks::Task;
 use crate::policy::Approval;
 use crate::problem::{Code, Problem};
 use crate::wire::Format;
@@ -106,6 +107,10 @@ pub(super) fn requested(
                     pause(migration, problem);
                     "paused by request"
                 }
+                Request::Resume if migration.phase == Phase::Committed => {
+                    tasks::begin(migration, stamp, Task::Release);
+                    "the partitions that were rolled back are copied again"
+                }
                 Request::Resume => resume(migration),
                 Request::Cancel => cancel(migration),
                 Request::Retry if migration.is_published() => {
@@ -136,9 +141,7 @@ pub(super) fn sync_requested(state: &mut State, stamp: Stamp<'_>, migrations: &[
     each(state, migrations, |state, id| {
         state.allows_sync(state.migrations.get(id).ok_or_else(|| unknown(*id))?)?;
         state.change(*id, stamp, |migration| {
-            let following = migration.following.get_or_insert_default();
-            following.syncs_requested += 1;
-            stamp.actor.clone_into(&mut following.requested_by);
+            rounds::request_sync(migration, stamp);
             None
         });
         rounds::open_if_requested(state, stamp, *id);
@@ -167,7 +170,10 @@ fn resume(migration: &mut Migration) -> &'static str {
 
 fn cancel(migration: &mut Migration) -> &'static str {
     if migration.is_published() {
-        rounds::discard(migration);
+        if migration.open_task().is_some() || migration.phase != Phase::Committed {
+            rounds::discard(migration);
+        }
+        tasks::give_up(migration, "it was cancelled");
         migration.following.iter_mut().for_each(|following| following.syncs_answered = following.syncs_requested);
         "the round is cancelled; the published table stays as it is"
     } else if migration.intent.is_some() && !defects::is(Defect::CancelLeavesTable) {
@@ -184,6 +190,7 @@ fn withdraw(migration: &mut Migration, reason: WithdrawReason) {
     if migration.round().is_some() && migration.intent.is_none() {
         rounds::discard(migration);
     }
+    tasks::give_up(migration, "the table was rolled back");
     migration.withdrawing = Some(reason);
     migration.from = None;
     migration.problem = None;
@@ -195,12 +202,16 @@ fn withdraw(migration: &mut Migration, reason: WithdrawReason) {
     enter(migration, Phase::RollingBack);
 }
 
-fn with_reason(said: &str, reason: &str) -> String {
+pub(super) fn with_reason(said: &str, reason: &str) -> String {
     if reason.is_empty() { said.to_owned() } else { format!("{said}: {reason}") }
 }
 
 /// Does something for each of many; what is refused for one does not hold up the others.
-fn each<T: Item>(state: &mut State, items: &[T], mut act: impl FnMut(&mut State, &T) -> Result<(), Problem>) -> Answer {
+pub(super) fn each<T: Item>(
+    state: &mut State,
+    items: &[T],
+    mut act: impl FnMut(&mut State, &T) -> Result<(), Problem>,
+) -> Answer {
     let mut refused = Vec::new();
     for item in items {
         if let Err(problem) = act(state, item) {
@@ -215,7 +226,7 @@ fn each<T: Item>(state: &mut State, items: &[T], mut act: impl FnMut(&mut State,
 }
 
 /// Items of a bulk entry: each names a migration.
-trait Item {
+pub(super) trait Item {
     fn migration(&self) -> MigrationId;
 }
 

@@ -8,6 +8,7 @@ use crate::ledger::entry::{Answer, Fence};
 use crate::ledger::following::{Lag, OpenRound, Publication, ROUNDS_KEPT, RecordedRound};
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::State;
+use crate::ledger::tasks::Task;
 use crate::problem::Problem;
 
 type Applied = Result<Answer, Problem>;
@@ -22,7 +23,7 @@ impl Migration {
 
 pub(super) fn opened(state: &mut State, stamp: Stamp<'_>, fence: Fence, settled: Hash256, lag: &Lag) -> Applied {
     let migration = state.fenced(fence)?;
-    if !migration.can_open_round() || !state.follows(migration) {
+    if !migration.can_open_round() || !state.follows(migration) || state.is_frozen(migration) {
         return Err(wrong_phase(migration, "round"));
     }
     open(state, stamp, fence.migration, Some(settled));
@@ -33,11 +34,18 @@ pub(super) fn opened(state: &mut State, stamp: Stamp<'_>, fence: Fence, settled:
     Ok(Answer::Applied)
 }
 
-/// Opens the round that a sync waits for, if one can begin now.
+pub(super) fn request_sync(migration: &mut Migration, stamp: Stamp<'_>) {
+    let following = migration.following.get_or_insert_default();
+    following.syncs_requested += 1;
+    stamp.actor.clone_into(&mut following.requested_by);
+}
+
+/// Opens the round that a task or a sync waits for, if one can begin now.
 pub(super) fn open_if_requested(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
     let is_due = state.migrations.get(&id).is_some_and(|migration| {
         let following = migration.following.as_ref();
-        following.is_some_and(|following| following.syncs_requested > following.syncs_answered)
+        following
+            .is_some_and(|following| following.task.is_some() || following.syncs_requested > following.syncs_answered)
             && migration.can_open_round()
     });
     if is_due {
@@ -58,8 +66,10 @@ fn open(state: &mut State, stamp: Stamp<'_>, id: MigrationId, settled: Option<Ha
             let stages = std::mem::take(&mut migration.stages);
             following.first = Some(Publication { plan: *plan, stages, intent: *intent });
         }
-        let answers = if settled.is_some() { following.syncs_answered } else { following.syncs_requested };
-        following.round = Some(OpenRound { step: Phase::Queued, settled, opened_at: stamp.at_millis, answers });
+        let is_task = settled.is_none() && following.task.is_some();
+        let answers = if settled.is_some() || is_task { following.syncs_answered } else { following.syncs_requested };
+        following.round =
+            Some(OpenRound { step: Phase::Queued, settled, opened_at: stamp.at_millis, answers, is_task });
         next_run(migration);
         migration.executed_at = stamp.at_millis;
         None
@@ -82,11 +92,18 @@ pub(super) fn closed(
         }
         (Some(_), _) => false,
     };
-    let Some(round) = migration.round().filter(|_| fits).cloned() else {
+    let changes_rows = migration.open_task().is_none_or(Task::changes_rows);
+    let Some(round) = migration.round().filter(|_| fits && changes_rows).cloned() else {
         return Err(wrong_phase(migration, "end of a round"));
     };
+    let task = migration.open_task().filter(|_| behind.is_some()).cloned();
     state.change(fence.migration, stamp, |migration| {
         let following = migration.following.get_or_insert_default();
+        if let Some(task) = &task {
+            // A repair counts only once it is seen to have worked.
+            following.task =
+                if let Task::Repair(depth) = *task { Some(Task::Verify { depth, repair: false }) } else { None };
+        }
         if let Some(recorded) = recorded {
             following.rounds += 1;
             if following.records.len() >= ROUNDS_KEPT {
@@ -97,7 +114,8 @@ pub(super) fn closed(
             following.index = recorded.index.or(following.index);
             following.table = Some(recorded.table);
         }
-        if let Some(behind) = behind {
+        // A rollback does not list the source.
+        if let Some(behind) = behind.filter(|_| !matches!(task, Some(Task::Restore(_)))) {
             following.syncs_answered = round.answers;
             following.lag.behind = behind;
             if behind == 0 {
@@ -114,6 +132,9 @@ pub(super) fn closed(
         }
         None
     });
+    if let Some(task) = task.filter(|_| recorded.is_some()) {
+        state.tell(fence.migration, stamp, format!("the {} is done", task.name()));
+    }
     open_if_requested(state, stamp, fence.migration);
     Ok(Answer::Applied)
 }

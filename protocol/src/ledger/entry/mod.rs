@@ -7,10 +7,12 @@
 use serde::{Deserialize, Serialize};
 
 use super::access::PersonSession;
+use super::cutover::{CutoverDecision, CutoverSettings, CutoverStep};
 use super::following::{Lag, RecordedRound};
 use super::members::Seat;
 use super::members::pool::{PoolLimits, PoolTarget};
 use super::outbox::{QueuedMessage, Topic};
+use super::tasks::{Task, TaskEnd};
 use super::views::{Audience, ViewId};
 use crate::access::Rights;
 use crate::data_plane::{Class, StagedTable};
@@ -463,6 +465,64 @@ pub enum Entry {
         datasets: Vec<(TableName, TableName)>,
         /// Hash of the whole selection, so that applying the same policy again changes nothing.
         selection: Hash256,
+    },
+    /// Somebody, or a schedule, asks for a task.
+    TaskRequested {
+        /// Of which migrations.
+        migrations: Vec<MigrationId>,
+        /// What.
+        task: Task,
+        /// Why, in the person's words.
+        reason: String,
+    },
+    /// A task's round ends without a snapshot.
+    TaskEnded {
+        /// For whom.
+        fence: Fence,
+        /// How.
+        end: Box<TaskEnd>,
+    },
+    /// The source of a table that was handed over has changed. The migration is paused.
+    WrittenLate {
+        /// For whom.
+        fence: Fence,
+        /// Fingerprint of the changes.
+        late: u64,
+        /// It names the partitions.
+        problem: Problem,
+    },
+    /// Somebody asks for a cut-over.
+    CutoverRequested {
+        /// Tables of one policy.
+        migrations: Vec<MigrationId>,
+        /// The policy's rules.
+        settings: CutoverSettings,
+        /// Why, in the person's words.
+        reason: String,
+    },
+    /// A person decides about a cut-over.
+    CutoverDecided {
+        /// Which.
+        number: u64,
+        /// Its tables.
+        migrations: Vec<MigrationId>,
+        /// What.
+        decision: CutoverDecision,
+        /// Why, in the person's words.
+        reason: String,
+    },
+    /// The leader moves a cut-over on.
+    CutoverAdvanced {
+        /// Which.
+        number: u64,
+        /// Its tables.
+        migrations: Vec<MigrationId>,
+        /// The turn at which this was decided.
+        turn: u64,
+        /// The next step. The present one, if only the problem is new.
+        to: CutoverStep,
+        /// Why it does not go straight on.
+        problem: Option<Problem>,
     },
 }
 

@@ -7,6 +7,7 @@ use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
 
+use super::tasks::{Handover, Task, Verified};
 use super::{BatchState, Intent, Migration, Phase};
 use crate::follow::TargetVersion;
 use crate::hash::Hash256;
@@ -40,8 +41,18 @@ pub struct Following {
     pub syncs_requested: u64,
     /// How many of them a round has answered.
     pub syncs_answered: u64,
-    /// Who requested the last one.
+    /// Who requested the last sync or task.
     pub requested_by: String,
+    /// The task that waits or runs.
+    pub task: Option<Task>,
+    /// Why the last task was not done.
+    pub task_problem: Option<Box<Problem>>,
+    /// The last verification.
+    pub verified: Option<Verified>,
+    /// The number of its last cut-over.
+    pub cutover: Option<u64>,
+    /// Present once it is handed over.
+    pub handover: Option<Handover>,
 }
 
 /// The run that first published a table.
@@ -66,6 +77,8 @@ pub struct OpenRound {
     pub opened_at: u64,
     /// The syncs that it answers.
     pub answers: u64,
+    /// Whether it does the table's task.
+    pub is_task: bool,
 }
 
 /// A published table after a round.
@@ -79,6 +92,8 @@ pub struct TableState {
     pub bytes: u64,
     /// When the round ended, milliseconds since 1970.
     pub at_millis: u64,
+    /// Partitions that were rolled back, and that rounds leave alone.
+    pub held: u32,
 }
 
 /// How far a table is behind its source. Polls that change nothing but `as_of` are not recorded.
@@ -189,6 +204,8 @@ impl Migration {
             .chain(self.difference)
             .chain(earlier)
             .chain(rounds)
+            .chain(self.verified().map(|verified| verified.document))
+            .chain(self.handover().and_then(|handover| Some(handover.retired?.1)))
             .chain(self.round().and_then(|round| round.settled))
     }
 }

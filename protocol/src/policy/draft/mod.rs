@@ -41,7 +41,7 @@ enum Part {
 /// Keys in the order in which documents have them; others go behind them.
 const ORDER: &str = "\
 apiVersion kind metadata spec connection name owner labels description source target strategy filter clean schema \
-exceptions validate follow approval run datasets include exclude partitioning sortBy formatVersion fileSize \
+exceptions validate follow verify cutover approval run datasets include exclude partitioning sortBy formatVersion fileSize \
 zstdLevel tableProperties add rename drop cast describe types from to column transform direction nulls type \
 default doc key orderBy eachBatch final checks sql tolerances onDifference ifExists ifMissing required by count \
 notBySubmitter priority after maxParallel attempts memory every settle rescan maxLag keep newColumns maxDropPercent";

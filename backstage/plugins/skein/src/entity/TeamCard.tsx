@@ -1,10 +1,10 @@
 import { useRouteRef } from '@backstage/core-plugin-api';
 import { useEntity } from '@backstage/plugin-catalog-react';
 import { Link, Text } from '@backstage/ui';
-import { counted, type Facets, TEAM_ANNOTATION, withQuery } from '@skein/backstage-plugin-common';
+import { counted, type Facets, type Milestones, TEAM_ANNOTATION, withQuery } from '@skein/backstage-plugin-common';
 import { useRead } from '../api/hooks';
 import { useRights } from '../api/rights';
-import { number } from '../parts/format';
+import { bytes, number } from '../parts/format';
 import { Section } from '../parts/layout';
 import { countOf, PhaseBar } from '../parts/phases';
 import { Await } from '../parts/problems';
@@ -46,6 +46,21 @@ function Summary({ team, facets }: { team: string; facets: Facets }): JSX.Elemen
           : `${number(countOf(facets, 'phase', 'committed'))} of ${tables} published`}
       </Link>
       <PhaseBar facets={facets} hrefOf={phase => withQuery(root, { team, phase })} />
+      <Programme team={team} />
     </>
+  );
+}
+
+function Programme({ team }: { team: string }): JSX.Element {
+  return (
+    <Await loaded={useRead<{ programme: { all: Milestones } }>(withQuery('/reports', { team, details: 'false' }))}>
+      {({ programme: { all } }) => (
+        <Text color="secondary">
+          {Object.entries({ 'in step': all.inStep, 'handed over': all.handedOver, retired: all.retired })
+            .map(([name, volume]) => `${number(volume.tables)} ${name} (${bytes(volume.bytes)})`)
+            .join(', ')}
+        </Text>
+      )}
+    </Await>
   );
 }

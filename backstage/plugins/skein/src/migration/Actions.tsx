@@ -24,7 +24,7 @@ export function Actions({ detail: { row, allowed } }: { detail: MigrationDetail 
   }).value;
   const [request, setRequest] = useState<ActionRequest>();
   const sync = useWrite<ActionAnswer>();
-  const maySync = row.phase === 'committed' && rights.may('resume', row.team);
+  const maySync = row.phase === 'committed' && !row.follow?.handover && rights.may('resume', row.team);
   const decisions: Action[] = [];
   if (approval && !approval.refused) decisions.push('approve');
   if (approval?.mayReject) decisions.push('reject');
@@ -33,7 +33,7 @@ export function Actions({ detail: { row, allowed } }: { detail: MigrationDetail 
     <>
       {approval && <Turn approval={approval} mine={actions.includes('approve')} />}
       {approval?.approvedBefore && <Changes key={row.plan} id={row.id} />}
-      {actions.length > 0 && (
+      {(actions.length > 0 || maySync) && (
         <div className={styles.wrap}>
           {maySync && (
             <Button

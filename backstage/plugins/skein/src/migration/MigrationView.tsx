@@ -1,5 +1,9 @@
 import { Card, CardBody, Tab, TabList, TabPanel, Tabs } from '@backstage/ui';
 import type { MigrationDetail } from '@skein/backstage-plugin-common';
+import { useRights } from '../api/rights';
+import { CutoverTab } from '../finish/CutoverTab';
+import { PartialRollback } from '../finish/PartialRollback';
+import { Verification } from '../finish/Verification';
 import { number, time } from '../parts/format';
 import { Rows, Section, Stack } from '../parts/layout';
 import { PhaseLabel } from '../parts/phases';
@@ -12,11 +16,21 @@ import { Status } from './Status';
 
 export function MigrationView({ detail }: { detail: MigrationDetail }): JSX.Element {
   const { row, batches, history } = detail;
+  const mayUndo = useRights().may('rollback', row.team) && !row.follow?.handover;
   // A key makes a tab read its document again when that has changed.
   const tabs = {
     Plan: <PlanTab key={`${row.plan} ${row.problem}`} row={row} />,
     Evidence: <Evidence key={`${row.run} ${row.phase}`} id={row.id} />,
-    ...(row.follow && { Rounds: <Rounds key={row.follow.rounds} id={row.id} /> }),
+    ...((row.follow || row.phase === 'committed') && {
+      Rounds: (
+        <>
+          <Rounds key={row.follow?.rounds} id={row.id} />
+          {mayUndo && <PartialRollback id={row.id} />}
+        </>
+      ),
+      Verification: <Verification row={row} />,
+      'Cut-over': <CutoverTab row={row} />,
+    }),
     Batches: (
       <Rows
         title={batches.length < row.batches ? `The first ${number(batches.length)} batches` : 'Batches'}

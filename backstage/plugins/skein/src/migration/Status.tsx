@@ -36,12 +36,15 @@ export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
           Rows: row.rowsIn > 0 && `${number(row.rowsIn)} read, ${number(row.rowsOut)} written`,
           Lag: row.follow?.summary,
           Rounds: row.follow && `${number(row.follow.rounds)}; the table has ${number(row.follow.rows)} rows`,
+          Verified: row.follow?.verified && `${time(row.follow.verified.atMillis)}: ${row.follow.verified.summary}`,
+          'Under way': row.follow?.task,
           Progress: row.batches > 0 && <Progress row={row} />,
           'Time left': row.phase === 'execution' && pace && `about ${duration(pace.remainingSeconds * 1000)}`,
         }}
       />
       {problem && <ProblemAlert problem={problem} />}
       {row.follow?.problem && !problem && <ProblemAlert problem={row.follow.problem} />}
+      {row.follow?.taskProblem && <ProblemAlert problem={row.follow.taskProblem} />}
       {row.follow?.question && (
         <Alert icon status="warning" title={`The next round needs an approval: ${row.follow.question}.`} />
       )}

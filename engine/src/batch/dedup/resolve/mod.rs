@@ -53,6 +53,7 @@ pub(crate) fn resolve(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let check = outcome.keys.check(work, &range.question);
     let file = outcome.duplicates.finish(work, work.batch()?.range.unwrap_or_default())?;
     Ok(BatchResult {
+        verified: None,
         follow: work.plan().follow.as_ref().map(|_| Vec::new()),
         files: file.into_iter().collect(),
         evidence: BatchEvidence { rules: vec![check], ..BatchEvidence::default() },

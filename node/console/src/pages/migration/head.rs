@@ -13,7 +13,7 @@ use crate::parts::back;
 use crate::parts::form::return_key_sends_nothing;
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::empty_until;
-use crate::parts::page::{badge, counted, encoded, explained, facts, progress, time};
+use crate::parts::page::{badge, counted, encoded, explained, facts, local_time, progress, time};
 
 /// Something that a visitor can do: what the form says, its name, the button's class.
 type Verb = (&'static str, &'static str, &'static str);
@@ -60,9 +60,18 @@ fn standing(detail: &MigrationDetail) -> Markup {
 fn lag(follow: &FollowStatus) -> Markup {
     html! {
         p #lag {
-            @if follow.is_followed { "Followed: " } @else { "Synced on request: " } strong { (follow.summary) } ". "
+            @if follow.handover.is_some() { "Its writers own it: " } @else if follow.is_followed { "Followed: " } @else { "Synced on request: " } strong { (follow.summary) } ". "
             (counted(follow.rows, "row", "rows")) " after " (counted(follow.rounds, "round", "rounds")) "."
             @if let Some(at) = follow.scanned_at { " " small { "All partitions listed " (time(at)) } }
+        }
+        @if let Some(verified) = &follow.verified { p #verified { "Verified " (time(verified.at_millis)) ": " (verified.result.name()) "." } }
+        @if let Some(task) = &follow.task { p #task { "Its " (task) " is under way." } }
+        @if let Some(problem) = &follow.task_problem { (explained(problem)) }
+        @if let Some((number, step)) = follow.cutover {
+            p #cutover {
+                a href={ "/console/cutovers/" (number) } { "Cut-over " (number) } ": " (step.name()) "."
+                @if let Some(handover) = follow.handover.as_ref().filter(|one| one.retired_at.is_none()) { " Probation until " (local_time(handover.probation_until)) "." }
+            }
         }
         @if let Some(question) = &follow.question { p.notice { "The next round needs an approval: " (question) "." } }
     }
@@ -114,8 +123,16 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
         }
     }
     if visitor.may_in(&subject.detail.row.team, Permission::Operate) {
-        if subject.detail.row.phase == Phase::Committed {
-            verbs.push(("sync", "Sync now", ""));
+        let (follow, is_committed) = (subject.detail.row.follow.as_ref(), subject.detail.row.phase == Phase::Committed);
+        let is_cutting_over = follow.and_then(|follow| follow.cutover).is_some_and(|(_, step)| !step.is_end());
+        match follow.and_then(|follow| follow.handover.as_ref()) {
+            Some(handover) if handover.retired_at.is_none() => {
+                verbs.extend([("retire", "Retire", ""), ("revert", "Revert", "danger")])
+            }
+            None if is_committed && !is_cutting_over => {
+                verbs.extend([("sync", "Sync now", ""), ("cutover", "Cut over", "")])
+            }
+            _ => {}
         }
         let ended = matches!(subject.detail.row.phase, Phase::Cancelled | Phase::RolledBack);
         // Resuming would meet the same change again.

@@ -3,6 +3,7 @@
 //! In: the record, plan and report that the API gives. Out: pages. Each tab has an address of its own.
 
 mod evidence;
+mod finish;
 mod head;
 mod log;
 mod plan;
@@ -16,7 +17,9 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, State};
 use maud::{Markup, html};
+use skein_protocol::access::Permission;
 use skein_protocol::api::{ApprovalRow, BatchRow, MigrationDetail};
+use skein_protocol::ledger::Phase;
 use skein_protocol::ledger::migration::HistoryItem;
 use skein_protocol::shown;
 
@@ -33,11 +36,13 @@ use skein_node::api::handlers::migrations::{self, approvals};
 /// Where migrations stand in the navigation.
 const AT: &str = "/console/migrations";
 /// The tabs: what follows the migration's address, and their names.
-const TABS: [(&str, &str); 6] = [
+const TABS: [(&str, &str); 8] = [
     ("", "Overview"),
     ("/plan", "Plan and script"),
     ("/report", "Evidence"),
     ("/rounds", "Rounds"),
+    ("/verification", "Verification"),
+    ("/retirement", "Retirement"),
     ("/logs", "Logs"),
     ("/json", "JSON"),
 ];
@@ -63,14 +68,24 @@ impl Subject {
         let name = TABS.iter().find(|(known, _)| *known == tab).map_or("", |(_, name)| *name);
         let title = if tab.is_empty() { row.dataset.to_string() } else { format!("{}: {name}", row.dataset) };
         let about = About::Migration(row.id);
+        let has = |place: &str| match place {
+            "/rounds" | "/verification" => row.follow.is_some() || row.phase == Phase::Committed,
+            "/retirement" => {
+                row.follow.as_ref().is_some_and(|follow| follow.handover.is_some())
+                    && visitor.may_in(&row.team, Permission::Operate)
+            }
+            _ => true,
+        };
         let tabs = html! {
-            nav aria-label="About this migration" { ul.tabs { @for (place, name) in TABS.into_iter().filter(|(place, _)| *place != "/rounds" || row.follow.is_some()) {
+            nav aria-label="About this migration" { ul.tabs { @for (place, name) in TABS.into_iter().filter(|(place, _)| has(place)) {
                 li { a href={ (AT) "/" (row.id) (place) } aria-current=[(place == tab).then_some("page")] { (name) } }
             } } }
         };
         // Plans and evidence are read as they were when the page was asked for; where the migration is, changes above them.
         let content = match tab {
-            "" | "/rounds" => live(visitor, about, html! { (head::head(visitor, self, tab)) (tabs) (content) }),
+            "" | "/rounds" | "/verification" => {
+                live(visitor, about, html! { (head::head(visitor, self, tab)) (tabs) (content) })
+            }
             _ => html! { (live(visitor, about, head::head(visitor, self, tab))) (tabs) (content) },
         };
         inside(visitor, AT, &title, content)
@@ -159,6 +174,7 @@ fn history(items: &[HistoryItem]) -> Markup {
 }
 
 pub(crate) use evidence::report;
+pub(crate) use finish::{retirement, verification};
 pub(crate) use log::log;
 pub(crate) use plan::plan;
 pub(crate) use raw::json;

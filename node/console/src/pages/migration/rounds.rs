@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use axum::Extension;
 use axum::extract::{Path, State};
-use maud::html;
+use maud::{Markup, html};
 use skein_node::api::Api;
 use skein_node::api::handlers::migrations::rounds::newest;
+use skein_protocol::access::Permission;
+use skein_protocol::ids::MigrationId;
 use skein_protocol::shown;
 
 use super::Subject;
@@ -21,7 +23,11 @@ pub(crate) async fn rounds(
     let oops = |error| ErrorPage::new(&visitor, error);
     let subject = Subject::find(&api, &visitor, &name).map_err(oops)?;
     let rounds = newest(&api, &visitor.caller.rights, &name, usize::MAX).await.map_err(oops)?;
+    let row = &subject.detail.row;
+    let may_undo = visitor.may_in(&row.team, Permission::Operate)
+        && row.follow.as_ref().is_none_or(|follow| follow.handover.is_none());
     let content = html! {
+        @if may_undo { (rollback_form(&visitor, row.id)) }
         @if rounds.is_empty() { p.empty { "No round has changed this table since its first copy." } } @else {
             p.hint { "Each round is one snapshot. Its new rows were read back and compared with the source's before it was committed." }
             div.scrolls tabindex="0" role="region" aria-label="Rounds" { table {
@@ -44,4 +50,21 @@ pub(crate) async fn rounds(
         }
     };
     Ok(subject.page(&visitor, "/rounds", content))
+}
+
+fn rollback_form(visitor: &Visitor, migration: MigrationId) -> Markup {
+    html! { details #partial {
+        summary { "Roll back partitions or a round" }
+        form.card method="post" action={ (super::AT) "/" (migration) "/rollback" } {
+            input type="hidden" name="csrf" value=(visitor.csrf);
+            label for="partitions" { "Partitions, one a line" }
+            textarea #partitions name="partitions" rows="3" placeholder="dt=2026-01-02" {}
+            p { label { input type="checkbox" name="remove"; " Take them out of the table, whatever they held before" } }
+            div.row {
+                div { label for="round" { "Or a round" } input #round name="round" type="number" min="1"; }
+                div.grows { label for="why" { "Comment, for the history" } input #why name="reason" maxlength="1000"; }
+                button type="submit" { "Preview" }
+            }
+        }
+    } }
 }

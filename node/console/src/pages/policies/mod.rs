@@ -15,7 +15,7 @@ use skein_protocol::shown;
 
 use crate::live::{About, live};
 use crate::parts::page::{ErrorPage, badge, encoded, facts, inside, time};
-use crate::parts::{chart, highlight};
+use crate::parts::{back, chart, highlight};
 use crate::{Page, Visitor};
 use skein_node::api::Api;
 use skein_node::api::handlers::policies;
@@ -125,7 +125,7 @@ pub(crate) async fn show(
     let content = html! {
         (next)
         div.columns {
-            section.card { (migrations(&row)) }
+            section.card { (migrations(&row)) (finish(&visitor, &row)) }
             section.card {
                 h2 { "About" }
                 (summary(&row))
@@ -168,6 +168,19 @@ fn migrations(row: &PolicyRow) -> Markup {
             p { a href=(of) { "All of them in a list" } }
         }
     }
+}
+
+/// The buttons that verify and cut over all of its tables.
+fn finish(visitor: &Visitor, row: &PolicyRow) -> Markup {
+    html! { @if row.phases.contains_key(&Phase::Committed) && visitor.may_in(&row.owner, Permission::Operate) {
+        form.row method="post" action="/console/act" {
+            input type="hidden" name="csrf" value=(visitor.csrf);
+            input type="hidden" name="policy" value=(row.name);
+            (back::field(&format!("{AT}/{}", encoded(&row.name.0))))
+            button type="submit" name="verb" value="verify" { "Verify all" }
+            button type="submit" name="verb" value="cutover" { "Cut over all" }
+        }
+    } }
 }
 
 fn history(generations: &[GenerationRow]) -> Markup {

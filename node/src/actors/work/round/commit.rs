@@ -1,8 +1,6 @@
 //! Commits a round: loads the table, sends the commit if it can still be applied, and loads the table again. Only the table's
 //! marker tells the outcome; the answer to a commit never does.
 
-use std::sync::Arc;
-
 use skein_protocol::data_plane::{Failure, Outcome};
 use skein_protocol::defects::{self, Defect};
 use skein_protocol::follow::compaction::modified;
@@ -38,12 +36,23 @@ impl Worker {
                 CommitVerdict::Overtaken => return Ok(self.replanned("somebody else committed to the table")),
                 CommitVerdict::Send => {}
             }
-            let results = self.load_last_results(&*self.load_plan().await?).await?;
+            let plan = self.load_plan().await?;
+            let written = self
+                .load_last_results(&plan)
+                .await?
+                .into_iter()
+                .flat_map(|result| result.files)
+                .map(|file| file.location);
+            let restored = plan
+                .round()
+                .into_iter()
+                .flat_map(|round| round.restored.iter().flatten())
+                .flat_map(|group| &group.files);
             let request = CommitRequest {
                 connection: self.context.target_connection.clone(),
                 name: self.context.target.clone(),
                 staged: staged.clone(),
-                files: Arc::new(results.into_iter().flat_map(|result| result.files).collect()),
+                files: written.chain(restored.map(|file| file.location.clone())).collect(),
                 expire_before: core.now().saturating_sub(keep.millis()),
             };
             match core.act(|plane| plane.commit_round(request)).await {

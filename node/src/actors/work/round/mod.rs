@@ -1,15 +1,21 @@
 //! The work of a round that is not a batch: its plan, its validation and its commit.
 
 mod commit;
+mod handover;
 mod prepare;
+mod restore;
 mod validate;
+mod verify;
 
+use futures::future::BoxFuture;
 use skein_protocol::data_plane::Failure;
 use skein_protocol::follow::RoundRecord;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::entry::Work;
 use skein_protocol::ledger::following::RecordedRound;
+use skein_protocol::ledger::tasks::{Task, TaskEnd};
 use skein_protocol::ledger::{Entry, Migration};
+use skein_protocol::problem::Problem;
 
 use super::validate::ValidateError;
 use super::{Worker, defect};
@@ -23,11 +29,22 @@ impl Worker {
         let Some(published) = Published::of(&migration) else {
             return self.failed(work, &Failure::permanent(defect("it has a round, and published nothing"))).await;
         };
-        let outcome = match work {
-            Work::Prepare => self.plan_round(&migration, &published).await,
-            Work::Validate => self.validate_round(&migration, &published).await,
-            Work::Publish | Work::Withdraw => self.commit_round(&migration, &published).await,
+        let (migration, published) = (&migration, &published);
+        // Boxed: each of them is large, and every job's future has room for the largest.
+        let step: BoxFuture<'_, _> = match (work, migration.open_task()) {
+            (Work::Prepare, Some(Task::Verify { depth, .. })) => {
+                Box::pin(self.begin_verification(migration, published, *depth))
+            }
+            (Work::Prepare, Some(Task::Restore(wanted))) => Box::pin(self.plan_rollback(migration, published, wanted)),
+            (Work::Prepare, Some(Task::HandOver)) => Box::pin(self.hand_over(migration, published)),
+            (Work::Prepare, Some(Task::Revert)) => Box::pin(self.revert(migration, published)),
+            (Work::Prepare, Some(Task::Retire | Task::DropEntry)) => Box::pin(self.retire(migration, published)),
+            (Work::Prepare, _) => Box::pin(self.plan_round(migration, published)),
+            (Work::Validate, Some(Task::Verify { .. })) => Box::pin(self.judge_verification(migration, published)),
+            (Work::Validate, _) => Box::pin(self.validate_round(migration, published)),
+            (Work::Publish | Work::Withdraw, _) => Box::pin(self.commit_round(migration, published)),
         };
+        let outcome = step.await;
         self.finish(work, outcome).await
     }
 
@@ -47,6 +64,15 @@ impl Worker {
         let recorded =
             RecordedRound { record: blob, index, table: record.table, is_committed: record.staged.is_some() };
         Ok(Entry::RoundClosed { fence: self.context.fence, recorded: Some(recorded), behind: Some(record.postponed) })
+    }
+
+    fn task_ended(&self, end: TaskEnd) -> Entry {
+        Entry::TaskEnded { fence: self.context.fence, end: Box::new(end) }
+    }
+
+    /// The entry for a task that cannot be done.
+    fn task_refused(&self, problem: Problem) -> Entry {
+        self.task_ended(TaskEnd::Refused(problem.of(&self.context.dataset)))
     }
 
     /// The entry that plans the run again.

@@ -7,6 +7,7 @@ use skein_protocol::follow::{ReadRoundRequest, RoundOutcome, StageRoundRequest};
 use skein_protocol::judge;
 use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::machine::outcome;
+use skein_protocol::problem::Code;
 
 use crate::actors::work::validate::ValidateError;
 use crate::actors::work::witness::Heard;
@@ -39,7 +40,7 @@ impl Worker {
             .await?;
         let (files, evidences): (Vec<_>, Vec<_>) =
             results.into_iter().map(|result| (result.files, result.evidence)).unzip();
-        let files = Arc::new(files.concat());
+        let files = Arc::new([files.concat(), outcome.restored.clone()].concat());
         // Without a snapshot, no manifest can differ from the batches.
         let rows = files.iter().map(|file| file.rows).sum();
         let (mut staged, mut reading) =
@@ -60,7 +61,12 @@ impl Worker {
             };
             let request =
                 StageRoundRequest { added, base, removed: removed.clone(), properties: outcome.properties.clone() };
-            let snapshot = core.act(|plane| plane.stage_round(request)).await?;
+            let snapshot = match core.act(|plane| plane.stage_round(request)).await {
+                Err(failure) if round.restored.is_some() && failure.code() == Code::StagedFileChanged => {
+                    return Ok(self.files_are_gone(&failure.problem.why));
+                }
+                outcome => outcome?,
+            };
             let added = ReadRequest {
                 plan: plan.clone(),
                 table: snapshot.table.clone(),
@@ -79,7 +85,11 @@ impl Worker {
         }
         let table = staged.as_ref().map(|staged| staged.table.clone());
         if let Some(problem) = outcome::table_problem(&plan, table.as_ref(), &evidence) {
-            return self.differs(&plan, problem, evidence).await;
+            return if round.restored.is_some() {
+                Ok(self.files_are_gone(&problem.why))
+            } else {
+                self.differs(&plan, problem, evidence).await
+            };
         }
         let requested_by =
             migration.following.as_ref().filter(|_| open.settled.is_none()).map(|one| one.requested_by.clone());

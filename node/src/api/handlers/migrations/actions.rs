@@ -72,13 +72,23 @@ pub(crate) async fn sync(
 /// # Errors
 /// When the request names no migration or too many, or the ledger fails.
 pub async fn sync_on(api: &Api, caller: &Caller, request: SyncRequest) -> Result<ActionAnswer, ApiError> {
-    let asked = request.migrations.into_iter().map(|id| (id, Hash256::default(), None)).collect();
+    operate(api, caller, request.migrations, "the sync", |migrations| Entry::SyncRequested { migrations }).await
+}
+
+/// Records `entry` for those of the migrations that the caller may operate.
+pub(super) async fn operate(
+    api: &Api,
+    caller: &Caller,
+    migrations: Vec<MigrationId>,
+    what: &str,
+    entry: impl FnOnce(Vec<MigrationId>) -> Entry,
+) -> Result<ActionAnswer, ApiError> {
+    let asked = migrations.into_iter().map(|id| (id, Hash256::default(), None)).collect();
     let may = |record: &PolicyRecord, _: &Migration| {
-        caller.rights_in(&record.policy.owner, Permission::Operate, "the sync").map(drop)
+        caller.rights_in(&record.policy.owner, Permission::Operate, what).map(drop)
     };
     let (asked, refused) = choose(api, caller, asked, may).await?;
-    let entry = Entry::SyncRequested { migrations: asked.iter().map(|(id, ..)| *id).collect() };
-    carry_out(api, caller, entry, &asked, refused).await
+    carry_out(api, caller, entry(asked.iter().map(|(id, ..)| *id).collect()), &asked, refused).await
 }
 
 pub(crate) async fn decide(

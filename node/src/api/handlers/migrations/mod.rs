@@ -3,9 +3,11 @@
 pub mod actions;
 pub mod approvals;
 pub mod bulk;
+pub mod cutovers;
 pub(crate) mod logs;
 pub mod quarantine;
 pub mod rounds;
+pub mod tasks;
 
 use std::sync::Arc;
 

@@ -91,6 +91,12 @@ fn requests(site: &Site) -> Vec<(&'static str, Value)> {
         ("/v1/actions", json!({ "action": "pause", "migrations": [id], "reason": "x" })),
         ("/v1/actions", json!({ "action": "resume", "migrations": [id], "seen": seen, "reason": "x" })),
         ("/v1/sync", json!({ "migrations": [id] })),
+        ("/v1/verify", json!({ "migrations": [id] })),
+        ("/v1/migrations/{id}/rollback", json!({ "partitions": ["dt=1"], "reason": "x" })),
+        ("/v1/cutovers", json!({ "migrations": [id], "reason": "x" })),
+        ("/v1/cutovers/{number}/decision", json!({ "decision": "abort", "reason": "x" })),
+        ("/v1/revert", json!({ "migrations": [id], "reason": "x" })),
+        ("/v1/retire", json!({ "migrations": [id], "reason": "x" })),
         ("/v1/actions/preview", json!({ "action": "pause", "migrations": [id], "filter": filter })),
         (
             "/v1/decisions",
@@ -134,7 +140,11 @@ fn in_every_text_field_of_the_api_whatever_is_written_is_refused_or_stays_text()
             );
         }
         for (path, template) in templates {
-            let path = path.replace("{id}", &site.node.id().to_string()).replace("{name}", "legacy");
+            let path = path
+                .replace("migrations/{id}", "migrations/db.a")
+                .replace("{number}", "1")
+                .replace("{id}", &site.node.id().to_string())
+                .replace("{name}", "legacy");
             let mut places = Vec::new();
             texts(&template, "", &mut places);
             for place in places {

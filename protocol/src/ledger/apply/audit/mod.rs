@@ -11,9 +11,11 @@ use crate::hash::Hash256;
 use crate::ids::{MigrationId, PolicyName};
 use crate::ledger::access::SessionKind;
 use crate::ledger::audit::MOST;
+use crate::ledger::cutover::CutoverDecision;
 use crate::ledger::entry::{Answer, Entry, Request};
 use crate::ledger::fold::Proposal;
 use crate::ledger::state::State;
+use crate::ledger::tasks::Task;
 use crate::problem::{Code, Problem};
 use crate::shown;
 
@@ -47,6 +49,8 @@ pub(super) fn has_room(state: &State, entry: &Entry) -> Result<(), Problem> {
             | Entry::Approved { .. }
             | Entry::Rejected { .. }
             | Entry::Requested { .. }
+            | Entry::TaskRequested { .. }
+            | Entry::CutoverRequested { .. }
             | Entry::AccessTokenIssued { .. }
             | Entry::SignedIn { .. }
             | Entry::PersonSignedIn { .. }
@@ -99,6 +103,27 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
         }
         Entry::Requested { migrations, request, reason } => {
             return (of_migrations(state, asked(*request), migrations.iter().copied(), answer), reason);
+        }
+        Entry::TaskRequested { migrations, task, reason } => {
+            let action = match task {
+                Task::Verify { repair: false, .. } => return (Vec::new(), ""),
+                Task::Restore(_) => Action::PartlyRolledBack,
+                Task::Revert => Action::Reverted,
+                Task::Retire => Action::Retired,
+                _ => Action::RepairRequested,
+            };
+            return (of_migrations(state, action, migrations.iter().copied(), answer), reason);
+        }
+        Entry::CutoverRequested { migrations, reason, .. } => {
+            return (of_migrations(state, Action::CutoverRequested, migrations.iter().copied(), answer), reason);
+        }
+        Entry::CutoverDecided { migrations, decision, reason, .. } => {
+            let action = match decision {
+                CutoverDecision::Approve => Action::CutoverApproved,
+                CutoverDecision::Confirm => Action::CutoverConfirmed,
+                CutoverDecision::Abort => Action::CutoverAborted,
+            };
+            return (of_migrations(state, action, migrations.iter().copied(), answer), reason);
         }
         Entry::JoinTokenIssued { token, expires_at, reason, pool } => {
             let bounds = pool
@@ -158,6 +183,9 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
         | Entry::AuditSealed { .. }
         | Entry::Scaled(_)
         | Entry::RoundOpened { .. }
+        | Entry::TaskEnded { .. }
+        | Entry::WrittenLate { .. }
+        | Entry::CutoverAdvanced { .. }
         | Entry::RoundClosed { .. }
         | Entry::SyncRequested { .. }
         | Entry::LagChanged { .. }

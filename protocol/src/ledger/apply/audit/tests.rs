@@ -1,14 +1,19 @@
 //! Every change that somebody makes leaves its record, and old records go into blobs.
 
+use std::collections::BTreeSet;
+
 use crate::access::{Rights, Role};
 use crate::audit::{Action, Head, Record, follows};
 use crate::hash::{Hash256, canonical_json};
 use crate::ids::{MigrationId, NodeId};
+use crate::invariant::tests::chance::{entry, founding};
 use crate::ledger::audit::{KEPT, MOST, SEALED_AT_ONCE};
 use crate::ledger::entry::{Answer, Entry, Request};
+use crate::ledger::fold::{Fold, Proposal};
 use crate::ledger::scenario::{NODE, Scenario, opened};
 use crate::ledger::state::State;
 use crate::problem::Code;
+use crate::random::Random;
 use crate::wire::{self, Kind};
 
 const NOBODY: NodeId = NodeId(99);
@@ -30,6 +35,30 @@ fn waiting(scenario: &mut Scenario, policy: &str, table: &str) -> (MigrationId, 
     let id = scenario.policy(policy, &[table], |policy| policy.approval_required = true)[0];
     scenario.plan(id, 1, 1);
     (id, scenario.migration(id).plan.as_ref().unwrap().hash)
+}
+
+/// The actions of random logs, which go as far as retirements. Each has its reason.
+fn recorded_by_chance() -> BTreeSet<&'static str> {
+    let mut actions = BTreeSet::new();
+    for log in 1..=12 {
+        let (mut chance, mut state, mut founding) = (Random(log), State::default(), founding());
+        for index in 1..3_000 {
+            let entry = founding.next().unwrap_or_else(|| entry(&mut chance, &state));
+            state.apply(
+                index,
+                &Proposal { session: 1, sequence: index, at_millis: index, actor: "anna".to_owned(), entry },
+            );
+            actions.extend(
+                state
+                    .audit()
+                    .recent()
+                    .last()
+                    .filter(|record| record.reason == "chance")
+                    .map(|record| record.action.as_str()),
+            );
+        }
+    }
+    actions
 }
 
 #[test]
@@ -85,7 +114,8 @@ fn every_change_leaves_a_record_with_its_actor_and_its_reason() {
         ),
         (Action::SignedOut, Entry::SignedOut { session }),
     ];
-    assert_eq!(entries.len(), Action::ALL.len(), "every action is tried");
+    let tried: BTreeSet<&str> = entries.iter().map(|(action, _)| action.as_str()).chain(recorded_by_chance()).collect();
+    assert_eq!(tried, Action::ALL.iter().map(|action| action.as_str()).collect(), "every action is tried");
     for (action, entry) in entries {
         let records = left(&mut scenario, entry);
         let [record] = records.as_slice() else { panic!("{action:?}: {records:?}") };

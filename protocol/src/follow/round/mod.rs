@@ -1,5 +1,7 @@
 //! Plans a round: which changed partitions it takes, which published files they replace, and whether a person must approve it.
 
+mod verification;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::coupling::{Coupling, Sets};
@@ -17,6 +19,8 @@ use crate::plan::{Plan, Planned, Refusal};
 use crate::planner;
 use crate::policy::{NewColumns, Policy, Revision};
 use crate::problem::{Code, Problem};
+
+pub use verification::add_target_batches;
 
 /// Everything that a round's plan depends on, but for the source.
 #[derive(Debug)]
@@ -39,6 +43,8 @@ pub struct RoundPlanner {
     pub settled: Option<BTreeMap<Partition, Fingerprint>>,
     /// Partitions that were behind when the round began.
     pub behind: u32,
+    /// Groups that a repair replaces, all or none.
+    pub broken: BTreeSet<GroupId>,
     /// Milliseconds since 1970.
     pub now: u64,
 }
@@ -75,6 +81,14 @@ enum Link<'a> {
 }
 
 impl RoundPlanner {
+    /// Applies a further change that leaves the table's rows alone.
+    pub fn regroup(&mut self, change: GroupChange) {
+        self.index.change(&change);
+        self.regrouped.added.retain(|group| !change.removed.contains(&group.id));
+        self.regrouped.removed.extend(change.removed);
+        self.regrouped.added.extend(change.added);
+    }
+
     /// The partitions that are listed first.
     #[must_use]
     pub fn listing_scope(&self) -> PartitionScope {
@@ -143,14 +157,15 @@ impl RoundPlanner {
         moved: &BTreeSet<Partition>,
     ) -> Choice {
         let follow = self.policy.spec.follow.unwrap_or_default();
-        let differing = differences(known, listing);
+        let (mut differing, held) = (differences(known, listing), self.index.left_alone());
+        differing.retain(|partition, _| !held.contains(partition));
         let is_ready = |partition: &Partition, fingerprint: Fingerprint| {
             let is_settled = self.settled.as_ref().map(|settled| settled.get(partition) == Some(&fingerprint));
             let is_held = hold(listing, (partition, fingerprint), &follow, self.now, is_settled.is_none()).is_some();
             listing.is_atomic || is_settled.unwrap_or(true) && !is_held
         };
         let waiting = differing.iter().filter(|(partition, fingerprint)| !is_ready(partition, **fingerprint));
-        let waiting: BTreeSet<&Partition> = waiting.map(|(partition, _)| partition).chain(moved).collect();
+        let waiting: BTreeSet<&Partition> = waiting.map(|(partition, _)| partition).chain(moved).chain(held).collect();
         let all = known.keys().chain(differing.keys());
         let blocked = self.linked(waiting.iter().copied(), all.clone());
         let mut ready = differing.clone();
@@ -192,6 +207,9 @@ impl RoundPlanner {
             return RoundPlanning::Nothing(choice.postponed);
         }
         let (replaced, tainted) = self.replaced(&choice, &partitions, &change.outdated, inspection.as_ref());
+        if !self.broken.is_subset(&replaced) {
+            return RoundPlanning::Nothing(choice.postponed);
+        }
         let mut plan = match &mut inspection {
             None => self.index.rules.clone(),
             Some(inspection) => {
@@ -222,13 +240,13 @@ impl RoundPlanner {
         let mut regrouped = self.regrouped.clone();
         self.taint(&tainted, &mut regrouped);
         let round = PlannedRound {
-            number: self.number,
-            base: self.base.clone(),
             regrouped,
             replaced: replaced.into_iter().collect(),
             partitions: named(&choice, &known, &plan),
             postponed: choice.postponed,
             changes_schema,
+            held: self.index.held.iter().cloned().collect(),
+            ..PlannedRound::empty(self.number, self.base.clone())
         };
         let question = self.question(&change, round.partitions.dropped.len(), known.len());
         plan.notes.extend(question.clone());
@@ -327,7 +345,7 @@ impl RoundPlanner {
                 });
             if group.sources.iter().any(|source| choice.blocked.contains(&source.partition)) {
                 tainted.extend(is_outdated.then_some(group.id));
-            } else if is_outdated || is_changed {
+            } else if is_outdated || is_changed || self.broken.contains(&group.id) {
                 replaced.insert(group.id);
             } else if *outdated != Outdated::Nothing
                 || group.sources.iter().any(|one| choice.involved.contains(&one.partition))

@@ -1,5 +1,7 @@
 //! The part of a policy that keeps published tables equal to their sources.
 
+pub(super) mod finish;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -1,0 +1,137 @@
+import { Button, Text } from '@backstage/ui';
+import type { Cutover, CutoverDecision, MigrationRow, Retirement } from '@skein/backstage-plugin-common';
+import { useState } from 'react';
+import { useRead } from '../api/hooks';
+import { useRights } from '../api/rights';
+import { bytes, number, time } from '../parts/format';
+import { Code, Rows } from '../parts/layout';
+import { Await, ProblemAlert } from '../parts/problems';
+import styles from '../parts/styles.module.css';
+import { Ask, Confirm } from './Confirm';
+
+const DECISIONS: Record<CutoverDecision, [string, string]> = {
+  approve: [
+    'Approve the cut-over',
+    'With its last approval the tables are verified, and then their writers are stopped.',
+  ],
+  confirm: [
+    'Confirm',
+    'You confirm that the writers are stopped, or that the work of the failing command was done by hand.',
+  ],
+  abort: ['Give up', 'No table is handed over. The writers go on with the old tables.'],
+};
+
+export function CutoverTab({ row }: { row: MigrationRow }): JSX.Element {
+  const mayOperate = useRights().may('resume', row.team);
+  const [isAsked, setAsked] = useState(false);
+  const { cutover, handover } = row.follow ?? {};
+  const isOpen = cutover && !['done', 'aborted'].includes(cutover[1]);
+  const body = { migrations: [row.id] };
+  return (
+    <>
+      {mayOperate && !isOpen && !handover?.retiredAt && (
+        <div className={styles.wrap}>
+          {handover ? (
+            <>
+              <Ask verb="Retire" path="/retire" body={body} destructive>
+                <Text as="p">
+                  Its probation lasts until {time(handover.probationUntil)}. Once it is retired, late writes are no
+                  longer noticed and the hand-over cannot be reverted.
+                </Text>
+              </Ask>
+              <Ask verb="Revert" path="/revert" body={body} destructive>
+                <Text as="p">The source counts again. Skein refuses this if the new table has writes of its own.</Text>
+              </Ask>
+            </>
+          ) : (
+            <Button variant="secondary" onPress={() => setAsked(true)}>
+              Cut over
+            </Button>
+          )}
+        </div>
+      )}
+      {isAsked && <Request id={row.id} onClose={() => setAsked(false)} />}
+      {cutover ? (
+        <Last of={cutover[0]} team={row.team} />
+      ) : (
+        <Text color="secondary">A cut-over hands the table over to its writers.</Text>
+      )}
+      {mayOperate && handover?.retiredAt && <Space key={row.follow?.task} id={row.id} />}
+    </>
+  );
+}
+
+function Request({ id, onClose }: { id: string; onClose: () => void }): JSX.Element {
+  const preview = useRead<Cutover>('/cutovers', { body: { migrations: [id], dryRun: true } });
+  const body = preview.value && !preview.value.problem ? { migrations: [id] } : undefined;
+  return (
+    <Confirm verb="Cut over" path="/cutovers" body={body} onClose={onClose}>
+      <Await loaded={preview}>{cutover => <Steps cutover={cutover} />}</Await>
+    </Confirm>
+  );
+}
+
+function Last({ of, team }: { of: number; team: string }): JSX.Element {
+  const rights = useRights();
+  return (
+    <Await loaded={useRead<Cutover>(`/cutovers/${of}`, { live: true })}>
+      {cutover => (
+        <>
+          <Text as="p" weight="bold" role="status">
+            Cut-over {of}: {cutover.summary}.
+          </Text>
+          <div className={styles.wrap}>
+            {cutover.allowed
+              .filter(decision => rights.may(decision === 'approve' ? 'approve' : 'resume', team))
+              .map(decision => (
+                <Ask
+                  key={decision}
+                  verb={DECISIONS[decision][0]}
+                  path={`/cutovers/${of}/decision`}
+                  body={{ decision }}
+                  destructive={decision === 'abort'}
+                >
+                  <Text as="p">{DECISIONS[decision][1]}</Text>
+                </Ask>
+              ))}
+          </div>
+          <Steps cutover={cutover} />
+        </>
+      )}
+    </Await>
+  );
+}
+
+function Steps({ cutover: { steps, tables, problem } }: { cutover: Cutover }): JSX.Element {
+  return (
+    <>
+      {problem && <ProblemAlert problem={problem} />}
+      <Rows
+        title="Steps of the cut-over"
+        heads={['Step', 'Began', 'What']}
+        rows={steps.map(({ name, beganAt, what }) => [name, beganAt && time(beganAt), what])}
+      />
+      <Rows
+        title="Its tables"
+        heads={['Table', 'New name', 'State']}
+        rows={tables.map(table => [table.dataset, table.target, table.problem?.why ?? table.summary])}
+      />
+    </>
+  );
+}
+
+function Space({ id }: { id: string }): JSX.Element {
+  return (
+    <Await loaded={useRead<Retirement>(`/migrations/${id}/retirement`)}>
+      {source => (
+        <>
+          <Text as="p">
+            The source has {number(source.files)} files with {bytes(source.bytes)}. Skein deletes none of them.
+          </Text>
+          {source.drop && !source.isDropped && <Code>{source.drop}</Code>}
+          {source.commands.length > 0 && <Code>{source.commands.join('\n')}</Code>}
+        </>
+      )}
+    </Await>
+  );
+}

@@ -1,0 +1,87 @@
+import { Button, Text } from '@backstage/ui';
+import type { ActionAnswer, MigrationRow, VerificationReport } from '@skein/backstage-plugin-common';
+import { Fragment } from 'react';
+import { useRead, useWrite } from '../api/hooks';
+import { useRights } from '../api/rights';
+import { number, sentence, time } from '../parts/format';
+import { Rows } from '../parts/layout';
+import { Await, ProblemAlert, RequestAlert } from '../parts/problems';
+import styles from '../parts/styles.module.css';
+import { Ask } from './Confirm';
+
+export function Verification({ row }: { row: MigrationRow }): JSX.Element {
+  const write = useWrite<ActionAnswer>();
+  const mayVerify = useRights().may('resume', row.team) && !row.follow?.handover && !row.follow?.task;
+  const migrations = [row.id];
+  return (
+    <>
+      {mayVerify && (
+        <div className={styles.wrap}>
+          {[false, true].map(quick => (
+            <Button
+              key={String(quick)}
+              variant="secondary"
+              isDisabled={write.pending}
+              onPress={() => write.send('/verify', { migrations, quick })}
+            >
+              {quick ? 'Verify by metadata' : 'Verify every row'}
+            </Button>
+          ))}
+          {row.follow?.verified?.result === 'differs' && (
+            <Ask verb="Repair" path="/verify" body={{ migrations, repair: true }} takesReason={false} destructive>
+              <Text as="p">The partitions that differ are copied again. Rows that others wrote there are removed.</Text>
+            </Ask>
+          )}
+        </div>
+      )}
+      <RequestAlert problem={write.problem} />
+      {write.value?.refused.map(({ migration, problem }) => (
+        <ProblemAlert key={migration} problem={problem} />
+      ))}
+      <Last key={row.follow?.verified?.atMillis} id={row.id} />
+    </>
+  );
+}
+
+function Last({ id }: { id: string }): JSX.Element {
+  return (
+    <Await loaded={useRead<VerificationReport | null>(`/migrations/${id}/verification`)}>
+      {report =>
+        report ? (
+          <Findings report={report} />
+        ) : (
+          <Text color="secondary">It has not been verified since it was published.</Text>
+        )
+      }
+    </Await>
+  );
+}
+
+function Findings({ report }: { report: VerificationReport }): JSX.Element {
+  return (
+    <>
+      <Text as="p" weight="bold">
+        {time(report.atMillis)}: {report.summary}.
+      </Text>
+      {report.findings.map(({ partition, what, columns, samples }, index) => (
+        <Fragment key={index}>
+          <Text as="p">
+            <code>{partition ?? 'The whole table'}</code> {sentence(what)}{' '}
+            {columns.length > 0 && `Columns: ${columns.join(', ')}.`}
+          </Text>
+          {samples.length > 0 && (
+            <Rows
+              title="Rows that only one side has"
+              heads={['Only in', ...report.columns]}
+              rows={samples.map(({ isSource, values }) => [
+                isSource ? 'source' : 'target',
+                ...values.map(value => value ?? <em>NULL</em>),
+              ])}
+            />
+          )}
+        </Fragment>
+      ))}
+      {report.more > 0 && <Text color="secondary">And {number(report.more)} more findings.</Text>}
+    </>
+  );
+}

@@ -1,0 +1,84 @@
+//! Arguments of the commands that finish a migration.
+
+use clap::Args;
+
+use super::{ActionArgs, Choice};
+
+/// Which tables to verify, and how.
+#[derive(Debug, Args)]
+pub(crate) struct VerifyArgs {
+    #[command(flatten)]
+    pub(crate) choice: Choice,
+    /// Compare metadata alone: the source's listing, and the presence, size and row count of each data file.
+    #[arg(long)]
+    pub(crate) quick: bool,
+    /// Copy the partitions that differ again, then verify again. This removes rows that others wrote there.
+    #[arg(long)]
+    pub(crate) repair: bool,
+    /// Show the last verification, and begin none.
+    #[arg(long, conflicts_with_all = ["quick", "repair"])]
+    pub(crate) last: bool,
+}
+
+/// Which tables to hand over, or what to decide about their cut-over.
+#[derive(Debug, Args)]
+pub(crate) struct CutoverArgs {
+    #[command(flatten)]
+    pub(crate) choice: Choice,
+    /// Show its steps and what is in its way, and begin nothing.
+    #[arg(long, group = "verb")]
+    pub(crate) dry_run: bool,
+    /// Approve the cut-over that waits.
+    #[arg(long, group = "verb")]
+    pub(crate) approve: bool,
+    /// Confirm that the writers are stopped, or that the work of a failing command was done by hand.
+    #[arg(long, group = "verb")]
+    pub(crate) confirm: bool,
+    /// Give the cut-over up. The writers go on with the old tables.
+    #[arg(long, group = "verb")]
+    pub(crate) abort: bool,
+    /// Undo the hand-over of tables that have no writes of their own.
+    #[arg(long, group = "verb")]
+    pub(crate) revert: bool,
+    /// The reason, for the migration's history.
+    #[arg(long, default_value = "")]
+    pub(crate) reason: String,
+    /// Do not ask for confirmation.
+    #[arg(short, long)]
+    pub(crate) yes: bool,
+}
+
+/// Whose sources to retire.
+#[derive(Debug, Args)]
+pub(crate) struct RetireArgs {
+    #[command(flatten)]
+    pub(crate) choice: Choice,
+    /// Show the space and the statements, also during probation, and retire nothing.
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    /// The reason, for the migration's history.
+    #[arg(long, default_value = "")]
+    pub(crate) reason: String,
+    /// Do not ask for confirmation.
+    #[arg(short, long)]
+    pub(crate) yes: bool,
+}
+
+/// What to roll back.
+#[derive(Debug, Args)]
+pub(crate) struct RollbackArgs {
+    #[command(flatten)]
+    pub(crate) action: ActionArgs,
+    /// Only this source partition, such as dt=2026-01-02, to its state before its last change. Can be repeated.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) partition: Vec<String>,
+    /// Take the partitions out of the table instead.
+    #[arg(long, requires = "partition", conflicts_with = "round")]
+    pub(crate) remove: bool,
+    /// Only the changes of this round.
+    #[arg(long, value_name = "NUMBER", conflicts_with = "partition")]
+    pub(crate) round: Option<u64>,
+    /// Show what it would do, and do nothing.
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+}

@@ -1,0 +1,194 @@
+//! `cutover` and `cutovers`: hand tables over to their writers, and take them back.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Result, bail};
+use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView, HandoverRequest, MigrationRow};
+use skein_protocol::ledger::Phase;
+use skein_protocol::ledger::cutover::{CutoverDecision, CutoverStep};
+
+use super::super::act::{choose, refusals};
+use super::super::rounds::INTERVAL;
+use super::{ask, handover, run_tasks, select};
+use crate::args::{CutoverArgs, Format};
+use crate::client::Client;
+use crate::exit::Exit;
+use crate::output::{self, Table, note};
+use crate::progress::Progress;
+
+pub(crate) fn run(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Exit> {
+    match arguments {
+        CutoverArgs { approve: true, .. } => decide(client, arguments, CutoverDecision::Approve, format),
+        CutoverArgs { confirm: true, .. } => decide(client, arguments, CutoverDecision::Confirm, format),
+        CutoverArgs { abort: true, .. } => decide(client, arguments, CutoverDecision::Abort, format),
+        CutoverArgs { revert: true, .. } => revert(client, arguments, format),
+        _ => request(client, arguments, format),
+    }
+}
+
+fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Exit> {
+    // A table that is not published yet is chosen too, and holds up the others of its policy.
+    let phases = Phase::ALL.iter().filter(|phase| !matches!(phase, Phase::Cancelled | Phase::RolledBack));
+    let mut tables =
+        choose(client, &arguments.choice, |_| Ok(phases.map(|phase| phase.as_str()).collect::<Vec<_>>().join(",")))?;
+    let filtered = tables.split_off(arguments.choice.migrations.len());
+    tables.extend(filtered.into_iter().filter(|row| handover(row).is_none()));
+    if tables.is_empty() {
+        bail!("none of these tables is left to hand over\nnext: `skein list` shows how far they are");
+    }
+    let migrations = tables.iter().map(|row| row.id).collect();
+    let request = CutoverRequest { migrations, dry_run: true, reason: arguments.reason.clone() };
+    let preview: CutoverView = client.post("/v1/cutovers", &request)?;
+    if arguments.dry_run || preview.problem.is_some() {
+        print(&preview, format)?;
+        return Ok(if preview.problem.is_some() { Exit::Failure } else { Exit::Success });
+    }
+    if !arguments.yes {
+        eprint!("{}", text(&preview));
+    }
+    ask("cut over", &tables, arguments.yes)?;
+    follow(client, client.post("/v1/cutovers", &CutoverRequest { dry_run: false, ..request })?, format)
+}
+
+fn decide(client: &Client, arguments: &CutoverArgs, decision: CutoverDecision, format: Format) -> Result<Exit> {
+    let open =
+        |row: &MigrationRow| row.follow.as_ref()?.cutover.filter(|(_, step)| !step.is_end()).map(|(number, _)| number);
+    let tables = select(client, &arguments.choice, "part of an open cut-over", |row| open(row).is_some())?;
+    let numbers: Vec<u64> = tables.iter().filter_map(open).collect::<BTreeSet<_>>().into_iter().collect();
+    let [number] = numbers.as_slice() else {
+        bail!(
+            "these tables have {} open cut-overs, and one is needed\nnext: `skein cutovers` lists them; name a table of one",
+            numbers.len()
+        )
+    };
+    let request = CutoverDecisionRequest { decision, reason: arguments.reason.clone() };
+    let cutover = client.post(&format!("/v1/cutovers/{number}/decision"), &request)?;
+    if decision == CutoverDecision::Approve {
+        print(&cutover, format)?;
+        output::next("follow it until it ends or needs a person", &["cutovers", &number.to_string(), "--wait"]);
+        return Ok(Exit::Success);
+    }
+    let exit = follow(client, cutover, format)?;
+    Ok(if decision == CutoverDecision::Abort { Exit::Success } else { exit })
+}
+
+fn revert(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Exit> {
+    let is_stuck = |row: &MigrationRow| {
+        row.follow.as_ref().and_then(|follow| follow.cutover).is_some_and(|(_, step)| step == CutoverStep::HandOver)
+    };
+    let tables = select(client, &arguments.choice, "on probation", |row| {
+        handover(row).map_or(is_stuck(row), |one| one.retired_at.is_none())
+    })?;
+    ask("revert the hand-over of", &tables, arguments.yes)?;
+    let outcome = run_tasks(client, "/v1/revert", tables, |migrations| HandoverRequest {
+        migrations,
+        reason: arguments.reason.clone(),
+    })?;
+    if !output::document(format, &serde_json::json!({ "tables": outcome.done, "refused": outcome.refused }))?
+        && !outcome.done.is_empty()
+    {
+        note!(
+            "revert: done for {}; writers must use the sources again",
+            output::counted(outcome.done.len() as u64, "table", "tables")
+        );
+    }
+    eprint!("{}", refusals(&outcome.refused));
+    Ok(if outcome.refused.is_empty() { Exit::Success } else { Exit::Failure })
+}
+
+pub(crate) fn show(client: &Client, number: u64, wait: bool, format: Format) -> Result<Exit> {
+    let cutover = client.get(&format!("/v1/cutovers/{number}"), &[])?;
+    if wait {
+        return follow(client, cutover, format);
+    }
+    print(&cutover, format)?;
+    suggest(&cutover);
+    Ok(Exit::Success)
+}
+
+pub(crate) fn list(client: &Client, format: Format) -> Result<Exit> {
+    let cutovers: Vec<CutoverView> = client.get("/v1/cutovers", &[])?;
+    if !output::document(format, &cutovers)? {
+        let mut table = Table::new(&[">NUMBER", "POLICY", ">TABLES", "?BY", "~STATE"]);
+        for CutoverView { number, policy, tables, requested_by, summary, .. } in &cutovers {
+            let cells = [
+                number.to_string(),
+                policy.to_string(),
+                tables.len().to_string(),
+                requested_by.clone(),
+                summary.clone(),
+            ];
+            table.row(cells.map(Into::into).into());
+        }
+        output::print(&table.render())?;
+        if cutovers.is_empty() {
+            output::none("cut-overs", false);
+        }
+    }
+    Ok(Exit::Success)
+}
+
+/// Shows a cut-over until it ends or needs a person. It goes on if the caller leaves.
+fn follow(client: &Client, mut cutover: CutoverView, format: Format) -> Result<Exit> {
+    let (mut progress, mut told) = (Progress::new(), None);
+    let is_stuck = |cutover: &CutoverView| {
+        matches!(cutover.step, CutoverStep::Approval | CutoverStep::HandOver)
+            && cutover.tables.iter().any(|table| table.problem.is_some())
+    };
+    while !cutover.step.is_end() && cutover.waits_for.is_none() && !is_stuck(&cutover) {
+        if let Some(problem) = cutover.problem.as_ref().filter(|_| told != cutover.problem) {
+            progress.end(&output::one_line(&format!("{}: {}", problem.what, problem.why)));
+            told.clone_from(&cutover.problem);
+        }
+        progress.show(&format!("cut-over {}: {}", cutover.number, cutover.summary));
+        std::thread::sleep(INTERVAL);
+        cutover = client.get(&format!("/v1/cutovers/{}", cutover.number), &[])?;
+    }
+    progress.end("");
+    print(&cutover, format)?;
+    suggest(&cutover);
+    Ok(if cutover.step == CutoverStep::Done { Exit::Success } else { Exit::NotCommitted })
+}
+
+fn suggest(cutover: &CutoverView) {
+    let Some(table) = cutover.tables.first().map(|table| table.migration.to_string()) else { return };
+    match cutover.waits_for {
+        Some(CutoverDecision::Approve) => output::next("have an approver run", &["cutover", &table, "--approve"]),
+        Some(_) => output::next("stop the jobs that write these tables, then", &["cutover", &table, "--confirm"]),
+        None if cutover.step == CutoverStep::Done && !cutover.settings.has_command => {
+            note!("next: start the writers on the new tables")
+        }
+        None => {}
+    }
+}
+
+fn print(cutover: &CutoverView, format: Format) -> Result<()> {
+    if output::document(format, cutover)? { Ok(()) } else { output::print(&text(cutover)) }
+}
+
+fn text(cutover: &CutoverView) -> String {
+    let name = if cutover.number == 0 { "cut-over".to_owned() } else { format!("cut-over {}", cutover.number) };
+    let head = output::fitted(&format!("{} of {}: {}\n", output::bold(&name), cutover.policy, cutover.summary));
+    let mut steps = Table::new(&["STEP", "BEGAN", "~WHAT"]);
+    for step in &cutover.steps {
+        steps.row(vec![
+            step.name.clone().into(),
+            step.began_at.map(output::time).unwrap_or_default().into(),
+            step.what.clone().into(),
+        ]);
+    }
+    let mut tables = Table::new(&["TABLE", "NEW NAME", "~STATE"]);
+    for table in &cutover.tables {
+        tables.row(vec![
+            table.dataset.to_string().into(),
+            table.target.to_string().into(),
+            table.summary.clone().into(),
+        ]);
+    }
+    let of_tables =
+        cutover.tables.iter().filter_map(|table| Some((table.dataset.to_string(), table.problem.as_ref()?)));
+    let own = cutover.problem.as_ref().filter(|_| cutover.number > 0).map(|problem| output::explained(problem, false));
+    let parts =
+        [head, steps.render(), tables.render(), output::by_cause("held up", of_tables), own.unwrap_or_default()];
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
+}

@@ -1,0 +1,101 @@
+//! Commands that finish a migration, or undo a part of it.
+
+pub(crate) mod cutover;
+pub(crate) mod retire;
+pub(crate) mod rollback;
+pub(crate) mod verify;
+
+use std::collections::BTreeSet;
+
+use anyhow::{Result, bail};
+use serde::Serialize;
+use skein_protocol::api::{ActionAnswer, HandoverStatus, MigrationDetail, MigrationRow, RefusedAction};
+use skein_protocol::ids::MigrationId;
+use skein_protocol::problem::{Code, Problem};
+
+use super::act::MIGRATIONS_PER_REQUEST;
+use super::rounds::{await_tables, published};
+use crate::args::Choice;
+use crate::client::Client;
+use crate::input::confirm;
+use crate::output;
+
+/// The tables whose task has ended, and why that of the others has not.
+#[derive(Debug, Default)]
+struct TaskOutcome {
+    done: Vec<MigrationRow>,
+    refused: Vec<RefusedAction>,
+}
+
+/// Posts a task for each table, and waits for their ends.
+fn run_tasks<T: Serialize>(
+    client: &Client,
+    path: &str,
+    mut tables: Vec<MigrationRow>,
+    request: impl Fn(Vec<MigrationId>) -> T,
+) -> Result<TaskOutcome> {
+    let mut answer = ActionAnswer::default();
+    for part in tables.chunks(MIGRATIONS_PER_REQUEST) {
+        answer.add(client.post(path, &request(part.iter().map(|row| row.id).collect()))?);
+    }
+    let refused: BTreeSet<MigrationId> = answer.refused.iter().map(|one| one.migration).collect();
+    tables.retain(|row| !refused.contains(&row.id));
+    let mut outcome = await_tasks(client, tables)?;
+    outcome.refused.extend(answer.refused);
+    Ok(outcome)
+}
+
+fn await_tasks(client: &Client, tables: Vec<MigrationRow>) -> Result<TaskOutcome> {
+    let mut outcome = TaskOutcome::default();
+    for row in await_tables(client, tables, |_, follow| follow.task.is_some())? {
+        let problem = match &row.follow {
+            Some(follow) if follow.task.is_none() => follow.task_problem.clone(),
+            _ => {
+                let detail: MigrationDetail = client.get(&format!("/v1/migrations/{}", row.id), &[])?;
+                let why = format!("the table is in phase {}", row.phase);
+                detail.problem.or_else(|| {
+                    Some(Problem::new(Code::WrongPhase, "its task", why, "`skein show` tells what it waits for"))
+                })
+            }
+        };
+        match problem {
+            Some(problem) => {
+                outcome.refused.push(RefusedAction { migration: row.id, problem: problem.of(&row.dataset) })
+            }
+            None => outcome.done.push(row),
+        }
+    }
+    Ok(outcome)
+}
+
+fn handover(row: &MigrationRow) -> Option<&HandoverStatus> {
+    row.follow.as_ref()?.handover.as_ref()
+}
+
+/// The tables that are named, and those of the filters' published tables that are `wanted`, which `described` puts in words.
+fn select(
+    client: &Client,
+    choice: &Choice,
+    described: &str,
+    wanted: impl Fn(&MigrationRow) -> bool,
+) -> Result<Vec<MigrationRow>> {
+    let mut chosen = published(client, choice)?;
+    let filtered = chosen.split_off(choice.migrations.len());
+    chosen.extend(filtered.into_iter().filter(wanted));
+    if chosen.is_empty() {
+        bail!("none of these tables is {described}\nnext: `skein list` shows how far they are");
+    }
+    Ok(chosen)
+}
+
+/// Ends the command unless the caller agrees to `verb` the tables.
+fn ask(verb: &str, tables: &[MigrationRow], yes: bool) -> Result<()> {
+    let subject = match tables {
+        [row] => output::one_line(&row.dataset.to_string()),
+        several => format!("{} tables", several.len()),
+    };
+    if !confirm(&format!("{verb} {subject}?"), yes)? {
+        bail!("nothing was done");
+    }
+    Ok(())
+}

@@ -1,0 +1,80 @@
+//! `rollback`: whole tables, or a part of one. Either is shown before it is done.
+
+use anyhow::{Result, bail};
+use skein_protocol::api::{Action, MigrationRow, RollbackPreview, RollbackRequest, partitions};
+
+use super::super::act::{self, refusals};
+use super::super::rounds::published;
+use super::{ask, await_tasks};
+use crate::args::{Format, RollbackArgs};
+use crate::client::Client;
+use crate::exit::Exit;
+use crate::output::{self, Table, note};
+
+/// Tables that are listed before the question; `--dry-run` lists all.
+const LISTED: usize = 20;
+
+pub(crate) fn run(client: &Client, arguments: &RollbackArgs, format: Format) -> Result<Exit> {
+    if arguments.round.is_some() || !arguments.partition.is_empty() {
+        return partly(client, arguments, format);
+    }
+    let chosen = act::chosen(client, Action::Rollback, &arguments.action)?;
+    if arguments.dry_run {
+        if !output::document(format, &chosen)? {
+            output::print(&targets(&chosen))?;
+            note!("a table that somebody else has written since would be refused; no source is touched");
+        }
+        return Ok(Exit::Success);
+    }
+    if format == Format::Table {
+        eprint!("{}", targets(&chosen[..chosen.len().min(LISTED)]));
+    }
+    act::carry_out(client, Action::Rollback, &chosen, &arguments.action, format)
+}
+
+fn targets(rows: &[MigrationRow]) -> String {
+    let mut table = Table::new(&["LEAVES THE CATALOG", ">ROWS", "?SOURCE"]);
+    for row in rows {
+        let rows = row.follow.as_ref().map_or(row.rows_out, |follow| follow.rows);
+        table.row(vec![row.target.to_string().into(), output::number(rows).into(), row.dataset.to_string().into()]);
+    }
+    table.render()
+}
+
+fn partly(client: &Client, arguments: &RollbackArgs, format: Format) -> Result<Exit> {
+    let RollbackArgs { action, partition, remove, round, dry_run } = arguments;
+    let tables = published(client, &action.choice)?;
+    let [table] = tables.as_slice() else {
+        bail!("--partition and --round are about one table, and {} are chosen\nnext: name one table", tables.len())
+    };
+    let (path, name) = (format!("/v1/migrations/{}/rollback", table.id), table.id.to_string());
+    let request = RollbackRequest {
+        partitions: partition.clone(),
+        remove: *remove,
+        round: *round,
+        dry_run: true,
+        seen: None,
+        reason: action.reason.clone(),
+    };
+    let preview: RollbackPreview = client.post(&path, &request)?;
+    if !output::document(format, &preview)? {
+        let mut lines = Table::new(&["PARTITION", "~GOES"]);
+        preview.partitions.iter().for_each(|one| lines.row(vec![one.partition.clone().into(), one.summary().into()]));
+        output::print(&lines.render())?;
+    }
+    if *dry_run {
+        return Ok(Exit::Success);
+    }
+    let count = partitions(preview.partitions.len() as u64);
+    ask(&format!("roll back {count} of"), &tables, action.yes)?;
+    client
+        .post::<RollbackPreview>(&path, &RollbackRequest { dry_run: false, seen: Some(preview.rounds), ..request })?;
+    let refused = await_tasks(client, tables)?.refused;
+    if !refused.is_empty() {
+        eprint!("{}", refusals(&refused));
+        return Ok(Exit::Failure);
+    }
+    note!("rollback: done for {count}, which rounds now leave alone");
+    output::next("once the source is right, copy it again", &["resume", &name]);
+    Ok(Exit::Success)
+}

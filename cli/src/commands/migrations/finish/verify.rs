@@ -1,0 +1,117 @@
+//! `verify`: compares published tables with their sources.
+
+use anyhow::Result;
+use serde::Serialize;
+use skein_protocol::api::{Finding, MigrationRow, VerificationReport, VerifyRequest};
+use skein_protocol::ids::{MigrationId, TableName};
+use skein_protocol::ledger::tasks::Comparison;
+
+use super::super::act::refusals;
+use super::{TaskOutcome, handover, run_tasks, select};
+use crate::args::{Format, VerifyArgs};
+use crate::client::Client;
+use crate::exit::Exit;
+use crate::output::{self, Table, field, one_line};
+
+/// Tables whose findings are printed; `-o json` has those of all.
+const EXPLAINED: usize = 10;
+
+#[derive(Debug, Serialize)]
+struct VerifiedTable {
+    migration: MigrationId,
+    dataset: TableName,
+    verification: Option<VerificationReport>,
+}
+
+pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Result<Exit> {
+    let VerifyArgs { choice, quick, repair, last } = arguments;
+    let tables = select(client, choice, "still Skein's: they are handed over", |row| *last || handover(row).is_none())?;
+    let TaskOutcome { done, refused } = if *last {
+        TaskOutcome { done: tables, refused: Vec::new() }
+    } else {
+        run_tasks(client, "/v1/verify", tables, |migrations| VerifyRequest {
+            migrations,
+            quick: *quick,
+            repair: *repair,
+        })?
+    };
+    let read = |row: &MigrationRow| -> Result<VerifiedTable> {
+        let verification = client.get(&format!("/v1/migrations/{}/verification", row.id), &[])?;
+        Ok(VerifiedTable { migration: row.id, dataset: row.dataset.clone(), verification })
+    };
+    let result = |row: &MigrationRow| Some(row.follow.as_ref()?.verified.as_ref()?.result);
+    let unequal: Vec<&MigrationRow> = done.iter().filter(|row| result(row) != Some(Comparison::Equal)).collect();
+    if format == Format::Table {
+        output::print(&verdicts(&done))?;
+        for table in unequal.iter().take(EXPLAINED).map(|row| read(row)) {
+            let VerifiedTable { dataset, verification, .. } = table?;
+            output::print(&verification.map(|report| findings(&dataset, &report)).unwrap_or_default())?;
+        }
+    } else {
+        let tables: Vec<VerifiedTable> = done.iter().map(read).collect::<Result<_>>()?;
+        output::document(format, &serde_json::json!({ "tables": tables, "refused": refused }))?;
+    }
+    eprint!("{}", refusals(&refused));
+    if let Some(row) = unequal.iter().max_by_key(|row| result(row)) {
+        let name = row.id.to_string();
+        match result(row) {
+            Some(Comparison::Differs) if !repair => {
+                output::next("copy those partitions again", &["verify", &name, "--repair"])
+            }
+            Some(Comparison::Behind) if !repair => {
+                output::next("copy what has changed in the source", &["sync", &name, "--wait"])
+            }
+            None => output::next("verify it now", &["verify", &name]),
+            _ => output::next("see its history", &["show", &name]),
+        }
+    }
+    Ok(match (refused.is_empty(), unequal.is_empty()) {
+        (false, _) => Exit::Failure,
+        (true, false) => Exit::NotCommitted,
+        (true, true) => Exit::Success,
+    })
+}
+
+fn verdicts(rows: &[MigrationRow]) -> String {
+    let mut table = Table::new(&["TABLE", "TIME", "~RESULT"]);
+    for row in rows {
+        let verified = row.follow.as_ref().and_then(|follow| follow.verified.as_ref());
+        table.row(vec![
+            row.dataset.to_string().into(),
+            verified.map(|one| output::time(one.at_millis)).unwrap_or_default().into(),
+            verified.map_or("not verified since it was published", |one| &one.summary).into(),
+        ]);
+    }
+    table.render()
+}
+
+fn findings(dataset: &TableName, report: &VerificationReport) -> String {
+    let mut text = String::new();
+    for Finding { partition, what, columns, samples, .. } in &report.findings {
+        let place =
+            partition.as_ref().map_or_else(|| dataset.to_string(), |partition| format!("{dataset} {partition}"));
+        text.push_str(&format!("\n{}\n{}", output::bold(&one_line(&place)), field("  found", 10, &one_line(what))));
+        if !columns.is_empty() {
+            text.push_str(&field("  columns", 10, &one_line(&columns.join(", "))));
+        }
+        // A column's name must not be read as a mark of the table's head.
+        let names: Vec<String> =
+            report.columns.iter().map(|name| one_line(name.trim_start_matches(['>', '~', '?']))).collect();
+        let mut rows = Table::new(&["ONLY IN"].into_iter().chain(names.iter().map(String::as_str)).collect::<Vec<_>>());
+        for sample in samples {
+            let side = if sample.is_source { "source" } else { "target" };
+            rows.row(
+                [side]
+                    .into_iter()
+                    .chain(sample.values.iter().map(|value| value.as_deref().unwrap_or("NULL")))
+                    .map(Into::into)
+                    .collect(),
+            );
+        }
+        text.push_str(&rows.render());
+    }
+    if report.more > 0 {
+        text.push_str(&format!("\nand {} more findings\n", output::number(report.more)));
+    }
+    text
+}

@@ -1,0 +1,196 @@
+//! A batch of a verification. It sums the rows that the rules make of source files, or those of published data files, by Iceberg
+//! partition. It writes nothing.
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+
+use arrow::array::{Array, RecordBatch};
+use arrow::compute::take_record_batch;
+use arrow::error::ArrowError;
+use arrow::util::display::{ArrayFormatter, FormatOptions};
+use iceberg::spec::TableMetadata;
+use serde_json::Value;
+use skein_model::data_plane::{BatchResult, Class, Failure};
+use skein_model::evidence::{BatchEvidence, RowSum, Sum128};
+use skein_model::follow::{
+    DamagedFile, Partition, PartitionSum, PlannedRound, PlannedVerification, Probe, RowDetails, TargetFile,
+    VerifiedBatch,
+};
+use skein_model::problem::Code;
+use skein_model::shown;
+
+use super::read_back::Reading;
+use super::rows::RowPass;
+use super::sink::is_uniform;
+use super::witness::WitnessRows;
+use crate::batch::failures::refused;
+use crate::batch::work::Work;
+use crate::checksum::{EvolvedHasher, RowHasher};
+use crate::dictionaries::unpack_batch;
+use crate::failure::{internal, of_io};
+use crate::iceberg::partition::Partitioner;
+use crate::iceberg::read::Scan;
+use crate::iceberg::round::{metadata_at, spelt};
+use crate::iceberg::schema::writer_schema;
+
+/// Characters of a sample's value.
+const VALUE_CHARS: usize = 200;
+
+pub(super) fn verify(
+    work: &Work<'_>,
+    round: &PlannedRound,
+    planned: &PlannedVerification,
+) -> Result<BatchResult, Failure> {
+    let mut tally = Tally::new(work, planned.probe.as_ref())?;
+    let (mut evidence, mut damaged) = (BatchEvidence::default(), Vec::new());
+    if let Some(chunk) = work.batch()?.range {
+        let metadata = metadata_at(work.files, &round.base.metadata_location)?;
+        let files = planned
+            .files
+            .get(chunk as usize)
+            .ok_or_else(|| internal("verifying", "the plan lacks the batch's files"))?;
+        for file in files {
+            if tally.wants(&file.partition)
+                && let Some(why) = read_target(work, &metadata, file, &mut tally)?
+            {
+                damaged
+                    .push(DamagedFile { partition: file.partition.clone(), why: format!("{}: {why}", file.location) });
+            }
+        }
+    } else {
+        evidence = read_source(work, &mut tally)?;
+    }
+    let sums =
+        tally.sums.into_iter().map(|((source, target), sum)| PartitionSum { source: source.cloned(), target, sum });
+    let verified = VerifiedBatch { sums: sums.collect(), damaged, details: tally.details };
+    Ok(BatchResult { files: Vec::new(), evidence, follow: Some(Vec::new()), verified: Some(Box::new(verified)) })
+}
+
+fn read_source<'a>(work: &'a Work<'a>, tally: &mut Tally<'a>) -> Result<BatchEvidence, Failure> {
+    let plan = work.plan();
+    let (partitioner, is_uniform) = (Partitioner::of(&plan.target)?, is_uniform(plan));
+    // The sums show that the table has these rows, so the witness may be compared with them.
+    let mut witness = WitnessRows::of_table(work);
+    let passed = RowPass::new(work, false)?.run(|kept| {
+        witness.iter_mut().try_for_each(|witness| witness.add(work, kept.target))?;
+        let source = Some(&plan.source.files[kept.file as usize].partition);
+        let Some(partitioner) = &partitioner else { return tally.add(source, "[]", kept.target) };
+        let rows =
+            unpack_batch(&if is_uniform { kept.target.slice(0, 1) } else { kept.target.clone() }).map_err(broken)?;
+        let parts = partitioner.split(&rows)?;
+        let is_one = parts.len() == 1;
+        parts.into_iter().try_for_each(|part| {
+            let rows =
+                if is_one { kept.target.clone() } else { take_record_batch(&rows, &part.rows).map_err(broken)? };
+            tally.add(source, &Value::from(part.partition).to_string(), &rows)
+        })
+    })?;
+    Ok(BatchEvidence {
+        footer_rows: passed.footer_rows,
+        source: passed.source,
+        removed: passed.removed,
+        kept: passed.kept,
+        rules: passed.checks,
+        witness: passed.witness.zip(witness).map(|(source, table)| source.join(table)),
+        ..BatchEvidence::default()
+    })
+}
+
+/// Sums a data file, and says what is wrong with it. A store that cannot be asked is a failure, and no finding.
+fn read_target(
+    work: &Work<'_>,
+    metadata: &TableMetadata,
+    file: &TargetFile,
+    tally: &mut Tally<'_>,
+) -> Result<Option<String>, Failure> {
+    let location = spelt(work.files, &file.location);
+    let found = match file.content {
+        Some(_) => work.files.hash(&location).map(|(bytes, hash)| (bytes, Some(hash))),
+        None => work.files.length(&location).map(|bytes| (bytes, None)),
+    };
+    match found {
+        Ok(found) if found == (file.bytes, file.content) => {}
+        Ok((bytes, _)) if bytes == file.bytes => {
+            return Ok(Some("its bytes are not those that were written".to_owned()));
+        }
+        Ok((bytes, _)) => return Ok(Some(format!("it has {bytes} bytes, and {} were written", file.bytes))),
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Some("it is missing".to_owned())),
+        Err(error) => return Err(of_io("reading a data file", &location, &error)),
+    }
+    let mut add =
+        |batch: Result<RecordBatch, Failure>| work.cancel.check().and(tally.add(None, &file.partition, &batch?));
+    // Only Skein's own files are known to have every column by its name, which lets strings stay in their dictionaries.
+    let outcome = if file.content.is_some() && work.plan().target.evolved_ids.is_empty() {
+        Reading::at(work, &location).and_then(|mut batches| batches.try_for_each(&mut add))
+    } else {
+        Scan::of_files(work.files, metadata, vec![location], None)
+            .and_then(|mut batches| batches.try_for_each(&mut add))
+    };
+    match outcome {
+        Err(failure) if failure.code() == Code::StagedFileChanged && failure.class == Class::Permanent => {
+            Ok(Some(format!("it cannot be decoded ({})", failure.problem.why)))
+        }
+        outcome => outcome.map(|()| None),
+    }
+}
+
+/// The sums of a batch, and the details that a probe asks for.
+struct Tally<'a> {
+    work: &'a Work<'a>,
+    probe: Option<&'a Probe>,
+    rows: EvolvedHasher,
+    columns: RowHasher,
+    sums: BTreeMap<(Option<&'a Partition>, String), RowSum>,
+    details: BTreeMap<String, RowDetails>,
+}
+
+impl<'a> Tally<'a> {
+    fn new(work: &'a Work<'a>, probe: Option<&'a Probe>) -> Result<Self, Failure> {
+        let target = &work.plan().target;
+        let (schema, all): (_, Vec<usize>) = (writer_schema(target), (0..target.columns.len()).collect());
+        let rows = EvolvedHasher::new(&schema, &target.field_ids()).map_err(|error| refused(work, error))?;
+        let columns = RowHasher::new(&schema, &all).map_err(|error| refused(work, error))?;
+        Ok(Self { work, probe, rows, columns, sums: BTreeMap::new(), details: BTreeMap::new() })
+    }
+
+    fn wants(&self, partition: &str) -> bool {
+        self.probe.is_none_or(|probe| probe.partitions.contains(partition))
+    }
+
+    fn add(&mut self, source: Option<&'a Partition>, target: &str, batch: &RecordBatch) -> Result<(), Failure> {
+        let refused = |error| refused(self.work, error);
+        let Some(probe) = self.probe else {
+            return self.rows.add(batch, self.sums.entry((source, target.to_owned())).or_default()).map_err(refused);
+        };
+        if !probe.partitions.contains(target) {
+            return Ok(());
+        }
+        let details = self.details.entry(target.to_owned()).or_default();
+        details.columns.resize(batch.num_columns(), RowSum::default());
+        self.columns.add_each(batch, &mut details.columns).map_err(refused)?;
+        for (row, hash) in self.rows.hash(batch).map_err(refused)?.into_iter().enumerate() {
+            details.sketch.add(hash);
+            if probe.rows.contains(&Sum128(hash)) {
+                details.rows.insert(Sum128(hash), values(&batch.slice(row, 1)).map_err(broken)?);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The values of a batch's only row.
+fn values(row: &RecordBatch) -> Result<Vec<Option<String>>, ArrowError> {
+    let value = |column: &dyn Array| {
+        if column.logical_null_count() > 0 {
+            return Ok(None);
+        }
+        let text =
+            ArrayFormatter::try_new(column, &FormatOptions::new().with_null("NULL"))?.value(0).try_to_string()?;
+        Ok(Some(shown::shortened(&text, VALUE_CHARS)))
+    };
+    row.columns().iter().map(|column| value(column)).collect()
+}
+
+fn broken(error: ArrowError) -> Failure {
+    internal("verifying rows", error.to_string())
+}

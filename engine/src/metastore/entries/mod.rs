@@ -1,0 +1,181 @@
+//! Renames and drops the entries of source tables. Only external tables are touched, whose files Hive neither moves nor deletes.
+
+mod tree;
+
+use skein_model::connection::MetastoreService;
+use skein_model::data_plane::Failure;
+use skein_model::follow::{EntryChange, EntryRequest, SourceEntry, backup_name};
+use skein_model::ids::TableName;
+use skein_model::problem::{Code, Problem};
+use thrift::protocol::TType;
+
+use super::call::Argument;
+use super::request::TableRequest;
+use super::write::Context;
+use super::{MetastoreError, Session, Table, wire};
+use tree::Tree;
+
+/// Carries out a request.
+///
+/// # Errors
+/// `CUTOVER_FAILED` if the entries do not allow it; when the metastore refuses or cannot be reached.
+pub(crate) fn change_entry(
+    service: Option<MetastoreService<'_>>,
+    request: &EntryRequest,
+) -> Result<SourceEntry, Failure> {
+    let refused = |why: String| {
+        let next =
+            "Leave spec.cutover.rename out of the policy, and point readers and writers at the target's own name";
+        Failure::permanent(Problem::new(Code::CutoverFailed, format!("renaming {}", request.dataset), why, next))
+    };
+    let Some(service) = service else {
+        let renames = matches!(request.change, EntryChange::CheckSwap | EntryChange::Swap | EntryChange::SwapBack);
+        return if renames {
+            Err(refused("its connection has no metastore".to_owned()))
+        } else {
+            Ok(SourceEntry::Unregistered)
+        };
+    };
+    let apply = || {
+        let mut session = Session::open(service)?;
+        let source = session.table(&request.dataset)?;
+        let entry = match source.as_ref().filter(|table| !table.properties.contains_key("metadata_location")) {
+            None => SourceEntry::Missing,
+            Some(table) if is_external(table) && !is_set(table, "external.table.purge") => SourceEntry::KeepsFiles,
+            Some(_) => SourceEntry::OwnsFiles,
+        };
+        let renames = match &request.change {
+            EntryChange::Read => Ok(Vec::new()),
+            EntryChange::Drop(identity) => {
+                let created_at = source.and_then(|table| table.created_at).map(|at| at.to_string()).unwrap_or_default();
+                if entry == SourceEntry::KeepsFiles && created_at == *identity {
+                    session.drop_table(&request.dataset)?;
+                }
+                Ok(Vec::new())
+            }
+            _ => {
+                let backup = session.table(&backup_name(&request.dataset))?;
+                renames(request, [source, backup, session.table(&request.target)?])
+            }
+        };
+        for (from, to) in renames.iter().flatten() {
+            session.rename_table(from, to)?;
+        }
+        Ok(renames.map(|_| entry))
+    };
+    apply().map_err(MetastoreError::into_failure)?.map_err(refused)
+}
+
+fn is_set(table: &Table, property: &str) -> bool {
+    table.properties.get(property).is_some_and(|value| value.eq_ignore_ascii_case("true"))
+}
+
+/// Hive 4 also moves the files of a table that it has translated to an external one.
+fn is_external(table: &Table) -> bool {
+    table.kind == "EXTERNAL_TABLE" && is_set(table, "EXTERNAL") && !is_set(table, "TRANSLATED_TO_EXTERNAL")
+}
+
+/// The renames that are still to be done, given the tables under the source's, the backup's and the target's name.
+fn renames(
+    request: &EntryRequest,
+    [source, backup, target]: [Option<Table>; 3],
+) -> Result<Vec<(TableName, TableName)>, String> {
+    let (dataset, aside, uuid) = (&request.dataset, backup_name(&request.dataset), request.uuid.to_string());
+    let is_ours = |table: &Table| table.properties.get("uuid") == Some(&uuid) && is_external(table);
+    let has_name = source.as_ref().is_some_and(is_ours);
+    let mut steps = Vec::new();
+    if request.change == EntryChange::SwapBack {
+        if has_name && target.is_some() {
+            return Err(format!("another table has taken the name {}", request.target));
+        }
+        if backup.is_some() && source.is_some() && !has_name {
+            return Err("another table has taken its name".to_owned());
+        }
+        if has_name && !backup.as_ref().is_some_and(is_external) {
+            return Err(format!("{aside} is gone, or is no longer an external table"));
+        }
+        steps.extend(has_name.then(|| (dataset.clone(), request.target.clone())));
+        steps.extend(backup.filter(is_external).map(|_| (aside, dataset.clone())));
+        return Ok(steps);
+    }
+    match (&source, &backup) {
+        _ if has_name => return Ok(steps),
+        _ if !target.as_ref().is_some_and(is_ours) => {
+            return Err(format!("its metastore does not have the target {}", request.target));
+        }
+        (Some(_), Some(_)) => return Err(format!("the name {aside} is taken")),
+        (None, None) => return Err("its metastore no longer has it".to_owned()),
+        (Some(table), None) if !is_external(table) => {
+            return Err("it is not an external table, so Hive would move its files".to_owned());
+        }
+        (Some(_), None) => steps.push((dataset.clone(), aside)),
+        (None, Some(_)) => {}
+    }
+    steps.push((request.target.clone(), dataset.clone()));
+    Ok(if request.change == EntryChange::Swap { steps } else { Vec::new() })
+}
+
+impl Session {
+    /// Sends the table back under another name, with every field that the metastore gave it.
+    fn rename_table(&mut self, from: &TableName, to: &TableName) -> Result<(), MetastoreError> {
+        let names = [Argument::Text(1, &from.database), Argument::Text(2, &from.table)];
+        let request = [Argument::Struct(1, &TableRequest(from, None))];
+        let mut table = match self.call("get_table_req", &request, None, TType::Struct, |input| {
+            wire::one_field(input, (1, TType::Struct), Tree::read)
+        }) {
+            Err(MetastoreError::UnknownCall { .. }) => self.call("get_table", &names, None, TType::Struct, Tree::read),
+            answer => answer,
+        }?;
+        table.set_string(1, &to.table);
+        table.set_string(2, &to.database);
+        let context = [("DO_NOT_UPDATE_STATS".to_owned(), "true".to_owned())].into();
+        let arguments = [names[0], names[1], Argument::Struct(3, &table), Argument::Struct(4, &Context(&context))];
+        self.command("alter_table_with_environment_context", &arguments, None).map(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use skein_model::ids::TableUuid;
+
+    /// The renames for tables written as `h` (external Hive), `m` (managed), `i` (our Iceberg table) or `-`.
+    fn planned(change: EntryChange, tables: &str) -> Result<Vec<String>, String> {
+        let uuid = TableUuid(uuid::Uuid::from_u128(7));
+        let table = |at: usize| {
+            let letter = tables.as_bytes()[at];
+            let mut table = Table {
+                kind: if letter == b'm' { "MANAGED_TABLE" } else { "EXTERNAL_TABLE" }.to_owned(),
+                ..Table::default()
+            };
+            table.properties.insert("EXTERNAL".to_owned(), "TRUE".to_owned());
+            table.properties.extend((letter == b'i').then(|| ("uuid".to_owned(), uuid.to_string())));
+            (letter != b'-').then_some(table)
+        };
+        let (dataset, target) = (TableName::new("d", "t"), TableName::new("d", "new"));
+        let request = EntryRequest { connection: "legacy".into(), dataset, target, uuid, change };
+        Ok(renames(&request, [0, 1, 2].map(table))?
+            .iter()
+            .map(|(from, to)| format!("{}>{}", from.table, to.table))
+            .collect())
+    }
+
+    #[test]
+    fn a_swap_finishes_from_every_state_that_a_crash_can_leave_and_refuses_others() {
+        assert_eq!(planned(EntryChange::Swap, "h-i").unwrap(), ["t>t_skein_backup", "new>t"]);
+        assert_eq!(planned(EntryChange::Swap, "-hi").unwrap(), ["new>t"]);
+        assert_eq!(planned(EntryChange::SwapBack, "ih-").unwrap(), ["t>new", "t_skein_backup>t"]);
+        assert_eq!(planned(EntryChange::SwapBack, "-hi").unwrap(), ["t_skein_backup>t"]);
+        for (change, tables) in
+            [(EntryChange::Swap, "ih-"), (EntryChange::SwapBack, "h-i"), (EntryChange::CheckSwap, "h-i")]
+        {
+            assert_eq!(planned(change, tables), Ok(Vec::new()));
+        }
+        for tables in ["m-i", "hhi", "h--", "h-h", "--i"] {
+            assert!(planned(EntryChange::CheckSwap, tables).is_err(), "{tables}");
+        }
+        for tables in ["i--", "ihh", "hhi", "im-"] {
+            assert!(planned(EntryChange::SwapBack, tables).is_err(), "{tables}");
+        }
+    }
+}

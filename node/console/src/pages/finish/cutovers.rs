@@ -1,0 +1,222 @@
+//! Cut-overs: their list, one with its steps, the request for one, and decisions about it.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::response::{IntoResponse, Response};
+use maud::{Markup, html};
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::migrations::cutovers;
+use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverStepView, CutoverView};
+use skein_protocol::ids::{MigrationId, PolicyName};
+use skein_protocol::ledger::Phase;
+use skein_protocol::ledger::cutover::{CutoverDecision, CutoverStep};
+
+use crate::live::{About, live};
+use crate::parts::confirm::{CONFIRMED, Question};
+use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
+use crate::parts::notice::Done;
+use crate::parts::page::{ErrorPage, counted, encoded, explained, inside, local_time};
+use crate::parts::steps::{Progress, Step, steps};
+use crate::session::check_form;
+use crate::{Page, Visitor};
+
+const AT: &str = "/console/cutovers";
+
+pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>) -> Page {
+    let all = cutovers::all(&api, &visitor.caller);
+    let content = html! {
+        @if all.is_empty() {
+            p.card.empty { "No cut-over yet. One begins on the page of a published table, or of its policy." }
+        } @else {
+            div.scrolls tabindex="0" role="region" aria-label="Cut-overs" { table {
+                thead { tr {
+                    th scope="col" { "Cut-over" } th scope="col" { "Policy" } th.number scope="col" { "Tables" }
+                    th scope="col" { "Requested by" } th scope="col" { "State" }
+                } }
+                tbody { @for one in &all { tr id={ "cutover-" (one.number) } {
+                    th scope="row" { a href={ (AT) "/" (one.number) } { "Cut-over " (one.number) } }
+                    td data-label="Policy" { (one.policy) }
+                    td.number data-label="Tables" { (one.tables.len()) }
+                    td data-label="Requested by" { (one.requested_by) }
+                    td.wrap data-label="State" { (badge(one)) " " (one.summary) }
+                } } }
+            } }
+        }
+    };
+    Ok(inside(&visitor, AT, "Cut-overs", live(&visitor, About::Everything, content)))
+}
+
+fn badge(cutover: &CutoverView) -> Markup {
+    let (kind, sign, word) = match cutover.step {
+        CutoverStep::Done => ("good", "✓", "done"),
+        CutoverStep::Aborted => ("over", "–", "aborted"),
+        _ if cutover.waits_for.is_some() => ("asks", "?", "needs a person"),
+        _ => ("runs", "▶", "under way"),
+    };
+    html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (word) } }
+}
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(number): Path<String>,
+) -> Page {
+    let cutover = cutovers::number(&number).and_then(|number| cutovers::one(&api, &visitor.caller, number));
+    let cutover = cutover.map_err(|error| ErrorPage::new(&visitor, error))?;
+    let content = html! {
+        section.card.standing aria-label="Where it is" {
+            p.verdict role="status" { (badge(&cutover)) " " (cutover.summary) }
+            p {
+                "Policy " a href={ "/console/policies/" (encoded(&cutover.policy.0)) } { (cutover.policy) } ", requested by " (cutover.requested_by)
+                @if !cutover.approved_by.is_empty() { ", approved by " (cutover.approved_by.join(", ")) } "."
+            }
+            @if let Some(problem) = &cutover.problem { (explained(problem)) }
+            @if !cutover.allowed.is_empty() {
+                form method="post" action={ (AT) "/" (cutover.number) } {
+                    (return_key_sends_nothing())
+                    input type="hidden" name="csrf" value=(visitor.csrf);
+                    div.row {
+                        div.grows { label for="reason" { "Comment, for the history" } input #reason name="reason" maxlength="1000"; }
+                        @for decision in &cutover.allowed {
+                            @let (word, button, _) = words(&cutover, *decision);
+                            button.(if *decision == CutoverDecision::Abort { "danger" } else { "primary" }) type="submit" name="decision" value=(word) { (button) }
+                        }
+                    }
+                }
+            }
+        }
+        section.card.next-steps { (plan(&cutover)) }
+    };
+    Ok(inside(
+        &visitor,
+        AT,
+        &format!("Cut-over {}", cutover.number),
+        live(&visitor, About::Policy(&cutover.policy), content),
+    ))
+}
+
+/// Its steps and its tables.
+fn plan(cutover: &CutoverView) -> Markup {
+    let step = |one: &CutoverStepView| Step {
+        title: one.step.name(),
+        progress: match one.step {
+            _ if cutover.number == 0 => Progress::Later,
+            step if step == cutover.step => Progress::Now,
+            // The step at which it was given up is not done.
+            _ if cutover.step > CutoverStep::Done => Progress::Later,
+            step if step < cutover.step => Progress::Done,
+            _ => Progress::Later,
+        },
+        text: html! { (one.what) @if let Some(at) = one.began_at { " " small { "Began " (local_time(at)) } } },
+    };
+    html! {
+        h2 { "Steps" }
+        (steps(&cutover.steps.iter().map(step).collect::<Vec<_>>()))
+        h2 { "Tables" }
+        div.scrolls tabindex="0" role="region" aria-label="Tables" { table {
+            thead { tr { th scope="col" { "Table" } th scope="col" { "New name" } th scope="col" { "State" } } }
+            tbody { @for table in &cutover.tables { tr id={ "m-" (table.migration) } {
+                th scope="row" { a href={ "/console/migrations/" (table.migration) } { (table.dataset) } }
+                td data-label="New name" { (table.target) }
+                td.wrap data-label="State" { (table.summary) @if let Some(problem) = &table.problem { (explained(problem)) } }
+            } } }
+        } }
+    }
+}
+
+/// A decision's value in the form, its button, and what follows from it.
+fn words(cutover: &CutoverView, decision: CutoverDecision) -> (&'static str, &'static str, &'static str) {
+    match decision {
+        CutoverDecision::Approve => (
+            "approve",
+            "Approve",
+            "With its last approval it begins: the tables are verified, then their writers are stopped.",
+        ),
+        CutoverDecision::Confirm if cutover.step == CutoverStep::Stop => (
+            "confirm",
+            "The writers are stopped",
+            "The last changes are copied, and the tables are handed over once their sources are quiet.",
+        ),
+        CutoverDecision::Confirm => {
+            ("confirm", "The writers are started", "The command is not run again, and the cut-over ends.")
+        }
+        CutoverDecision::Abort => {
+            ("abort", "Give up", "No table is handed over. The writers go on with the old tables.")
+        }
+    }
+}
+
+pub(crate) async fn decide(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(number): Path<String>,
+    body: Bytes,
+) -> Result<Response, ErrorPage> {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    fields.only(&["csrf", "decision", "reason", CONFIRMED]).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    let cutover =
+        cutovers::number(&number).and_then(|number| cutovers::one(&api, &visitor.caller, number)).map_err(oops)?;
+    let all = [CutoverDecision::Approve, CutoverDecision::Confirm, CutoverDecision::Abort];
+    let decision = all.into_iter().find(|one| words(&cutover, *one).0 == fields.one("decision"));
+    let decision = decision.ok_or_else(|| oops(invalid("it names no decision".to_owned())))?;
+    let ((_, button, does), address) = (words(&cutover, decision), format!("{AT}/{}", cutover.number));
+    let (title, ends) = (format!("Cut-over {}: {button}?", cutover.number), decision == CutoverDecision::Abort);
+    if let Some(page) =
+        (Question { at: AT, address: &address, title, does, button, ends, back: &address }).page(&visitor, &fields)
+    {
+        return Ok(page.into_response());
+    }
+    let request = CutoverDecisionRequest { decision, reason: fields.one("reason").to_owned() };
+    cutovers::decide(&api, &visitor.caller, cutover.number, request).await.map_err(oops)?;
+    Ok(Done::Decided.once().at(&address))
+}
+
+/// The tables of a policy that are left to hand over. One that is not published yet holds up the others.
+pub(crate) fn remaining(api: &Api, policy: &PolicyName) -> Vec<MigrationId> {
+    api.core.ledger.read(|state| {
+        let all = state
+            .policies()
+            .get(policy)
+            .into_iter()
+            .flat_map(|record| &record.migrations)
+            .filter_map(|id| state.migration(*id));
+        let left = all.filter(|one| {
+            !matches!(one.phase, Phase::Cancelled | Phase::RolledBack)
+                && !one.is_handed_over()
+                && !state.is_superseded(one)
+        });
+        left.map(|one| one.id).collect()
+    })
+}
+
+/// Shows what a cut-over of these tables would do, and requests it once that is confirmed.
+pub(crate) async fn request(
+    api: &Api,
+    visitor: &Visitor,
+    fields: &Fields,
+    migrations: Vec<MigrationId>,
+    back: &str,
+) -> Result<Response, ApiError> {
+    let dry_run = !fields.has(CONFIRMED);
+    let cutover = cutovers::request(
+        api,
+        &visitor.caller,
+        CutoverRequest { migrations, dry_run, reason: fields.one("reason").to_owned() },
+    )
+    .await?;
+    if dry_run && cutover.problem.is_some() {
+        let content = html! { section.card.next-steps { (plan(&cutover)) } p { a.button href=(back) { "Back" } } };
+        return Ok(inside(visitor, AT, "The cut-over cannot begin", content).into_response());
+    }
+    let title = format!("Cut over {} of {}?", counted(cutover.tables.len() as u64, "table", "tables"), cutover.policy);
+    let does = "No table is handed over unless all are proved to equal their sources.";
+    let question = Question { at: AT, address: "/console/act", title, does, button: "Cut over", ends: false, back };
+    let requested = || axum::response::Redirect::to(&format!("{AT}/{}", cutover.number)).into_response();
+    Ok(question.page_with(visitor, fields, plan(&cutover)).map_or_else(requested, IntoResponse::into_response))
+}

@@ -1,0 +1,95 @@
+//! The forms that verify, repair, roll back in part, revert and retire published tables.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::response::{IntoResponse, Response};
+use maud::html;
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::migrations::tasks;
+use skein_protocol::api::{RollbackRequest, partitions};
+use skein_protocol::ledger::tasks::{Depth, Task};
+
+use crate::Visitor;
+use crate::pages::migration::Subject;
+use crate::parts::confirm::{CONFIRMED, Question};
+use crate::parts::form::{Fields, invalid};
+use crate::parts::notice::Done;
+use crate::parts::page::ErrorPage;
+use crate::session::check_form;
+
+/// The task of a button, its name, and what it does if that must be confirmed.
+pub(crate) fn of_verb(verb: &str) -> Option<(Task, &'static str, Option<&'static str>)> {
+    let verify = |depth, repair| Task::Verify { depth, repair };
+    Some(match verb {
+        "verify" => (verify(Depth::Full, false), "Verify", None),
+        "verify-quick" => (verify(Depth::Quick, false), "Verify", None),
+        "repair" => {
+            let does = "Both sides are compared, and the partitions that differ are copied again. Rows that others wrote there are removed.";
+            (verify(Depth::Full, true), "Repair", Some(does))
+        }
+        "revert" => {
+            let does = "The source counts again, and writers must go back to it. This is refused if the new table has writes of its own.";
+            (Task::Revert, "Revert", Some(does))
+        }
+        "retire" => {
+            let does = "Late writes are no longer noticed, and the hand-over cannot be reverted. The source's entry is dropped if its \
+                        connection allows that. No source file is deleted.";
+            (Task::Retire, "Retire", Some(does))
+        }
+        _ => return None,
+    })
+}
+
+pub(crate) async fn roll_back(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+    body: Bytes,
+) -> Result<Response, ErrorPage> {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    fields.only(&["csrf", "partitions", "remove", "round", "seen", "reason", CONFIRMED]).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    let row = Subject::find(&api, &visitor, &name).map_err(oops)?.detail.row;
+    let number = |name: &str| match fields.one(name) {
+        "" => Ok(None),
+        text => text.parse().map(Some).map_err(|_| oops(invalid(format!("{text:?} is not a number")))),
+    };
+    let request = RollbackRequest {
+        partitions: fields
+            .one("partitions")
+            .lines()
+            .map(str::trim)
+            .filter(|line| !line.is_empty())
+            .map(str::to_owned)
+            .collect(),
+        remove: fields.has("remove"),
+        round: number("round")?,
+        dry_run: !fields.has(CONFIRMED),
+        seen: number("seen")?,
+        reason: fields.one("reason").to_owned(),
+    };
+    let preview = tasks::rollback(&api, &visitor.caller, &name, request).await.map_err(oops)?;
+    let (address, back) =
+        (format!("/console/migrations/{}/rollback", row.id), format!("/console/migrations/{}/rounds", row.id));
+    let question = Question {
+        at: "/console/migrations",
+        address: &address,
+        title: format!("Roll back {} of {}?", partitions(preview.partitions.len() as u64), row.dataset),
+        does: "This is one commit. Rounds leave these partitions alone until the migration is resumed.",
+        button: "Roll back",
+        ends: true,
+        back: &back,
+    };
+    let details = html! {
+        input type="hidden" name="seen" value=(preview.rounds);
+        ul { @for one in &preview.partitions { li { code { (one.partition) } " goes " (one.summary()) } } }
+    };
+    Ok(question
+        .page_with(&visitor, &fields, details)
+        .map_or_else(|| Done::Requested.once().at(&back), IntoResponse::into_response))
+}

@@ -1,0 +1,94 @@
+//! The tabs of a table's last verification, and of the retirement of its source.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::{Path, State};
+use maud::{Markup, html};
+use skein_node::api::Api;
+use skein_node::api::handlers::migrations::tasks;
+use skein_protocol::access::Permission;
+use skein_protocol::api::VerificationReport;
+use skein_protocol::ledger::tasks::Comparison;
+use skein_protocol::shown;
+
+use super::Subject;
+use crate::parts::back;
+use crate::parts::page::{ErrorPage, counted, local_time};
+use crate::{Page, Visitor};
+
+pub(crate) async fn verification(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Page {
+    let oops = |error| ErrorPage::new(&visitor, error);
+    let subject = Subject::find(&api, &visitor, &name).map_err(oops)?;
+    let (row, report) = (&subject.detail.row, tasks::verification(&api, &visitor.caller, &name).await.map_err(oops)?);
+    let is_free = row.follow.as_ref().is_none_or(|follow| follow.handover.is_none() && follow.task.is_none());
+    let content = html! {
+        @if is_free && visitor.may_in(&row.team, Permission::Operate) {
+            form.row method="post" action="/console/act" {
+                input type="hidden" name="csrf" value=(visitor.csrf);
+                input type="hidden" name="chosen" value=(row.id);
+                (back::field(&format!("{}/{}/verification", super::AT, row.id)))
+                button type="submit" name="verb" value="verify" { "Verify every row" }
+                button type="submit" name="verb" value="verify-quick" { "Verify by metadata" }
+                @if report.as_ref().is_some_and(|report| report.result == Comparison::Differs) {
+                    button.primary type="submit" name="verb" value="repair" { "Repair" }
+                }
+            }
+        }
+        @match &report {
+            Some(report) => (findings(report)),
+            None => p.empty { "It has not been verified since it was published." },
+        }
+    };
+    Ok(subject.page(&visitor, "/verification", content))
+}
+
+fn findings(report: &VerificationReport) -> Markup {
+    html! {
+        p #verdict {
+            (local_time(report.at_millis)) ": " strong { (report.summary) } "."
+            @if let Some(snapshot) = &report.snapshot { " " small { "Snapshot " code { (snapshot) } } }
+        }
+        @for check in report.checks.iter().filter(|check| check.holds) { p { "Check " code { (check.rule) } " holds: " (check.checked) } }
+        @for (place, finding) in report.findings.iter().enumerate() { section.card id={ "finding-" (place) } {
+            h2 { (finding.partition.as_deref().unwrap_or("The whole table")) }
+            p { (finding.what) "." @if !finding.columns.is_empty() { " Columns: " strong { (finding.columns.join(", ")) } "." } }
+            @if !finding.samples.is_empty() {
+                div.scrolls tabindex="0" role="region" aria-label={ "Sample rows of finding " (place + 1) } { table.dense {
+                    thead { tr { th scope="col" { "Only in" } @for name in &report.columns { th scope="col" { (name) } } } }
+                    tbody { @for sample in &finding.samples { tr {
+                        th scope="row" { @if sample.is_source { "source" } @else { "target" } }
+                        @for (name, value) in report.columns.iter().zip(&sample.values) {
+                            td data-label=(name) { @match value { Some(value) => (value), None => small { "NULL" } } }
+                        }
+                    } } }
+                } }
+            }
+        } }
+        @if report.more > 0 { p { "And " (counted(report.more, "more finding", "more findings")) "." } }
+    }
+}
+
+pub(crate) async fn retirement(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Page {
+    let oops = |error| ErrorPage::new(&visitor, error);
+    let subject = Subject::find(&api, &visitor, &name).map_err(oops)?;
+    let source = tasks::retirement(&api, &visitor.caller, &name).await.map_err(oops)?;
+    let content = html! {
+        p {
+            "The source has " (counted(source.files, "file", "files")) " with " strong { (shown::bytes(source.bytes)) } ". Skein deletes none of them."
+            @if source.retired_at.is_none() { " Retire it before you run these statements." }
+            @if source.is_dropped { " Its entry is dropped." }
+        }
+        @if let Some(drop) = source.drop.as_ref().filter(|_| !source.is_dropped) { h2 { "In Hive or Spark" } pre.script tabindex="0" { code { (drop) } } }
+        @if !source.commands.is_empty() { h2 { "In a shell" } pre.script tabindex="0" { code { (source.commands.join("\n")) } } }
+    };
+    Ok(subject.page(&visitor, "/retirement", content))
+}

@@ -1,0 +1,140 @@
+//! Hands a table over, takes it back, and retires its source. Every effect here can be repeated.
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::follow::verify::{foreign_changes, target_name};
+use skein_protocol::follow::{EntryChange, EntryRequest, SourceEntry, TableIndex, TagRequest};
+use skein_protocol::ledger::cutover::Cutover;
+use skein_protocol::ledger::tasks::{Task, TaskEnd};
+use skein_protocol::ledger::{Entry, Migration};
+use skein_protocol::problem::{Code, Problem};
+use skein_protocol::shown;
+
+use crate::actors::work::validate::ValidateError;
+use crate::actors::work::{Worker, defect};
+use crate::follow::published::{Published, survey};
+use crate::follow::{cutover, probation};
+
+impl Worker {
+    /// The table's last cut-over.
+    pub(super) fn cutover(&self, migration: &Migration) -> Option<Cutover> {
+        self.core.ledger.read(|state| state.cutover_of(migration).cloned())
+    }
+
+    pub(super) async fn change_entry(
+        &self,
+        published: &Published,
+        index: &TableIndex,
+        change: EntryChange,
+    ) -> Result<SourceEntry, Failure> {
+        let (connection, dataset) = (index.rules.source.connection.clone(), self.context.dataset.clone());
+        if !self.core.config.rules_of(&connection).cutover.as_ref().is_some_and(|rights| rights.rename) {
+            let (why, next) = (
+                format!("connection {connection} does not allow it on this node"),
+                "set its cutover.rename on every node",
+            );
+            return Err(Failure::permanent(Problem::new(
+                Code::CutoverFailed,
+                format!("renaming {dataset}"),
+                why,
+                next,
+            )));
+        }
+        let request =
+            EntryRequest { connection, dataset, target: self.context.target.clone(), uuid: published.uuid, change };
+        self.core.act(|plane| plane.change_entry(request)).await
+    }
+
+    pub(super) async fn hand_over(&self, migration: &Migration, published: &Published) -> Result<Entry, ValidateError> {
+        let (core, renames) = (&self.core, self.cutover(migration).is_some_and(|cutover| cutover.settings.rename));
+        // The names are swapped after the tag, so a table that has left its own name is tagged.
+        if let Some(snapshot) = migration.verified().and_then(|verified| verified.version.snapshot)
+            && !(renames && published.head(core).await?.is_none())
+        {
+            let request = TagRequest {
+                connection: published.connection.clone(),
+                name: published.name.clone(),
+                uuid: published.uuid,
+                snapshot,
+            };
+            core.act(|plane| plane.tag(request)).await?;
+        }
+        if renames {
+            self.change_entry(published, &published.index(core).await?, EntryChange::Swap).await?;
+        }
+        Ok(self.task_ended(TaskEnd::HandedOver))
+    }
+
+    pub(super) async fn revert(&self, migration: &Migration, published: &Published) -> Result<Entry, ValidateError> {
+        let core = &self.core;
+        let cutover = self
+            .cutover(migration)
+            .ok_or_else(|| Failure::permanent(defect("it is handed over without a cut-over")))?;
+        let (index, mut head) = (published.index(core).await?, published.head(core).await?);
+        if head.is_none() && cutover.settings.rename {
+            head = core.act(|plane| plane.target_head(published.connection.clone(), migration.dataset.clone())).await?;
+        }
+        let refused = |why: String| {
+            let next =
+                "the table stays with its writers. Skein cannot copy rows back: undo those commits, or keep the table";
+            Ok(self.task_refused(Problem::new(Code::TargetModified, "the revert", why, next)))
+        };
+        let Some(head) = head else { return refused("the new table was dropped".to_owned()) };
+        if let Err(why) = published.regroup(core, (&index, &head), self.context.fence.run).await? {
+            let changes = if head.uuid == published.uuid {
+                foreign_changes(&index, &survey(core, (&index, &head), false).await?)
+            } else {
+                Default::default()
+            };
+            let lost: Vec<String> =
+                changes.iter().map(|(partition, what)| format!("{}: {what}", target_name(&index, partition))).collect();
+            let lost = if lost.is_empty() { why } else { shown::shortened(&lost.join("; "), 2_000) };
+            return refused(format!("the new table has writes of its own, which would be lost: {lost}"));
+        }
+        if cutover.settings.rename {
+            match self.change_entry(published, &index, EntryChange::SwapBack).await {
+                Err(Failure { problem, .. }) if problem.code == Code::CutoverFailed => {
+                    return Ok(self.task_refused(problem));
+                }
+                outcome => drop(outcome?),
+            }
+        }
+        if cutover.settings.has_command {
+            let next = "repair the command, then retry the migration".to_owned();
+            cutover::run_command(core, &cutover, &[migration.id], "revert")
+                .await
+                .map_err(|problem| Failure::transient(Problem { next, ..problem }))?;
+        }
+        Ok(self.task_ended(TaskEnd::Reverted))
+    }
+
+    /// The listing is recorded first, and the entry is dropped by the next task: afterwards the source cannot be listed.
+    pub(super) async fn retire(&self, migration: &Migration, published: &Published) -> Result<Entry, ValidateError> {
+        let (core, index) = (&self.core, published.index(&self.core).await?);
+        let may_drop =
+            core.config.rules_of(&index.rules.source.connection).cutover.as_ref().is_some_and(|rights| rights.drop);
+        if migration.open_task() == Some(&Task::DropEntry) {
+            let identity = index.rules.follow.as_ref().map(|follow| follow.identity.clone()).unwrap_or_default();
+            if may_drop {
+                probation::entry(core, migration, (published, &index), EntryChange::Drop(identity)).await?;
+            }
+            return Ok(match probation::entry(core, migration, (published, &index), EntryChange::Read).await? {
+                SourceEntry::Missing => self.task_ended(TaskEnd::Dropped),
+                _ => {
+                    let why = "it is no longer the external table that was migrated, or this node may not drop it";
+                    self.task_refused(Problem::new(
+                        Code::CutoverFailed,
+                        "dropping the source's entry",
+                        why,
+                        "check the table, and drop it yourself",
+                    ))
+                }
+            });
+        }
+        let (entry, listing, retirement) = probation::retirement(core, migration, (published, &index)).await?;
+        if let Some(late) = listing.and_then(|listing| probation::late_writes(migration, &index, &listing)) {
+            return Ok(late);
+        }
+        let (document, _) = core.store(retirement).await?;
+        Ok(self.task_ended(TaskEnd::Retired { document, drops: may_drop && entry == SourceEntry::KeepsFiles }))
+    }
+}

@@ -1,0 +1,233 @@
+//! Cut-overs: request one, see them, decide on one.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::{Extension, Json};
+use futures::stream::{self, StreamExt};
+use skein_protocol::access::Permission;
+use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView};
+use skein_protocol::follow::{EntryChange, EntryRequest};
+use skein_protocol::ids::{ConnectionName, MigrationId};
+use skein_protocol::ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
+use skein_protocol::ledger::{Answer, Entry, Migration, State as LedgerState};
+use skein_protocol::problem::{Code, Problem};
+
+use super::actions::{MAX_ITEMS, check_decision};
+use super::{Api, ApiError, Caller, find, none};
+use crate::api::request::extract::{json, reason};
+use crate::api::request::visibility::sees_policy;
+use crate::follow::published::Published;
+
+const CHECKED_AT_ONCE: usize = 8;
+
+pub(crate) async fn create(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Json<CutoverView>, ApiError> {
+    request(&api, &caller, json(body).await?).await.map(Json)
+}
+
+/// Requests a cut-over. A dry run only tells its steps, and what is in the way of each table.
+///
+/// # Errors
+/// When the caller may not, the tables are not of one policy, or one of them cannot be handed over.
+pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Result<CutoverView, ApiError> {
+    let (core, reason) = (&api.core, reason(&asked.reason)?);
+    let migrations: Vec<MigrationId> = BTreeSet::from_iter(asked.migrations).into_iter().collect();
+    let (mut preview, connection, tables) = core.ledger.read(|state| {
+        let found = |id: &MigrationId| {
+            state.migration(find(state, &caller.rights, &id.to_string())?).ok_or_else(|| none(&id.to_string()))
+        };
+        let tables: Vec<&Migration> =
+            migrations.iter().take(MAX_ITEMS + 1).map(found).collect::<Result<_, ApiError>>()?;
+        let first = tables
+            .first()
+            .filter(|first| tables.len() <= MAX_ITEMS && tables.iter().all(|table| table.policy == first.policy));
+        let Some(record) = first.and_then(|first| state.policies().get(&first.policy)) else {
+            return Err(ApiError::invalid(
+                "the cut-over",
+                "it names no table, too many, or tables of several policies",
+                format!("name 1 to {MAX_ITEMS} tables of one policy"),
+            ));
+        };
+        caller.rights_in(&record.policy.owner, Permission::Operate, "the cut-over")?;
+        let unreadable =
+            || Problem::new(Code::Internal, "the cut-over", "its policy does not read back", "report this bug");
+        let (policy, connection) =
+            (core.parsed_policy(record).ok_or_else(unreadable)?, record.policy.source_connection.clone());
+        let rules = policy.spec.cutover.unwrap_or_default();
+        core.config.rules_of(&connection).check_cutover(&connection, &rules)?;
+        core.check_approval(&policy)?;
+        let settings = CutoverSettings::of(&rules, policy.spec.approval);
+        let mut preview = CutoverView::of(
+            state,
+            &Cutover::new(0, record.policy.name.clone(), migrations.clone(), settings, &caller.name),
+            0,
+        );
+        for table in &mut preview.tables {
+            table.problem =
+                state.migration(table.migration).and_then(|migration| state.allows_cutover(migration).err());
+        }
+        let renamed = tables
+            .into_iter()
+            .filter(|_| settings.rename)
+            .filter_map(|table| Some((table.id, (table.dataset.clone(), Published::of(table)?))));
+        Ok((preview, connection, renamed.collect::<BTreeMap<_, _>>()))
+    })?;
+    let mut obstacles = check_renames(api, &connection, tables).await;
+    preview
+        .tables
+        .iter_mut()
+        .for_each(|table| table.problem = table.problem.take().or(obstacles.remove(&table.migration)));
+    let problem = preview.tables.iter().find_map(|table| table.problem.clone());
+    if asked.dry_run {
+        let summary = if problem.is_some() { "it cannot begin" } else { "it can begin" }.to_owned();
+        return Ok(CutoverView { summary, problem, waits_for: None, ..preview });
+    }
+    problem.map_or(Ok(()), Err)?;
+    propose(
+        api,
+        caller,
+        Entry::CutoverRequested { migrations: migrations.clone(), settings: preview.settings, reason },
+    )
+    .await?;
+    let number = core.ledger.read(|state| Some(state.cutover_of(state.migration(*migrations.first()?)?)?.number));
+    one(api, caller, number.unwrap_or_default())
+}
+
+/// Why tables cannot take their sources' names.
+async fn check_renames(
+    api: &Api,
+    connection: &ConnectionName,
+    tables: BTreeMap<MigrationId, (skein_protocol::ids::TableName, Published)>,
+) -> BTreeMap<MigrationId, Problem> {
+    let checks = tables.into_iter().map(|(id, (dataset, published))| async move {
+        let request = EntryRequest {
+            connection: connection.clone(),
+            dataset: dataset.clone(),
+            target: published.name,
+            uuid: published.uuid,
+            change: EntryChange::CheckSwap,
+        };
+        api.core.act(|plane| plane.change_entry(request)).await.err().map(|failure| (id, failure.problem.of(&dataset)))
+    });
+    stream::iter(checks).buffered(CHECKED_AT_ONCE).collect::<Vec<_>>().await.into_iter().flatten().collect()
+}
+
+async fn propose(api: &Api, caller: &Caller, entry: Entry) -> Result<(), ApiError> {
+    match api.core.ledger.propose(entry, &caller.name).await?.1 {
+        Answer::Refused(problem) => Err(problem.into()),
+        _ => Ok(()),
+    }
+}
+
+/// Refuses a decision that the caller's rights or the cut-over's step do not allow. Approvers may also give it up.
+fn check(state: &LedgerState, caller: &Caller, cutover: &Cutover, decision: CutoverDecision) -> Result<(), Problem> {
+    let what = format!("cut-over {}", cutover.number);
+    let known = state.policies().get(&cutover.policy).and_then(|record| Some((record, record.approval().ok()?)));
+    let (record, rule) =
+        known.ok_or_else(|| Problem::new(Code::Internal, &what, "its policy does not read back", "report this bug"))?;
+    let may_operate = caller.rights_in(&record.policy.owner, Permission::Operate, &what).map(drop);
+    match decision {
+        CutoverDecision::Approve => check_decision(caller, record, rule, &what),
+        CutoverDecision::Abort if cutover.step == CutoverStep::Approval => {
+            may_operate.or_else(|_| check_decision(caller, record, rule, &what))
+        }
+        CutoverDecision::Confirm | CutoverDecision::Abort => may_operate,
+    }?;
+    cutover.allows(decision, &caller.name)
+}
+
+fn view(api: &Api, state: &LedgerState, caller: &Caller, cutover: &Cutover) -> CutoverView {
+    let all = [CutoverDecision::Approve, CutoverDecision::Confirm, CutoverDecision::Abort];
+    let allowed = all
+        .into_iter()
+        .filter(|decision| !cutover.step.is_end() && check(state, caller, cutover, *decision).is_ok())
+        .collect();
+    CutoverView { allowed, ..CutoverView::of(state, cutover, api.core.now()) }
+}
+
+fn is_seen(state: &LedgerState, caller: &Caller, cutover: &Cutover) -> bool {
+    state.policies().get(&cutover.policy).is_some_and(|record| sees_policy(&caller.rights, record))
+}
+
+fn seen<'a>(state: &'a LedgerState, caller: &Caller, number: u64) -> Result<&'a Cutover, ApiError> {
+    let found = state.cutovers().get(&number).filter(|cutover| is_seen(state, caller, cutover));
+    found.ok_or_else(|| ApiError::not_found(format!("cut-over {number}"), "`skein cutovers` lists them"))
+}
+
+/// A cut-over's number from a path.
+///
+/// # Errors
+/// When it is no number.
+pub fn number(text: &str) -> Result<u64, ApiError> {
+    text.parse().map_err(|_| ApiError::not_found(format!("cut-over {text}"), "`skein cutovers` lists them"))
+}
+
+/// One cut-over.
+///
+/// # Errors
+/// When the caller sees none with this number.
+pub fn one(api: &Api, caller: &Caller, number: u64) -> Result<CutoverView, ApiError> {
+    api.core.ledger.read(|state| Ok(view(api, state, caller, seen(state, caller, number)?)))
+}
+
+/// The cut-overs that the caller sees: all open ones, then the hundred that were requested last.
+#[must_use]
+pub fn all(api: &Api, caller: &Caller) -> Vec<CutoverView> {
+    api.core.ledger.read(|state| {
+        let seen = state.cutovers().values().rev().filter(|cutover| is_seen(state, caller, cutover));
+        let (ended, open): (Vec<_>, Vec<_>) = seen.partition(|cutover| cutover.step.is_end());
+        open.into_iter().chain(ended.into_iter().take(100)).map(|cutover| view(api, state, caller, cutover)).collect()
+    })
+}
+
+pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>) -> Json<Vec<CutoverView>> {
+    Json(all(&api, &caller))
+}
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<CutoverView>, ApiError> {
+    one(&api, &caller, number(&name)?).map(Json)
+}
+
+pub(crate) async fn decision(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<CutoverView>, ApiError> {
+    decide(&api, &caller, number(&name)?, json(body).await?).await.map(Json)
+}
+
+/// Approves a cut-over, confirms its step, or gives it up.
+///
+/// # Errors
+/// When the caller may not, or its step does not allow it.
+pub async fn decide(
+    api: &Api,
+    caller: &Caller,
+    number: u64,
+    asked: CutoverDecisionRequest,
+) -> Result<CutoverView, ApiError> {
+    crate::fleet::view::source::read_current(&api.core).await?;
+    let migrations = api.core.ledger.read(|state| {
+        let cutover = seen(state, caller, number)?;
+        check(state, caller, cutover, asked.decision)?;
+        Ok::<_, ApiError>(cutover.tables.clone())
+    })?;
+    propose(
+        api,
+        caller,
+        Entry::CutoverDecided { number, migrations, decision: asked.decision, reason: reason(&asked.reason)? },
+    )
+    .await?;
+    one(api, caller, number)
+}

@@ -1,0 +1,191 @@
+//! Tasks of published tables: verifications, partial rollbacks, reverts and retirements.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::{Extension, Json};
+use skein_protocol::access::Permission;
+use skein_protocol::api::{
+    ActionAnswer, HandoverRequest, Retirement, RollbackPreview, RollbackRequest, VerificationReport, VerifyRequest,
+};
+use skein_protocol::follow::verify::Verification;
+use skein_protocol::ids::MigrationId;
+use skein_protocol::ledger::tasks::{Depth, Restore, Task};
+use skein_protocol::ledger::{Entry, Migration};
+use skein_protocol::problem::{Code, Problem};
+
+use super::actions::operate;
+use super::{Api, ApiError, Caller, find, none};
+use crate::api::request::extract::{json, reason};
+use crate::follow::probation;
+use crate::follow::published::Published;
+
+/// Partitions of one rollback. Its entry names them all.
+const MAX_PARTITIONS: usize = 1_000;
+
+/// Asks for a task of each table.
+///
+/// # Errors
+/// When the request names no migration or too many, or the ledger fails.
+pub async fn request(
+    api: &Api,
+    caller: &Caller,
+    migrations: Vec<MigrationId>,
+    task: Task,
+    why: &str,
+) -> Result<ActionAnswer, ApiError> {
+    let (what, reason) = (format!("the {}", task.name()), reason(why)?);
+    operate(api, caller, migrations, &what, |migrations| Entry::TaskRequested { migrations, task, reason }).await
+}
+
+pub(crate) async fn verify(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Json<ActionAnswer>, ApiError> {
+    let VerifyRequest { migrations, quick, repair } = json(body).await?;
+    let task = Task::Verify { depth: if quick { Depth::Quick } else { Depth::Full }, repair };
+    request(&api, &caller, migrations, task, "").await.map(Json)
+}
+
+pub(crate) async fn revert(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Json<ActionAnswer>, ApiError> {
+    let HandoverRequest { migrations, reason } = json(body).await?;
+    request(&api, &caller, migrations, Task::Revert, &reason).await.map(Json)
+}
+
+pub(crate) async fn retire(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Json<ActionAnswer>, ApiError> {
+    let HandoverRequest { migrations, reason } = json(body).await?;
+    request(&api, &caller, migrations, Task::Retire, &reason).await.map(Json)
+}
+
+/// A migration that the caller sees, and whether the caller may operate it.
+fn table(api: &Api, caller: &Caller, name: &str, what: &str) -> Result<(Migration, Result<(), Problem>), ApiError> {
+    api.core.ledger.read(|state| {
+        let migration = state.migration(find(state, &caller.rights, name)?).ok_or_else(|| none(name))?;
+        let team = &state.policies().get(&migration.policy).ok_or_else(|| none(name))?.policy.owner;
+        Ok((migration.clone(), caller.rights_in(team, Permission::Operate, what).map(drop)))
+    })
+}
+
+pub(crate) async fn show_verification(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<Option<VerificationReport>>, ApiError> {
+    verification(&api, &caller, &name).await.map(Json)
+}
+
+/// A table's last verification. Sample rows are data of the table, so only its operators get them.
+///
+/// # Errors
+/// When the caller sees no such migration, or the document cannot be read.
+pub async fn verification(api: &Api, caller: &Caller, name: &str) -> Result<Option<VerificationReport>, ApiError> {
+    let (migration, may_operate) = table(api, caller, name, "sample rows")?;
+    let Some(verified) = migration.verified() else { return Ok(None) };
+    let Verification { mut report, .. } = api.core.document("the last verification", verified.document).await?;
+    let rules = api.core.ledger.read(|state| {
+        let policy = &state.policies().get(&migration.policy)?.policy;
+        Some(api.core.check_table(&policy.owner, &policy.source_connection, &migration.dataset))
+    });
+    if may_operate.is_err() || !matches!(rules, Some(Ok(()))) {
+        report.findings.iter_mut().for_each(|finding| finding.samples.clear());
+    }
+    Ok(Some(report))
+}
+
+pub(crate) async fn roll_back(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<RollbackPreview>, ApiError> {
+    rollback(&api, &caller, &name, json(body).await?).await.map(Json)
+}
+
+/// Tells what a partial rollback does, and requests it unless it is a dry run.
+///
+/// # Errors
+/// When the caller may not, or the table does not allow it.
+pub async fn rollback(
+    api: &Api,
+    caller: &Caller,
+    name: &str,
+    asked: RollbackRequest,
+) -> Result<RollbackPreview, ApiError> {
+    let (migration, may_operate) = table(api, caller, name, "the rollback")?;
+    may_operate?;
+    if asked.round.is_some() != asked.partitions.is_empty()
+        || asked.round.is_some() && asked.remove
+        || asked.partitions.len() > MAX_PARTITIONS
+    {
+        let next = format!("name 1 to {MAX_PARTITIONS} partitions, or a round without `remove`");
+        return Err(ApiError::invalid(
+            "the rollback",
+            "it names neither partitions nor a round, both, or too many",
+            next,
+        ));
+    }
+    let rounds = migration.following.as_ref().map_or(0, |following| following.rounds);
+    let wanted = Restore {
+        partitions: asked.partitions,
+        remove: asked.remove,
+        round: asked.round,
+        seen: asked.seen.unwrap_or(rounds),
+    };
+    let (core, task) = (&api.core, Task::Restore(wanted.clone()));
+    core.ledger.read(|state| state.allows_task(&migration, &task, core.now()))?;
+    let published = Published::of(&migration).ok_or_else(|| none(name))?;
+    let index = published.index(core).await?;
+    let refused = |why| {
+        Problem::new(Code::WrongPhase, "the rollback", why, "`skein rounds` lists what each round changed")
+            .of(&migration.dataset)
+    };
+    let partitions = published.rollback(core, &index, &wanted).await?.map_err(refused)?.preview(&index);
+    if !asked.dry_run
+        && let Some(refused) = request(api, caller, vec![migration.id], task, &asked.reason).await?.refused.pop()
+    {
+        return Err(refused.problem.into());
+    }
+    Ok(RollbackPreview { rounds, partitions })
+}
+
+pub(crate) async fn show_retirement(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<Retirement>, ApiError> {
+    retirement(&api, &caller, &name).await.map(Json)
+}
+
+/// What can be freed of a table's source: as it was when it was retired, or as it is now.
+///
+/// # Errors
+/// When the caller may not operate the table, it is not handed over, or its source cannot be listed.
+pub async fn retirement(api: &Api, caller: &Caller, name: &str) -> Result<Retirement, ApiError> {
+    let (migration, may_operate) = table(api, caller, name, "the retirement")?;
+    may_operate?;
+    let Some((handover, published)) = migration.handover().zip(Published::of(&migration)) else {
+        let problem = Problem::new(
+            Code::WrongPhase,
+            "the retirement",
+            "the table is not handed over",
+            "`skein cutover` hands it over",
+        );
+        return Err(problem.of(&migration.dataset).into());
+    };
+    if let Some((at, document)) = handover.retired {
+        let retirement: Retirement = api.core.document("the retirement", document).await?;
+        return Ok(Retirement { retired_at: Some(at), is_dropped: handover.is_dropped, ..retirement });
+    }
+    let index = published.index(&api.core).await?;
+    Ok(probation::retirement(&api.core, &migration, (&published, &index)).await.map_err(|failure| failure.problem)?.2)
+}

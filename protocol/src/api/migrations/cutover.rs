@@ -1,0 +1,241 @@
+//! Cut-overs in the API, and the tables that they have handed over.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::ids::{MigrationId, PolicyName, TableName};
+use crate::ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
+use crate::ledger::{Migration, Phase, State};
+use crate::problem::Problem;
+use crate::shown;
+
+/// Asks to hand tables of one policy over together.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct CutoverRequest {
+    /// Migrations whose tables are published.
+    pub migrations: Vec<MigrationId>,
+    /// Only tell what it would do, and what is in its way.
+    pub dry_run: bool,
+    /// Why, for the history.
+    pub reason: String,
+}
+
+/// A person's decision about a cut-over.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct CutoverDecisionRequest {
+    /// What.
+    pub decision: CutoverDecision,
+    /// Why, for the history.
+    #[serde(default)]
+    pub reason: String,
+}
+
+/// Asks to revert the hand-over of tables, or to retire their sources.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct HandoverRequest {
+    /// Migrations whose tables are handed over.
+    pub migrations: Vec<MigrationId>,
+    /// Why, for the history.
+    pub reason: String,
+}
+
+/// A cut-over. Times are milliseconds since 1970.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CutoverView {
+    /// Its number; 0 in a dry run.
+    pub number: u64,
+    /// The policy.
+    pub policy: PolicyName,
+    /// The policy's team.
+    pub team: String,
+    /// Where it is.
+    pub step: CutoverStep,
+    /// Where it is, in a sentence.
+    pub summary: String,
+    /// All of its steps.
+    pub steps: Vec<CutoverStepView>,
+    /// Its tables.
+    pub tables: Vec<CutoverTable>,
+    /// Its rules.
+    pub settings: CutoverSettings,
+    /// Who asked for it.
+    pub requested_by: String,
+    /// Who approved it.
+    pub approved_by: Vec<String>,
+    /// How long the writers have waited, or did in all.
+    pub waited_millis: Option<u64>,
+    /// The decision without which it does not go on.
+    pub waits_for: Option<CutoverDecision>,
+    /// The decisions that the caller may make now.
+    pub allowed: Vec<CutoverDecision>,
+    /// Why it was given up, why it went back to the last round, or why its command fails.
+    pub problem: Option<Problem>,
+}
+
+/// One step of a cut-over.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CutoverStepView {
+    /// Which.
+    pub step: CutoverStep,
+    /// Its name for people.
+    pub name: String,
+    /// What happens in it.
+    pub what: String,
+    /// When it last began.
+    pub began_at: Option<u64>,
+}
+
+/// One table of a cut-over.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CutoverTable {
+    /// Its migration.
+    pub migration: MigrationId,
+    /// The source table.
+    pub dataset: TableName,
+    /// The name under which writers find the new table after the hand-over.
+    pub target: TableName,
+    /// How it stands to its source.
+    pub summary: String,
+    /// What is in its way.
+    pub problem: Option<Problem>,
+}
+
+impl CutoverView {
+    /// A cut-over at `now`, without the caller's decisions.
+    #[must_use]
+    pub fn of(state: &State, cutover: &Cutover, now: u64) -> Self {
+        use CutoverStep as S;
+        let (settings, step) = (cutover.settings, cutover.step);
+        let table = |table: &Migration| CutoverTable {
+            migration: table.id,
+            dataset: table.dataset.clone(),
+            target: if settings.rename { &table.dataset } else { &table.target }.clone(),
+            summary: super::rounds::FollowStatus::of(state, table)
+                .map_or_else(|| table.phase.to_string(), |status| status.summary),
+            problem: table.problem.as_deref().filter(|_| table.phase != Phase::Committed).cloned(),
+        };
+        let is_given_up = matches!(step, S::Resume | S::Aborted);
+        let is_shown = |one: &S| match one {
+            _ if is_given_up => cutover.began.contains_key(one),
+            S::Approval => settings.approvals > 0,
+            S::Switch => settings.has_command,
+            _ => *one < S::Done,
+        };
+        let steps =
+            [S::Approval, S::Verify, S::Stop, S::LastRound, S::Quiet, S::Proof, S::HandOver, S::Switch, S::Resume];
+        let view = |step: S| CutoverStepView {
+            step,
+            name: step.name().to_owned(),
+            what: what(step, &settings),
+            began_at: cutover.began.get(&step).copied(),
+        };
+        let waits_for = match step {
+            S::Approval if cutover.approved_by.len() < settings.approvals.into() => Some(CutoverDecision::Approve),
+            S::Stop if !settings.has_command => Some(CutoverDecision::Confirm),
+            _ => None,
+        };
+        let waited_millis = cutover.waited_millis(now);
+        let waited = waited_millis.map(|millis| {
+            format!(
+                "; writers {} {}",
+                if step.is_end() { "waited" } else { "have been waiting for" },
+                shown::took(millis)
+            )
+        });
+        let standing = match (waits_for, step) {
+            (Some(CutoverDecision::Approve), _) => {
+                format!("waits for approval ({} of {})", cutover.approved_by.len(), settings.approvals)
+            }
+            (Some(_), _) => "verified; waits until somebody confirms that the writers are stopped".to_owned(),
+            (_, S::Approval) => "waits until its tables have no other task".to_owned(),
+            (_, S::Done) => format!("handed over at {}", shown::time(cutover.since())),
+            (_, S::Aborted) => format!("given up at {}", shown::time(cutover.since())),
+            _ => step.name().to_owned(),
+        };
+        let mut tables: Vec<CutoverTable> = cutover.migrations(state).map(table).collect();
+        tables.sort_by(|one, other| one.dataset.cmp(&other.dataset));
+        Self {
+            number: cutover.number,
+            policy: cutover.policy.clone(),
+            team: state.policies().get(&cutover.policy).map(|record| record.policy.owner.clone()).unwrap_or_default(),
+            step,
+            summary: standing + &waited.unwrap_or_default(),
+            steps: steps.into_iter().filter(is_shown).map(view).collect(),
+            tables,
+            settings,
+            requested_by: cutover.requested_by.clone(),
+            approved_by: cutover.approved_by.clone(),
+            waited_millis,
+            waits_for,
+            allowed: Vec::new(),
+            problem: cutover.problem.clone(),
+        }
+    }
+}
+
+fn what(step: CutoverStep, settings: &CutoverSettings) -> String {
+    let time = |millis: u64| shown::seconds(millis / 1_000);
+    match step {
+        CutoverStep::Approval => format!("It needs {} of the policy's approvers.", settings.approvals),
+        CutoverStep::Verify => "Every row of source and target is compared, while the writers go on.".to_owned(),
+        CutoverStep::Stop => {
+            let who = if settings.has_command {
+                "The connection's command stops the writers"
+            } else {
+                "People stop the writers, and one confirms it"
+            };
+            format!("{who}. They wait for {} at most.", time(settings.timeout_millis))
+        }
+        CutoverStep::LastRound => "The last changes are copied.".to_owned(),
+        CutoverStep::Quiet => format!("No source may change for {}.", time(settings.quiet_millis)),
+        CutoverStep::Proof => "Sources and data files are listed again, and the policy's checks are run.".to_owned(),
+        CutoverStep::HandOver => {
+            let names = if settings.rename { ", and takes its source's name" } else { "" };
+            format!("Each table gets a tag{names}. Its probation lasts {}.", time(settings.probation_millis))
+        }
+        CutoverStep::Switch => "The command starts the writers on the new tables.".to_owned(),
+        _ => "The command starts the writers on the old tables.".to_owned(),
+    }
+}
+
+/// A table that is handed over. Times are milliseconds since 1970.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct HandoverStatus {
+    /// When.
+    pub at_millis: u64,
+    /// The table's name now.
+    pub name: TableName,
+    /// Id of the snapshot that has the tag.
+    pub snapshot: Option<String>,
+    /// When its source can be retired.
+    pub probation_until: u64,
+    /// When its source was retired.
+    pub retired_at: Option<u64>,
+}
+
+/// What can be freed of a source, and how.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Retirement {
+    /// The source table.
+    pub dataset: TableName,
+    /// Its data files.
+    pub files: u64,
+    /// Their size.
+    pub bytes: u64,
+    /// The SQL that drops its entry, if it has one. Without `commands`, this deletes its files too.
+    pub drop: Option<String>,
+    /// The shell commands that delete its folders.
+    pub commands: Vec<String>,
+    /// When it was retired, milliseconds since 1970.
+    pub retired_at: Option<u64>,
+    /// Whether Skein has dropped its entry.
+    pub is_dropped: bool,
+}

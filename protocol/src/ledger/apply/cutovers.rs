@@ -1,0 +1,237 @@
+//! Cut-overs are requested, decided on and moved on. Each step begins its work on every table in the same entry.
+
+use std::collections::BTreeSet;
+
+use super::requests::with_reason;
+use super::{Stamp, rounds, tasks, unknown, wrong_phase};
+use crate::access::forbidden;
+use crate::access::tables::is_same_person;
+use crate::ids::MigrationId;
+use crate::ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
+use crate::ledger::entry::Answer;
+use crate::ledger::migration::{Migration, Phase};
+use crate::ledger::state::State;
+use crate::ledger::tasks::{Depth, Task};
+use crate::problem::{Code, Problem};
+
+type Applied = Result<Answer, Problem>;
+
+impl State {
+    /// Refuses a table that cannot be part of a new cut-over.
+    ///
+    /// # Errors
+    /// `WRONG_PHASE`.
+    pub fn allows_cutover(&self, migration: &Migration) -> Result<(), Problem> {
+        let refuse =
+            |why: String, next| Err(Problem::new(Code::WrongPhase, "the cut-over", why, next).of(&migration.dataset));
+        if let Some(open) = self.cutover_of(migration).filter(|cutover| !cutover.step.is_end()) {
+            return refuse(format!("cut-over {} is under way", open.number), "`skein cutovers` shows it");
+        }
+        match migration.held() {
+            _ if migration.is_handed_over() => Err(tasks::handed_over(migration, "the cut-over")),
+            _ if migration.phase != Phase::Committed => Err(wrong_phase(migration, "the cut-over")),
+            0 => Ok(()),
+            held => refuse(format!("{held} of its partitions are rolled back"), "`skein resume` copies them again"),
+        }
+    }
+}
+
+impl Cutover {
+    /// Refuses a decision that its step does not allow, or that must be somebody else's.
+    ///
+    /// # Errors
+    /// `WRONG_PHASE` or `FORBIDDEN`.
+    pub fn allows(&self, decision: CutoverDecision, actor: &str) -> Result<(), Problem> {
+        use CutoverStep as S;
+        let what = format!("cut-over {}", self.number);
+        let fits = match decision {
+            CutoverDecision::Approve => {
+                self.step == S::Approval && self.approved_by.len() < self.settings.approvals.into()
+            }
+            CutoverDecision::Confirm if self.settings.has_command => {
+                matches!(self.step, S::Stop | S::Switch | S::Resume) && self.problem.is_some()
+            }
+            CutoverDecision::Confirm => self.step == S::Stop,
+            CutoverDecision::Abort => self.step < S::HandOver,
+        };
+        if !fits {
+            let why = format!("it is at the step `{}`, which does not wait for this", self.step.name());
+            return Err(Problem::new(Code::WrongPhase, what, why, "`skein cutovers` shows what it waits for"));
+        }
+        let mut barred = self.approved_by.iter().chain(self.settings.not_by_requester.then_some(&self.requested_by));
+        if decision == CutoverDecision::Approve && barred.any(|name| is_same_person(name, actor)) {
+            let why = format!("{actor} has requested or approved it already, and the policy wants somebody else");
+            return Err(forbidden(&what, why, "let another approver look at it"));
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn requested(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    migrations: &[MigrationId],
+    settings: CutoverSettings,
+    reason: &str,
+) -> Applied {
+    let (tables, mut policies): (BTreeSet<MigrationId>, _) = (migrations.iter().copied().collect(), BTreeSet::new());
+    for id in &tables {
+        let migration = state.migrations.get(id).ok_or_else(|| unknown(*id))?;
+        state.allows_cutover(migration)?;
+        policies.insert(migration.policy.clone());
+    }
+    let Some(policy) = policies.pop_first().filter(|_| policies.is_empty()) else {
+        let why = "its tables are not those of one policy";
+        return Err(Problem::new(Code::RequestInvalid, "the cut-over", why, "ask for one cut-over for each policy"));
+    };
+    let number = state.cutovers.last_key_value().map_or(1, |(last, _)| last + 1);
+    let mut cutover = Cutover::new(number, policy, tables.iter().copied().collect(), settings, stamp.actor);
+    cutover.began.insert(CutoverStep::Approval, stamp.at_millis);
+    state.cutovers.insert(number, cutover);
+    let mut earlier = BTreeSet::new();
+    for id in tables {
+        state.change(id, stamp, |migration| {
+            earlier.extend(migration.following.get_or_insert_default().cutover.replace(number));
+            None
+        });
+        state.tell(id, stamp, with_reason(&format!("cut-over {number} is requested"), reason));
+    }
+    // The histories of its tables tell of a cut-over that is nobody's last one.
+    for old in earlier {
+        let is_last = |table: &Migration| state.cutover_of(table).is_some_and(|last| last.number == old);
+        if state.cutovers.get(&old).is_some_and(|cutover| !cutover.migrations(state).any(is_last)) {
+            state.cutovers.remove(&old);
+        }
+    }
+    Ok(Answer::Applied)
+}
+
+/// The cut-over with this number and these tables.
+fn named(state: &State, number: u64, tables: &[MigrationId]) -> Result<Cutover, Problem> {
+    let missing =
+        || Problem::new(Code::NotFound, format!("cut-over {number}"), "there is none", "`skein cutovers` lists them");
+    state.cutovers.get(&number).filter(|cutover| cutover.tables == tables).cloned().ok_or_else(missing)
+}
+
+pub(super) fn decided(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    (number, tables): (u64, &[MigrationId]),
+    decision: CutoverDecision,
+    reason: &str,
+) -> Applied {
+    let mut cutover = named(state, number, tables)?;
+    cutover.allows(decision, stamp.actor)?;
+    let (said, to) = match (decision, cutover.step) {
+        (CutoverDecision::Approve, _) => ("is approved", None),
+        (CutoverDecision::Abort, _) => ("is given up", Some(cutover.way_out())),
+        (CutoverDecision::Confirm, CutoverStep::Stop) => ("has its writers stopped", Some(CutoverStep::LastRound)),
+        (CutoverDecision::Confirm, CutoverStep::Switch) => ("has its writers started", Some(CutoverStep::Done)),
+        (CutoverDecision::Confirm, _) => ("has its writers started", Some(CutoverStep::Aborted)),
+    };
+    tables.iter().for_each(|id| state.tell(*id, stamp, with_reason(&format!("cut-over {number} {said}"), reason)));
+    let Some(to) = to else {
+        cutover.approved_by.push(stamp.actor.to_owned());
+        state.cutovers.insert(number, cutover);
+        return Ok(Answer::Applied);
+    };
+    let problem = (decision == CutoverDecision::Abort).then(|| {
+        let why = with_reason(&format!("{} gave it up", stamp.actor), reason);
+        Problem::new(Code::ByRequest, format!("cut-over {number}"), why, "let the writers go on with the old tables")
+    });
+    enter(state, stamp, cutover, to, problem);
+    Ok(Answer::Applied)
+}
+
+pub(super) fn advanced(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    (number, tables): (u64, &[MigrationId]),
+    (turn, to): (u64, CutoverStep),
+    problem: Option<&Problem>,
+) -> Applied {
+    use CutoverStep as S;
+    let mut cutover = named(state, number, tables)?;
+    let is_free = |table: &Migration| table.phase == Phase::Committed && table.task().is_none();
+    let fits = match (cutover.step, to) {
+        (S::Approval, S::Verify) => {
+            cutover.approved_by.len() >= cutover.settings.approvals.into() && cutover.migrations(state).all(is_free)
+        }
+        (S::Verify, S::Stop) => cutover.migrations(state).all(is_free),
+        (S::Stop, S::Stop | S::LastRound) | (S::Switch, S::Switch) | (S::Resume, S::Resume) => {
+            cutover.settings.has_command
+        }
+        (S::Quiet, S::LastRound) | (S::Switch, S::Done) | (S::Resume, S::Aborted) => true,
+        (S::LastRound, S::Quiet) | (S::Proof, S::LastRound) => cutover.is_idle(state),
+        (S::Quiet, S::Proof) => cutover.is_idle(state) && cutover.rounds == cutover.rounds_now(state),
+        (S::Proof, S::HandOver) => cutover.is_proved(state),
+        (S::HandOver, S::Switch | S::Done) => cutover.migrations(state).all(|table| table.task().is_none()),
+        (from, _) => from < S::HandOver && to == cutover.way_out(),
+    };
+    let is_there =
+        |table: &Migration| state.cutover_of(table).is_some_and(|last| last.number == number) && table.is_published();
+    let begins_work = matches!(to, S::Verify | S::LastRound | S::Proof | S::HandOver);
+    if cutover.turn != turn || !fits || begins_work && !cutover.migrations(state).all(is_there) {
+        let why = format!("it is at the step `{}`, and its tables do not allow `{}`", cutover.step.name(), to.name());
+        return Err(Problem::new(
+            Code::WrongPhase,
+            format!("cut-over {number}"),
+            why,
+            "nothing: the leader decides again",
+        ));
+    }
+    if to == cutover.step {
+        cutover.problem = problem.cloned();
+        state.cutovers.insert(number, cutover);
+    } else {
+        enter(state, stamp, cutover, to, problem.cloned());
+    }
+    Ok(Answer::Applied)
+}
+
+fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverStep, problem: Option<Problem>) {
+    use CutoverStep as S;
+    let (number, from, tables) = (cutover.number, cutover.step, cutover.tables.clone());
+    let is_first = cutover.began.insert(to, stamp.at_millis).is_none();
+    let gives_up = from < S::HandOver && matches!(to, S::Resume | S::Aborted);
+    // A note on a late writer stays until the proof holds, and the reason for giving up stays for good.
+    let keeps = matches!(to, S::Quiet | S::Proof | S::Aborted);
+    cutover.problem = problem.or(cutover.problem.filter(|_| keeps));
+    if to == S::LastRound || to == S::Stop && cutover.settings.has_command {
+        cutover.stopped_at.get_or_insert(stamp.at_millis);
+    }
+    (cutover.step, cutover.turn, cutover.rounds) = (to, cutover.turn + 1, cutover.rounds_now(state));
+    let because = cutover.problem.as_ref().filter(|_| gives_up).map_or("", |problem| &problem.why);
+    let said = with_reason(&format!("cut-over {number}: {}", to.name()), because);
+    state.cutovers.insert(number, cutover);
+    for id in tables {
+        let is_part = |table: &&Migration| {
+            table.is_published() && state.cutover_of(table).is_some_and(|last| last.number == number)
+        };
+        if state.migrations.get(&id).filter(is_part).is_none() {
+            continue;
+        }
+        state.change(id, stamp, |migration| {
+            match to {
+                S::Verify => tasks::begin(migration, stamp, Task::Verify { depth: Depth::Full, repair: false }),
+                S::Proof => tasks::begin(migration, stamp, Task::Verify { depth: Depth::Final, repair: false }),
+                S::HandOver => tasks::begin(migration, stamp, Task::HandOver),
+                S::LastRound => rounds::request_sync(migration, stamp),
+                _ if gives_up && matches!(from, S::Verify | S::Proof) => {
+                    if migration.open_task().is_some() && migration.phase == Phase::Committed {
+                        rounds::discard(migration);
+                    }
+                    if migration.open_task().is_none() {
+                        tasks::give_up(migration, "its cut-over was given up");
+                    }
+                }
+                _ => {}
+            }
+            None
+        });
+        if is_first {
+            state.tell(id, stamp, said.clone());
+        }
+        rounds::open_if_requested(state, stamp, id);
+    }
+}

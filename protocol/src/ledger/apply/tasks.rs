@@ -1,0 +1,225 @@
+//! Tasks of published tables are requested and end. In between they are rounds (`rounds`).
+
+use super::requests::{each, with_reason};
+use super::{Stamp, pause, remember, rounds, unknown, wrong_phase};
+use crate::ids::MigrationId;
+use crate::ledger::cutover::CutoverStep;
+use crate::ledger::entry::{Answer, Fence};
+use crate::ledger::following::Lag;
+use crate::ledger::migration::{Migration, Phase};
+use crate::ledger::state::State;
+use crate::ledger::tasks::{Comparison, Depth, Handover, Task, TaskEnd};
+use crate::problem::{Code, Problem};
+use crate::shown;
+
+type Applied = Result<Answer, Problem>;
+
+impl State {
+    /// Refuses a task that a table does not allow at `now`.
+    ///
+    /// # Errors
+    /// `WRONG_PHASE`.
+    pub fn allows_task(&self, migration: &Migration, task: &Task, now: u64) -> Result<(), Problem> {
+        let refuse = |why: String, next: &str| {
+            Err(Problem::new(Code::WrongPhase, format!("the {}", task.name()), why, next).of(&migration.dataset))
+        };
+        let is_stopped = migration.phase != Phase::Committed;
+        let code = migration.problem.as_ref().map(|problem| problem.code).filter(|_| is_stopped);
+        let step = self.cutover_of(migration).map(|cutover| cutover.step);
+        let is_stuck = *task == Task::Revert && is_stopped && step == Some(CutoverStep::HandOver);
+        if !migration.is_published() {
+            return Err(wrong_phase(migration, task.name()));
+        }
+        if step.is_some_and(|step| step != CutoverStep::Approval && !step.is_end()) && !is_stuck {
+            return refuse(
+                "its cut-over is under way".to_owned(),
+                "wait for it, or give it up with `skein cutover --abort`",
+            );
+        }
+        if let Some(other) = migration.task().filter(|_| !is_stopped) {
+            return refuse(format!("its {} is under way", other.name()), "wait until that has ended");
+        }
+        if is_stopped && (code == Some(Code::ByRequest) || migration.round().is_some() && migration.intent.is_some()) {
+            return refuse("the table is paused".to_owned(), "resume it first");
+        }
+        match (task, migration.handover()) {
+            (
+                Task::Verify { depth: Depth::Final, .. }
+                | Task::Repair(_)
+                | Task::Release
+                | Task::HandOver
+                | Task::DropEntry,
+                _,
+            ) => refuse("only Skein begins it".to_owned(), "report this bug"),
+            (Task::Verify { .. } | Task::Restore(_), _) if migration.is_handed_over() => {
+                Err(handed_over(migration, task.name()))
+            }
+            (Task::Verify { .. } | Task::Restore(_), _) => Ok(()),
+            (_, Some(Handover { retired: Some((at, _)), .. })) => {
+                refuse(format!("it was retired at {}", shown::time(*at)), "nothing: its migration is over")
+            }
+            (Task::Revert, _) if migration.is_handed_over() => Ok(()),
+            (Task::Retire, Some(_)) if is_stopped => {
+                refuse(format!("it is {}", migration.phase), "read its problem, then resume it")
+            }
+            (Task::Retire, Some(handover)) if now < handover.probation_until => refuse(
+                format!("its probation lasts until {}", shown::time(handover.probation_until)),
+                "retire it after that",
+            ),
+            (Task::Retire, Some(_)) => Ok(()),
+            _ => refuse("it is not handed over".to_owned(), "`skein cutover` hands it over"),
+        }
+    }
+
+    /// Adds a line to a history, also while a round is open.
+    pub(super) fn tell(&mut self, id: MigrationId, stamp: Stamp<'_>, what: String) {
+        if let Some(migration) = self.migrations.get_mut(&id) {
+            remember(migration, stamp, what);
+        }
+    }
+}
+
+pub(super) fn handed_over(migration: &Migration, what: &str) -> Problem {
+    let next = "`skein cutover --revert` takes it back, unless it has been written since";
+    Problem::new(Code::WrongPhase, what, "the table is handed over to its writers", next).of(&migration.dataset)
+}
+
+pub(super) fn requested(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    migrations: &[MigrationId],
+    task: &Task,
+    reason: &str,
+) -> Answer {
+    each(state, migrations, |state, id| {
+        state.allows_task(state.migrations.get(id).ok_or_else(|| unknown(*id))?, task, stamp.at_millis)?;
+        state.change(*id, stamp, |migration| {
+            if migration.phase != Phase::Committed {
+                rounds::discard(migration);
+            }
+            begin(migration, stamp, task.clone());
+            None
+        });
+        let what = match task {
+            Task::Restore(restore) => {
+                restore.round.map_or_else(|| restore.partitions.join(", "), |round| format!("round {round}"))
+            }
+            _ => "the table".to_owned(),
+        };
+        state.tell(
+            *id,
+            stamp,
+            with_reason(&format!("{} of {} is requested", task.name(), shown::shortened(&what, 200)), reason),
+        );
+        rounds::open_if_requested(state, stamp, *id);
+        Ok(())
+    })
+}
+
+pub(super) fn begin(migration: &mut Migration, stamp: Stamp<'_>, task: Task) {
+    let following = migration.following.get_or_insert_default();
+    (following.task, following.task_problem) = (Some(task), None);
+    stamp.actor.clone_into(&mut following.requested_by);
+}
+
+/// Drops a table's task, if it has one, because of `why`.
+pub(super) fn give_up(migration: &mut Migration, why: &str) {
+    if let Some(following) = &mut migration.following
+        && let Some(task) = following.task.take()
+    {
+        let problem = Problem::new(Code::ByRequest, format!("the {}", task.name()), why, "ask for it again");
+        following.task_problem = Some(Box::new(problem.of(&migration.dataset)));
+    }
+}
+
+pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &TaskEnd) -> Applied {
+    let migration = state.fenced(fence)?;
+    let task = migration.open_task().filter(|_| matches!(migration.step(), Phase::Preparation | Phase::Validation));
+    let next = match (task, end) {
+        (Some(Task::Verify { depth, repair }), TaskEnd::Verified(verified, _)) => (*repair
+            && matches!(verified.result, Comparison::Behind | Comparison::Differs))
+        .then_some(Task::Repair(*depth)),
+        (Some(Task::Retire), TaskEnd::Retired { drops, .. }) => drops.then_some(Task::DropEntry),
+        (Some(_), TaskEnd::Refused(_))
+        | (Some(Task::HandOver), TaskEnd::HandedOver)
+        | (Some(Task::Revert), TaskEnd::Reverted)
+        | (Some(Task::DropEntry), TaskEnd::Dropped) => None,
+        _ => return Err(wrong_phase(migration, "end of a task")),
+    };
+    let (name, mut said) = (task.map_or("", Task::name), String::new());
+    let settings = state.cutover_of(migration).map(|cutover| cutover.settings).unwrap_or_default();
+    state.change(fence.migration, stamp, |migration| {
+        rounds::discard(migration);
+        let following = migration.following.get_or_insert_default();
+        following.task = next;
+        said = match end {
+            TaskEnd::Verified(verified, problem) => {
+                following.verified = Some(verified.clone());
+                match verified.result {
+                    Comparison::Equal => following.lag = Lag { as_of: verified.at_millis, ..Lag::default() },
+                    Comparison::Behind => following.lag.behind = verified.behind,
+                    Comparison::Unknown | Comparison::Differs => {}
+                }
+                match problem.as_ref().filter(|_| following.task.is_none()) {
+                    Some(problem) => {
+                        pause(migration, problem.clone());
+                        format!("paused: {}: {}", problem.code, problem.why)
+                    }
+                    None => format!("verified: {}", verified.summary),
+                }
+            }
+            TaskEnd::Refused(problem) => {
+                following.task_problem = Some(Box::new(problem.clone()));
+                format!("the {name} was refused: {}", problem.why)
+            }
+            TaskEnd::HandedOver => {
+                following.handover = Some(Handover {
+                    at_millis: stamp.at_millis,
+                    snapshot: following.verified.as_ref().and_then(|verified| verified.version.snapshot),
+                    is_renamed: settings.rename,
+                    probation_until: stamp.at_millis.saturating_add(settings.probation_millis),
+                    late: 0,
+                    retired: None,
+                    is_dropped: false,
+                });
+                format!("handed over as {}", if settings.rename { &migration.dataset } else { &migration.target })
+            }
+            TaskEnd::Reverted => {
+                following.handover = None;
+                "the hand-over is reverted: the source counts again".to_owned()
+            }
+            TaskEnd::Retired { document, .. } => {
+                following
+                    .handover
+                    .iter_mut()
+                    .for_each(|handover| handover.retired = Some((stamp.at_millis, *document)));
+                "retired: its source is no longer watched".to_owned()
+            }
+            TaskEnd::Dropped => {
+                following.handover.iter_mut().for_each(|handover| handover.is_dropped = true);
+                "the source's entry is dropped; its files stay".to_owned()
+            }
+        };
+        None
+    });
+    state.tell(fence.migration, stamp, said);
+    rounds::open_if_requested(state, stamp, fence.migration);
+    Ok(Answer::Applied)
+}
+
+pub(super) fn written_late(state: &mut State, stamp: Stamp<'_>, fence: Fence, late: u64, problem: &Problem) -> Applied {
+    let migration = state.fenced(fence)?;
+    let is_news = migration.handover().is_some_and(|handover| handover.retired.is_none() && handover.late != late);
+    if !is_news || migration.phase != Phase::Committed || migration.task().is_some_and(|task| *task != Task::Retire) {
+        return Err(wrong_phase(migration, "late write"));
+    }
+    state.change(fence.migration, stamp, |migration| {
+        rounds::discard(migration);
+        let following = migration.following.get_or_insert_default();
+        following.task_problem = following.task.take().map(|_| Box::new(problem.clone()));
+        following.handover.iter_mut().for_each(|handover| handover.late = late);
+        pause(migration, problem.clone());
+        Some(format!("paused: {}: {}", problem.code, problem.why))
+    });
+    Ok(Answer::Applied)
+}

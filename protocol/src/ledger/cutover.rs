@@ -1,0 +1,244 @@
+//! A cut-over as the ledger keeps it: tables of one policy that are handed over together.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{Migration, Phase, State};
+use crate::defects::{self, Defect};
+use crate::ids::{MigrationId, PolicyName};
+use crate::ledger::tasks::{Comparison, Depth};
+use crate::policy::{Approval, CutoverRules, StopWriters};
+use crate::problem::Problem;
+
+/// The steps of a cut-over, in order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum CutoverStep {
+    /// It waits for its approvals.
+    Approval,
+    /// Every table is verified while its writers go on.
+    Verify,
+    /// The writers are stopped.
+    Stop,
+    /// The last changes are copied.
+    LastRound,
+    /// The sources must stay unchanged for the quiet time.
+    Quiet,
+    /// Every table is proved to equal its source.
+    Proof,
+    /// The proved snapshots are tagged, and names are swapped. From here on it cannot be given up.
+    HandOver,
+    /// The command starts the writers on the new tables.
+    Switch,
+    /// The tables are handed over.
+    Done,
+    /// It was given up, and the command starts the writers on the sources again.
+    Resume,
+    /// It was given up.
+    Aborted,
+}
+
+impl CutoverStep {
+    /// Whether nothing follows.
+    #[must_use]
+    pub fn is_end(self) -> bool {
+        matches!(self, Self::Done | Self::Aborted)
+    }
+
+    /// Its name for people.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Approval => "approval",
+            Self::Verify => "verification",
+            Self::Stop => "stop the writers",
+            Self::LastRound => "last round",
+            Self::Quiet => "quiet time",
+            Self::Proof => "final proof",
+            Self::HandOver => "hand-over",
+            Self::Switch => "start the writers",
+            Self::Done => "done",
+            Self::Resume => "let the writers go on",
+            Self::Aborted => "aborted",
+        }
+    }
+}
+
+/// The policy's rules when a cut-over was requested. They hold until its end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CutoverSettings {
+    /// Approvals that it needs.
+    pub approvals: u8,
+    /// Whether its requester may not approve it.
+    pub not_by_requester: bool,
+    /// Whether a command stops and starts the writers.
+    pub has_command: bool,
+    /// Whether the targets take their sources' names.
+    pub rename: bool,
+    /// The quiet time.
+    pub quiet_millis: u64,
+    /// How long writers wait at most.
+    pub timeout_millis: u64,
+    /// The time between hand-over and retirement.
+    pub probation_millis: u64,
+}
+
+impl CutoverSettings {
+    /// The settings of a policy with these rules.
+    #[must_use]
+    pub fn of(rules: &CutoverRules, approval: Approval) -> Self {
+        Self {
+            approvals: if approval.required { approval.count } else { 0 },
+            not_by_requester: approval.not_by_submitter,
+            has_command: rules.stop == StopWriters::Command,
+            rename: rules.rename,
+            quiet_millis: rules.quiet.millis(),
+            timeout_millis: rules.timeout.millis(),
+            probation_millis: rules.probation.millis(),
+        }
+    }
+}
+
+/// What a person decides about a cut-over.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum CutoverDecision {
+    /// It may begin.
+    Approve,
+    /// The writers are stopped. In a step in which the command fails: they were started by hand.
+    Confirm,
+    /// Give it up.
+    Abort,
+}
+
+/// One cut-over. Times are milliseconds since 1970.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cutover {
+    /// Its number in the fleet.
+    pub number: u64,
+    /// The policy of its tables.
+    pub policy: PolicyName,
+    /// Its tables, sorted.
+    pub tables: Vec<MigrationId>,
+    /// Its rules.
+    pub settings: CutoverSettings,
+    /// Who asked for it.
+    pub requested_by: String,
+    /// Who approved it.
+    pub approved_by: Vec<String>,
+    /// Where it is.
+    pub step: CutoverStep,
+    /// Counts its steps. An entry that was decided at an earlier one is refused.
+    pub turn: u64,
+    /// When each step last began.
+    pub began: BTreeMap<CutoverStep, u64>,
+    /// Since when the writers wait.
+    pub stopped_at: Option<u64>,
+    /// The rounds of all its tables when the present step began.
+    pub rounds: u64,
+    /// Why it was given up, why it went back to the last round, or why its command fails.
+    pub problem: Option<Problem>,
+}
+
+impl Cutover {
+    /// One that has not begun.
+    #[must_use]
+    pub fn new(
+        number: u64,
+        policy: PolicyName,
+        tables: Vec<MigrationId>,
+        settings: CutoverSettings,
+        requested_by: &str,
+    ) -> Self {
+        Self {
+            number,
+            policy,
+            tables,
+            settings,
+            requested_by: requested_by.to_owned(),
+            approved_by: Vec::new(),
+            step: CutoverStep::Approval,
+            turn: 0,
+            began: BTreeMap::new(),
+            stopped_at: None,
+            rounds: 0,
+            problem: None,
+        }
+    }
+
+    /// When the present step began.
+    #[must_use]
+    pub fn since(&self) -> u64 {
+        self.began.get(&self.step).copied().unwrap_or(0)
+    }
+
+    /// How long the writers have waited at `now`, or did in all.
+    #[must_use]
+    pub fn waited_millis(&self, now: u64) -> Option<u64> {
+        Some(if self.step.is_end() { self.since() } else { now }.saturating_sub(self.stopped_at?))
+    }
+
+    /// The step that gives it up.
+    #[must_use]
+    pub fn way_out(&self) -> CutoverStep {
+        if self.settings.has_command && self.stopped_at.is_some() { CutoverStep::Resume } else { CutoverStep::Aborted }
+    }
+
+    /// Its tables.
+    pub fn migrations<'a>(&'a self, state: &'a State) -> impl Iterator<Item = &'a Migration> + Clone {
+        self.tables.iter().filter_map(|id| state.migration(*id))
+    }
+
+    /// How many rounds its tables have had.
+    #[must_use]
+    pub fn rounds_now(&self, state: &State) -> u64 {
+        self.migrations(state).filter_map(|table| table.following.as_ref()).map(|following| following.rounds).sum()
+    }
+
+    /// Whether no table has a round, a sync or a task that waits or runs.
+    #[must_use]
+    pub fn is_idle(&self, state: &State) -> bool {
+        self.migrations(state).all(|table| {
+            let is_synced = table.following.as_ref().is_some_and(|one| one.syncs_answered == one.syncs_requested);
+            table.step() == Phase::Committed && table.task().is_none() && is_synced
+        })
+    }
+
+    /// Whether the final proof holds for every table as it is now.
+    #[must_use]
+    pub fn is_proved(&self, state: &State) -> bool {
+        let is_proved = |table: &Migration| {
+            let rounds = table.following.as_ref().filter(|one| one.task_problem.is_none()).map(|one| one.rounds);
+            table.verified().is_some_and(|one| {
+                (one.depth, one.result, Some(one.rounds)) == (Depth::Final, Comparison::Equal, rounds)
+            })
+        };
+        let mut tables = self.migrations(state);
+        self.is_idle(state)
+            && if defects::is(Defect::AnyProofCounts) { tables.any(is_proved) } else { tables.all(is_proved) }
+    }
+}
+
+impl State {
+    /// The cut-overs that are some table's last one, by number.
+    #[must_use]
+    pub fn cutovers(&self) -> &BTreeMap<u64, Cutover> {
+        &self.cutovers
+    }
+
+    /// A table's last cut-over.
+    #[must_use]
+    pub fn cutover_of(&self, migration: &Migration) -> Option<&Cutover> {
+        self.cutovers.get(&migration.following.as_ref()?.cutover?)
+    }
+
+    /// Whether no round may change the table any more, because its final proof has begun.
+    #[must_use]
+    pub fn is_frozen(&self, migration: &Migration) -> bool {
+        migration.is_handed_over() && !defects::is(Defect::RoundAfterHandover)
+            || self.cutover_of(migration).is_some_and(|cutover| cutover.step == CutoverStep::Proof)
+    }
+}

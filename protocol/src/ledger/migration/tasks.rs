@@ -1,0 +1,210 @@
+//! Tasks of a published table, and what the ledger keeps of their results. A task is done by a round of its own.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::Migration;
+use crate::follow::TargetVersion;
+use crate::hash::Hash256;
+use crate::problem::Problem;
+
+/// Work on a published table other than copying what has changed. A table has one at a time.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename = "TableTask")]
+pub enum Task {
+    /// Compare it with its source.
+    Verify {
+        /// How thoroughly.
+        depth: Depth,
+        /// Whether partitions that differ are copied again.
+        repair: bool,
+    },
+    /// Copy the partitions again that the last verification found to differ, then verify at this depth.
+    Repair(Depth),
+    /// Roll partitions back.
+    Restore(Restore),
+    /// Copy the partitions again that were rolled back.
+    Release,
+    /// Tag the proved snapshot, and swap the names if the cut-over says so.
+    HandOver,
+    /// Undo the hand-over.
+    Revert,
+    /// List the source a last time.
+    Retire,
+    /// Drop the source's entry.
+    DropEntry,
+}
+
+impl Task {
+    /// Whether its round may commit a snapshot.
+    #[must_use]
+    pub fn changes_rows(&self) -> bool {
+        matches!(self, Self::Repair(_) | Self::Restore(_) | Self::Release)
+    }
+
+    /// Its name in messages.
+    #[must_use]
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Verify { .. } => "verification",
+            Self::Repair(_) => "repair",
+            Self::Restore(_) => "partial rollback",
+            Self::Release => "release of held partitions",
+            Self::HandOver => "hand-over",
+            Self::Revert => "revert",
+            Self::Retire | Self::DropEntry => "retirement",
+        }
+    }
+}
+
+/// How thoroughly a table is compared with its source.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Depth {
+    /// By listings, manifests and the lengths of files.
+    Quick,
+    /// By every row of both, with the policy's checks and witness.
+    Full,
+    /// The last proof of a cut-over: as `quick`, with the policy's checks, and no job may be writing.
+    Final,
+}
+
+/// The part of a table that a rollback is about.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Restore {
+    /// Source partitions by name.
+    pub partitions: Vec<String>,
+    /// Whether they leave the table, whatever they held before.
+    pub remove: bool,
+    /// In place of partitions: those of this round.
+    pub round: Option<u64>,
+    /// How many rounds the table had when the rollback was previewed.
+    pub seen: u64,
+}
+
+/// The result of a verification, from best to worst.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Comparison {
+    /// The table equals its source under the rules.
+    Equal,
+    /// The source has changed since it was copied; everything else is equal.
+    Behind,
+    /// They could not be compared.
+    Unknown,
+    /// The table does not have the rows that were copied, or a check fails.
+    Differs,
+}
+
+impl Comparison {
+    /// Its name for people.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Equal => "equal",
+            Self::Behind => "behind its source",
+            Self::Unknown => "not compared",
+            Self::Differs => "different",
+        }
+    }
+}
+
+/// The last verification of a table.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Verified {
+    /// How thorough it was.
+    pub depth: Depth,
+    /// Its result.
+    pub result: Comparison,
+    /// The result in a sentence.
+    pub summary: String,
+    /// When it began, milliseconds since 1970.
+    pub at_millis: u64,
+    /// Source partitions that had changed.
+    pub behind: u32,
+    /// The version of the table that was compared.
+    pub version: TargetVersion,
+    /// How many rounds the table had.
+    pub rounds: u64,
+    /// Blob of its findings. They hold sample rows, so the API never tells this hash.
+    pub document: Hash256,
+}
+
+/// A table that belongs to its writers now.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Handover {
+    /// When it was handed over, milliseconds since 1970.
+    pub at_millis: u64,
+    /// The snapshot that was proved. Absent for a table that never had one.
+    pub snapshot: Option<i64>,
+    /// Whether it has the source's name.
+    pub is_renamed: bool,
+    /// When its probation ends.
+    pub probation_until: u64,
+    /// Fingerprint of the late writes that were last alerted; 0 if there were none.
+    pub late: u64,
+    /// When it was retired, and the blob of what can be freed.
+    pub retired: Option<(u64, Hash256)>,
+    /// Whether Skein has dropped the source's entry.
+    pub is_dropped: bool,
+}
+
+/// The end of a task that makes no snapshot.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TaskEnd {
+    /// The table was compared. The problem is present if it differs.
+    Verified(Verified, Option<Problem>),
+    /// The task cannot be done, and has changed nothing.
+    Refused(Problem),
+    /// The table is handed over.
+    HandedOver,
+    /// The hand-over is undone.
+    Reverted,
+    /// The source is no longer watched.
+    Retired {
+        /// Blob of what can be freed.
+        document: Hash256,
+        /// Whether its entry is dropped next.
+        drops: bool,
+    },
+    /// The source's entry is gone.
+    Dropped,
+}
+
+impl Migration {
+    /// The task that waits or runs.
+    #[must_use]
+    pub fn task(&self) -> Option<&Task> {
+        self.following.as_ref()?.task.as_ref()
+    }
+
+    /// The task of the open round.
+    #[must_use]
+    pub fn open_task(&self) -> Option<&Task> {
+        self.task().filter(|_| self.round().is_some_and(|round| round.is_task))
+    }
+
+    /// The last verification.
+    #[must_use]
+    pub fn verified(&self) -> Option<&Verified> {
+        self.following.as_ref()?.verified.as_ref()
+    }
+
+    /// Its hand-over, unless that was reverted.
+    #[must_use]
+    pub fn handover(&self) -> Option<&Handover> {
+        self.following.as_ref()?.handover.as_ref()
+    }
+
+    /// Whether its table is handed over, or is being handed over. No row of it is changed by Skein then.
+    #[must_use]
+    pub fn is_handed_over(&self) -> bool {
+        self.handover().is_some() || matches!(self.task(), Some(Task::HandOver | Task::Revert))
+    }
+
+    /// How many of its partitions were rolled back and are left alone.
+    #[must_use]
+    pub fn held(&self) -> u32 {
+        self.following.as_ref().and_then(|following| following.table).map_or(0, |table| table.held)
+    }
+}

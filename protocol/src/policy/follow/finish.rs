@@ -1,0 +1,97 @@
+//! The parts of a policy about the end of a migration: scheduled verifications, and the cut-over.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::HOUR;
+use crate::policy::quantity::TimeLimit;
+use crate::policy::yaml::decode::{Decode, Decoder};
+use crate::policy::yaml::tree::Node;
+use crate::policy::yaml::values::choice;
+
+const DAY_SECONDS: u64 = 24 * 3_600;
+
+/// Skein compares each published table with its source again and again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
+pub struct Verify {
+    /// The time between two verifications of a table.
+    pub every: TimeLimit,
+    /// Whether metadata alone is compared.
+    pub quick: bool,
+}
+
+impl Default for Verify {
+    fn default() -> Self {
+        Self { every: TimeLimit::of_seconds(7 * DAY_SECONDS), quick: false }
+    }
+}
+
+impl Decode for Verify {
+    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
+        let usual = Self::default();
+        decoder.object(node, |fields| Self {
+            every: fields.or("every", usual.every),
+            quick: fields.or("quick", usual.quick),
+        })
+    }
+
+    fn blank() -> Self {
+        Self::default()
+    }
+}
+
+/// How `skein cutover` hands tables over to their writers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
+pub struct CutoverRules {
+    /// Who stops the writers.
+    pub stop: StopWriters,
+    /// How long the source must stay unchanged after the writers were stopped.
+    pub quiet: TimeLimit,
+    /// How long writers wait at most. After that they go on with the source, and so does following.
+    pub timeout: TimeLimit,
+    /// The time between the hand-over and the earliest `skein retire`.
+    pub probation: TimeLimit,
+    /// Whether the Iceberg table takes the source's name. Both must be in one metastore whose connection allows it.
+    pub rename: bool,
+}
+
+choice! {
+    /** Who stops the writers of a source. */
+    StopWriters {
+        /** People do, and one of them confirms it. */
+        Confirm = "confirm",
+        /** The command that the source's connection has for it. */
+        Command = "command",
+    } default Confirm
+}
+
+impl Default for CutoverRules {
+    fn default() -> Self {
+        Self {
+            stop: StopWriters::Confirm,
+            quiet: TimeLimit::of_seconds(15 * 60),
+            timeout: HOUR,
+            probation: TimeLimit::of_seconds(14 * DAY_SECONDS),
+            rename: false,
+        }
+    }
+}
+
+impl Decode for CutoverRules {
+    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
+        let usual = Self::default();
+        decoder.object(node, |fields| Self {
+            stop: fields.or("stop", usual.stop),
+            quiet: fields.or("quiet", usual.quiet),
+            timeout: fields.or("timeout", usual.timeout),
+            probation: fields.or("probation", usual.probation),
+            rename: fields.or("rename", usual.rename),
+        })
+    }
+
+    fn blank() -> Self {
+        Self::default()
+    }
+}

@@ -1,0 +1,66 @@
+//! The requests that finish migrations in live seeds: verifications, partial rollbacks and cut-overs.
+
+use serde_json::{Value, json};
+use skein_protocol::ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
+use skein_protocol::ledger::{Migration, Phase, State};
+
+use super::outside::Question;
+
+fn post(path: impl Into<String>, body: Value) -> Option<Question> {
+    Some(Question::Post { path: path.into(), body })
+}
+
+/// The request of an order about a table.
+pub(super) fn question(name: &str, table: &Migration, state: &State) -> Option<Question> {
+    let (ids, rollback) = ([table.id], format!("/v1/migrations/{}/rollback", table.id));
+    let cutover = state.cutovers().values().find(|cutover| cutover.policy == table.policy && !cutover.step.is_end());
+    match name {
+        "verify" | "repair" => post("/v1/verify", json!({ "migrations": ids, "repair": name == "repair" })),
+        "partition rollback" | "partition removal" => {
+            post(rollback, json!({ "partitions": ["part=p0"], "remove": name == "partition removal" }))
+        }
+        "round rollback" => post(rollback, json!({ "round": table.following.as_ref()?.rounds })),
+        "cutover" => {
+            let free = state
+                .migrations()
+                .values()
+                .filter(|one| one.policy == table.policy && state.allows_cutover(one).is_ok());
+            post("/v1/cutovers", json!({ "migrations": free.map(|one| one.id).collect::<Vec<_>>() }))
+        }
+        "revert" => post("/v1/revert", json!({ "migrations": ids })),
+        "abort" => decide(cutover?, CutoverDecision::Abort),
+        _ => go_on(cutover?),
+    }
+}
+
+fn decide(cutover: &Cutover, decision: CutoverDecision) -> Option<Question> {
+    post(format!("/v1/cutovers/{}/decision", cutover.number), json!({ "decision": decision }))
+}
+
+/// The decision that a cut-over waits for.
+pub(super) fn go_on(cutover: &Cutover) -> Option<Question> {
+    match cutover.step {
+        CutoverStep::Approval if cutover.approved_by.len() < cutover.settings.approvals.into() => {
+            decide(cutover, CutoverDecision::Approve)
+        }
+        CutoverStep::Stop => decide(cutover, CutoverDecision::Confirm),
+        _ => None,
+    }
+}
+
+/// What the caretaker does about a table that was handed over or rolled back in part, so that it ends equal to its source.
+pub(super) fn concern(table: &Migration, state: &State) -> Option<Question> {
+    let (ids, is_idle) =
+        (json!({ "migrations": [table.id] }), table.step() == Phase::Committed && table.task().is_none());
+    let is_over = state.cutover_of(table).is_none_or(|cutover| cutover.step.is_end());
+    match table.handover() {
+        Some(handover) if handover.retired.is_some() => None,
+        Some(handover) if handover.late != 0 && is_over && table.task().is_none() => post("/v1/revert", ids),
+        // A retirement lists the source too. The other tables depend on the watch over their probation.
+        Some(_) if is_idle && table.dataset.table.ends_with("_0") => post("/v1/retire", ids),
+        None if is_idle && table.held() > 0 => {
+            post("/v1/actions", json!({ "action": "resume", "migrations": [table.id] }))
+        }
+        _ => None,
+    }
+}
