@@ -65,6 +65,7 @@ fn a_released_fleet_is_upgraded_and_taken_back_under_load_and_loses_and_doubles_
     assert_eq!(fleet.client().fleet()["format"], skein_protocol::wire::VERSION, "all nodes read it now");
 
     // The release has published these tables.
+    fleet.nodes[0].cli().run(&["verify", "--policy", "round-1"]).ended_with(0);
     let files = skein_tests::contents(&lake.warehouse().join("round_1.db"));
     let (path, content) = files.iter().find(|(_, content)| content.starts_with(b"PAR1")).unwrap();
     std::fs::write(path.with_file_name("late"), content).unwrap();

@@ -153,7 +153,7 @@ impl CutoverView {
                 format!("waits for approval ({} of {})", cutover.approved_by.len(), settings.approvals)
             }
             (Some(_), _) => "verified; waits until somebody confirms that the writers are stopped".to_owned(),
-            (_, S::Approval) => "waits until its tables have no other task".to_owned(),
+            (_, S::Approval) => "begins as soon as its tables are idle".to_owned(),
             (_, S::Done) => format!("handed over at {}", shown::time(cutover.since())),
             (_, S::Aborted) => format!("given up at {}", shown::time(cutover.since())),
             _ => step.name().to_owned(),

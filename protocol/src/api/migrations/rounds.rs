@@ -10,6 +10,7 @@ use crate::follow::{PartitionChanges, RoundRecord};
 use crate::hash::Hash256;
 use crate::ids::{MigrationId, TableName};
 use crate::ledger::cutover::CutoverStep;
+use crate::ledger::tasks::Comparison;
 use crate::ledger::{Migration, Phase, State};
 use crate::problem::Problem;
 use crate::shown;
@@ -112,7 +113,9 @@ impl FollowStatus {
 
     fn summarised(self, phase: Phase) -> Self {
         let as_of = self.as_of.map(shown::time);
+        let differs = self.verified.as_ref().is_some_and(|verified| verified.result == Comparison::Differs);
         let summary = match (self.behind, as_of) {
+            (0, _) if differs => "differed at its last verification".to_owned(),
             (0, None) => "not compared yet".to_owned(),
             (0, Some(time)) if phase != Phase::Committed || self.problem.is_some() => format!("last in step at {time}"),
             (0, Some(time)) => format!("in step as of {time}"),

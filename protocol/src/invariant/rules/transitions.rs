@@ -111,7 +111,8 @@ fn may_be_asked(step: &AppliedChange<'_>, request: Request, from: Phase, to: Pha
         }
         Request::Resume => {
             let back = if before.from == Some(P::Preparation) { Some(P::Queued) } else { before.from };
-            let doubted = before.intent.is_some() && before.problem == Some(Code::Difference);
+            let has_open_intent = before.intent.is_some() && before.from != Some(P::Committed);
+            let doubted = has_open_intent && before.problem == Some(Code::Difference);
             from == P::Paused && Some(to) == back && !doubted
         }
         Request::Cancel => {

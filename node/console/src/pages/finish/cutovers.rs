@@ -115,7 +115,7 @@ fn plan(cutover: &CutoverView) -> Markup {
     };
     html! {
         h2 { "Steps" }
-        (steps(&cutover.steps.iter().map(step).collect::<Vec<_>>()))
+        div.downwards { (steps(&cutover.steps.iter().map(step).collect::<Vec<_>>())) }
         h2 { "Tables" }
         div.scrolls tabindex="0" role="region" aria-label="Tables" { table {
             thead { tr { th scope="col" { "Table" } th scope="col" { "New name" } th scope="col" { "State" } } }

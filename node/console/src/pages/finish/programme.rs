@@ -23,7 +23,7 @@ pub(crate) fn section(programme: &Programme) -> Markup {
             tbody { @for (name, sum) in rows { tr {
                 th scope="row" { (name) }
                 @for (label, volume) in Milestones::NAMES.into_iter().zip(sum.each()) {
-                    td.number data-label=(label) { (shown::number(volume.tables)) " " small { (shown::bytes(volume.bytes)) } }
+                    td.number data-label=(label) { (shown::number(volume.tables)) " " small { "(" (shown::bytes(volume.bytes)) ")" } }
                 }
             } } }
         } }
