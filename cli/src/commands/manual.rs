@@ -18,7 +18,7 @@ const PAGES: &[(&str, &str)] = &[
     ("backstage", include_str!("../../../docs/backstage.md")),
     ("catalogs", include_str!("../../../docs/catalogs.md")),
     ("changed-types", include_str!("../../../docs/sources/changed-types.md")),
-    ("checksum", include_str!("../../../docs/checksum.md")),
+    ("checksum", include_str!("../../../docs/proof/checksum.md")),
     ("compatibility", include_str!("../../../docs/sources/compatibility.md")),
     ("concepts", include_str!("../../../docs/concepts.md")),
     ("configuration", include_str!("../../../docs/configuration.md")),
@@ -39,10 +39,10 @@ const PAGES: &[(&str, &str)] = &[
     ("playbook", include_str!("../../../docs/finish/playbook.md")),
     ("policy", include_str!("../../../docs/policy.md")),
     ("providers", include_str!("../../../docs/scaling/providers.md")),
-    ("reports", include_str!("../../../docs/reports.md")),
+    ("reports", include_str!("../../../docs/proof/reports.md")),
     ("rollback", include_str!("../../../docs/finish/rollback.md")),
     ("scaling", include_str!("../../../docs/scaling/README.md")),
-    ("script", include_str!("../../../docs/script.md")),
+    ("script", include_str!("../../../docs/proof/script.md")),
     ("sequencefile-rcfile", include_str!("../../../docs/sources/sequencefile-rcfile.md")),
     ("sign-in", include_str!("../../../docs/access/sign-in.md")),
     ("simulation", include_str!("../../../docs/internals/simulation.md")),
@@ -51,7 +51,7 @@ const PAGES: &[(&str, &str)] = &[
     ("transactional", include_str!("../../../docs/sources/transactional.md")),
     ("upgrading", include_str!("../../../docs/upgrading.md")),
     ("verify", include_str!("../../../docs/finish/verify.md")),
-    ("witness", include_str!("../../../docs/witness.md")),
+    ("witness", include_str!("../../../docs/proof/witness.md")),
 ];
 
 /// Prints the page of `topic`, or lists the topics.

@@ -76,7 +76,7 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
             };
             match &migration.problem {
                 None => format!(
-                    "{target} is published and equals its source under the plan as of {validated_at}: {kept}; no difference was found.{nulls}"
+                    "{target} is published and equals its source under the plan: {kept}; no difference was found.{nulls} Proved at {validated_at}."
                 ),
                 Some(problem) => format!(
                     "{target} stays published ({kept}): it was not withdrawn, {}: {}",

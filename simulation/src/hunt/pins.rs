@@ -69,11 +69,15 @@ pub(super) fn write(folder: &Path, chases: &[Chase], whole: bool) -> Result<()> 
         }
     }
     pins.sort_unstable_by(|one, other| one.defect.cmp(&other.defect));
+    let before = if path.exists() { std::fs::read_to_string(&path)? } else { String::new() };
     let mut text = HEAD.to_owned();
     for Pin { defect, subject } in &pins {
         match why.get(defect.as_str()) {
             Some(why) => writeln!(text, "{defect} {subject} # {}", why.replace('#', ""))?,
-            None => writeln!(text, "{defect} {subject}")?,
+            None => {
+                let pin = format!("{defect} {subject}");
+                writeln!(text, "{}", before.lines().find(|line| line.starts_with(&format!("{pin} #"))).unwrap_or(&pin))?;
+            }
         }
     }
     std::fs::write(&path, text).with_context(|| path.display().to_string())?;

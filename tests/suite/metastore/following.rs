@@ -9,7 +9,8 @@ use crate::site::Metastore;
 use crate::support::{Fleet, Options, Random};
 
 /// Connections of the nodes, and catalogs of Spark. A SQL catalog must have the name under which its rows are stored.
-const CATALOGS: [&str; 3] = ["skein", "rest", "hive"];
+/// All tests share one Spark session, so no other test may use these names.
+const CATALOGS: [&str; 3] = ["jdbc", "rest", "hive"];
 /// Written by Hive's committer, by Spark's own, and without partitions.
 const TABLES: [(&str, &str); 3] = [
     ("by_hive", "(id BIGINT, word STRING) PARTITIONED BY (dt STRING) STORED AS PARQUET"),
@@ -35,9 +36,9 @@ impl Site {
         let (spark, world, rest) = (Metastore::shared(), World::empty(), Service::start("rest"));
         let lake = world.lake().display().to_string();
         let connections = format!(
-            "connections:\n  legacy:\n{}  skein: {}\n  rest: {}\n  hive: {}\n",
+            "connections:\n  legacy:\n{}  jdbc: {}\n  rest: {}\n  hive: {}\n",
             spark.source(),
-            json!({ "kind": "iceberg", "catalogFile": world.catalog(), "warehouse": format!("{lake}/sql") }),
+            json!({ "kind": "iceberg", "catalogFile": world.catalog(), "catalogName": "jdbc", "warehouse": format!("{lake}/sql") }),
             json!({ "kind": "iceberg", "rest": { "uri": rest.text("uri") }, "warehouse": format!("{lake}/rest") }),
             json!({ "kind": "iceberg", "hive": { "uris": [spark.uri()] }, "warehouse": format!("{lake}/hive") }),
         );
@@ -49,9 +50,9 @@ impl Site {
             set(catalog, ".cache-enabled", "false");
         }
         for (catalog, key, value) in [
-            ("skein", ".type", "jdbc"),
-            ("skein", ".uri", &format!("jdbc:sqlite:{}", world.catalog().display())),
-            ("skein", ".warehouse", &lake),
+            ("jdbc", ".type", "jdbc"),
+            ("jdbc", ".uri", &format!("jdbc:sqlite:{}", world.catalog().display())),
+            ("jdbc", ".warehouse", &lake),
             ("rest", ".type", "rest"),
             ("rest", ".uri", rest.text("uri")),
             ("rest", ".io-impl", "org.apache.iceberg.hadoop.HadoopFileIO"),

@@ -79,6 +79,8 @@ fn lost(expected: &Value, found: &Value, at: &str) -> Option<String> {
             .zip(found)
             .enumerate()
             .find_map(|(index, (item, found))| lost(item, found, &format!("{at}[{index}]"))),
+        // A verdict is prose, and may gain sentences.
+        (Value::String(before), Value::String(now)) if at == ".verdict" && now.starts_with(before) => None,
         _ if expected == found => None,
         _ => Some(format!("{at} was {expected} and is {found}")),
     }

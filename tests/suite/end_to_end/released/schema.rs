@@ -27,6 +27,9 @@ pub(super) struct Comparison<'a> {
     losses: Vec<String>,
 }
 
+/// A released pattern, and a later one that matches all of its strings.
+const WIDENED: [&str; 2] = ["^[0-9]+ ?(s|min|h)$", "^[0-9]+ ?(s|m|min|h|d)$"];
+
 /// Bounds of values, and which side of them is allowed.
 const BOUNDS: [(&str, bool); 6] = [
     ("minimum", true),
@@ -135,8 +138,9 @@ impl<'a> Comparison<'a> {
                 self.lose(at, &format!("has a tighter {bound}"));
             }
         }
-        if new.get("pattern").is_some() && new.get("pattern") != old.get("pattern") {
-            self.lose(at, "wants texts of another form");
+        let patterns = [old, new].map(|schema| schema.get("pattern").and_then(Value::as_str));
+        if patterns[1].is_some() && patterns[0] != patterns[1] && patterns != WIDENED.map(Some) {
+            self.lose(at, "wants strings of another form");
         }
     }
 
