@@ -93,7 +93,7 @@ class Fleet:
     def __init__(self, binaries: Binaries, source: Path | Json, out: Path, sync_summary: Path | None,
                  settings: Settings) -> None:
         self.binaries, self.out = binaries, out
-        (out / "warehouse").mkdir(parents=True)
+        (out / "warehouse").mkdir(parents=True, exist_ok=True)
         self.port = free_port()
         config = out / "node.yaml"
         config.write_text(json.dumps(node_config(source, out, self.port, settings), indent=1))

@@ -64,8 +64,19 @@ impl Ledger {
         self.record(Entry::PreparationStarted(vec![fence]))?;
         let rules = Some(Box::new(RulesApproval { key: Hash256::default(), are_new: false, question: None }));
         let (strategy, batches) = ("copy".to_owned(), vec![1]);
-        let plan =
-            PlanSummary { hash, strategy, batches, rows: Some(1), bytes: 1, seconds: 1, files: 1, notes: 0, rules };
+        let plan = PlanSummary {
+            hash,
+            strategy,
+            batches,
+            rows: Some(1),
+            bytes: 1,
+            seconds: 1,
+            files: 1,
+            notes: 0,
+            rules,
+            is_change: Default::default(),
+            without_rounds: Default::default(),
+        };
         self.record(Entry::Planned { fence, plan, kept: Vec::new() })?;
         let (batch, attempt) = (BatchId { stage: StageNo(0), batch: BatchNo(0) }, self.migration(id)?.next_attempt);
         self.record(Entry::BatchStarted { fence, batch, attempt, runner: NODE })?;

@@ -27,6 +27,12 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
     match arguments.command {
         Command::Lint { file } => policy::lint(&file, format),
         Command::Plan { file, dataset } => plan::run(&client()?, &file, dataset.as_deref(), format),
+        Command::Preview { file, dataset, rows } => {
+            crate::commands::preview::run(&client()?, &file, dataset.as_deref(), rows, format)
+        }
+        Command::Show { migration, rows: Some(rows), .. } => {
+            crate::commands::preview::of_migration(&client()?, &migration, rows, format)
+        }
         Command::Apply { file, wait, idempotency_key, reason } => {
             let options = policy::Options { wait, key: idempotency_key.as_deref(), reason: &reason };
             policy::apply(&client()?, &file, &options, format)
@@ -53,7 +59,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
         }
         Command::Approvals(wanted) => approvals::run(&client()?, &wanted, format),
         Command::Explain { code } => manual::explain(&code),
-        Command::Show { migration, plan, script, diff: None } => {
+        Command::Show { migration, plan, script, diff: None, .. } => {
             show::run(&client()?, &migration, plan, script, format)
         }
         Command::Pause(action) => act::run(&client()?, Action::Pause, &action, format),

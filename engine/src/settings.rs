@@ -13,10 +13,15 @@ pub struct EngineSettings {
     pub batch_rows: usize,
     /// A folder in which an engine and its workers count their calls to name nodes; without one each counts alone.
     pub shared_folder: Option<PathBuf>,
+    /// The keys of keyed hashes, by name.
+    pub masking_keys: MaskingKeys,
 }
 
 impl Default for EngineSettings {
     fn default() -> Self {
-        Self { batch_rows: BATCH_ROWS, shared_folder: None }
+        Self { batch_rows: BATCH_ROWS, shared_folder: None, masking_keys: MaskingKeys::new() }
     }
 }
+
+/// Keys by name.
+pub type MaskingKeys = std::collections::BTreeMap<String, skein_model::secret::Secret>;

@@ -14,7 +14,7 @@ use arrow::datatypes::Int64Type;
 use skein_engine::checks;
 use skein_engine::transform::RowFilter;
 use skein_engine::types::data_type;
-use skein_model::expr::{Expression, Kind, aggregate_names, function_names};
+use skein_model::expr::{Expression, KEYED_HASH, Kind, aggregate_names, function_names};
 use skein_model::plan::SqlCheck;
 
 /// Expressions that are true of that row, by the function that they are about.
@@ -97,6 +97,28 @@ const TRUE_OF_ROW: &[(&str, &str)] = &[
     ("cardinality", "cardinality(list) = 2 and cardinality(tags) = 1"),
     ("array_has", "array_has(list, 2)"),
     ("array_contains", "array_contains(list, 1)"),
+    ("regexp_extract", "regexp_extract(s, '(b)(c)', 2) = 'c'"),
+    ("split", "split('a-b', '-')[1] = 'b'"),
+    ("lpad", "lpad(s, 5, '0') = '00Abc'"),
+    ("rpad", "rpad(s, 2, '0') = 'Ab'"),
+    ("repeat", "repeat(s, 2) = 'AbcAbc'"),
+    ("get_json_object", "get_json_object('{\"a\": [1, 2]}', '$.a[1]') = '2'"),
+    ("md5", "md5(s) = '35593b7ce5020eae3ca68fd5b6f3e031'"),
+    ("sha1", "sha1(s) = '915858afa2278f25527f192038108346164b47f2'"),
+    ("sha", "sha(s) = sha1(s)"),
+    ("sha2", "sha2(s, 256) = '06d90109c8cce34ec0c776950465421e176f08b831a938b3c6e76cb7bee8790b'"),
+    ("crc32", "crc32(s) = 224986914"),
+    ("date_format", "date_format(ts, 'dd MMM yyyy') = '29 Feb 2024'"),
+    ("from_utc_timestamp", "hour(from_utc_timestamp(ts, 'Europe/Stockholm')) = 13"),
+    ("to_utc_timestamp", "hour(to_utc_timestamp(ts, 'Europe/Stockholm')) = 11"),
+    ("date_add", "date_add(day, 1) = date '2024-03-01'"),
+    ("date_sub", "date_sub(day, 29) = date '2024-01-31'"),
+    ("datediff", "datediff(day, date '2024-01-31') = 29"),
+    ("array", "array(n, 8)[1] = 8"),
+    ("map", "map('a', map('b', n))['a']['b'] = 7"),
+    ("map_keys", "map_keys(map('a', 1))[0] = 'a'"),
+    ("map_values", "map_values(map('a', 1))[0] = 1"),
+    ("named_struct", "named_struct('a', n) is not null"),
     // Forms without a name.
     ("", "n + 1 - 2 * 3 / 1 % 4 = 6 and n / 2 = 3.5 and n / 0 is null"),
     ("", "s || '-' || 'x' = 'Abc-x'"),
@@ -191,6 +213,7 @@ fn no_allowed_function_is_left_untried() {
     let named = |table: &[(&'static str, &str)]| -> BTreeSet<&str> {
         table.iter().map(|(name, _)| *name).filter(|name| !name.is_empty()).collect()
     };
-    assert_eq!(named(TRUE_OF_ROW), function_names().collect());
+    // A keyed hash needs a node's secret, so the end-to-end tests of masking try it.
+    assert_eq!(named(TRUE_OF_ROW), function_names().filter(|name| *name != KEYED_HASH).collect());
     assert_eq!(named(TRUE_OF_TABLE), aggregate_names().collect());
 }

@@ -107,7 +107,7 @@ impl Hive {
         }
     }
 
-    fn ask(&mut self, order: &Order) -> Shown {
+    pub(crate) fn ask(&mut self, order: &Order) -> Shown {
         self.orders.write_all(&order.0).and_then(|()| self.orders.flush()).expect("Java reads its orders");
         let mut shown = Shown { row_type: Err(NOTHING.to_owned()), rows: Vec::new() };
         loop {

@@ -6,6 +6,7 @@
 mod arrow_writer;
 mod blocks;
 mod findings;
+mod functions;
 mod generators;
 mod hive;
 mod lines;
@@ -186,4 +187,13 @@ fn containers_beside_text_in_one_table_show_what_skein_reads() {
     compare(&SITE, 11, records::ROWS_OF_TEXT, |findings, site, random| {
         partitions::compare(findings, site, partitions::in_containers(random))
     });
+}
+
+#[test]
+fn functions_give_what_hive_s_own_classes_give() {
+    let rows = wanted("SKEIN_DIFFERENTIAL_ROWS", skein_tests::sized(400, 5_000));
+    let mut random = Random(wanted("SKEIN_DIFFERENTIAL_SEED", 17));
+    let differences =
+        functions::compare(&mut SITE.lock().unwrap_or_else(PoisonError::into_inner).hives[1..], rows, &mut random);
+    assert!(differences.is_empty(), "{}", differences.join("\n"));
 }

@@ -124,6 +124,13 @@ impl Node {
         self.child.wait().expect("it is a child");
     }
 
+    /// SIGKILL, and a new process over the same folders.
+    pub fn restart(&mut self, root: &Path, options: &Options) {
+        self.child.kill().expect("it can be killed");
+        self.child.wait().expect("it is a child");
+        *self = Self::start(root, options);
+    }
+
     /// SIGTERM, and waits for the end.
     pub fn stop(mut self) {
         let pid = i32::try_from(self.child.id()).ok().and_then(Pid::from_raw).expect("it has an id");
@@ -141,6 +148,8 @@ impl Drop for Node {
             let log = self.log();
             let tail = log.char_indices().rev().nth(6000).map_or(0, |(at, _)| at);
             eprintln!("the node's log ends with:\n{}", &log[tail..]);
+        } else if let Some(line) = self.log().lines().find(|line| line.contains("INVARIANT_BROKEN")) {
+            panic!("{line}");
         }
     }
 }

@@ -150,6 +150,7 @@ impl Parts {
                 occupied_by,
             },
             absent_columns: Default::default(),
+            inputs: Default::default(),
         })
     }
 
@@ -171,7 +172,14 @@ impl Parts {
             content: rows::content(text.as_bytes()),
             partition: Vec::new(),
         };
-        Ok(BatchResult { files: vec![file], evidence, follow: None, verified: Default::default() })
+        Ok(BatchResult {
+            files: vec![file],
+            evidence,
+            follow: None,
+            verified: Default::default(),
+            rejects: Default::default(),
+            replaced: Default::default(),
+        })
     }
 
     fn stage(&self, request: &StageRequest) -> Result<StagedTable, Failure> {

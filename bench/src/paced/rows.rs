@@ -77,6 +77,7 @@ pub(crate) fn evidence(plan: &Plan, read: &[Row], found: &[Row]) -> BatchEvidenc
         first_difference: None,
         summed: true,
         witness: None,
+        sources: Default::default(),
     }
 }
 

@@ -135,6 +135,17 @@ pub(crate) enum Command {
         #[arg(long, value_name = "DATABASE.TABLE")]
         dataset: Option<String>,
     },
+    /// Show sample rows of one table before and after a policy's rules. Records nothing.
+    Preview {
+        /// The document; `-` for standard input.
+        file: PathBuf,
+        /// The table; by default the first that the policy selects.
+        #[arg(long, value_name = "DATABASE.TABLE")]
+        dataset: Option<String>,
+        /// How many rows.
+        #[arg(long, default_value_t = 3)]
+        rows: u32,
+    },
     /// Submit a policy: create a migration for each dataset that it selects.
     Apply {
         /// The document; `-` for standard input.
@@ -217,6 +228,9 @@ pub(crate) enum Command {
         /// Show what changed since the plan that was approved last, or since the plan with this hash. Exit code 2: something did.
         #[arg(long, value_name = "HASH", num_args = 0..=1, require_equals = true, default_missing_value = "", conflicts_with_all = ["plan", "script"])]
         diff: Option<String>,
+        /// Show this many sample rows before and after the plan's rules.
+        #[arg(long, num_args = 0..=1, default_missing_value = "3", conflicts_with_all = ["plan", "script", "diff"])]
+        rows: Option<u32>,
     },
     /// List the plans that wait for your approval.
     Approvals(ApprovalArgs),
@@ -228,7 +242,7 @@ pub(crate) enum Command {
     Cancel(ActionArgs),
     /// Restart migrations that are quarantined, paused, cancelled or rolled back.
     Retry(ActionArgs),
-    /// Remove published tables from the catalog, or roll back some partitions or a round of one (`skein docs rollback`).
+    /// Remove published tables from the catalog, or roll back partitions, a round, or a change of an existing table (`skein docs rollback`).
     Rollback(RollbackArgs),
     /// Prove again that published tables equal their sources (`skein docs verify`).
     Verify(VerifyArgs),

@@ -10,6 +10,7 @@ pub(crate) mod manual;
 pub(crate) mod migrations;
 pub(crate) mod plan;
 pub(crate) mod policy;
+pub(crate) mod preview;
 pub(crate) mod report;
 pub(crate) mod reports;
 pub(crate) mod status;

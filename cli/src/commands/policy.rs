@@ -18,14 +18,12 @@ use crate::output::{self, Cell, Table, note};
 /// Checks a document here; no node is needed for that.
 pub(crate) fn lint(file: &Path, format: Format) -> Result<Exit> {
     let text = read_document(file)?;
-    let answer = match skein_protocol::policy::parse(&text) {
-        Ok(policy) => LintAnswer { policy: Some(policy.metadata.name), errors: Vec::new() },
-        Err(errors) => LintAnswer { policy: None, errors },
-    };
+    let answer = LintAnswer::of(&text);
     if !output::document(format, &answer)? {
         let name = file.display();
         match &answer.policy {
             Some(policy) => {
+                answer.warnings.iter().try_for_each(|warning| output::say(&format!("{name}: warning: {warning}\n")))?;
                 output::say(&format!("{name}: policy {policy} is valid\n"))?;
                 output::next("see what it would do", &["plan", &again(file)]);
             }

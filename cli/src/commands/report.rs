@@ -48,6 +48,7 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         line("target as expected", &table.expected);
         line("target read back", &table.found);
         text.push_str(&sums.render());
+        text.extend(report::accounts(table).iter().map(|(what, rows)| fitted(&format!("{what}: {rows}\n"))));
         text.push_str(&fitted(&format!(
             "{} data files, {} compared byte for byte with the ledger's record; manifests say {} rows, the snapshot {}\n",
             table.files,

@@ -55,6 +55,7 @@ fn problem(number: u64) -> MigrationRow {
         from: Some(Phase::Execution),
         problem: Some(Code::FileDamaged),
         strategy: None,
+        is_change: false,
         plan: None,
         batches_done: 0,
         batches: 1,

@@ -161,7 +161,16 @@ impl Warehouse {
     ) -> T {
         let progress = &ReadProgress::default();
         let (files, counters, batch_rows) = (&self.files, &self.counters, self.batch_rows);
-        work(&Work { request, files, cancel, counters, progress, batch_rows, legacy_engine: None })
+        work(&Work {
+            request,
+            files,
+            cancel,
+            counters,
+            progress,
+            batch_rows,
+            legacy_engine: None,
+            keys: &Default::default(),
+        })
     }
 }
 

@@ -38,23 +38,20 @@ pub(crate) struct Sources<'a> {
 
 impl<'a> Sources<'a> {
     pub(super) fn new(work: &'a Work<'a>, texts: TextForm) -> Result<Self, Failure> {
+        Ok(Self::of(work, work.batch()?.inputs.clone(), texts))
+    }
+
+    /// Reads other inputs than the batch's.
+    pub(super) fn of(work: &'a Work<'a>, mut inputs: Vec<BatchInput>, texts: TextForm) -> Self {
         let files = &work.plan().source.files;
         let partition = |input: &BatchInput| files.get(input.file as usize).map(|file| file.partition.as_slice());
-        let mut inputs = work.batch()?.inputs.clone();
         inputs.sort_by(|one, other| {
             partition(one)
                 .cmp(&partition(other))
                 .then(one.file.cmp(&other.file))
                 .then(one.row_groups.cmp(&other.row_groups))
         });
-        Ok(Self {
-            work,
-            texts,
-            inputs: inputs.into_iter(),
-            reader: None,
-            footer_rows: Some(0),
-            readings: Readings::new(),
-        })
+        Self { work, texts, inputs: inputs.into_iter(), reader: None, footer_rows: Some(0), readings: Readings::new() }
     }
 
     /// The next record batch that has rows.
@@ -73,7 +70,11 @@ impl<'a> Sources<'a> {
                     let here = *place;
                     place.row += batch.num_rows() as u64;
                     Counters::add(&self.work.counters.rows_read, batch.num_rows() as u64);
-                    return Ok(Some((batch, here)));
+                    let is_merged = !self.work.plan().merged.is_empty();
+                    return Ok(Some((
+                        if is_merged { super::union::united(&batch, self.work.plan())? } else { batch },
+                        here,
+                    )));
                 }
             }
         }
@@ -84,7 +85,15 @@ impl<'a> Sources<'a> {
         if let Some(file) = plan.source.files.get(input.file as usize) {
             self.work.progress.reading(0, &file.path);
         }
-        let reader = read_input_as(self.work.files, plan, &input, self.work.batch_rows, self.texts)?;
+        let (table, own) =
+            plan.table_of(input.file).ok_or_else(|| internal("reading a batch", "the plan has no such file"))?;
+        let reader = read_input_as(
+            self.work.files,
+            table,
+            &BatchInput { file: own, ..input },
+            self.work.batch_rows,
+            self.texts,
+        )?;
         self.footer_rows = self.footer_rows.zip(reader.footer_rows()).map(|(sum, rows)| sum + rows);
         let file = plan
             .source
@@ -112,7 +121,12 @@ impl<'a> Sources<'a> {
     fn close(&mut self) {
         let Some((reader, _)) = self.reader.take() else { return };
         for (column, reading) in reader.unparsable() {
-            self.readings.entry(column).or_default().merge(&reading);
+            let plan = self.work.plan();
+            let united = plan
+                .merged
+                .first()
+                .and_then(|_| plan.source.columns.iter().find(|one| super::union::is_same(&one.name, &column)));
+            self.readings.entry(united.map_or(column, |one| one.name.clone())).or_default().merge(&reading);
         }
     }
 }

@@ -16,6 +16,8 @@ pub(crate) mod fixture;
 mod input;
 #[cfg(test)]
 mod tests;
+mod trial;
+mod union;
 mod work;
 mod write;
 
@@ -23,7 +25,8 @@ use skein_model::data_plane::{BatchResult, Failure};
 use skein_model::plan::StageKind;
 
 pub use cancel::{Cancel, CancelOnDrop};
-use dedup::{identify, resolve};
+use dedup::{identify, matching, resolve};
+pub(crate) use trial::try_plan;
 pub use work::{Counters, Work};
 pub(crate) use write::Extremes;
 
@@ -39,6 +42,7 @@ pub fn run_batch(work: &Work<'_>) -> Result<BatchResult, Failure> {
     match work.stage()?.kind {
         StageKind::Write => write::write(work),
         StageKind::Identify { ranges } => identify::identify(work, ranges),
+        StageKind::Match { ranges } => matching::identify_matches(work, ranges),
         StageKind::Resolve => resolve::resolve(work),
     }
 }

@@ -11,6 +11,7 @@ use crate::failure::internal;
 use crate::files::Files;
 use crate::iceberg::names::{Handout, staged_path};
 use crate::progress::ReadProgress;
+use crate::transform::Transform;
 
 /// What the engine has done since it was made.
 #[derive(Debug, Default)]
@@ -50,6 +51,8 @@ pub struct Work<'a> {
     pub batch_rows: usize,
     /// The engine that is the plan's witness, where that is known.
     pub legacy_engine: Option<LegacyEngine>,
+    /// The keys of keyed hashes.
+    pub keys: &'a crate::settings::MaskingKeys,
 }
 
 impl<'a> Work<'a> {
@@ -81,10 +84,26 @@ impl<'a> Work<'a> {
         usize::try_from(self.request.memory_bytes).unwrap_or(usize::MAX)
     }
 
-    /// Where the file `number` of this hand-out lies.
+    /// The plan's rules, ready for batches.
+    pub(super) fn transform(&self) -> Result<Transform, Failure> {
+        Transform::new(self.plan(), self.keys).map_err(|error| error.into_failure(self.plan(), None))
+    }
+
+    /// The same hand-out under a plan that is derived from its own.
+    pub(super) fn request_for(&self, plan: Option<Plan>) -> Result<BatchRequest, Failure> {
+        let plan = plan.ok_or_else(|| internal("reading an upsert's target", "the plan does not describe it"))?;
+        Ok(BatchRequest { plan: plan.into(), ..self.request.clone() })
+    }
+
+    /// The location of this hand-out's file `number`.
     pub(super) fn path(&self, number: u32) -> Result<String, Failure> {
+        self.path_in(&self.plan().target.location, number)
+    }
+
+    /// The same in the table at `location`.
+    pub(super) fn path_in(&self, location: &str, number: u32) -> Result<String, Failure> {
         let BatchRequest { run, epoch, batch, attempt, .. } = *self.request;
-        staged_path(&self.plan().target.location, self.plan().migration, run, Handout { epoch, batch, attempt }, number)
+        staged_path(location, self.plan().migration, run, Handout { epoch, batch, attempt }, number)
     }
 
     fn absent(&self) -> Failure {

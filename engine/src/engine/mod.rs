@@ -27,9 +27,11 @@ use skein_model::follow::{
     CheckRequest, CommitRequest, EntryRequest, ListRequest, PartitionScope, ReadRoundRequest, SourceEntry,
     SourceListing, StageRoundRequest, StagedRound, SumRequest, Survey, SurveyRequest, TagRequest, TargetHead,
 };
-use skein_model::ids::{ConnectionName, TableName};
+use skein_model::ids::{Attempt, BatchId, BatchNo, ConnectionName, Epoch, Run, StageNo, TableName};
 use skein_model::inspection::{Inspection, SourceFile, TargetState};
 use skein_model::plan::Plan;
+use skein_model::plan::change::{ExistingRequest, ExistingTable};
+use skein_model::plan::trial::{Trial, TrialResult};
 use skein_model::problem::{Code, Problem};
 use skein_model::witness::Answer;
 
@@ -172,6 +174,22 @@ impl Engine {
         &self.files
     }
 
+    /// What catalogs give out for the folders that a plan writes to.
+    async fn credentials(&self, plan: &Plan) -> Result<Vec<(String, Vended)>, Failure> {
+        let targets = plan.rejects.iter().map(|rejects| &rejects.target).chain([&plan.target]);
+        let (files, locations): (_, Vec<String>) =
+            (self.files.clone(), targets.map(|target| target.location.clone()).collect());
+        blocking("asking for credentials", move |_| {
+            let vended = locations.into_iter().map(|location| {
+                let vended =
+                    files.credentials(&location).map_err(|error| of_io("asking for credentials", &location, &error))?;
+                Ok(vended.map(|vended| (location, vended)))
+            });
+            vended.filter_map(Result::transpose).collect()
+        })
+        .await
+    }
+
     /// Counts what a worker has done.
     fn count(&self, moved: EngineMetrics) {
         Counters::add(&self.counters.rows_read, moved.rows_read);
@@ -260,7 +278,11 @@ fn run_checks(files: &Files, request: &CheckRequest, cancel: &batch::Cancel) -> 
         return Ok(Vec::new());
     }
     let all: Vec<&str> = plan.target.columns.iter().map(|column| column.name.as_str()).collect();
-    let scan = Scan::open(files, &request.metadata_location, Some(&checks::columns_of(&plan.checks.sql, &all)))?;
+    let (location, columns) = (&request.metadata_location, checks::columns_of(&plan.checks.sql, &all));
+    let scan = match &request.files {
+        None => Scan::open(files, location, Some(&columns))?,
+        Some(chosen) => Scan::of_files(files, &round::metadata_at(files, location)?, chosen.clone(), Some(&columns))?,
+    };
     let (schema, memory) = (scan.schema(), usize::try_from(request.memory_bytes).unwrap_or(usize::MAX));
     checks::evaluate(&plan.checks.sql, &schema, scan.map(|batch| cancel.check().and(batch)), memory)
         .map_err(|failure| Failure { problem: failure.problem.of(&plan.source.dataset), ..failure })
@@ -283,17 +305,7 @@ impl DataPlane for Engine {
 
     async fn inspect(&self, request: InspectRequest) -> Result<Inspection, Failure> {
         self.source(&request.connection)?;
-        let target = self.target(&request.target_connection)?;
-        let (name, files) = (request.target, self.files.clone());
-        let target = blocking("looking at a target's name", move |_| {
-            target.catalog.fit_for(&name)?;
-            let loaded = target.catalog.load(&name)?;
-            let occupied_by = loaded.filter(|table| !table.tombstone).map(|table| table.metadata_location);
-            let location = format!("{}/{}/{}", target.warehouse, name.database, name.table);
-            let location = if occupied_by.is_some() { location } else { folder_with_credentials(&files, location)? };
-            Ok(TargetState { location, occupied_by })
-        })
-        .await?;
+        let target = self.target_state(request.target_connection, request.target).await?;
         match &self.workers {
             Some(workers) => {
                 let (inspection, moved) =
@@ -305,6 +317,49 @@ impl DataPlane for Engine {
         }
     }
 
+    async fn target_state(&self, connection: ConnectionName, name: TableName) -> Result<TargetState, Failure> {
+        let target = self.target(&connection)?;
+        let files = self.files.clone();
+        blocking("looking at a target's name", move |_| {
+            target.catalog.fit_for(&name)?;
+            let loaded = target.catalog.load(&name)?;
+            let occupied_by = loaded.filter(|table| !table.tombstone).map(|table| table.metadata_location);
+            let location = format!("{}/{}/{}", target.warehouse, name.database, name.table);
+            let location = if occupied_by.is_some() { location } else { folder_with_credentials(&files, location)? };
+            Ok(TargetState { location, occupied_by })
+        })
+        .await
+    }
+
+    async fn existing_table(&self, request: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
+        let (target, files) = (self.target(&request.connection)?, self.files.clone());
+        blocking("reading an existing table", move |_| {
+            round::existing_table(&files, &*target.catalog, &target.warehouse, &request)
+        })
+        .await
+    }
+
+    async fn try_plan(&self, plan: Arc<Plan>, trial: Trial, memory_bytes: u64) -> Result<TrialResult, Failure> {
+        // Nothing is written, so the hand-out needs no name of its own.
+        let (run, epoch, batch, attempt) =
+            (Run(0), Epoch(0), BatchId { stage: StageNo(0), batch: BatchNo(0) }, Attempt(0));
+        let request = BatchRequest { plan, run, epoch, batch, attempt, prior: Arc::default(), memory_bytes };
+        if let Some(workers) = &self.workers {
+            let vended = if trial == Trial::Touched { self.credentials(&request.plan).await? } else { Vec::new() };
+            return workers.try_plan(&request, trial, vended).await;
+        }
+        let (files, settings, progress) = (self.files.clone(), self.settings.clone(), self.progress.clone());
+        blocking("trying the rules", move |cancel| {
+            let (request, files, counters, progress) = (&request, &files, &Counters::default(), &progress);
+            let (batch_rows, keys) = (settings.batch_rows, &settings.masking_keys);
+            batch::try_plan(
+                &Work { request, files, cancel, counters, progress, batch_rows, legacy_engine: None, keys },
+                &trial,
+            )
+        })
+        .await
+    }
+
     async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
         let source = self.source(&plan.source.connection)?;
         blocking("listing a source", move |_| source.list_files(&plan)).await
@@ -312,25 +367,22 @@ impl DataPlane for Engine {
 
     async fn run_batch(&self, request: BatchRequest) -> Result<BatchResult, Failure> {
         if let Some(workers) = &self.workers {
-            let (files, plan) = (self.files.clone(), Arc::clone(&request.plan));
-            let vended = blocking("asking for credentials", move |_| {
-                let location = &plan.target.location;
-                files.credentials(location).map_err(|error| of_io("asking for credentials", location, &error))
-            });
-            let (result, moved) = workers.run_batch(&request, vended.await?).await;
+            let (result, moved) = workers.run_batch(&request, self.credentials(&request.plan).await?).await;
             self.count(moved);
             return result;
         }
+        let keys = self.settings.masking_keys.clone();
         let (files, counters, batch_rows) = (self.files.clone(), Arc::clone(&self.counters), self.settings.batch_rows);
         let target = self.target(&request.plan.target.connection)?;
         let progress = self.progress.clone();
         let witness = request.plan.checks.witness.as_ref();
         let legacy = witness.and_then(|witness| self.legacy.get(&witness.connection)).cloned();
         blocking("running a batch", move |cancel| {
-            target.catalog.prepare(&request.plan.target.name)?;
+            let rejects = request.plan.rejects.iter().map(|rejects| &rejects.target);
+            rejects.chain([&request.plan.target]).try_for_each(|table| target.catalog.prepare(&table.name))?;
             let (request, files, counters, progress) = (&request, &files, &counters, &progress);
             let legacy_engine = legacy.and_then(|legacy| legacy.engine());
-            let work = Work { request, files, cancel, counters, progress, batch_rows, legacy_engine };
+            let work = Work { request, files, cancel, counters, progress, batch_rows, legacy_engine, keys: &keys };
             batch::run_batch(&work)
         })
         .await
@@ -348,7 +400,7 @@ impl DataPlane for Engine {
             let ReadRequest { plan, table, memory_bytes, .. } = request;
             reading.checks = run_checks(
                 &from,
-                &CheckRequest { plan, metadata_location: table.metadata_location, memory_bytes },
+                &CheckRequest { plan, metadata_location: table.metadata_location, files: None, memory_bytes },
                 cancel,
             )?;
             Ok(reading)

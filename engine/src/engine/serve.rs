@@ -19,7 +19,7 @@ use tokio::sync::mpsc;
 use super::Engine;
 use crate::failure::{internal, of_io};
 use crate::progress::ReadProgress;
-use crate::worker::message::{Answer, Done, Order, Report};
+use crate::worker::message::{Answer, BatchOrder, Done, Order, Report};
 use crate::worker::{frame, limits};
 
 /// Orders that were read and not yet begun: a plan, what came before, a batch.
@@ -124,7 +124,8 @@ impl Worker {
                 None => Err(io::Error::other("credentials were told before the connections")),
             },
             Order::Inspect { limit_bytes, .. }
-            | Order::RunBatch(crate::worker::message::BatchOrder { limit_bytes, .. }) => {
+            | Order::RunBatch(BatchOrder { limit_bytes, .. })
+            | Order::Try(BatchOrder { limit_bytes, .. }, _) => {
                 let before = self.engine.as_ref().map(Engine::metrics).unwrap_or_default();
                 let outcome = match limits::set_memory(limit_bytes) {
                     Ok(()) => self.answer(order).await,
@@ -157,6 +158,10 @@ impl Worker {
                     memory_bytes: order.memory_bytes,
                 };
                 engine.run_batch(request).await.map(|result| Answer::Batch(Box::new(result)))
+            }
+            Order::Try(order, trial) => {
+                let plan = self.plan.clone().ok_or_else(|| untold("the plan to try"))?;
+                engine.try_plan(plan, trial, order.memory_bytes).await.map(|result| Answer::Trial(Box::new(result)))
             }
             Order::Begin { .. } | Order::Plan(_) | Order::Prior(_) | Order::Credentials { .. } => {
                 Err(untold("what to do"))

@@ -11,9 +11,10 @@ use skein_model::types::DataType;
 
 use crate::types::data_type;
 
+use super::hashes::HashKeys;
 use super::matching::Matcher;
 use super::values::{Column, Value, Why, truths};
-use super::{casts, compare, nested, numbers, texts, times};
+use super::{building, casts, compare, hashes, json, nested, numbers, texts, times};
 
 /// Compiled patterns that are kept. A policy has few; a column may have any number.
 const KEPT_PATTERNS: usize = 256;
@@ -23,6 +24,7 @@ const KEPT_PATTERNS: usize = 256;
 pub(crate) struct Evaluator {
     term: Term,
     patterns: Patterns,
+    keys: HashKeys,
 }
 
 /// Regular expressions that were compiled, by their text.
@@ -47,7 +49,12 @@ impl Patterns {
 impl Evaluator {
     /// Prepares `term`.
     pub(crate) fn new(term: Term) -> Self {
-        Self { term, patterns: Patterns::default() }
+        Self { term, patterns: Patterns::default(), keys: HashKeys::new() }
+    }
+
+    /// The same with the keys of its keyed hashes.
+    pub(crate) fn with_keys(self, keys: HashKeys) -> Self {
+        Self { keys, ..self }
     }
 
     /// Prepares an expression over columns that are called so and have these types.
@@ -73,10 +80,9 @@ impl Evaluator {
     /// # Errors
     /// A value means different things to versions of Hive and Spark.
     pub(crate) fn evaluate(&self, columns: &[ArrayRef], rows: usize) -> Result<ArrayRef, Why> {
-        let run = Run { columns, rows, patterns: &self.patterns };
+        let run = Run { columns, rows, patterns: &self.patterns, keys: &self.keys };
         let value = run.value(&self.term)?;
-        let column = if value.once { Column::picked(rows, &[value], |_| Some(0))? } else { value.column };
-        column.into_arrow(&self.term.data_type)
+        value.into_arrow(rows, &self.term.data_type)
     }
 }
 
@@ -84,6 +90,7 @@ struct Run<'a> {
     columns: &'a [ArrayRef],
     rows: usize,
     patterns: &'a Patterns,
+    keys: &'a HashKeys,
 }
 
 /// An operation's arguments.
@@ -96,6 +103,7 @@ pub(super) struct Call<'a> {
     /// For how many rows there is a result.
     pub(super) rows: usize,
     pub(super) patterns: &'a Patterns,
+    pub(super) keys: &'a HashKeys,
 }
 
 impl Run<'_> {
@@ -115,6 +123,7 @@ impl Run<'_> {
                     to: &term.data_type,
                     rows: if once { 1 } else { self.rows },
                     patterns: self.patterns,
+                    keys: self.keys,
                 };
                 Ok(Value { column: call.result(operation)?, once })
             }
@@ -182,15 +191,31 @@ impl Call<'_> {
             | Operation::Sign
             | Operation::IsNan
             | Operation::Mean => numbers::result(self, operation),
-            Operation::Field(_) | Operation::Entry | Operation::Size | Operation::Has => {
-                nested::result(self, operation)
-            }
+            Operation::Field(_)
+            | Operation::Entry
+            | Operation::Size
+            | Operation::Has
+            | Operation::Element
+            | Operation::Keys
+            | Operation::Values => nested::result(self, operation),
             Operation::Part(_)
             | Operation::Begin(_)
             | Operation::MakeDate
             | Operation::ReadTime(_)
             | Operation::TimeOf(_)
+            | Operation::ParseTime(_)
+            | Operation::FormatTime(_)
+            | Operation::ChangeZone { .. }
+            | Operation::AddDays(_)
+            | Operation::DaysBetween
             | Operation::Seconds => times::result(self, operation),
+            Operation::Digest(_) | Operation::Crc32 | Operation::KeyedHash(_) => hashes::result(self, operation),
+            Operation::JsonPath(steps) => {
+                super::values::texts(self.rows, |row| first.text(row).map_or(Ok(None), |text| json::part(text, steps)))
+            }
+            Operation::MakeStruct | Operation::MakeArray | Operation::MakeMap | Operation::Split => {
+                building::result(self, operation)
+            }
             _ => texts::result(self, operation),
         }
     }

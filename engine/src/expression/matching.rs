@@ -63,6 +63,24 @@ impl Matcher {
         }
     }
 
+    /// A group of the first match: the empty string without a match, and none if the group took no part in it.
+    pub(super) fn extract<'t>(&self, text: &'t str, group: usize) -> Option<&'t str> {
+        self.find(text, 0).map_or(Some(""), |captures| captures.get(group).map(|group| group.as_str()))
+    }
+
+    /// Shows the parts between matches to `see`. As in Java, an empty match at the start makes no part.
+    pub(super) fn split<'t>(&self, text: &'t str, mut see: impl FnMut(&'t str)) {
+        let mut from = 0;
+        self.each(text, |captures| {
+            let found = captures.get_match();
+            if found.end() > 0 {
+                see(&text[from..found.start()]);
+                from = found.end();
+            }
+        });
+        see(&text[from..]);
+    }
+
     pub(super) fn count(&self, text: &str) -> i64 {
         let mut count = 0;
         self.each(text, |_| count += 1);

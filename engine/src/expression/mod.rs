@@ -4,10 +4,13 @@
 //! Out: its value for each row. Holds: [`Evaluator`]. Nothing here fails on an ordinary value: what has no result is null, as in
 //! Hive; only texts that Hive's versions read as different days are errors.
 
+mod building;
 mod casts;
 mod compare;
 mod decimals;
 mod evaluate;
+mod hashes;
+mod json;
 mod matching;
 mod nested;
 mod numbers;
@@ -19,3 +22,4 @@ mod values;
 mod tests;
 
 pub(crate) use evaluate::Evaluator;
+pub(crate) use hashes::HashKeys;

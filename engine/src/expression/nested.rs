@@ -38,6 +38,25 @@ pub(super) fn result(call: &Call<'_>, operation: &Operation) -> Result<Column, W
             let length = range(offsets, row).len();
             Ok(Some(if array.is_null(row) { -1 } else { i64::try_from(length).unwrap_or(i64::MAX) }))
         }),
+        Operation::Element => {
+            let (list, position) = (array.as_list_opt::<i32>().ok_or("the value is not a list")?, call.at(1)?);
+            let found = (0..call.rows).map(|row| {
+                let entry = range(offsets, place(row)).nth(usize::try_from(position.whole(row)?).ok()?)?;
+                u32::try_from(entry).ok().filter(|_| array.is_valid(place(row)))
+            });
+            let items = arrow::compute::take(list.values(), &found.collect::<UInt32Array>(), None);
+            Column::of(&items.map_err(|error| error.to_string())?)
+        }
+        Operation::Keys | Operation::Values => {
+            let map = array.as_map_opt().ok_or("the value is not a map")?;
+            let entries = if *operation == Operation::Keys { map.keys() } else { map.values() };
+            // Hive gives an empty array for a null map.
+            let ranges: Vec<_> =
+                (0..map.len()).map(|row| if map.is_valid(row) { range(offsets, row) } else { 0..0 }).collect();
+            let kept: UInt32Array = ranges.iter().cloned().flatten().map(|entry| u32::try_from(entry).ok()).collect();
+            let entries = arrow::compute::take(entries, &kept, None).map_err(|error| error.to_string())?;
+            super::building::list(entries, ranges.iter().map(ExactSizeIterator::len), None)
+        }
         Operation::Has => {
             let list = array.as_list_opt::<i32>().ok_or("the value is not a list")?;
             let DataType::Array(element) = call.from[0] else { return Err("the value is not a list".to_owned()) };

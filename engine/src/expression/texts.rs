@@ -1,5 +1,8 @@
 //! Functions of texts.
 
+use std::borrow::Cow;
+
+use arrow::array::{Array, AsArray, StringArray};
 use skein_model::expr::typed::Operation;
 
 use super::evaluate::Call;
@@ -12,11 +15,19 @@ pub(super) fn result(call: &Call<'_>, operation: &Operation) -> Result<Column, W
     // Functions of one or two texts.
     let two = |row: usize| first.text(row).zip(call.arguments.get(1)?.text(row));
     match operation {
+        Operation::Lower | Operation::Upper if ascii(first).is_some() => {
+            let (offsets, bytes, nulls) = ascii(first).ok_or("the strings are not ASCII")?.clone().into_parts();
+            let bytes =
+                if *operation == Operation::Lower { bytes.to_ascii_lowercase() } else { bytes.to_ascii_uppercase() };
+            StringArray::try_new(offsets, bytes.into(), nulls).map(Column::Text).map_err(|error| error.to_string())
+        }
         Operation::Lower => texts(rows, |row| Ok(first.text(row).map(str::to_lowercase))),
         Operation::Upper => texts(rows, |row| Ok(first.text(row).map(str::to_uppercase))),
         Operation::InitCap => texts(rows, |row| Ok(first.text(row).map(capitalized))),
-        Operation::Reverse => texts(rows, |row| Ok(first.text(row).map(|text| text.chars().rev().collect()))),
-        Operation::Concat => texts(rows, |row| Ok(call.arguments.iter().map(|part| part.text(row)).collect())),
+        Operation::Reverse => texts(rows, |row| Ok(first.text(row).map(|text| text.chars().rev().collect::<String>()))),
+        Operation::Concat => {
+            texts(rows, |row| Ok(call.arguments.iter().map(|part| part.text(row)).collect::<Option<String>>()))
+        }
         Operation::ConcatWithSeparator => texts(rows, |row| {
             let parts: Vec<&str> = call.arguments[1..].iter().filter_map(|part| part.text(row)).collect();
             Ok(first.text(row).map(|separator| parts.join(separator)))
@@ -62,8 +73,51 @@ pub(super) fn result(call: &Call<'_>, operation: &Operation) -> Result<Column, W
             Ok(Some(call.patterns.get(pattern)?.count(text)))
         }),
         Operation::ReplaceMatches => replace_matches(call),
+        Operation::ExtractMatch(group) => {
+            let matcher = call.patterns.get(call.at(1)?.text(0).unwrap_or_default())?;
+            texts(rows, |row| Ok(first.text(row).and_then(|text| matcher.extract(text, *group))))
+        }
+        Operation::Pad { .. } | Operation::Repeat => filled(call, operation),
+        Operation::Join => {
+            let list = call.at(1)?;
+            let lists = list.column.array().as_list_opt::<i32>().ok_or("the value is not an array")?;
+            texts(rows, |row| {
+                let place = if list.once { 0 } else { row };
+                let parts = lists.is_valid(place).then(|| lists.value(place));
+                let parts = parts.iter().filter_map(AsArray::as_string_opt::<i32>).flatten();
+                // Hive skips null arguments, and writes null elements out.
+                let parts: Vec<&str> = parts.map(|part| part.unwrap_or("null")).collect();
+                Ok(first.text(row).map(|separator| parts.join(separator)))
+            })
+        }
         other => Err(format!("{other:?} is not a function of texts")),
     }
+}
+
+fn ascii(value: &Value) -> Option<&StringArray> {
+    let Column::Text(strings) = &value.column else { return None };
+    strings.value_data().is_ascii().then_some(strings)
+}
+
+/// `lpad`, `rpad` and `repeat`. Lengths are counted as in [`substring`].
+fn filled(call: &Call<'_>, operation: &Operation) -> Result<Column, Why> {
+    /// A length comes from the data, where one wrong value must not take all memory.
+    const MOST_CHARS: usize = 1 << 20;
+    let (first, length) = (call.at(0)?, call.at(1)?);
+    texts(call.rows, |row| {
+        let (Some(text), Some(length)) = (first.text(row), length.whole(row)) else { return Ok(None) };
+        let (count, chars) = (usize::try_from(length).unwrap_or(0), text.encode_utf16().count());
+        let total = if *operation == Operation::Repeat { count.saturating_mul(chars) } else { count };
+        if total > MOST_CHARS {
+            return Err(format!("a string of {total} characters is asked for; the limit is {MOST_CHARS}"));
+        }
+        let Operation::Pad { start } = operation else { return Ok(Some(text.repeat(count))) };
+        let Some(fill) = call.at(2)?.text(row).filter(|fill| length >= 0 && !fill.is_empty()) else { return Ok(None) };
+        let padding = fill.encode_utf16().cycle().take(count.saturating_sub(chars));
+        let (before, after) = if *start { (usize::MAX, 0) } else { (0, usize::MAX) };
+        let all = padding.clone().take(before).chain(text.encode_utf16().take(count)).chain(padding.take(after));
+        Ok(Some(char::decode_utf16(all).map(|c| c.unwrap_or('?')).collect()))
+    })
 }
 
 fn trim(call: &Call<'_>, start: bool, end: bool) -> Result<Column, Why> {
@@ -77,7 +131,7 @@ fn trim(call: &Call<'_>, start: bool, end: bool) -> Result<Column, Why> {
         let goes = |c: char| characters.contains(c);
         text = if start { text.trim_start_matches(goes) } else { text };
         text = if end { text.trim_end_matches(goes) } else { text };
-        Ok(Some(text.to_owned()))
+        Ok(Some(text))
     })
 }
 
@@ -90,7 +144,7 @@ fn substring(call: &Call<'_>) -> Result<Column, Why> {
             return Ok(None);
         };
         if text.is_ascii() {
-            return Ok(Some(text[units(text.len(), from, length)].to_owned()));
+            return Ok(Some(Cow::Borrowed(&text[units(text.len(), from, length)])));
         }
         let all: Vec<u16> = text.encode_utf16().collect();
         let chosen = all[units(all.len(), from, length)].iter().copied();

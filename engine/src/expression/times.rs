@@ -2,9 +2,11 @@
 
 use skein_model::expr::typed::{Operation, TimePart, times};
 use skein_model::time::civil::date_parts;
+use skein_model::time::pattern::TimeLibrary;
+use skein_model::time::zone::{Classes, Zone};
 
 use super::evaluate::Call;
-use super::values::{Column, Why, decimals, wholes};
+use super::values::{Column, Why, decimals, texts, wholes};
 
 const SECOND: i64 = 1_000_000;
 const MINUTE: i64 = 60 * SECOND;
@@ -62,6 +64,12 @@ fn beginning(unit: TimePart, micros: i64) -> i64 {
     first * times::DAY_MICROS
 }
 
+/// The offset of a time on the zone's clocks. As in Java, one that occurs twice or never gets the offset from before the change.
+fn ahead_at_local(zone: &Zone, local: i64) -> i64 {
+    let [before, after] = [-1, 1].map(|days| zone.ahead(local + days * 86_400, Classes::New));
+    [before, after].into_iter().find(|offset| zone.ahead(local - offset, Classes::New) == *offset).unwrap_or(before)
+}
+
 pub(super) fn result(call: &Call<'_>, operation: &Operation) -> Result<Column, Why> {
     let first = call.at(0)?;
     match operation {
@@ -76,6 +84,33 @@ pub(super) fn result(call: &Call<'_>, operation: &Operation) -> Result<Column, W
         }
         Operation::ReadTime(pieces) => {
             wholes(call.rows, |row| Ok(first.text(row).and_then(|text| times::by_pattern(text, pieces))))
+        }
+        Operation::ParseTime(pattern) => wholes(call.rows, |row| {
+            let time = first.text(row).and_then(|text| pattern.parse(text, TimeLibrary::Spark));
+            Ok(time.map(|time| time.micros - time.offset.unwrap_or(0) * SECOND))
+        }),
+        Operation::FormatTime(pattern) => texts(call.rows, |row| {
+            Ok(first
+                .whole(row)
+                .map(|micros| pattern.format_with_millis(micros.div_euclid(SECOND), micros.rem_euclid(SECOND) / 1_000)))
+        }),
+        Operation::ChangeZone { zone, to_utc } => wholes(call.rows, |row| {
+            Ok(first.whole(row).and_then(|micros| {
+                let seconds = micros.div_euclid(SECOND);
+                micros.checked_add(
+                    SECOND * if *to_utc { -ahead_at_local(zone, seconds) } else { zone.ahead(seconds, Classes::New) },
+                )
+            }))
+        }),
+        Operation::AddDays(_) | Operation::DaysBetween => {
+            let (other, sign) = (call.at(1)?, if let Operation::AddDays(sign) = operation { *sign } else { -1 });
+            wholes(call.rows, |row| {
+                let days = first
+                    .whole(row)
+                    .zip(other.whole(row))
+                    .and_then(|(date, days)| date.checked_add(days.checked_mul(sign)?));
+                Ok(days.filter(|days| i32::try_from(*days).is_ok()))
+            })
         }
         _ => {
             let (month, day) = (call.at(1)?, call.at(2)?);

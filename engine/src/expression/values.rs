@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use arrow::array::{
     Array, ArrayRef, AsArray, BinaryArray, BooleanArray, Decimal128Array, Float64Array, Int64Array, StringArray,
-    new_null_array,
+    StringBuilder, new_null_array,
 };
 use arrow::compute::{CastOptions, cast_with_options};
 use arrow::datatypes::{
@@ -67,6 +67,12 @@ impl Value {
         self.column.array().is_null(if self.once { 0 } else { row })
     }
 
+    /// The values of `rows` rows as an array of `data_type`.
+    pub(super) fn into_arrow(self, rows: usize, data_type: &DataType) -> Result<ArrayRef, Why> {
+        let column = if self.once { Column::picked(rows, &[self], |_| Some(0))? } else { self.column };
+        column.into_arrow(data_type)
+    }
+
     /// The same value for all rows.
     pub(super) fn constant(constant: &Constant, data_type: &DataType) -> Result<Self, Why> {
         let column = match constant {
@@ -106,6 +112,9 @@ impl Column {
                 array.as_primitive::<Decimal128Type>().clone().with_data_type(Decimal128Type::DEFAULT_TYPE),
             ),
             ArrowType::Utf8 => Self::Text(array.as_string::<i32>().clone()),
+            ArrowType::Dictionary(..) => {
+                return Self::of(&crate::dictionaries::unpack(array).map_err(|error| error.to_string())?);
+            }
             ArrowType::LargeUtf8 | ArrowType::Utf8View => {
                 Self::Text(casted(array, &ArrowType::Utf8)?.as_string::<i32>().clone())
             }
@@ -205,6 +214,24 @@ collects! {
     wholes: Whole(i64) -> Int64Array;
     reals: Real(f64) -> Float64Array;
     decimals: Decimal(i128) -> Decimal128Array;
-    texts: Text(String) -> StringArray;
     binaries: Binary(Vec<u8>) -> BinaryArray;
 }
+
+/// A column of the strings that `value` gives for each row.
+pub(super) fn texts<T: AsRef<str>>(
+    rows: usize,
+    mut value: impl FnMut(usize) -> Result<Option<T>, Why>,
+) -> Result<Column, Why> {
+    let mut column = StringBuilder::with_capacity(rows, 16 * rows);
+    for row in 0..rows {
+        let text = value(row)?;
+        // Offsets have 31 bits.
+        if column.values_slice().len() + text.as_ref().map_or(0, |text| text.as_ref().len()) > MOST_COLUMN_BYTES {
+            return Err(format!("the strings of {rows} rows exceed {MOST_COLUMN_BYTES} bytes"));
+        }
+        column.append_option(text);
+    }
+    Ok(Column::Text(column.finish()))
+}
+
+const MOST_COLUMN_BYTES: usize = 1 << 30;

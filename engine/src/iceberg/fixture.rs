@@ -53,6 +53,7 @@ pub(crate) fn target(columns: &[(&str, &str)]) -> PlanTarget {
         file_bytes: 1 << 27,
         properties: Default::default(),
         evolved_ids: Vec::new(),
+        existing: Default::default(),
     }
 }
 
@@ -125,12 +126,17 @@ pub(crate) fn plan(mut target: PlanTarget, warehouse: &Path) -> Plan {
             filtered_rows_percent: None,
             witness: None,
             only_nulls: Vec::new(),
+            rows: Default::default(),
         },
         dialect: Dialect::default(),
         notes: Vec::new(),
         script: String::new(),
         undo: String::new(),
         follow: None,
+        change: Default::default(),
+        masking: Default::default(),
+        merged: Default::default(),
+        rejects: None,
     }
 }
 

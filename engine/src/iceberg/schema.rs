@@ -18,6 +18,7 @@ use parquet::arrow::PARQUET_FIELD_ID_META_KEY;
 use skein_model::data_plane::Failure;
 use skein_model::partitioning::Transform;
 use skein_model::plan::PlanTarget;
+use skein_model::plan::change::TableDefinition;
 use skein_model::problem::{Code, Problem};
 use skein_model::types::{DataType, StructField};
 
@@ -60,11 +61,22 @@ impl TableShape {
         if !FORMAT_VERSIONS.contains(&target.format_version) {
             return Err(refused(target, format!("format version {} is not written", target.format_version)));
         }
+        if let Some(existing) = &target.existing {
+            return Self::of_existing(target, existing).map_err(|error| refused(target, error.to_string()));
+        }
         let schema = Arc::new(iceberg_schema(target).map_err(|why| refused(target, why))?);
         let spec = partition_spec(target, &schema).map_err(|why| refused(target, why))?;
         let partition_type = spec.partition_type(&schema).map_err(|error| refused(target, error.to_string()))?;
         let sort = sort_order(target).map_err(|why| refused(target, why))?;
         Ok(Self { schema, spec, partition_type, sort, format_version: target.format_version })
+    }
+
+    /// New files claim no sort order, whatever the table's is.
+    fn of_existing(target: &PlanTarget, existing: &TableDefinition) -> Result<Self, Box<dyn std::error::Error>> {
+        let (schema, spec): (Schema, PartitionSpec) =
+            (serde_json::from_str(&existing.schema)?, serde_json::from_str(&existing.spec)?);
+        let (partition_type, sort) = (spec.partition_type(&schema)?, SortOrder::unsorted_order());
+        Ok(Self { schema: Arc::new(schema), spec, partition_type, sort, format_version: target.format_version })
     }
 
     /// Whether rows have numbers that they keep.
@@ -99,9 +111,17 @@ impl TableShape {
 /// which is what readers find columns by.
 #[must_use]
 pub fn writer_schema(target: &PlanTarget) -> ArrowSchemaRef {
-    let fields = target.columns.iter().zip(target.field_ids()).map(|(column, ids)| {
-        let data_type = with_ids(&arrow_type(&column.data_type), &mut Ids(ids.first_nested));
-        field_with_id(&column.name, data_type, true, ids.id)
+    let existing = target
+        .existing
+        .as_ref()
+        .map(|existing| serde_json::from_str::<Schema>(&existing.schema).expect("the engine wrote it"));
+    let fields = target.columns.iter().zip(target.field_ids()).enumerate().map(|(position, (column, ids))| {
+        let (id, mut nested): (i32, Ids) = match existing.as_ref().map(|schema| &schema.as_struct().fields()[position])
+        {
+            Some(field) => (field.id, Ids(Box::new(nested_ids(&field.field_type).into_iter()))),
+            None => (ids.id, Ids::from(ids.first_nested)),
+        };
+        field_with_id(&column.name, with_ids(&arrow_type(&column.data_type), &mut nested), true, id)
     });
     Arc::new(ArrowSchema::new(fields.collect::<Fields>()))
 }
@@ -126,18 +146,34 @@ pub fn avro_name(name: &str) -> String {
 }
 
 /// Hands out the ids of nested fields.
-struct Ids(i32);
+struct Ids(Box<dyn Iterator<Item = i32>>);
 
 impl Ids {
+    fn from(first: i32) -> Self {
+        Self(Box::new(first..))
+    }
+
     fn next(&mut self) -> i32 {
-        self.0 += 1;
-        self.0 - 1
+        self.0.next().expect("a column's type has the parts of its field")
+    }
+}
+
+/// The ids of a type's parts, in the order in which [`with_ids`] asks for them.
+fn nested_ids(kind: &Type) -> Vec<i32> {
+    let with_own = |field: &NestedFieldRef| [vec![field.id], nested_ids(&field.field_type)].concat();
+    match kind {
+        Type::List(list) => with_own(&list.element_field),
+        Type::Map(MapType { key_field: key, value_field: value }) => {
+            [vec![key.id, value.id], nested_ids(&key.field_type), nested_ids(&value.field_type)].concat()
+        }
+        Type::Struct(parts) => parts.fields().iter().flat_map(with_own).collect(),
+        Type::Primitive(_) | Type::Variant(_) => Vec::new(),
     }
 }
 
 fn iceberg_schema(target: &PlanTarget) -> Result<Schema, String> {
     let fields = target.columns.iter().zip(target.field_ids()).map(|(column, ids)| {
-        let field_type = iceberg_type(&column.data_type, &mut Ids(ids.first_nested))?;
+        let field_type = iceberg_type(&column.data_type, &mut Ids::from(ids.first_nested))?;
         let field = NestedField::optional(ids.id, &column.name, field_type);
         Ok(Arc::new(match &column.doc {
             Some(doc) => field.with_doc(doc),

@@ -156,6 +156,7 @@ impl HiveSource {
             problems,
             notes,
             target,
+            inputs: Default::default(),
         })
     }
 

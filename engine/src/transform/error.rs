@@ -3,6 +3,7 @@
 use arrow::datatypes::DataType as ArrowType;
 use skein_model::data_plane::Failure;
 use skein_model::plan::Plan;
+use skein_model::plan::trial::MASKED;
 use skein_model::problem::{Code, Problem};
 
 /// Characters of a value that an error shows; values can be whole documents.
@@ -35,6 +36,22 @@ pub enum TransformError {
         /// The row, where it is known.
         row: Option<usize>,
     },
+    /// A row check is false.
+    #[error("check {name} is false")]
+    Check {
+        /// The check.
+        name: String,
+        /// The row.
+        row: usize,
+    },
+    /// This node lacks a key of the plan, or has another one under its name.
+    #[error("this node has no masking key {name} with the fingerprint {fingerprint}")]
+    Key {
+        /// The key.
+        name: String,
+        /// Its fingerprint in the plan.
+        fingerprint: String,
+    },
     /// No cast exists between two types.
     #[error("column {column}: there is no cast from {from} to {to}")]
     NoCast {
@@ -59,7 +76,28 @@ impl TransformError {
     pub fn row(&self) -> Option<usize> {
         match self {
             Self::Cast { row, .. } | Self::Expression { row, .. } => *row,
-            Self::NoCast { .. } | Self::Plan { .. } => None,
+            Self::Check { row, .. } => Some(*row),
+            Self::NoCast { .. } | Self::Plan { .. } | Self::Key { .. } => None,
+        }
+    }
+
+    /// The same error about another row.
+    pub(super) fn at(mut self, number: usize) -> Self {
+        match &mut self {
+            Self::Cast { row, .. } | Self::Expression { row, .. } => *row = Some(number),
+            Self::Check { row, .. } => *row = number,
+            Self::NoCast { .. } | Self::Plan { .. } | Self::Key { .. } => {}
+        }
+        self
+    }
+
+    /// The same error without any value, for a rule that reads a masked column.
+    pub(super) fn hidden(self) -> Self {
+        let why = "the details would show a masked value".to_owned();
+        match self {
+            Self::Cast { column, to, row, .. } => Self::Cast { column, value: MASKED.to_owned(), to, why, row },
+            Self::Expression { rule, row, .. } => Self::Expression { rule, why, row },
+            other => other,
         }
     }
 
@@ -70,7 +108,7 @@ impl TransformError {
             Self::Cast { .. } => (
                 Code::CastFailed,
                 "A cast of the policy",
-                "Correct the value in the source, filter such rows, or cast to a type that holds them; then plan again",
+                "Correct the value in the source, filter or reject such rows, or cast to a type that holds them; then plan again",
             ),
             Self::NoCast { .. } => {
                 (Code::CastFailed, "A cast of the policy", "Choose another type in the policy; then plan again")
@@ -80,6 +118,14 @@ impl TransformError {
                 "An expression of the policy",
                 "Correct the expression, or exclude such rows in it; then plan again",
             ),
+            Self::Check { .. } => (
+                Code::CheckFailed,
+                "A row check of the policy",
+                "Correct the row or the check, or let spec.rejects take such rows; then plan again",
+            ),
+            Self::Key { .. } => {
+                (Code::RuleInapplicable, "A keyed hash", "Give every node the same maskingKeys; then retry")
+            }
             Self::Plan { .. } => {
                 (Code::Internal, "Preparing a batch", "This is a bug in Skein: please report it with this message")
             }

@@ -16,6 +16,8 @@ use crate::expression::Evaluator;
 pub struct RowFilter {
     rule: String,
     condition: Arc<Evaluator>,
+    /// Whether errors must show no value.
+    pub(super) is_hidden: bool,
 }
 
 impl RowFilter {
@@ -28,7 +30,7 @@ impl RowFilter {
         let expression = Expression::of_plan(sql, Kind::Row).map_err(|errors| refused(errors.to_string()))?;
         let condition = Evaluator::of(&expression, schema.fields()).map_err(refused)?;
         match condition.data_type() {
-            DataType::Boolean => Ok(Self { rule: rule.to_owned(), condition: Arc::new(condition) }),
+            DataType::Boolean => Ok(Self { rule: rule.to_owned(), condition: Arc::new(condition), is_hidden: false }),
             other => Err(refused(format!("its value is {other}, not true or false"))),
         }
     }
@@ -38,15 +40,12 @@ impl RowFilter {
     /// # Errors
     /// The expression fails on a row (a text that Hive's versions read as different days); the error says on which.
     pub fn mask(&self, batch: &RecordBatch) -> Result<BooleanArray, TransformError> {
-        match self.evaluate(batch) {
-            Ok(mask) => Ok(mask),
-            Err(error) => Err(TransformError::Expression {
-                rule: self.rule.clone(),
-                why: error,
-                // Only now one by one: it failed anyway.
-                row: (0..batch.num_rows()).find(|row| self.evaluate(&batch.slice(*row, 1)).is_err()),
-            }),
-        }
+        self.evaluate(batch).map_err(|why| {
+            // Only now one by one: it failed anyway.
+            let row = (0..batch.num_rows()).find(|row| self.evaluate(&batch.slice(*row, 1)).is_err());
+            let error = TransformError::Expression { rule: self.rule.clone(), why, row };
+            if self.is_hidden { error.hidden() } else { error }
+        })
     }
 
     fn evaluate(&self, batch: &RecordBatch) -> Result<BooleanArray, String> {

@@ -3,17 +3,25 @@
 //! In: a plan, batches in the source's schema. Out: masks of rows that the filter keeps, batches in the target's
 //! schema. Holds: [`Transform`]. Not here: which rows are duplicates (`batch`), how files are read and written.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, RecordBatch, StringArray};
+use arrow::array::{Array, ArrayRef, BooleanArray, BooleanBufferBuilder, RecordBatch, StringArray};
+use arrow::compute::filter_record_batch;
 use arrow::datatypes::{DataType as ArrowType, Field, Schema, SchemaRef};
 use arrow::error::ArrowError;
-use skein_model::plan::{Conversion, Origin, Plan, Rule, TargetColumn};
+use ring::hmac;
+use skein_model::expr::{Expression, Kind};
+use skein_model::plan::{Conversion, Masking, Origin, Plan, Rule, SqlCheck, TargetColumn};
 
 use crate::dictionaries;
+use crate::expression::HashKeys;
+use crate::settings::MaskingKeys;
 use crate::types::{arrow_type, source_schema};
+use computed::Computed;
 
 mod cast;
+mod computed;
 mod error;
 mod filter;
 #[cfg(test)]
@@ -22,13 +30,19 @@ mod tests;
 pub use error::TransformError;
 pub use filter::RowFilter;
 
-/// A plan's columns and filter, ready to be applied to batches. Cheap to use, dear to make: keep it for a batch of the plan.
+/// A plan's columns, filter and row checks, ready to be applied to batches. Cheap to use, dear to make: keep it for a batch of the
+/// plan.
 #[derive(Debug)]
 pub struct Transform {
     source: SchemaRef,
     target: SchemaRef,
-    steps: Vec<ColumnTransform>,
+    /// Each with whether it reads a masked column.
+    steps: Vec<(ColumnTransform, bool)>,
     filter: Option<(String, RowFilter)>,
+    /// The name of each row check, and the filter of the rows that break it.
+    checks: Vec<(String, RowFilter)>,
+    /// Positions of the columns that name the row's table.
+    table_columns: Vec<usize>,
 }
 
 /// How one target column is made.
@@ -44,31 +58,63 @@ enum ColumnTransform {
     Trim(usize),
     /// One value for all rows: a single row, and as many as the longest batch had.
     Constant { one: ArrayRef, repeated: ArrayRef },
+    /// An expression, cast to the column's type.
+    Compute(Box<Computed>),
 }
+
+/// The rows of a batch that break a rule, each with the first error.
+pub type BrokenRows = BTreeMap<usize, TransformError>;
 
 impl Transform {
     /// Prepares what `plan` does to rows.
     ///
     /// # Errors
-    /// A constant does not fit its type, no cast exists between two types, the filter is no expression over the
-    /// source's columns, or a column that the plan names does not exist.
-    pub fn new(plan: &Plan) -> Result<Self, TransformError> {
+    /// A constant does not fit its type, no cast exists between two types, an expression does not fit the columns, a column that
+    /// the plan names does not exist, or `keys` lacks one of the plan's.
+    pub fn new(plan: &Plan, keys: &MaskingKeys) -> Result<Self, TransformError> {
         let source = source_schema(&plan.source.columns);
         let fields: Vec<Field> =
             plan.target.columns.iter().map(|c| Field::new(&c.name, arrow_type(&c.data_type), true)).collect();
-        let target = Arc::new(Schema::new(fields));
-        let steps =
-            plan.target.columns.iter().map(|column| ColumnTransform::new(column, &source)).collect::<Result<_, _>>()?;
+        let (target, keys) = (Arc::new(Schema::new(fields)), hash_keys(plan, keys)?);
+        let reads_hidden = |sql: &str| {
+            let reads =
+                |expression: Expression| expression.columns().iter().any(|column| plan.masking.hides(&column.name));
+            !plan.masking.hidden.is_empty() && Expression::of_plan(sql, Kind::Row).map_or(true, reads)
+        };
+        let steps = plan.target.columns.iter().map(|column| {
+            let is_hidden = matches!(&column.origin, Origin::Computed { sql, .. } if reads_hidden(sql));
+            Ok((ColumnTransform::new(column, &source, &keys)?, is_hidden))
+        });
+        let steps = steps.collect::<Result<_, TransformError>>()?;
         let mut filter = None;
         for rule in &plan.rules {
             if let Rule::Filter { sql } = &rule.rule {
                 if filter.is_some() {
                     return Err(TransformError::Plan { why: "it has two filters".to_owned() });
                 }
-                filter = Some((rule.id.clone(), RowFilter::new(&rule.id, sql, &source)?));
+                let mut compiled = RowFilter::new(&rule.id, sql, &source)?;
+                compiled.is_hidden = reads_hidden(sql);
+                filter = Some((rule.id.clone(), compiled));
             }
         }
-        Ok(Self { source, target, steps, filter })
+        let checks = plan.checks.rows.iter().map(|SqlCheck { name, sql }| {
+            Ok((name.clone(), RowFilter::new(&format!("check {name}"), &format!("NOT ({sql})"), &target)?))
+        });
+        let checks = checks.collect::<Result<_, TransformError>>()?;
+        let table_columns = (0..).zip(&plan.target.columns).filter(|(_, column)| column.origin == Origin::Table);
+        Ok(Self { source, target, steps, filter, checks, table_columns: table_columns.map(|(at, _)| at).collect() })
+    }
+
+    /// Says which source file the next batches are of.
+    pub fn begin_file(&mut self, plan: &Plan, file: u32) {
+        for position in &self.table_columns {
+            let one: ArrayRef =
+                Arc::new(StringArray::from(vec![plan.table_of(file).map(|(table, _)| table.dataset.to_string())]));
+            if !matches!(&self.steps[*position].0, ColumnTransform::Constant { one: present, .. } if **present == *one)
+            {
+                self.steps[*position].0 = ColumnTransform::Constant { repeated: one.slice(0, 0), one };
+            }
+        }
     }
 
     /// The schema of what goes in.
@@ -92,40 +138,156 @@ impl Transform {
     /// The target's rows of `batch`, in the same order. If `batch` has a text column with a dictionary, the result may have some too.
     ///
     /// # Errors
-    /// A value cannot be cast; the error says which, by its index in `batch`.
+    /// A row breaks a rule; the error says which, by its index in `batch`.
     pub fn apply(&mut self, batch: &RecordBatch) -> Result<RecordBatch, TransformError> {
-        let rows = batch.num_rows();
-        let has_dictionaries = batch.columns().iter().any(|column| dictionaries::parts(column).is_some());
-        let plain = |index: usize| dictionaries::unpack(batch.column(index)).map_err(broken);
-        let mut columns = Vec::with_capacity(self.steps.len());
-        for (position, step) in self.steps.iter_mut().enumerate() {
-            let field = self.target.field(position);
-            columns.push(match step {
-                ColumnTransform::Take(index) => Arc::clone(batch.column(*index)),
-                ColumnTransform::Widen(index) => cast::widen(field, &plain(*index)?)?,
-                ColumnTransform::Cast(index) => cast::cast(field, &plain(*index)?)?,
-                ColumnTransform::Trim(index) => cast::trim(field, &plain(*index)?)?,
-                ColumnTransform::Constant { one, repeated } => {
-                    if repeated.len() < rows || (!has_dictionaries && repeated.data_type() != one.data_type()) {
-                        let keyed = has_dictionaries.then(|| dictionaries::repeated(one, rows)).flatten();
-                        *repeated = keyed.map_or_else(|| repeat(field, one, rows), Ok)?;
-                    }
-                    repeated.slice(0, rows)
+        let (rows, mut broken) = self.sort_out(batch, 1)?;
+        broken.pop_first().map_or(Ok(rows), |(_, error)| Err(error))
+    }
+
+    /// The target's rows of `batch` without those that break a rule, and these. The search may end once it has found `most`; the
+    /// rows are then missing.
+    ///
+    /// # Errors
+    /// The plan contradicts itself.
+    pub fn sort_out(&mut self, batch: &RecordBatch, most: usize) -> Result<(RecordBatch, BrokenRows), TransformError> {
+        let mut found = BrokenRows::new();
+        let mut rows = match self.project(batch) {
+            Ok(rows) => rows,
+            Err(_) => {
+                for (field, (step, is_hidden)) in self.target.fields().iter().zip(&mut self.steps) {
+                    let mut work = |rows: &RecordBatch| {
+                        step.values(field, rows).map_err(|error| if *is_hidden { error.hidden() } else { error })
+                    };
+                    find_broken(batch, 0, most, &mut work, &mut found)?;
                 }
-            });
+                if found.len() >= most {
+                    return Ok((RecordBatch::new_empty(self.target.clone()), found));
+                }
+                // Every value can be made, so only the batch as a whole can fail now.
+                self.project(&without(batch, &found)?).map_err(TransformError::hidden)?
+            }
+        };
+        for (name, check) in &self.checks {
+            let mut failed = BrokenRows::new();
+            match check.mask(&rows) {
+                Ok(mask) => failed.extend(
+                    mask.values().set_indices().map(|row| (row, TransformError::Check { name: name.clone(), row })),
+                ),
+                Err(_) => {
+                    let mut work = |rows: &RecordBatch| match check.mask(rows)?.values().set_indices().next() {
+                        Some(row) => Err(TransformError::Check { name: name.clone(), row }),
+                        None => Ok(()),
+                    };
+                    find_broken(&rows, 0, usize::MAX, &mut work, &mut failed)?;
+                }
+            }
+            if !failed.is_empty() {
+                rows = without(&rows, &failed)?;
+                let left: Vec<usize> = (0..batch.num_rows()).filter(|row| !found.contains_key(row)).collect();
+                found.extend(failed.into_iter().map(|(row, error)| (left[row], error.at(left[row]))));
+            }
         }
-        dictionaries::batch(&self.target, columns, rows).map_err(broken)
+        Ok((rows, found))
+    }
+
+    fn project(&mut self, batch: &RecordBatch) -> Result<RecordBatch, TransformError> {
+        let steps = self.target.fields().iter().zip(&mut self.steps);
+        let columns = steps.map(|(field, (step, _))| step.values(field, batch)).collect::<Result<_, _>>()?;
+        dictionaries::batch(&self.target, columns, batch.num_rows()).map_err(broken)
     }
 }
 
+/// Adds the rows on which `work` fails, found by halving. `first` is the number of the batch's first row.
+fn find_broken<T>(
+    batch: &RecordBatch,
+    first: usize,
+    most: usize,
+    work: &mut impl FnMut(&RecordBatch) -> Result<T, TransformError>,
+    found: &mut BrokenRows,
+) -> Result<(), TransformError> {
+    let rows = batch.num_rows();
+    if found.range(..first).nth(most.saturating_sub(1)).is_some() {
+        return Ok(());
+    }
+    match work(batch) {
+        Ok(_) => {}
+        Err(error @ TransformError::Plan { .. }) => return Err(error),
+        Err(error) if rows <= 1 => drop(found.entry(first).or_insert(error.at(first))),
+        Err(_) => {
+            find_broken(&batch.slice(0, rows / 2), first, most, work, found)?;
+            find_broken(&batch.slice(rows / 2, rows - rows / 2), first + rows / 2, most, work, found)?;
+        }
+    }
+    Ok(())
+}
+
+/// For each of `rows` rows, whether it is not among the broken ones.
+pub(crate) fn unbroken(rows: usize, found: &BrokenRows) -> BooleanArray {
+    let mut mask = BooleanBufferBuilder::new(rows);
+    mask.append_n(rows, true);
+    found.keys().for_each(|row| mask.set_bit(*row, false));
+    BooleanArray::new(mask.finish(), None)
+}
+
+fn without(batch: &RecordBatch, found: &BrokenRows) -> Result<RecordBatch, TransformError> {
+    filter_record_batch(batch, &unbroken(batch.num_rows(), found)).map_err(broken)
+}
+
+fn hash_keys(plan: &Plan, keys: &MaskingKeys) -> Result<HashKeys, TransformError> {
+    let key = |(name, fingerprint): (&String, &String)| match keys
+        .get(name)
+        .filter(|key| Masking::fingerprint(key) == *fingerprint)
+    {
+        Some(key) => Ok((name.clone(), Arc::new(hmac::Key::new(hmac::HMAC_SHA256, key.expose().as_bytes())))),
+        None => Err(TransformError::Key { name: name.clone(), fingerprint: fingerprint.clone() }),
+    };
+    plan.masking.keys.iter().map(key).collect()
+}
+
 impl ColumnTransform {
-    fn new(column: &TargetColumn, source: &Schema) -> Result<Self, TransformError> {
+    fn values(&mut self, field: &Field, batch: &RecordBatch) -> Result<ArrayRef, TransformError> {
+        let plain = |index: usize| dictionaries::unpack(batch.column(index)).map_err(broken);
+        match self {
+            Self::Take(index) => Ok(Arc::clone(batch.column(*index))),
+            Self::Widen(index) => cast::widen(field, &plain(*index)?),
+            Self::Cast(index) => cast::cast(field, &plain(*index)?),
+            Self::Trim(index) => cast::trim(field, &plain(*index)?),
+            Self::Constant { one, repeated } => {
+                let rows = batch.num_rows();
+                let has_dictionaries = batch.columns().iter().any(|column| dictionaries::parts(column).is_some());
+                if repeated.len() < rows || (!has_dictionaries && repeated.data_type() != one.data_type()) {
+                    let keyed = has_dictionaries.then(|| dictionaries::repeated(one, rows)).flatten();
+                    *repeated = keyed.map_or_else(|| repeat(field, one, rows), Ok)?;
+                }
+                Ok(repeated.slice(0, rows))
+            }
+            Self::Compute(computed) => {
+                let values = computed.values(batch).map_err(|why| failed(field, why))?;
+                let is_string = *field.data_type() == ArrowType::Utf8 && dictionaries::parts(&values).is_some();
+                if is_string || values.data_type() == field.data_type() {
+                    return Ok(values);
+                }
+                cast::cast(field, &dictionaries::unpack(&values).map_err(broken)?)
+            }
+        }
+    }
+
+    fn new(column: &TargetColumn, source: &Schema, keys: &HashKeys) -> Result<Self, TransformError> {
         let to = arrow_type(&column.data_type);
         let field = Field::new(&column.name, to.clone(), true);
         let name = match &column.origin {
             Origin::Constant { value } => {
                 let one = constant(&field, value.as_deref())?;
                 return Ok(Self::Constant { repeated: one.slice(0, 0), one });
+            }
+            Origin::Table => {
+                return constant(&field, None).map(|one| Self::Constant { repeated: one.slice(0, 0), one });
+            }
+            Origin::Computed { sql, .. } => {
+                let expression =
+                    Expression::of_plan(sql, Kind::Row).map_err(|errors| failed(&field, errors.to_string()))?;
+                let computed = Computed::new(&expression, source, keys.clone()).map_err(|why| failed(&field, why))?;
+                return Ok(Self::Compute(Box::new(computed)));
             }
             Origin::Source { column } => column,
         };
@@ -146,12 +308,16 @@ impl ColumnTransform {
     }
 }
 
+fn failed(field: &Field, why: String) -> TransformError {
+    TransformError::Expression { rule: format!("column {}", field.name()), why, row: None }
+}
+
 fn broken(error: ArrowError) -> TransformError {
     TransformError::Plan { why: error.to_string() }
 }
 
 /// The value as an array of one row.
-fn constant(field: &Field, value: Option<&str>) -> Result<ArrayRef, TransformError> {
+pub(crate) fn constant(field: &Field, value: Option<&str>) -> Result<ArrayRef, TransformError> {
     let text: ArrayRef = Arc::new(StringArray::from(vec![value]));
     Ok(match field.data_type() {
         ArrowType::Utf8 => text,

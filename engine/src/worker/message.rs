@@ -38,6 +38,8 @@ pub(crate) enum Order<'a> {
     },
     /// Run a batch. Answered.
     RunBatch(BatchOrder),
+    /// Try the rules of the plan that was told before. Answered.
+    Try(BatchOrder, skein_model::plan::trial::Trial),
 }
 
 /// A batch of the plan that was told before.
@@ -77,4 +79,5 @@ pub(crate) struct Done {
 pub(crate) enum Answer {
     Inspection(Box<Inspection>),
     Batch(Box<BatchResult>),
+    Trial(Box<skein_model::plan::trial::TrialResult>),
 }

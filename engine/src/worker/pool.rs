@@ -15,6 +15,7 @@ use skein_model::data_plane::{BatchRequest, BatchResult, Failure};
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::plan::Plan;
+use skein_model::plan::trial::{Trial, TrialResult};
 use tokio::time::Instant;
 
 use super::frame;
@@ -68,7 +69,7 @@ impl Workers {
         let (outcome, moved) = self.work(&dataset, &order, None, LIMIT_OF_INSPECTION).await;
         let inspection = outcome.and_then(|answer| match answer {
             Answer::Inspection(inspection) => Ok(*inspection),
-            Answer::Batch(_) => Err(internal("inspecting a table", "the worker answered another question")),
+            _ => Err(internal("inspecting a table", "the worker answered another question")),
         });
         (inspection, moved)
     }
@@ -77,7 +78,7 @@ impl Workers {
     pub(crate) async fn run_batch(
         self: &Arc<Self>,
         request: &BatchRequest,
-        vended: Option<Vended>,
+        vended: Vec<(String, Vended)>,
     ) -> (Result<BatchResult, Failure>, EngineMetrics) {
         let BatchRequest { run, epoch, batch, attempt, memory_bytes, .. } = *request;
         let limit_bytes = limit_of_batch(memory_bytes);
@@ -86,16 +87,32 @@ impl Workers {
         let (outcome, moved) = self.work(dataset, &order, Some((request, vended)), limit_bytes).await;
         let result = outcome.and_then(|answer| match answer {
             Answer::Batch(result) => Ok(*result),
-            Answer::Inspection(_) => Err(internal("running a batch", "the worker answered another question")),
+            _ => Err(internal("running a batch", "the worker answered another question")),
         });
         (result, moved)
+    }
+
+    /// Lets a worker try a plan's rules.
+    pub(crate) async fn try_plan(
+        self: &Arc<Self>,
+        request: &BatchRequest,
+        trial: Trial,
+        vended: Vec<(String, Vended)>,
+    ) -> Result<TrialResult, Failure> {
+        let BatchRequest { run, epoch, batch, attempt, memory_bytes, .. } = *request;
+        let limit_bytes = limit_of_batch(memory_bytes);
+        let order = Order::Try(BatchOrder { run, epoch, batch, attempt, memory_bytes, limit_bytes }, trial);
+        match self.work(&request.plan.source.dataset, &order, Some((request, vended)), limit_bytes).await.0? {
+            Answer::Trial(result) => Ok(*result),
+            _ => Err(internal("trying the rules", "the worker answered another question")),
+        }
     }
 
     async fn work(
         self: &Arc<Self>,
         dataset: &TableName,
         order: &Order<'_>,
-        batch: Option<(&BatchRequest, Option<Vended>)>,
+        batch: Option<(&BatchRequest, Vec<(String, Vended)>)>,
         limit_bytes: u64,
     ) -> (Result<Answer, Failure>, EngineMetrics) {
         let mut worker = match self.take(batch.as_ref().map(|(batch, _)| &batch.plan)).await {
@@ -109,8 +126,8 @@ impl Workers {
         let followed = async {
             if let Some((batch, vended)) = batch {
                 worker.learn(&batch.plan, &batch.prior).await?;
-                if let Some(vended) = &vended {
-                    worker.entrust(&batch.plan.target.location, vended).await?;
+                for (location, vended) in &vended {
+                    worker.entrust(location, vended).await?;
                 }
             }
             worker.follow(order).await

@@ -34,6 +34,8 @@ impl Scripts {
             evidence: BatchEvidence::default(),
             follow: None,
             verified: Default::default(),
+            rejects: Default::default(),
+            replaced: Default::default(),
         };
         let moved = EngineMetrics { rows_read: 7, ..EngineMetrics::default() };
         let done = Done { outcome: Ok(Answer::Batch(Box::new(result))), moved, held_bytes: 1 };
@@ -84,7 +86,7 @@ async fn ended(pid: u32) {
 }
 
 async fn failure(workers: &Arc<Workers>, request: &BatchRequest) -> Failure {
-    workers.run_batch(request, None).await.0.unwrap_err()
+    workers.run_batch(request, Vec::new()).await.0.unwrap_err()
 }
 
 #[test]
@@ -109,7 +111,7 @@ async fn a_worker_is_used_again_and_counts_for_the_engine() {
     let scripts = Scripts::new();
     let workers = scripts.workers("echo $$ >> pids; cat done done; exec cat > orders");
     for _ in 0..2 {
-        let (result, moved) = workers.run_batch(&scripts.request, None).await;
+        let (result, moved) = workers.run_batch(&scripts.request, Vec::new()).await;
         assert_eq!((result.unwrap().files.len(), moved.rows_read), (0, 7));
         assert_eq!(workers.idle_workers(), 1);
     }
@@ -156,7 +158,7 @@ async fn a_worker_that_dies_fails_its_call_with_its_file_and_its_last_words_and_
     assert!(failure.problem.what.contains("dt=1/part-0") && failure.problem.why.contains("62672162783232"));
     assert_eq!(failure.problem.dataset.as_deref(), Some("db.t"));
     assert_eq!(workers.idle_workers(), 0);
-    workers.run_batch(&scripts.request, None).await.0.unwrap();
+    workers.run_batch(&scripts.request, Vec::new()).await.0.unwrap();
 }
 
 #[tokio::test]
@@ -176,12 +178,12 @@ async fn a_worker_that_is_killed_or_talks_nonsense_is_worth_another_try() {
 async fn a_worker_that_died_while_it_was_idle_is_not_given_work() {
     let scripts = Scripts::new();
     let workers = scripts.workers("echo $$ > pid; cat done; exec cat > orders");
-    workers.run_batch(&scripts.request, None).await.0.unwrap();
+    workers.run_batch(&scripts.request, Vec::new()).await.0.unwrap();
     let pid = scripts.pid("pid").await;
     let raw = rustix::process::Pid::from_raw(i32::try_from(pid).unwrap()).unwrap();
     rustix::process::kill_process(raw, rustix::process::Signal::KILL).unwrap();
     ended(pid).await;
-    workers.run_batch(&scripts.request, None).await.0.unwrap();
+    workers.run_batch(&scripts.request, Vec::new()).await.0.unwrap();
     assert_ne!(scripts.pid("pid").await, pid);
 }
 
@@ -190,7 +192,7 @@ async fn a_caller_that_goes_away_takes_its_worker_with_it() {
     let scripts = Scripts::new();
     let workers = scripts.workers("echo $$ > pid; exec cat > orders");
     let (called, request) = (Arc::clone(&workers), scripts.request.clone());
-    let call = tokio::spawn(async move { called.run_batch(&request, None).await });
+    let call = tokio::spawn(async move { called.run_batch(&request, Vec::new()).await });
     let pid = scripts.pid("pid").await;
     call.abort();
     assert!(call.await.unwrap_err().is_cancelled());
@@ -202,7 +204,7 @@ async fn a_caller_that_goes_away_takes_its_worker_with_it() {
 async fn workers_end_with_their_pool() {
     let scripts = Scripts::new();
     let workers = scripts.workers("echo $$ > pid; cat done; exec cat > orders");
-    workers.run_batch(&scripts.request, None).await.0.unwrap();
+    workers.run_batch(&scripts.request, Vec::new()).await.0.unwrap();
     let pid = scripts.pid("pid").await;
     drop(workers);
     ended(pid).await;
@@ -212,7 +214,7 @@ async fn workers_end_with_their_pool() {
 async fn a_worker_without_work_is_let_go_after_a_while() {
     let scripts = Scripts::new();
     let workers = scripts.workers("cat done done; exec cat > orders");
-    workers.run_batch(&scripts.request, None).await.0.unwrap();
+    workers.run_batch(&scripts.request, Vec::new()).await.0.unwrap();
     assert_eq!(workers.idle_workers(), 1);
     // The watcher starts its clock when it is first polled, so time must go on until it has.
     while workers.idle_workers() > 0 {

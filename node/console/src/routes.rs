@@ -74,6 +74,7 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         page("/console/migrations", "the migrations", get(migrations::list)),
         page("/console/migrations/{id}", "a migration", get(migration::show)),
         page("/console/migrations/{id}/plan", "a migration's plan", get(migration::plan)),
+        page("/console/migrations/{id}/preview", "a migration's sample rows", get(migration::sample)),
         page("/console/migrations/{id}/report", "a migration's report", get(migration::report)),
         page("/console/migrations/{id}/bundle", "a migration's evidence", get(pages::of_migration)),
         page("/console/migrations/{id}/rounds", "a table's rounds", get(migration::rounds)),

@@ -14,7 +14,12 @@ fn main() -> ExitCode {
 
 fn engine(config: &Config) -> anyhow::Result<Engine> {
     let connections = config.connections.clone();
-    let settings = EngineSettings { shared_folder: Some(config.data_dir.clone().into()), ..EngineSettings::default() };
+    let masking_keys = config.masking_keys.iter().map(|(name, key)| (name.clone(), key.secret.clone())).collect();
+    let settings = EngineSettings {
+        shared_folder: Some(config.data_dir.clone().into()),
+        masking_keys,
+        ..EngineSettings::default()
+    };
     Ok(match config.engine.isolation {
         Isolation::Process => Engine::isolated(connections, settings, worker_program()?)?,
         Isolation::None => Engine::new(connections, settings),

@@ -40,6 +40,10 @@ pub(super) struct JobContext {
     pub(super) committed_at: Option<u64>,
     /// Whether the work is of a round.
     pub(super) has_round: bool,
+    /// Whether its plan changes a table that exists.
+    pub(super) is_change: bool,
+    /// Whether its plan may have a table of rejects.
+    pub(super) may_have_rejects: bool,
     /// Whether a changed source gets a new plan instead of a pause.
     pub(super) tolerates_change: bool,
     pub(super) intent: Option<Intent>,
@@ -74,6 +78,8 @@ impl JobContext {
             staged_at: migration.staged_at(),
             changed_at: migration.changed_at,
             committed_at: migration.committed_at,
+            is_change: migration.is_change(),
+            may_have_rejects: migration.without_rounds().is_some(),
             has_round: migration.round().is_some(),
             tolerates_change: migration.plan.as_ref().is_some_and(|plan| plan.rules.is_some())
                 && migration

@@ -73,10 +73,10 @@ async fn readers(core: &Core, migration: &Migration) -> Vec<skein_protocol::api:
         &migration.target
     };
     let hints = |location: &str| report::readers(connection, name, location);
-    if migration.first_publication().is_none() {
+    if migration.first_publication().is_none() && !migration.is_change() {
         return hints(&intent.table.metadata_location);
     }
-    // Rounds write further metadata files, which only the catalog knows.
+    // Rounds and changes write further metadata files, which only the catalog knows.
     match core.act(|plane| plane.target_head(migration.target_connection.clone(), name.clone())).await {
         Ok(head) => head.map(|head| hints(&head.metadata_location)).unwrap_or_default(),
         Err(failure) => {

@@ -32,6 +32,7 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
         from: migration.from,
         problem: migration.problem.as_ref().map(|problem| problem.code),
         strategy: plan.map(|plan| plan.strategy.clone()),
+        is_change: plan.is_some_and(|plan| plan.is_change),
         plan: plan.map(|plan| plan.hash),
         batches_done,
         batches,
@@ -53,6 +54,8 @@ pub fn migration_detail(state: &State, migration: &Migration, now: u64) -> Migra
     let visible = migration.phase == Phase::Committed && migration.first_publication().is_none();
     let published = migration.intent.as_ref().filter(|_| visible);
     MigrationDetail {
+        merged: migration.merged.clone(),
+        without_rounds: migration.without_rounds().map(str::to_owned),
         row,
         owner: migration.owner,
         epoch: migration.epoch,

@@ -9,7 +9,7 @@ use skein_protocol::data_plane::SelectRequest;
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::ledger::entry::AppliedPolicy;
 use skein_protocol::planner;
-use skein_protocol::policy::Policy;
+use skein_protocol::policy::{Policy, Strategy};
 use skein_protocol::problem::{Code, Problem};
 
 use crate::config::Config;
@@ -61,12 +61,14 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
         core.check_table(team, target, &name)?;
         let mut witness = policy.spec.validate.witness.iter().filter(|witness| witness.is_about(&dataset));
         witness.try_for_each(|witness| core.check_table(team, &witness.connection, &dataset))?;
-        if let Some(other) = owners.insert(name.clone(), dataset.clone()) {
+        if let Some(other) =
+            owners.insert(name.clone(), dataset.clone()).filter(|_| policy.spec.strategy != Strategy::Merge)
+        {
             return Err(Problem::new(
                 Code::TargetCollision,
                 format!("target {name}"),
                 format!("{other} and {dataset} would both be published under it"),
-                "let the naming template tell them apart, or exclude one of them",
+                "let the naming template tell them apart, exclude one of them, or set strategy: merge",
             )
             .of(&dataset));
         }

@@ -179,6 +179,7 @@ fn decode(
         connection_rules,
         tokens,
         portals: portals(sections.portals, &mut errors),
+        masking_keys: super::masking::masking_keys(sections.masking_keys, &mut errors),
         sign_in: sign_in(sections.sign_in, public_url.as_deref(), lookup, &mut errors),
         messages: messages(sections.messages, public_url.as_deref(), lookup, &mut errors),
         connection_limits,
@@ -202,6 +203,7 @@ struct Sections {
     connections: Option<Value>,
     tokens: Option<Value>,
     portals: Option<Value>,
+    masking_keys: Option<Value>,
     sign_in: Option<Value>,
     messages: Option<Value>,
     limits: Option<Value>,
@@ -221,6 +223,7 @@ impl Sections {
                 Some("connections") => sections.connections = Some(value),
                 Some("tokens") => sections.tokens = Some(value),
                 Some("portals") => sections.portals = Some(value),
+                Some("maskingKeys") => sections.masking_keys = Some(value),
                 Some("signIn") => sections.sign_in = Some(value),
                 Some("messages") => sections.messages = Some(value),
                 Some("limits") => sections.limits = Some(value),
@@ -234,7 +237,7 @@ impl Sections {
                     errors.push(ConfigError::new(
                         key,
                         "there is no such section",
-                        "write node, fleet, scaling, connections, limits, tokens, signIn, portals, messages, alerts, checks or engine",
+                        "write node, fleet, scaling, connections, limits, tokens, signIn, portals, maskingKeys, messages, alerts, checks or engine",
                     ));
                 }
             }

@@ -11,6 +11,7 @@ mod fleet;
 mod groups;
 mod hadoop;
 mod listening;
+mod masking;
 mod outside;
 mod portals;
 mod reference;
@@ -38,6 +39,7 @@ pub use decode::parse;
 pub use engine::{EngineConfig, Isolation};
 pub use fleet::{DEFAULT_FLEET_LISTEN, FleetConfig, is_machine_name};
 pub use listening::{ApiCertificate, Listening, TlsConfig};
+pub use masking::MaskingKey;
 pub use outside::alerts::{AlertConfig, Secret};
 pub use outside::messages::MessagesConfig;
 pub(crate) use outside::service_host;
@@ -86,6 +88,8 @@ pub struct Config {
     pub tokens: Vec<NamedToken>,
     /// Programs that may call in people's names.
     pub portals: Vec<Portal>,
+    /// The keys of keyed hashes, by name.
+    pub masking_keys: BTreeMap<String, MaskingKey>,
     /// The identity provider at which people sign in.
     pub sign_in: Option<SignInConfig>,
     /// Chats and mailboxes that are told what needs a person.
@@ -157,6 +161,7 @@ impl Config {
             connection_rules: BTreeMap::new(),
             tokens: Vec::new(),
             portals: Vec::new(),
+            masking_keys: BTreeMap::new(),
             sign_in: None,
             messages: None,
             connection_limits: BTreeMap::new(),

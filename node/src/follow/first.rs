@@ -3,21 +3,23 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use skein_protocol::data_plane::{Class, InspectRequest};
+use skein_protocol::data_plane::Class;
 use skein_protocol::follow::first::{self, Readiness};
 use skein_protocol::follow::{ListRequest, PartitionScope};
-use skein_protocol::ids::{Generation, MigrationId};
+use skein_protocol::ids::Generation;
 use skein_protocol::ledger::entry::RulesApproval;
+use skein_protocol::machine::change;
 use skein_protocol::plan::Planned;
 use skein_protocol::planner;
 use skein_protocol::policy::Policy;
 
 use super::FollowError;
+use super::inputs::{Subject, tried};
 use crate::core::Core;
 
 /// The outcome of planning a first copy.
 pub(crate) enum FirstPlan {
-    /// A plan or a refusal. The approval is present if the table is followed.
+    /// A plan or a refusal. The approval is present if it is of rules: for a followed table, or an upsert.
     Made(Planned, Option<RulesApproval>),
     /// The source is being written: try again at this time.
     Wait(u64, String),
@@ -27,12 +29,11 @@ pub(crate) enum FirstPlan {
 pub(crate) async fn plan(
     core: &Core,
     policy: Arc<Policy>,
-    (id, generation): (MigrationId, Generation),
-    mut request: InspectRequest,
+    (subject, generation): (&Subject, Generation),
     since: Option<u64>,
 ) -> Result<FirstPlan, FollowError> {
-    let (team, target) = (policy.metadata.owner.clone(), request.target.clone());
-    let (connection, dataset) = (request.connection.clone(), request.dataset.clone());
+    let (team, id, target) = (policy.metadata.owner.clone(), subject.id, subject.target.clone());
+    let (connection, dataset) = (policy.spec.source.connection.clone(), subject.dataset.clone());
     let list =
         ListRequest { connection, dataset, scope: PartitionScope::All, known_version: None, may_be_missing: true };
     let listed = match policy.spec.follow {
@@ -43,14 +44,21 @@ pub(crate) async fn plan(
         },
     };
     let Some(Ok((follow, listing))) = listed else {
-        let inspection = core.inspect_for(&team, request).await?;
-        let planned = core.compute(move || planner::plan(&policy, id, generation, &target, &inspection)).await?;
+        let (inspection, of) = (subject.inspect(core, &policy, false).await?, policy.clone());
+        let deletes = inspection.inputs.existing.as_ref().map(|table| table.deletes.clone()).unwrap_or_default();
+        let planned = core.compute(move || planner::plan(&of, id, generation, &target, &inspection)).await?;
         // An inspection names every problem of a table that cannot be listed. If it finds none, a writer was in the way.
         return match (planned, listed) {
             (Planned::Ready(_), Some(Err(failure))) => {
                 Err(skein_protocol::data_plane::Failure::transient(failure.problem).into())
             }
-            (planned, _) => Ok(FirstPlan::Made(planned, None)),
+            (planned, _) => Ok(match tried(core, policy, planned, deletes).await? {
+                Planned::Ready(plan) => {
+                    let approval = change::approval(&plan);
+                    FirstPlan::Made(Planned::Ready(plan), approval)
+                }
+                refused @ Planned::Refused(_) => FirstPlan::Made(refused, None),
+            }),
         };
     };
     let busy = match since.map(|since| first::readiness(&listing, &follow, since, core.now())) {
@@ -58,7 +66,7 @@ pub(crate) async fn plan(
         Some(Readiness::Without(busy)) => busy,
         None => BTreeSet::new(),
     };
-    request.scope = first::scope(&busy);
+    let request = subject.request(&policy, &subject.dataset, first::scope(&busy));
     let inspection = core.inspect_for(&team, request).await?;
     let has_moved = !inspection.problems.is_empty() && {
         let still = |listing: &skein_protocol::follow::SourceListing| {
@@ -66,9 +74,10 @@ pub(crate) async fn plan(
         };
         still(&super::list(core, &team, list).await?) != still(&listing)
     };
-    let plan = move || first::plan(&policy, (id, generation, &target), (&listing, busy), inspection);
+    let of = policy.clone();
+    let plan = move || first::plan(&of, (id, generation, &target), (&listing, busy), inspection);
     Ok(match core.compute(plan).await?.filter(|_| !has_moved) {
-        Some((planned, approval)) => FirstPlan::Made(planned, approval),
+        Some((planned, approval)) => FirstPlan::Made(tried(core, policy, planned, Vec::new()).await?, approval),
         None => {
             FirstPlan::Wait(core.now() + follow.settle.millis(), "the source changed while it was inspected".to_owned())
         }

@@ -6,6 +6,7 @@ pub(crate) mod cutover;
 mod discovery;
 pub(crate) mod first;
 mod gather;
+pub(crate) mod inputs;
 mod poller;
 pub(crate) mod probation;
 pub(crate) mod published;

@@ -45,8 +45,9 @@ enum IndexBase {
 }
 
 impl Published {
-    /// `None` if the migration has published nothing.
+    /// `None` if the migration has published nothing that rounds can change.
     pub(crate) fn of(migration: &Migration) -> Option<Self> {
+        migration.without_rounds().is_none().then_some(())?;
         let (intent, stages) = match migration.first_publication() {
             Some(first) => (&first.intent, &first.stages),
             None => (migration.intent.as_deref()?, &migration.stages),

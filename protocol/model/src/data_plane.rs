@@ -22,8 +22,10 @@ use crate::follow::{
 };
 use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId, ConnectionName, Epoch, MigrationId, Run, TableName, TableUuid};
-use crate::inspection::{Inspection, SourceFile};
+use crate::inspection::{Inspection, SourceFile, TargetState};
 use crate::plan::Plan;
+use crate::plan::change::{ExistingRequest, ExistingTable};
+use crate::plan::trial::{Trial, TrialResult};
 use crate::problem::{Code, Problem};
 
 /// Whether an effect that failed may have happened.
@@ -160,7 +162,7 @@ pub struct StagedFile {
 }
 
 /// A finished batch.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct BatchResult {
     /// Files in the order of their numbers.
     pub files: Vec<StagedFile>,
@@ -172,6 +174,12 @@ pub struct BatchResult {
     /// Present if the batch is of a verification's last stage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verified: Option<Box<VerifiedBatch>>,
+    /// Data files of the table of rejects.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rejects: Vec<StagedFile>,
+    /// Present if the batch is about an upsert's target: the positions, among the target's files, of those that it has rewritten.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaced: Option<Vec<u32>>,
 }
 
 /// Asks for manifests and a metadata file over staged data files.
@@ -451,6 +459,21 @@ pub trait DataPlane: Send + Sync + 'static {
 
     /// Runs a plan's SQL checks over a published table.
     async fn check_table(&self, _request: CheckRequest) -> Result<Vec<RuleCheck>, Failure> {
+        Err(cannot_follow())
+    }
+
+    /// Tries a plan's rules, and writes nothing. A data plane without real rows answers nothing.
+    async fn try_plan(&self, _plan: Arc<Plan>, _trial: Trial, _memory_bytes: u64) -> Result<TrialResult, Failure> {
+        Ok(TrialResult::default())
+    }
+
+    /// Where a new table of this name would be stored, and whether the name is taken.
+    async fn target_state(&self, _connection: ConnectionName, _name: TableName) -> Result<TargetState, Failure> {
+        Err(cannot_follow())
+    }
+
+    /// The table that a change is about; `None` when the name is free.
+    async fn existing_table(&self, _request: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
         Err(cannot_follow())
     }
 

@@ -66,7 +66,7 @@ pub use migrations::verification::{
 pub use migrations::{BatchRow, MigrationDetail, MigrationRow, OutsiderProof, ReaderHint, Report};
 pub use policies::{
     ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, PlanLine, PlanTotals, PlannedDataset, PolicyDetail,
-    PolicyFilter, PolicyRow,
+    PolicyFilter, PolicyRow, PreviewColumn, PreviewQuery, RowsPreview,
 };
 pub use quarantine::{
     CauseRow, EvidenceBlob, FailedBatch, QuarantineFilter, QuarantineRequest, QuarantineRow, SHOWN_BATCHES,

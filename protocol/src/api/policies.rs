@@ -20,6 +20,22 @@ pub struct LintAnswer {
     pub policy: Option<PolicyName>,
     /// Every error, in the order of the document.
     pub errors: Vec<PolicyError>,
+    /// What a valid document says and probably does not mean.
+    #[serde(default)]
+    pub warnings: Vec<String>,
+}
+
+impl LintAnswer {
+    /// Checks a document.
+    #[must_use]
+    pub fn of(text: &str) -> Self {
+        match crate::policy::parse(text) {
+            Ok(policy) => {
+                Self { warnings: policy.spec.warnings(), policy: Some(policy.metadata.name), errors: Vec::new() }
+            }
+            Err(errors) => Self { policy: None, errors, warnings: Vec::new() },
+        }
+    }
 }
 
 /// One line of the answer to a plan request (newline-delimited JSON, in the order in which plans are made).
@@ -56,6 +72,85 @@ pub struct PlannedDataset {
     pub hash: Option<Hash256>,
     /// Estimated seconds of one slot.
     pub estimated_seconds: u64,
+}
+
+/// The query of a preview.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct PreviewQuery {
+    /// For a policy: one of its tables; by default the first.
+    pub dataset: Option<crate::ids::TableName>,
+    /// How many rows, 1 to 100; by default 10.
+    pub rows: Option<u32>,
+}
+
+/// Sample rows of a table before and after a policy's rules. Duplicates are not removed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RowsPreview {
+    /// The source table; of a merge, the first.
+    pub dataset: crate::ids::TableName,
+    /// The target table.
+    pub target: crate::ids::TableName,
+    /// The source's columns.
+    pub source_columns: Vec<crate::inspection::SourceColumn>,
+    /// The target's columns.
+    pub target_columns: Vec<crate::plan::TargetColumn>,
+    /// Rows on which the rules were tried.
+    pub read: u64,
+    /// How many of them break a rule.
+    pub broken: u64,
+    /// Some of them; up to half are ones that break a rule.
+    pub rows: Vec<crate::plan::trial::TrialRow>,
+}
+
+/// A column of a preview, with its positions among the source's and the target's.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PreviewColumn {
+    /// Its name, with what happens to it.
+    pub label: String,
+    /// None if it is new.
+    pub before: Option<usize>,
+    /// None if it is dropped.
+    pub after: Option<usize>,
+}
+
+impl RowsPreview {
+    /// The target's columns, then the dropped ones.
+    #[must_use]
+    pub fn columns(&self) -> Vec<PreviewColumn> {
+        let kept = self.target_columns.iter().enumerate().map(|(after, column)| {
+            let (source, name) = (column.origin.source_column(), &column.name);
+            let label = match source {
+                None => format!("{name} (new)"),
+                Some(source) if source != name => format!("{name} (was {source})"),
+                Some(_) => name.clone(),
+            };
+            PreviewColumn {
+                label,
+                before: self.source_columns.iter().position(|one| Some(one.name.as_str()) == source),
+                after: Some(after),
+            }
+        });
+        let mut all: Vec<PreviewColumn> = kept.collect();
+        for (before, column) in self.source_columns.iter().enumerate() {
+            if all.iter().all(|known| known.before != Some(before)) {
+                all.push(PreviewColumn {
+                    label: format!("{} (dropped)", column.name),
+                    before: Some(before),
+                    after: None,
+                });
+            }
+        }
+        all
+    }
+
+    /// What the sample showed, in a sentence.
+    #[must_use]
+    pub fn summary(&self) -> String {
+        let [read, broken] = [self.read, self.broken].map(crate::shown::number);
+        format!("The rules were tried on {read} rows, of which {broken} break one. Duplicates are not removed here.")
+    }
 }
 
 /// Totals over planned datasets.

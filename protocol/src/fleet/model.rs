@@ -164,6 +164,8 @@ impl Model {
                     files: 1,
                     notes: 0,
                     rules: None,
+                    is_change: Default::default(),
+                    without_rounds: Default::default(),
                 };
                 Entry::Planned { fence: fence(id), plan, kept: Vec::new() }
             }

@@ -20,6 +20,7 @@ impl Coupling {
         let separates = |(position, column): &(usize, &SourceColumn)| {
             let is_in_keys = rules.iter().all(|planned| match &planned.rule {
                 Rule::KeepOne { key, .. } => key.contains(&column.name),
+                Rule::Upsert { .. } => false,
                 Rule::Filter { .. } | Rule::DropExactDuplicates => true,
             });
             is_in_keys && (!is_witnessed || *position == 0)

@@ -54,6 +54,10 @@ pub(super) fn of(plan: &Plan) -> Plan {
         strategy: plan.strategy.clone(),
         rules: plan.rules.clone(),
         undo: plan.undo.clone(),
+        masking: plan.masking.clone(),
+        merged: Vec::new(),
+        rejects: plan.rejects.clone(),
+        change: None,
         ..*plan
     }
 }
@@ -150,6 +154,9 @@ pub(super) struct RulesChange {
 /// # Errors
 /// The reason why no round can make this change.
 pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<RulesChange, String> {
+    if let Some(why) = new.without_rounds() {
+        return Err(format!("the policy has changed so that {why}"));
+    }
     let new = &of(new);
     if let Some(what) = fixed_change(&approved.target, &new.target) {
         return Err(format!("the table would get another {what}, which Skein does not change after publication"));
@@ -175,10 +182,11 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
         |column: &&TargetColumn| matches!(&column.origin, Origin::Source { column } if added.contains(column));
     let other_columns = new.target.columns.iter().filter(|column| !is_of_added(column));
     let has_other_rows = !other_columns.map(meaning).eq(approved.target.columns.iter().map(meaning))
-        || (&approved.rules, &before.connection) != (&new.rules, &after.connection)
+        || (&approved.rules, &before.connection, &approved.masking.keys)
+            != (&new.rules, &after.connection, &new.masking.keys)
         || !approved.rules.is_empty() && approved.outdated().is_some();
     let by_policy = has_other_rows
-        || approved.checks.sql != new.checks.sql
+        || (&approved.checks.sql, &approved.checks.rows) != (&new.checks.sql, &new.checks.rows)
         || was.zip(now).is_some_and(|(was, now)| was.policy != now.policy);
     let addition = (!added.is_empty()).then(|| format!("the source has new columns: {}", added.join(", ")));
     let outdated = match () {

@@ -79,6 +79,8 @@ pub struct MigrationView {
     pub verified: Option<(Depth, Comparison, u64)>,
     /// Whether its hand-over is recorded.
     pub has_handover: bool,
+    /// Whether its plan changes a table that exists.
+    pub is_change: bool,
 }
 
 /// A batch as far as the invariants look at it.
@@ -176,6 +178,7 @@ impl MigrationView {
             task: migration.task().cloned().map(Box::new),
             is_task: migration.open_task().is_some(),
             verified: migration.verified().map(|verified| (verified.depth, verified.result, verified.rounds)),
+            is_change: migration.is_change(),
             has_handover: migration.handover().is_some(),
             has_round: migration.round().is_some(),
             rounds: migration.following.as_ref().filter(|one| one.first.is_some()).map(|one| one.rounds),

@@ -8,8 +8,10 @@ mod only_nulls;
 
 use crate::data_plane::TableReading;
 use crate::defects::{self, Defect};
+use crate::evidence::SourceEvidence;
 use crate::evidence::{BatchEvidence, ColumnEvidence, Difference, Removed, RowSum, RuleCheck, TableEvidence};
 use crate::ids::BatchId;
+use crate::plan::rejects::REJECTS;
 use crate::plan::{Plan, PlannedChecks, Rule, StageKind};
 use crate::problem::{Code, Problem};
 use crate::witness;
@@ -72,6 +74,11 @@ pub fn table(location: &str, batches: &[BatchEvidence], reading: TableReading) -
         evidence.found.merge(&batch.found);
         merge_removed(&mut evidence.removed, &batch.removed);
         merge_columns(&mut evidence.columns, &batch.columns);
+        for share in &batch.sources {
+            let all = SourceEvidence::of(&mut evidence.sources, &share.dataset);
+            all.read.merge(&share.read);
+            all.kept.merge(&share.kept);
+        }
         if let Some(spark) = &batch.spark {
             evidence.spark.get_or_insert_default().merge(spark);
         }
@@ -91,8 +98,8 @@ pub fn whole(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
             ("rows kept, against the manifests' record counts", evidence.manifest_rows),
             ("rows kept, against the snapshot's total", evidence.summary_rows),
         ] {
-            if found != evidence.kept.rows {
-                return Some(count(what, evidence.kept.rows, found));
+            if found != evidence.written_rows() {
+                return Some(count(what, evidence.written_rows(), found));
             }
         }
         if let Some(promised) = plan.source_rows()
@@ -104,6 +111,8 @@ pub fn whole(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
     let summed = checks.final_checksum && checks.batch_checksum;
     sums(checks.final_count, summed, &Sums::of_table(evidence))
         .or_else(|| columns(checks, &evidence.columns))
+        .or_else(|| shares(plan, evidence))
+        .or_else(|| rejects(plan, evidence))
         .or_else(|| emptied(plan, evidence))
         .or_else(|| only_nulls::difference(plan, evidence))
         .or_else(|| evidence.partition_read.iter().chain(&evidence.checks).find(|check| !check.holds).map(broken))
@@ -134,7 +143,7 @@ pub fn problem(difference: &Difference, plan: &Plan) -> Problem {
         let next = "nothing is visible and the source is untouched; look at the report, then retry";
         (Code::Difference, next.to_owned())
     };
-    let next = if plan.round().is_some() {
+    let next = if plan.round().is_some() || plan.change.is_some() {
         next.replace("nothing is visible", "the published table is as before")
     } else {
         next
@@ -229,6 +238,48 @@ fn columns(checks: &PlannedChecks, columns: &[ColumnEvidence]) -> Option<Differe
     None
 }
 
+/// The tables of a merge add up to the union, and each was read whole.
+fn shares(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
+    let (mut read, mut kept) = (RowSum::default(), RowSum::default());
+    for table in &plan.merged {
+        let share = evidence.sources.iter().find(|share| share.dataset == table.dataset);
+        let (own, own_kept) = share.map(|share| (share.read, share.kept)).unwrap_or_default();
+        if let Some(promised) =
+            table.files.iter().map(|file| file.rows).sum::<Option<u64>>().filter(|rows| *rows != own.rows)
+        {
+            return Some(count(
+                &format!("rows of {} by its footers, against rows read", table.dataset),
+                promised,
+                own.rows,
+            ));
+        }
+        read.merge(&own);
+        kept.merge(&own_kept);
+    }
+    let shown = |sum: &RowSum| format!("{} rows with sum {}", sum.rows, sum.sum);
+    let pairs = [("read", evidence.source, read), ("kept", evidence.kept, kept)];
+    let (what, all, parts) = pairs.into_iter().find(|(_, all, parts)| !plan.merged.is_empty() && all != parts)?;
+    Some(difference(&format!("rows {what}, against those of each merged table"), &shown(&all), &shown(&parts)))
+}
+
+/// The table of rejects has every rejected row, and they are few enough.
+fn rejects(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
+    let most = plan.rejects.as_ref()?.max_percent;
+    let rejected =
+        evidence.removed.iter().filter(|removed| removed.rule == REJECTS).map(|removed| removed.rows.rows).sum();
+    let found = evidence.rejects.as_ref().map_or(0, |table| table.rows);
+    if found != rejected {
+        return Some(count("rows rejected, against the rows in the table of rejects", rejected, found));
+    }
+    exceeded("tolerance: percent of rows that break a rule", most, rejected, evidence.source.rows)
+}
+
+fn exceeded(what: &str, most: f64, rows: u64, all: u64) -> Option<Difference> {
+    #[allow(clippy::cast_precision_loss, reason = "a share is compared with a limit that people write")]
+    let share = rows as f64 * 100.0 / all.max(1) as f64;
+    (share > most).then(|| difference(what, &format!("at most {most} %"), &format!("{share:.3} % ({rows} rows)")))
+}
+
 /// What is compared when a filter leaves nothing.
 const KEPT_BY_FILTER: &str = "rows that the filter keeps";
 
@@ -257,16 +308,13 @@ fn tolerances(checks: &PlannedChecks, evidence: &TableEvidence) -> Option<Differ
         evidence.removed.iter().filter(|removed| wanted(&removed.rule)).map(|removed| removed.rows.rows).sum()
     };
     let filtered = rows(|rule| rule == "filter");
-    let cleaned = rows(|rule| rule != "filter");
+    let cleaned = rows(|rule| rule.starts_with("clean"));
     for (what, most, removed) in [
         ("tolerance: percent of rows that the filter removes", checks.filtered_rows_percent, filtered),
         ("tolerance: percent of rows that cleaning removes", checks.removed_rows_percent, cleaned),
     ] {
-        let Some(most) = most else { continue };
-        #[allow(clippy::cast_precision_loss, reason = "a share is compared with a limit that people write")]
-        let share = if evidence.source.rows == 0 { 0.0 } else { removed as f64 * 100.0 / evidence.source.rows as f64 };
-        if share > most {
-            return Some(difference(what, &format!("at most {most} %"), &format!("{share:.3} % ({removed} rows)")));
+        if let Some(difference) = most.and_then(|most| exceeded(what, most, removed, evidence.source.rows)) {
+            return Some(difference);
         }
     }
     let most = checks.invalid_utf8_percent?;

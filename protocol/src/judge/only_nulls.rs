@@ -57,12 +57,10 @@ pub(crate) fn next(difference: &Difference, plan: &Plan) -> String {
 }
 
 fn is_lost(plan: &Plan, column: &ColumnEvidence, rows: u64) -> bool {
-    let has_parts = matches!(
-        target(plan, &column.column).map(|column| &column.data_type),
-        Some(DataType::Array(_) | DataType::Map(..) | DataType::Struct(_))
-    );
-    // The parts of nested values are null, and not they; and where no row is left, only what was read tells.
-    let is_null = if has_parts || rows == 0 { column.reading.fitting == 0 } else { column.nulls_expected == rows };
+    let is_plain = target(plan, &column.column)
+        .is_none_or(|column| column.data_type.is_primitive() && !matches!(column.origin, Origin::Computed { .. }));
+    // Only what was read tells where the target's nulls do not: for nested and computed values, and where no row is left.
+    let is_null = if !is_plain || rows == 0 { column.reading.fitting == 0 } else { column.nulls_expected == rows };
     (is_null && column.reading.nulled > 0) || column.reading.lost_field().is_some()
 }
 
@@ -71,10 +69,7 @@ fn target<'a>(plan: &'a Plan, name: &str) -> Option<&'a TargetColumn> {
 }
 
 fn source_of<'a>(plan: &'a Plan, name: &str) -> Option<&'a str> {
-    match &target(plan, name)?.origin {
-        Origin::Source { column } => Some(column),
-        Origin::Constant { .. } => None,
-    }
+    target(plan, name)?.origin.source_column()
 }
 
 fn source_type<'a>(plan: &'a Plan, name: &str) -> Option<&'a DataType> {

@@ -73,6 +73,8 @@ impl Scenario {
             after: Vec::new(),
             datasets: tables.iter().map(|table| (TableName::new("d", *table), TableName::new(name, *table))).collect(),
             follows: false,
+            changes_tables: Default::default(),
+            merges: Default::default(),
         };
         change(&mut policy);
         let hash = policy.hash;
@@ -113,6 +115,8 @@ impl Scenario {
             files: 1,
             notes: 0,
             rules: None,
+            is_change: Default::default(),
+            without_rounds: Default::default(),
         };
         self.fact(Entry::Planned { fence, plan, kept: Vec::new() });
     }

@@ -306,7 +306,9 @@ impl State {
 }
 
 fn is_ours(migration: &Migration) -> bool {
-    migration.is_published() && (!migration.is_handed_over() || defects::is(Defect::RoundAfterHandover))
+    migration.is_published()
+        && migration.without_rounds().is_none()
+        && (!migration.is_handed_over() || defects::is(Defect::RoundAfterHandover))
 }
 
 /// Parts of a state that a test changes, to see that somebody notices.

@@ -9,7 +9,7 @@ use crate::inspection::SourceFile;
 use crate::judge;
 use crate::ledger::entry::{BatchTotals, Entry, Fence, KeptBatch, PlanSummary, Request, RulesApproval, Work};
 use crate::plan::source_changes;
-use crate::plan::{Plan, Planned, StrategyKind};
+use crate::plan::{Plan, Planned};
 use crate::policy::IfUnavailable;
 use crate::problem::{Code, Problem};
 
@@ -35,10 +35,7 @@ pub fn summary(plan: &Plan, hash: Hash256) -> PlanSummary {
     let number = |n: usize| u32::try_from(n).expect("plans count in 32 bits");
     PlanSummary {
         hash,
-        strategy: match plan.strategy.kind {
-            StrategyKind::Copy => "copy".to_owned(),
-            StrategyKind::Transform => "transform".to_owned(),
-        },
+        strategy: plan.strategy.kind.as_str().to_owned(),
         batches: plan.stages.iter().map(|stage| number(stage.batches.len())).collect(),
         rows: plan.source_rows(),
         bytes,
@@ -46,6 +43,8 @@ pub fn summary(plan: &Plan, hash: Hash256) -> PlanSummary {
         files: plan.source.files.len() as u64,
         notes: number(plan.notes.len()),
         rules: None,
+        without_rounds: plan.without_rounds().map(Box::from),
+        is_change: plan.change.is_some(),
     }
 }
 
@@ -113,11 +112,13 @@ pub fn batch_ended(
 /// The totals that the ledger keeps of a batch.
 #[must_use]
 pub fn totals(result: &BatchResult) -> BatchTotals {
-    let evidence = &result.evidence;
+    // The rows of an upsert's target are not the migration's.
+    let (own, none) = (result.replaced.is_none(), crate::evidence::BatchEvidence::default());
+    let evidence = if own { &result.evidence } else { &none };
     BatchTotals {
         rows_in: evidence.source.rows,
         rows_removed: evidence.removed.iter().map(|removed| removed.rows.rows).sum(),
-        rows_out: if result.verified.is_some() {
+        rows_out: if result.verified.is_some() || !own {
             evidence.kept.rows
         } else {
             result.files.iter().map(|file| file.rows).sum()

@@ -34,7 +34,7 @@ pub fn empty_until(migration: &Migration, now: u64, millis: u64) -> Option<u64> 
     if let Some(standing) = migration.tombstone.as_ref().filter(|tombstone| tombstone.placed) {
         return Some(standing.until);
     }
-    let withdrawing = migration.phase == Phase::RollingBack && migration.intent.is_some();
+    let withdrawing = migration.phase == Phase::RollingBack && migration.intent.is_some() && !migration.is_change();
     withdrawing.then(|| tombstone_until(migration.committed_at, true, now, millis)).filter(|until| *until > now)
 }
 

@@ -70,6 +70,8 @@ fn does_the_same(plan: &Plan, earlier: &Plan) -> bool {
     let (now, before) = (&plan.source, &earlier.source);
     (&now.columns, &now.location, &plan.rules, plan.dialect)
         == (&before.columns, &before.location, &earlier.rules, earlier.dialect)
+        && plan.without_rounds().or(earlier.without_rounds()).is_none()
+        && plan.masking == earlier.masking
         && plan.follow.is_some() == earlier.follow.is_some()
         && target(plan) == target(earlier)
         && checks(plan) == checks(earlier)

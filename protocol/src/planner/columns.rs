@@ -1,13 +1,13 @@
-//! From the source's columns to the target's: drops, renames, casts, additions, partition fields.
-//!
-//! In: the policy and an inspection. Out: columns, partition fields, notes, problems. Names are compared as Hive
-//! does, ignoring case.
+//! From the source's columns to the target's: lowers the policy's column rules, then finds partition fields and sort order.
 
 use super::conversion;
+use crate::expr::{Expression, Kind};
 use crate::inspection::{Inspection, SourceColumn};
 use crate::partitioning::{PartitionField, Transform};
-use crate::plan::{Conversion, OrderBy, Origin, TargetColumn};
-use crate::policy::{self, IfExists, IfMissing, PartitionBy, Partitioning, PartitioningMode, Policy, SchemaRules};
+use crate::plan::{Conversion, Masking, OrderBy, Origin, SqlCheck, TargetColumn};
+pub(super) use crate::policy::rules::projection::same_name;
+use crate::policy::rules::projection::{ColumnValue, NotLowered, Projected, Projection};
+use crate::policy::{self, IfMissing, PartitionBy, Partitioning, PartitioningMode, Policy, SchemaRules};
 use crate::problem::{Code, Problem};
 use crate::types::DataType;
 
@@ -21,14 +21,13 @@ pub(super) struct Columns {
     pub(super) target: Vec<TargetColumn>,
     pub(super) partitioning: Vec<PartitionField>,
     pub(super) sort: Vec<OrderBy>,
+    pub(super) masking: Masking,
+    /// Source columns that lose values by a drop or a mask.
+    pub(super) withheld: Vec<String>,
+    /// Checks that an existing table's required columns need.
+    pub(super) required: Vec<SqlCheck>,
     pub(super) notes: Vec<String>,
     pub(super) problems: Vec<Problem>,
-}
-
-pub(super) fn same_name(one: &str, two: &str) -> bool {
-    // Most names are ASCII, and every pair of a wide table is compared.
-    let ascii = one.is_ascii() && two.is_ascii();
-    if ascii { one.eq_ignore_ascii_case(two) } else { one.to_lowercase() == two.to_lowercase() }
 }
 
 pub(super) fn find<'a>(columns: &'a [SourceColumn], name: &str) -> Option<&'a SourceColumn> {
@@ -40,107 +39,153 @@ impl Columns {
     pub(super) fn of(policy: &Policy, inspection: &Inspection) -> Self {
         let mut columns = Self::default();
         let schema = policy.spec.schema_of(&inspection.dataset);
-        columns.check_names(schema, inspection);
-        for source in &inspection.columns {
-            columns.carry_over(schema, source, inspection.documentation.columns.get(&source.name));
+        let mut projection = Projection::of(inspection);
+        for listed in schema.all() {
+            let what = format!("{} of {}", listed.key, listed.rule.column());
+            match (listed.rule.lower(&mut projection), listed.rule.if_missing()) {
+                (Ok(()), _) => {
+                    projection.notes.extend(listed.rule.warning().map(|warning| format!("warning: {warning}")))
+                }
+                (Err(NotLowered::Missing(why)), IfMissing::Skip) => {
+                    columns.notes.push(format!("the rule {what} does nothing: {why}"))
+                }
+                (Err(not), _) => columns.problems.push(problem(what, not)),
+            }
         }
-        columns.add(schema, inspection);
+        let mut all = std::mem::take(&mut projection.columns);
+        all.sort_by_key(|column| column.rank.unwrap_or(usize::MAX));
+        for column in &all {
+            columns.lower(schema, column, &projection);
+        }
+        columns.notes.append(&mut projection.notes);
+        if let Some(name) = policy.spec.target.origin_column.clone() {
+            let (data_type, doc) = (DataType::String, Some("The table that the row comes from".to_owned()));
+            columns.target.push(TargetColumn {
+                name,
+                data_type,
+                doc,
+                origin: Origin::Table,
+                conversion: Conversion::Add,
+            });
+        }
         columns.check_unique();
+        columns.check_masking(inspection);
         columns.note_reserved();
-        columns.partition(policy, inspection);
-        columns.sort_by(&policy.spec.target.sort_by);
+        if let Some(layout) = inspection.inputs.existing.as_ref().and_then(|table| table.layout.as_ref().ok()) {
+            columns.fit_into(policy, inspection, layout);
+        } else {
+            columns.partition(policy, inspection);
+            columns.sort_by(&policy.spec.target.sort_by);
+        }
         columns
     }
 
-    /// Every rule names a column that is there, or may be skipped.
-    fn check_names(&mut self, schema: &SchemaRules, inspection: &Inspection) {
-        let named = schema.rename.iter().map(|rule| ("rename", &rule.from, rule.if_missing));
-        let named = named.chain(schema.drop.iter().map(|rule| ("drop", &rule.column, rule.if_missing)));
-        let named = named.chain(schema.cast.iter().map(|rule| ("cast", &rule.column, rule.if_missing)));
-        let named = named.chain(schema.describe.iter().map(|rule| ("describe", &rule.column, rule.if_missing)));
-        for (rule, column, if_missing) in named {
-            if find(&inspection.columns, column).is_some() {
-                continue;
-            }
-            match if_missing {
-                IfMissing::Skip => {
-                    self.notes.push(format!("the rule {rule} of {column} does nothing: there is no such column"))
-                }
-                IfMissing::Refuse => self.problems.push(missing(rule, column)),
-            }
-        }
-    }
-
-    fn carry_over(&mut self, schema: &SchemaRules, source: &SourceColumn, doc: Option<&String>) {
-        if schema.drop.iter().any(|rule| same_name(&rule.column, &source.name)) {
-            self.notes.push(format!("column {} is dropped: its values are not in the target", source.name));
+    /// Adds what rules have made of a column.
+    fn lower(&mut self, schema: &SchemaRules, column: &Projected, projection: &Projection<'_>) {
+        let parts = column.with_fields();
+        self.notes.extend(parts.iter().flat_map(|part| &part.notes).cloned());
+        self.masking.hidden.extend(column.source.clone().filter(|_| parts.iter().any(|part| part.is_hidden)));
+        self.withheld
+            .extend(column.source.clone().filter(|_| parts.iter().any(|part| part.is_hidden || part.is_dropped)));
+        if column.is_dropped {
             return;
         }
-        let renamed = schema.rename.iter().find(|rule| same_name(&rule.from, &source.name));
-        let name = renamed.map_or_else(|| source.name.clone(), |rule| rule.to.clone());
-        if renamed.is_some() {
-            self.notes.push(format!("column {} is renamed to {name}", source.name));
-        }
-        let cast = schema.cast.iter().find(|rule| same_name(&rule.column, &source.name));
-        let (data_type, conversion) = match cast {
-            Some(rule) => match conversion::cast(&source.data_type, &rule.data_type) {
-                Ok(conversion) => {
-                    let what = format!("column {name}: {} is cast to {}", source.data_type, rule.data_type);
-                    self.notes.push(match &conversion {
-                        Conversion::Cast { why } => format!("{what}; {why}"),
-                        _ => format!("{what}; nothing is lost"),
-                    });
-                    (rule.data_type.clone(), conversion)
-                }
-                Err(why) => {
-                    let next = "change the cast in the policy, or leave the dataset out";
-                    self.problems.push(Problem::new(
-                        Code::RuleInapplicable,
-                        format!("cast of {}", source.name),
-                        why,
-                        next,
-                    ));
-                    return;
-                }
-            },
-            None => {
-                let (conversion, note) = conversion::natural_conversion(&source.data_type, &schema.types);
-                self.notes.extend(note.map(|note| format!("column {name}: {note}")));
-                (conversion::natural(&source.data_type, &schema.types), conversion)
+        match self.target_column(schema, column, projection) {
+            Ok(target) => self.target.push(target),
+            Err(not) => {
+                let rule = if column.cast.is_some() { "cast" } else { "the fields" };
+                self.problems.push(problem(format!("{rule} of {}", column.path), not));
             }
-        };
-        let origin = Origin::Source { column: source.name.clone() };
-        let described = schema.describe.iter().find(|rule| same_name(&rule.column, &source.name));
-        let doc = described.map_or(doc, |rule| Some(&rule.doc).filter(|doc| !doc.is_empty())).cloned();
-        self.target.push(TargetColumn { name, data_type, doc, origin, conversion });
+        }
     }
 
-    fn add(&mut self, schema: &SchemaRules, inspection: &Inspection) {
-        for rule in &schema.add {
-            if let Some(existing) = find(&inspection.columns, &rule.name) {
-                match rule.if_exists {
-                    IfExists::Skip => {
-                        self.notes.push(format!("column {} is not added: the source has it", existing.name));
-                    }
-                    IfExists::Refuse => self.problems.push(Problem::new(
-                        Code::ColumnExists,
-                        format!("added column {}", rule.name),
-                        "the source has a column of that name",
-                        "rename one of the two, or let the rule skip such datasets (ifExists: skip)",
+    fn target_column(
+        &mut self,
+        schema: &SchemaRules,
+        column: &Projected,
+        projection: &Projection<'_>,
+    ) -> Result<TargetColumn, NotLowered> {
+        let (name, doc) = (column.name.clone(), column.doc.clone());
+        let computed = |sql: String| Origin::Computed { sql, replaces: column.source.clone() };
+        let (origin, from) = match &column.value {
+            _ if !column.fields.is_empty() => {
+                if column
+                    .with_fields()
+                    .iter()
+                    .any(|part| !part.fields.is_empty() && part.fields.iter().all(|field| field.is_dropped))
+                {
+                    return Err(NotLowered::unfit("no field of a struct is left", "drop the struct itself"));
+                }
+                let rebuilt = Expression::of_plan(&column.sql(), Kind::Row)
+                    .map_err(|errors| NotLowered::unfit(errors.to_string(), "compute the column instead"))?;
+                let (sql, data_type) = projection.typed(&rebuilt)?;
+                (computed(sql), data_type.unwrap_or_else(|| column.data_type.clone()))
+            }
+            ColumnValue::Source(_) => (Origin::Source { column: column.path.clone() }, column.data_type.clone()),
+            ColumnValue::Computed(sql) => (computed(sql.clone()), column.data_type.clone()),
+            ColumnValue::Constant(value) => {
+                let (origin, data_type) = (Origin::Constant { value: value.clone() }, column.data_type.clone());
+                return Ok(TargetColumn { name, data_type, doc, origin, conversion: Conversion::Add });
+            }
+        };
+        let is_computed = matches!(origin, Origin::Computed { .. });
+        let (data_type, conversion) = match &column.cast {
+            Some(to) if is_computed && conversion::natural(&from, &schema.types) == *to => {
+                (to.clone(), Conversion::Same)
+            }
+            Some(to) => {
+                let next = "change the cast in the policy, or leave the dataset out";
+                let conversion = conversion::cast(&from, to).map_err(|why| NotLowered::unfit(why, next))?;
+                let loss = if let Conversion::Cast { why } = &conversion { why } else { "nothing is lost" };
+                self.notes.push(format!("column {name}: {from} is cast to {to}; {loss}"));
+                (to.clone(), conversion)
+            }
+            None => {
+                let (conversion, note) = conversion::natural_conversion(&from, &schema.types);
+                self.notes.extend(note.map(|note| format!("column {name}: {note}")));
+                (conversion::natural(&from, &schema.types), conversion)
+            }
+        };
+        let conversion =
+            if is_computed && !matches!(conversion, Conversion::Cast { .. }) { Conversion::Add } else { conversion };
+        Ok(TargetColumn { name, data_type, doc, origin, conversion })
+    }
+
+    /// Finds the keys of keyed hashes, and the places where a masked value would get out.
+    fn check_masking(&mut self, inspection: &Inspection) {
+        for column in &self.target {
+            let Origin::Computed { sql, replaces } = &column.origin else { continue };
+            let expression = Expression::of_plan(sql, Kind::Row).expect("the planner has parsed it");
+            for key in expression.keys() {
+                match inspection.inputs.masking_keys.get(key) {
+                    Some(fingerprint) => drop(self.masking.keys.insert(key.to_owned(), fingerprint.clone())),
+                    None => self.problems.push(Problem::new(
+                        Code::RuleInapplicable,
+                        format!("keyed hash of {}", column.name),
+                        format!("the node's configuration has no masking key {key:?} that this team may use"),
+                        "correct the key's name, or add it to maskingKeys on every node",
                     )),
                 }
-                continue;
             }
-            let value = rule.default.text().map(str::to_owned);
-            let shown = value.as_deref().map_or_else(|| "null".to_owned(), |text| format!("{text:?}"));
-            self.notes.push(format!("column {} {} is added with the value {shown}", rule.name, rule.data_type));
-            self.target.push(TargetColumn {
-                name: rule.name.clone(),
-                data_type: rule.data_type.clone(),
-                doc: rule.doc.clone(),
-                origin: Origin::Constant { value },
-                conversion: Conversion::Add,
-            });
+            let others = expression.columns().into_iter().filter(|read| Some(&read.name) != replaces.as_ref());
+            for read in others.filter(|read| self.masking.hides(&read.name)) {
+                self.notes.push(format!(
+                    "warning: column {} is computed from the original values of the masked column {}",
+                    column.name, read.name
+                ));
+            }
+        }
+        let keys = inspection.columns.iter().filter(|column| column.partition).map(|column| &column.name);
+        for name in keys
+            .chain(inspection.partitioning.iter().map(|field| &field.column))
+            .filter(|name| self.masking.hides(name))
+        {
+            self.problems.push(Problem::new(
+                Code::RuleInapplicable,
+                format!("mask of {name}"),
+                "the source is partitioned by it, so its values are in the paths that plans and reports name",
+                "migrate the table without partitioning into a place that few can read, and mask that table",
+            ));
         }
     }
 
@@ -189,16 +234,12 @@ impl Columns {
 
     fn keep_partitions(&mut self, inspection: &Inspection) {
         for source in inspection.columns.iter().filter(|column| column.partition) {
-            let carried = self
-                .target
-                .iter()
-                .find(|column| matches!(&column.origin, Origin::Source { column } if *column == source.name));
+            let carried = self.target.iter().find(|column| column.origin.source_column() == Some(&source.name));
             let Some(column) = carried else {
                 self.notes.push(format!("the target is not partitioned by {}, which is dropped", source.name));
                 continue;
             };
-            let name = column.name.clone();
-            self.partitioning.push(PartitionField { column: name.clone(), transform: Transform::Identity, name });
+            self.partition_by(&PartitionBy { column: column.name.clone(), transform: Transform::Identity, name: None });
         }
         for field in &inspection.partitioning {
             self.keep_field(field, inspection);
@@ -216,10 +257,7 @@ impl Columns {
             ));
             return;
         }
-        let carried = self
-            .target
-            .iter()
-            .find(|column| matches!(&column.origin, Origin::Source { column } if *column == field.column));
+        let carried = self.target.iter().find(|column| column.origin.source_column() == Some(&field.column));
         let Some(column) = carried else {
             self.notes.push(format!(
                 "the target is not partitioned by {} of {}, which is dropped",
@@ -285,6 +323,18 @@ pub(super) fn term(order: &policy::OrderBy, column: &str) -> OrderBy {
         column: column.to_owned(),
         descending: order.direction == policy::Direction::Desc,
         nulls_first: order.nulls == policy::Nulls::First,
+    }
+}
+
+fn problem(what: String, not: NotLowered) -> Problem {
+    match not {
+        NotLowered::Missing(why) => Problem {
+            what,
+            why: why.replace("there is no such column", "the dataset has no such column"),
+            ..missing("", "")
+        },
+        NotLowered::Unfit(objection) => Problem::new(Code::RuleInapplicable, what, objection.why, objection.next),
+        NotLowered::Refused(problem) => problem,
     }
 }
 

@@ -111,6 +111,54 @@ pub(super) fn cast(source: &DataType, target: &DataType) -> Result<Conversion, S
     }
 }
 
+/// The narrowest type that holds every value of both types, if there is one. Fields of structs are united by name.
+pub(super) fn united(one: &DataType, other: &DataType) -> Option<DataType> {
+    use DataType as T;
+    let is_text = |data_type: &T| matches!(data_type, T::String | T::Char { .. } | T::Varchar { .. });
+    let digits = |data_type: &T| match data_type {
+        T::Decimal { precision, scale } => Some((precision - scale, *scale)),
+        T::TinyInt => Some((3, 0)),
+        T::SmallInt => Some((5, 0)),
+        T::Int => Some((10, 0)),
+        T::BigInt => Some((19, 0)),
+        _ => None,
+    };
+    let mantissa = |data_type: &T| match data_type {
+        T::Float => Some(24),
+        T::Double => Some(53),
+        other => integer_bits(other),
+    };
+    Some(match (one, other) {
+        _ if one == other => one.clone(),
+        _ if is_text(one) && is_text(other) => T::String,
+        (T::Date, T::Timestamp) | (T::Timestamp, T::Date) => T::Timestamp,
+        (T::Array(one), T::Array(other)) => T::Array(Box::new(united(one, other)?)),
+        (T::Map(key, one), T::Map(same, other)) if key == same => T::Map(key.clone(), Box::new(united(one, other)?)),
+        (T::Struct(first), T::Struct(others)) => {
+            let mut fields = first.clone();
+            for field in others {
+                match fields.iter_mut().find(|known| super::columns::same_name(&known.name, &field.name)) {
+                    Some(known) => known.data_type = united(&known.data_type, &field.data_type)?,
+                    None => fields.push(field.clone()),
+                }
+            }
+            T::Struct(fields)
+        }
+        (T::Float | T::Double, _) | (_, T::Float | T::Double) => match mantissa(one)?.max(mantissa(other)?) {
+            ..=24 => T::Float,
+            25..=53 => T::Double,
+            _ => return None,
+        },
+        (T::Decimal { .. }, _) | (_, T::Decimal { .. }) => {
+            let ((whole, scale), (other_whole, other_scale)) = (digits(one)?, digits(other)?);
+            let scale = scale.max(other_scale);
+            T::Decimal { precision: Some(whole.max(other_whole) + scale).filter(|precision| *precision <= 38)?, scale }
+        }
+        _ if integer_bits(one)? > integer_bits(other)? => one.clone(),
+        _ => other.clone(),
+    })
+}
+
 fn integer_bits(data_type: &DataType) -> Option<u32> {
     match data_type {
         DataType::TinyInt => Some(8),

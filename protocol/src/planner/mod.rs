@@ -6,23 +6,29 @@
 pub mod carry;
 mod columns;
 mod conversion;
+pub mod existing;
+pub mod merge;
+mod rejects;
 mod rules;
 pub mod script;
 mod stages;
 #[cfg(test)]
 pub(crate) mod tests;
+pub mod trial;
 mod witness;
 #[cfg(test)]
 pub(crate) use tests::ready as sample;
 
 use std::collections::BTreeMap;
 
+use crate::expr::Expression;
 use crate::expr::typed::NotPlanned;
 use crate::ids::{Generation, MigrationId, TableName};
 use crate::inspection::{DescribedBy, Documentation, Inspection};
+use crate::plan::change::ChangeMode;
 use crate::plan::{
-    Conversion, Dialect, Origin, PLAN_FORMAT, Plan, PlanSource, PlanTarget, Planned, PlannedChecks, Refusal, SqlCheck,
-    Strategy, StrategyKind, TargetColumn,
+    Conversion, Dialect, Origin, PLAN_FORMAT, Plan, PlanTarget, Planned, PlannedChecks, Refusal, SqlCheck, Strategy,
+    StrategyKind, TargetColumn,
 };
 use crate::policy::{self, BatchComparison, FinalComparison, IfMissing, Policy};
 use crate::problem::{Code, Problem};
@@ -103,15 +109,21 @@ pub fn plan(
 ) -> Planned {
     let dataset = &inspection.dataset;
     let columns = Columns::of(policy, inspection);
-    let rules = rules::rules(policy, inspection);
+    let rules = rules::rules(policy, inspection, &columns);
     let mut checks = checks(policy, dataset, &columns);
     let mut problems = inspection.problems.clone();
-    if let Some(metadata) = &inspection.target.occupied_by {
+    let existing = inspection.inputs.existing.as_deref().zip(policy.spec.target.change_mode());
+    let change =
+        existing.map(|(table, mode)| existing::change(mode, target, table, inspection.inputs.existing_rows.as_deref()));
+    let change = change.and_then(|change| change.map_err(|problem| problems.push(problem)).ok());
+    let rejects =
+        rejects::rejects(policy, inspection, target, &columns).map_err(|problem| problems.push(problem)).ok().flatten();
+    if let Some(metadata) = inspection.target.occupied_by.as_ref().filter(|_| existing.is_none()) {
         problems.push(Problem::new(
             Code::TargetExists,
             format!("target {target}"),
             format!("a table of that name already exists, with metadata {metadata}"),
-            "choose another name for the target in the policy (spec.target.name); the existing table stays as it is",
+            "choose another name for the target in the policy (spec.target.name), or set spec.target.ifExists; the existing table stays as it is",
         ));
     }
     // Without readable columns every rule would complain; the first cause is enough.
@@ -141,10 +153,13 @@ pub fn plan(
             names.join(", ")
         ));
     }
-    let (stages, staged_note) = stages::stages(&inspection.files, &rules.rules);
+    let (mut stages, staged_note) = stages::stages(&inspection.files, &rules.rules);
+    if let Some(table) = change.as_ref().and_then(|change| change.table.as_ref()) {
+        stages::add_target(&mut stages, inspection.files.len(), &table.files);
+    }
     notes.extend(staged_note);
-    let strategy = strategy(policy, &columns, !rules.rules.is_empty());
-    let (Some(format), true, Ok(strategy)) = (&inspection.format, problems.is_empty(), &strategy) else {
+    let strategy = strategy(policy, inspection, &columns, !rules.rules.is_empty());
+    let (Some(source), true, Ok(strategy)) = (inspection.as_source(), problems.is_empty(), &strategy) else {
         problems.extend(strategy.err());
         if problems.is_empty() {
             problems.push(Problem::new(
@@ -162,28 +177,12 @@ pub fn plan(
         migration,
         policy: policy.metadata.name.clone(),
         generation,
-        source: PlanSource {
-            connection: inspection.connection.clone(),
-            dataset: dataset.clone(),
-            location: inspection.location.clone(),
-            format: format.clone(),
-            described_by: inspection.described_by.clone(),
-            columns: inspection.columns.clone(),
-            files: inspection.files.clone(),
-            other_formats: inspection.other_formats.clone(),
-        },
+        source,
         target: PlanTarget {
-            connection: policy.spec.target.connection.clone(),
-            name: target.clone(),
-            location: inspection.target.location.clone(),
-            format_version: policy.spec.target.format_version.unwrap_or(FORMAT_VERSION),
-            columns: columns.target,
-            evolved_ids: Vec::new(),
             partitioning: columns.partitioning,
             sort: columns.sort,
-            zstd_level: policy.spec.target.zstd_level.unwrap_or(ZSTD_LEVEL),
-            file_bytes: policy.spec.target.file_size.map_or(FILE_BYTES, policy::FileSize::bytes),
             properties: properties(&inspection.documentation, &own_properties, &policy.spec.target.table_properties),
+            ..new_table(policy, target, &inspection.target.location, columns.target)
         },
         strategy: strategy.clone(),
         dialect: Dialect::default(),
@@ -196,13 +195,70 @@ pub fn plan(
             "skein rollback {dataset} withdraws {target} if it is still what was published; the source is never touched"
         ),
         follow: None,
+        masking: columns.masking,
+        merged: inspection.inputs.merged.clone(),
+        rejects,
+        change: change.map(Box::new),
     };
+    if let Some(layout) = existing.and_then(|(table, _)| table.layout.as_ref().ok()) {
+        (plan.target.location, plan.target.format_version) = (layout.location.clone(), layout.format_version);
+        (plan.target.existing, plan.target.properties) = (Some(layout.definition.clone()), BTreeMap::new());
+        plan.undo =
+            format!("skein rollback {dataset} commits the reverse of this change to {target}; other commits stay");
+    }
+    note_kind(&mut plan, policy);
     // A plan without expressions names no dialect, so that it has the form of every release.
     if plan.has_expressions() {
         plan.dialect = Dialect::Hive;
     }
     plan.script = script::render(&plan);
     Planned::Ready(Box::new(plan))
+}
+
+/// A table without partitions, sort order and properties.
+fn new_table(policy: &Policy, name: &TableName, location: &str, columns: Vec<TargetColumn>) -> PlanTarget {
+    let wanted = &policy.spec.target;
+    PlanTarget {
+        connection: wanted.connection.clone(),
+        name: name.clone(),
+        location: location.to_owned(),
+        format_version: wanted.format_version.unwrap_or(FORMAT_VERSION),
+        columns,
+        evolved_ids: Vec::new(),
+        partitioning: Vec::new(),
+        sort: Vec::new(),
+        zstd_level: wanted.zstd_level.unwrap_or(ZSTD_LEVEL),
+        file_bytes: wanted.file_size.map_or(FILE_BYTES, policy::FileSize::bytes),
+        properties: BTreeMap::new(),
+        existing: None,
+    }
+}
+
+/// Says what a change, a table of rejects or a merge means for the migration.
+fn note_kind(plan: &mut Plan, policy: &Policy) {
+    let rows =
+        plan.source_rows().map_or_else(|| "the".to_owned(), |rows| format!("at most {}", crate::shown::number(rows)));
+    match (policy.spec.target.change_mode(), &plan.change) {
+        (Some(mode), Some(_)) => {
+            let others =
+                if mode == ChangeMode::Append { "no existing row or file is touched" } else { "other rows stay" };
+            plan.notes.push(format!(
+                "the table exists, and gets {rows} new rows by {} in one commit; {others}",
+                mode.as_str()
+            ));
+        }
+        (Some(_), None) => plan.notes.push("the table does not exist, and is created".to_owned()),
+        (None, _) => {}
+    }
+    if let Some(rejects) = &plan.rejects {
+        plan.notes.push(format!(
+            "rows that break a rule go to {}, up to {} % of the rows read",
+            rejects.target.name, rejects.max_percent
+        ));
+    }
+    if let Some(why) = plan.without_rounds() {
+        plan.notes.push(format!("the table cannot be followed, synced, verified later or cut over: {why}"));
+    }
 }
 
 /// What the source says of itself, under the names by which Spark and Trino show it; what the policy says goes before.
@@ -217,15 +273,18 @@ fn properties(
     own.chain(owner).chain(comment).chain(given.clone()).collect()
 }
 
-fn strategy(policy: &Policy, columns: &Columns, has_rules: bool) -> Result<Strategy, Problem> {
+fn strategy(policy: &Policy, inspection: &Inspection, columns: &Columns, has_rules: bool) -> Result<Strategy, Problem> {
     let mut reasons = Vec::new();
     if has_rules {
         reasons.push("rules remove rows".to_owned());
     }
-    let count = |wanted: fn(&Conversion) -> bool| columns.target.iter().filter(|c| wanted(&c.conversion)).count();
+    let (computed, others): (Vec<_>, Vec<_>) =
+        columns.target.iter().partition(|c| matches!(c.origin, Origin::Computed { .. }));
+    let count = |wanted: fn(&Conversion) -> bool| others.iter().filter(|c| wanted(&c.conversion)).count();
     for (number, what) in [
         (count(|c| matches!(c, Conversion::Add)), "added"),
         (count(|c| matches!(c, Conversion::Cast { .. } | Conversion::TrimPadding)), "changed"),
+        (computed.len(), "computed"),
     ] {
         if number > 0 {
             reasons.push(format!("{number} {} {what}", if number == 1 { "column is" } else { "columns are" }));
@@ -237,6 +296,14 @@ fn strategy(policy: &Policy, columns: &Columns, has_rules: bool) -> Result<Strat
     }
     let copies = reasons.is_empty();
     match policy.spec.strategy {
+        policy::Strategy::Merge => {
+            let names: Vec<String> = inspection.inputs.merged.iter().map(|table| table.dataset.to_string()).collect();
+            reasons.insert(
+                0,
+                format!("{} tables become one ({})", names.len(), crate::shown::shortened(&names.join(", "), 400)),
+            );
+            Ok(Strategy { kind: StrategyKind::Merge, reason: reasons.join(", ") })
+        }
         policy::Strategy::Copy if !copies => Err(Problem::new(
             Code::RuleInapplicable,
             "strategy copy",
@@ -258,29 +325,40 @@ fn checks(policy: &Policy, dataset: &TableName, columns: &Columns) -> (PlannedCh
     let validate = &policy.spec.validate;
     let known: Vec<(&str, &DataType)> =
         columns.target.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
-    let (mut sql, mut problems) = (Vec::new(), Vec::new());
-    for (index, check) in validate.checks.iter().enumerate() {
-        let name = check.label(index);
-        match check.sql.planned(&known) {
-            Ok(rendered) => sql.push(SqlCheck { name, sql: rendered }),
-            Err(NotPlanned::Columns(_)) if check.if_missing == IfMissing::Skip => {}
+    let mut problems = Vec::new();
+    let mut planned = |name: String, sql: &Expression, if_missing: IfMissing| {
+        let what = format!("check {name}");
+        match sql.planned(&known) {
+            Ok(sql) => return Some(SqlCheck { name, sql }),
+            Err(NotPlanned::Columns(_)) if if_missing == IfMissing::Skip => {}
             Err(NotPlanned::Meaning(objection)) => {
-                let what = format!("check {name}");
-                problems.push(Problem::new(Code::RuleInapplicable, what, objection.why, objection.next));
+                problems.push(Problem::new(Code::RuleInapplicable, what, objection.why, objection.next))
             }
-            Err(NotPlanned::Columns(unknown)) => problems.push(Problem::new(
-                Code::ColumnMissing,
-                format!("check {name}"),
-                unknown.to_string(),
-                "correct the check, or let it skip such datasets (ifMissing: skip)",
-            )),
+            Err(NotPlanned::Columns(unknown)) => {
+                let next = "correct the check, or let it skip such datasets (ifMissing: skip)";
+                problems.push(Problem::new(Code::ColumnMissing, what, unknown.to_string(), next));
+            }
         }
-    }
-    let may_be_null = |column: &&TargetColumn| match &column.origin {
-        Origin::Source { column } => validate.tolerances.only_nulls.iter().any(|glob| glob.matches(dataset, column)),
-        Origin::Constant { .. } => false,
+        None
     };
-    let batch = |wanted| validate.each_batch.contains(&wanted);
+    let sql = validate
+        .checks
+        .iter()
+        .enumerate()
+        .filter_map(|(index, check)| planned(check.label(index), &check.sql, check.if_missing))
+        .collect();
+    let rows = validate
+        .rows
+        .iter()
+        .enumerate()
+        .filter_map(|(index, check)| planned(check.label(index), &check.sql, check.if_missing));
+    let rows = rows.chain(columns.required.iter().cloned()).collect();
+    let may_be_null = |column: &&TargetColumn| {
+        let tolerated = &validate.tolerances.only_nulls;
+        column.origin.source_column().is_some_and(|column| tolerated.iter().any(|glob| glob.matches(dataset, column)))
+    };
+    // Only its batch proves that a rewritten file of an upsert's target has lost nothing.
+    let batch = |wanted| validate.each_batch.contains(&wanted) || policy.spec.target.upsert.is_some();
     let end = |wanted| validate.at_end.contains(&wanted);
     let planned = PlannedChecks {
         batch_count: batch(BatchComparison::Count),
@@ -289,8 +367,10 @@ fn checks(policy: &Policy, dataset: &TableName, columns: &Columns) -> (PlannedCh
         final_checksum: end(FinalComparison::Checksum),
         nulls: end(FinalComparison::Nulls),
         min_max: end(FinalComparison::MinMax),
-        spark64: end(FinalComparison::Spark64),
+        // Its query reads one table.
+        spark64: end(FinalComparison::Spark64) && policy.spec.strategy != policy::Strategy::Merge,
         sql,
+        rows,
         removed_rows_percent: validate.tolerances.removed_rows_percent.map(policy::Percent::value),
         filtered_rows_percent: validate.tolerances.filtered_rows_percent.map(policy::Percent::value),
         invalid_utf8_percent: validate.tolerances.invalid_utf8_percent.map(policy::Percent::value),

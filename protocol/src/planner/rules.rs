@@ -4,11 +4,11 @@ use crate::expr::Expression;
 use crate::expr::typed::NotPlanned;
 use crate::inspection::Inspection;
 use crate::plan::{PlannedRule, Rule};
-use crate::policy::{CleanRule, IfMissing, KeepOne, Policy};
+use crate::policy::{CleanRule, IfMissing, KeepOne, Policy, Upsert};
 use crate::problem::{Code, Problem};
 use crate::types::DataType;
 
-use super::columns::{find, term};
+use super::columns::{Columns, find, same_name, term};
 
 /// Planned rules, and what was found on the way.
 #[derive(Debug, Default)]
@@ -18,7 +18,7 @@ pub(super) struct Rules {
     pub(super) problems: Vec<Problem>,
 }
 
-pub(super) fn rules(policy: &Policy, inspection: &Inspection) -> Rules {
+pub(super) fn rules(policy: &Policy, inspection: &Inspection, columns: &Columns) -> Rules {
     let mut rules = Rules::default();
     if let Some(filter) = &policy.spec.filter {
         rules.filter(filter, inspection);
@@ -29,6 +29,22 @@ pub(super) fn rules(policy: &Policy, inspection: &Inspection) -> Rules {
             CleanRule::DropDuplicates(_) => rules.rules.push(PlannedRule { id, rule: Rule::DropExactDuplicates }),
             CleanRule::KeepOne(keep) => rules.keep_one(id, keep, inspection),
         }
+    }
+    let orders = rules
+        .rules
+        .iter()
+        .flat_map(|planned| if let Rule::KeepOne { order, .. } = &planned.rule { order.as_slice() } else { &[] });
+    for term in orders.filter(|term| columns.masking.hides(&term.column)) {
+        let why = "the column is masked, and the values of an order are written to scratch files";
+        rules.problems.push(Problem::new(
+            Code::RuleInapplicable,
+            format!("keepOne: order by {}", term.column),
+            why,
+            "order by another column",
+        ));
+    }
+    if let Some(upsert) = &policy.spec.target.upsert {
+        rules.upsert(upsert, columns);
     }
     let keyed = rules.rules.iter().filter(|rule| matches!(rule.rule, Rule::KeepOne { .. })).count();
     if keyed > 1 {
@@ -43,6 +59,27 @@ pub(super) fn rules(policy: &Policy, inspection: &Inspection) -> Rules {
 }
 
 impl Rules {
+    fn upsert(&mut self, upsert: &Upsert, columns: &Columns) {
+        let mut exact = |name: &String| {
+            let found = columns.target.iter().find(|column| same_name(&column.name, name));
+            let (code, why) = match found {
+                Some(column) if column.data_type.is_primitive() => return column.name.clone(),
+                Some(_) => (Code::RuleInapplicable, "arrays, maps and structs are no keys and have no order"),
+                None => (Code::ColumnMissing, "the target has no such column"),
+            };
+            self.problems.push(Problem::new(
+                code,
+                format!("upsert by {name}"),
+                why,
+                "name a primitive column of the target",
+            ));
+            name.clone()
+        };
+        let key = upsert.key.iter().map(&mut exact).collect();
+        let order = upsert.order_by.iter().map(|order| term(order, &exact(&order.column))).collect();
+        self.rules.push(PlannedRule { id: "upsert".to_owned(), rule: Rule::Upsert { key, order } });
+    }
+
     fn filter(&mut self, filter: &Expression, inspection: &Inspection) {
         let columns: Vec<(&str, &DataType)> =
             inspection.columns.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();

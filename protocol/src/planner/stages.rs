@@ -25,7 +25,7 @@ const MOST_RANGES: u64 = 256;
 /// The stages of a plan, and what people should know of them.
 pub(super) fn stages(files: &[SourceFile], rules: &[PlannedRule]) -> (Vec<Stage>, Option<String>) {
     let exact = rules.iter().any(|rule| rule.rule == Rule::DropExactDuplicates);
-    let keyed = rules.iter().any(|rule| matches!(rule.rule, Rule::KeepOne { .. }));
+    let keyed = rules.iter().any(|rule| matches!(rule.rule, Rule::KeepOne { .. } | Rule::Upsert { .. }));
     let partitions = partitions(files);
     let fits =
         partitions.iter().all(|files| files.iter().map(|(_, file)| rows(file)).sum::<u64>() <= MOST_REMEMBERED_ROWS);
@@ -48,6 +48,19 @@ pub(super) fn stages(files: &[SourceFile], rules: &[PlannedRule]) -> (Vec<Stage>
     ];
     let why = if keyed { "keys may recur in any file" } else { "a partition is too large for one batch" };
     (stages, Some(format!("rows to be dropped are found in two stages before the writing one, because {why}")))
+}
+
+/// Adds the work on an upsert's target to the three stages of its source: its keys are matched, and its files with rows that lose
+/// are rewritten. These files are numbered after the source's `first`.
+pub(super) fn add_target(stages: &mut Vec<Stage>, first: usize, files: &[SourceFile]) {
+    let [Stage { kind: StageKind::Identify { ranges }, .. }, _, write] = stages.as_mut_slice() else { return };
+    if first == 0 || files.is_empty() {
+        return;
+    }
+    let whole: Vec<_> = (index(first)..).zip(files).map(|file| vec![file]).collect();
+    let (kind, batches) = (StageKind::Match { ranges: *ranges }, group(&whole, files));
+    write.batches.extend(batches.iter().cloned());
+    stages.insert(1, Stage { kind, batches });
 }
 
 fn rows(file: &SourceFile) -> u64 {

@@ -30,6 +30,7 @@ pub(super) fn witness(
             _ => unsaid.push(rule.id.as_str()),
         }
     }
+    unsaid.extend(policy.spec.rejects.as_ref().map(|_| crate::plan::rejects::REJECTS));
     let rows = if unsaid.is_empty() { Rows::Kept } else { Rows::Read };
     let mut notes = vec![format!(
         "before the table is published, the legacy engine behind {} must compute the same over the source: rows, and for each column nulls, \

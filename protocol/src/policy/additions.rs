@@ -21,13 +21,37 @@ const FUNCTIONS_SINCE_FORMAT_3: [&str; 12] = [
     "weekofyear",
 ];
 
+const FUNCTIONS_SINCE_FORMAT_7: &str = "[] array crc32 date_add date_format date_sub datediff from_utc_timestamp get_json_object \
+    keyed_hash lpad map map_keys map_values md5 named_struct regexp_extract repeat rpad sha1 sha2 split to_utc_timestamp";
+
+fn is_since_format_7((name, arguments): &(&str, usize)) -> bool {
+    FUNCTIONS_SINCE_FORMAT_7.split(' ').any(|new| new == *name)
+        || matches!((*name, arguments), ("from_unixtime" | "unix_timestamp", 2))
+}
+
 impl Policy {
     /// The first part of this policy that nodes of `format` cannot read.
     #[must_use]
     pub fn newer_than(&self, format: Format) -> Option<String> {
         let spec = &self.spec;
-        let keys =
-            [("follow", spec.follow.is_some()), ("verify", spec.verify.is_some()), ("cutover", spec.cutover.is_some())];
+        let keys = [
+            ("follow", spec.follow.is_some()),
+            ("verify", spec.verify.is_some()),
+            ("cutover", spec.cutover.is_some()),
+            ("rejects", spec.rejects.is_some()),
+            ("examples", !spec.examples.is_empty()),
+            ("strategy: merge", spec.strategy == super::Strategy::Merge),
+            ("target.ifExists", spec.target.if_exists.is_some()),
+            ("validate.rows", !spec.validate.rows.is_empty()),
+        ];
+        if let Some(rule) = spec.schemas().flat_map(|(_, schema)| schema.all()).find(|rule| format < rule.kind.since) {
+            return Some(format!("policy key schema.{}", rule.key));
+        }
+        let mut expressions = spec.filter.iter().chain(spec.validate.checks.iter().map(|check| &check.sql));
+        let mut calls = expressions.clone().flat_map(|sql| sql.functions());
+        if let Some((name, _)) = calls.find(|call| format < Format(7) && is_since_format_7(call)) {
+            return Some(format!("function {name}"));
+        }
         let waits_long =
             spec.validate.witness.as_ref().is_some_and(|witness| witness.time_limit.seconds() > 7 * 24 * 3_600);
         if waits_long && format < Format(7) {
@@ -49,7 +73,6 @@ impl Policy {
         if !validate.tolerances.only_nulls.is_empty() {
             return Some("policy key validate.tolerances.onlyNulls".to_owned());
         }
-        let mut expressions = self.spec.filter.iter().chain(validate.checks.iter().map(|check| &check.sql));
         let function = expressions.find_map(|sql| FUNCTIONS_SINCE_FORMAT_3.into_iter().find(|name| sql.calls(name)));
         function.map(|name| format!("function {name}"))
     }

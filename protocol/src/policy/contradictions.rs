@@ -10,10 +10,11 @@ use super::clean::{CleanRule, KeepOne};
 use super::criteria::BatchComparison;
 use super::document::{Policy, Strategy};
 use super::error::{Path, PolicyCode};
-use super::rules::{CharRule, IfExists, SchemaRules};
-use super::target::{PartitionBy, Partitioning};
+use super::rules::{CharRule, IfExists, ListedRule, RenameColumn, SchemaRules};
+use super::target::{IfTableExists, PartitionBy, Partitioning};
 use crate::expr::ColumnRef;
 use crate::partitioning::Transform;
+use crate::wire::Format;
 
 /// Something that cannot be meant.
 pub(super) struct Finding {
@@ -29,7 +30,6 @@ pub(super) struct Finding {
 pub(super) fn find(policy: &Policy) -> Vec<Finding> {
     let mut finder = Finder { policy, columns: Columns::of(&policy.spec.schema), findings: Vec::new() };
     finder.selection();
-    finder.columns_of(&policy.spec.schema, &Path::of("spec.schema"));
     finder.partitioning();
     finder.sort_order();
     finder.cleaning();
@@ -40,9 +40,11 @@ pub(super) fn find(policy: &Policy) -> Vec<Finding> {
     finder.approval();
     finder.witness();
     finder.cutover();
-    for (index, exception) in policy.spec.exceptions.iter().enumerate() {
-        finder.columns = Columns::of(&exception.schema);
-        finder.columns_of(&exception.schema, &Path::of("spec.exceptions").item(index).key("schema"));
+    finder.merges_and_changes();
+    finder.examples();
+    for (at, schema) in policy.spec.schemas() {
+        finder.columns = Columns::of(schema);
+        finder.columns_of(schema, &at);
     }
     finder.findings
 }
@@ -67,7 +69,7 @@ impl<'p> Columns<'p> {
             new: new.map(|rule| lower(&rule.name)).collect(),
             dropped: schema.drop.iter().map(|rule| lower(&rule.column)).collect(),
             renamed: schema.rename.iter().map(|rule| (lower(&rule.from), rule.to.as_str())).collect(),
-            made: schema.rename.iter().map(|rule| (lower(&rule.to), rule.from.as_str())).collect(),
+            made: schema.rename.iter().map(|rule| (lower(&new_path(rule)), rule.from.as_str())).collect(),
         }
     }
 
@@ -90,6 +92,12 @@ struct Finder<'p> {
     policy: &'p Policy,
     columns: Columns<'p>,
     findings: Vec<Finding>,
+}
+
+/// The new name, after that of the struct if a field is renamed.
+fn new_path(rule: &RenameColumn) -> String {
+    let parent = rule.from.rsplit_once('.').filter(|_| !rule.to.is_empty());
+    parent.map_or_else(|| rule.to.clone(), |(parent, _)| format!("{parent}.{}", rule.to))
 }
 
 fn lower(name: &str) -> String {
@@ -124,97 +132,76 @@ impl Finder<'_> {
             self.say(Path::of("spec.source.exclude"), "everything that `include` selects is excluded", None);
         }
         let one = matches!(source.include.as_slice(), [glob] if glob.is_exact());
-        if !one && !self.policy.spec.target.name.has_table() {
+        let spec = &self.policy.spec;
+        let mut rejects = spec.rejects.iter().flat_map(|rejects| &rejects.table);
+        if !one && spec.target.name.has_table() && rejects.any(|table| !table.has_table()) {
+            let message = "several targets would share one table of rejects: `{table}` is missing";
+            self.say(Path::of("spec.rejects.table"), message, Some("for example \"{database}.{table}_rejects\""));
+        }
+        if !one && !spec.target.name.has_table() && spec.strategy != Strategy::Merge {
             let message = "several datasets can be selected, and all would get one name: `{table}` is missing";
-            self.say(Path::of("spec.target.name"), message, Some("for example \"{database}.{table}\""));
+            self.say(
+                Path::of("spec.target.name"),
+                message,
+                Some("for example \"{database}.{table}\"; or set strategy: merge"),
+            );
         }
     }
 
     /// What cannot be meant of columns together, in one set of rules.
     fn columns_of(&mut self, schema: &SchemaRules, at: &Path) {
-        self.columns_named_twice(schema, at);
-        self.rules_against_rules(schema, at);
-        self.new_names(schema, at);
-    }
-
-    fn columns_named_twice(&mut self, schema: &SchemaRules, at: &Path) {
-        let add: Vec<&str> = schema.add.iter().map(|rule| rule.name.as_str()).collect();
-        let from: Vec<&str> = schema.rename.iter().map(|rule| rule.from.as_str()).collect();
-        let to: Vec<&str> = schema.rename.iter().map(|rule| rule.to.as_str()).collect();
-        let cast: Vec<&str> = schema.cast.iter().map(|rule| rule.column.as_str()).collect();
-        let drop: Vec<&str> = schema.drop.iter().map(|rule| rule.column.as_str()).collect();
-        let describe: Vec<&str> = schema.describe.iter().map(|rule| rule.column.as_str()).collect();
-        for (list, field, names, message) in [
-            ("add", Some("name"), add, "is added twice"),
-            ("rename", Some("from"), from, "is renamed twice"),
-            ("rename", Some("to"), to, "is the new name of two columns"),
-            ("cast", Some("column"), cast, "is cast twice"),
-            ("drop", None, drop, "is dropped twice"),
-            ("describe", Some("column"), describe, "is described twice"),
-        ] {
-            for index in repeated(names.iter().copied()) {
-                let item = at.key(list).item(index);
-                let path = field.map_or(item.clone(), |field| item.key(field));
-                self.say(path, format!("column `{}` {message}", names[index]), None);
+        let mut seen = HashSet::new();
+        for ListedRule { key, kind, index, rule } in schema.all() {
+            let (item, name, done) = (at.key(key).item(index), rule.column(), kind.done);
+            let (path, known) = (kind.column_key.map_or(item.clone(), |key| item.key(key)), lower(name));
+            if let Some(message) = rule.contradiction() {
+                self.say(item.clone(), message, None);
             }
-        }
-    }
-
-    fn rules_against_rules(&mut self, schema: &SchemaRules, at: &Path) {
-        for (index, rule) in schema.add.iter().enumerate() {
-            if !rule.name.is_empty() && self.columns.dropped.contains(&lower(&rule.name)) {
-                let path = at.key("add").item(index).key("name");
-                self.say(path, format!("column `{}` is added and dropped", rule.name), None);
+            for column in rule.expression().iter().flat_map(|sql| sql.columns()) {
+                if self.columns.new.contains(&lower(&column.name)) {
+                    let message = format!(
+                        "column `{}` is added by this policy, and rules read the source's columns",
+                        column.name
+                    );
+                    self.say(item.key("sql"), message, None);
+                }
             }
-        }
-        for (index, rule) in schema.rename.iter().enumerate() {
-            self.on_source_column(at.key("rename").item(index).key("from"), &rule.from, "renamed", "name");
-        }
-        for (index, rule) in schema.describe.iter().enumerate() {
-            self.on_source_column(at.key("describe").item(index).key("column"), &rule.column, "described", "doc");
-        }
-        for (index, rule) in schema.cast.iter().enumerate() {
-            let path = at.key("cast").item(index).key("column");
-            let key = lower(&rule.column);
-            if self.on_source_column(path.clone(), &rule.column, "cast", "type") || rule.column.is_empty() {
+            if name.is_empty() {
                 continue;
             }
-            if let Some(from) = self.columns.made.get(&key).copied()
-                && !self.columns.renamed.contains_key(&key)
-            {
-                let message = format!("`{}` is a new name, and rules name the source's columns", rule.column);
+            if !seen.insert((key, known.clone())) {
+                self.say(path.clone(), format!("column `{name}` is {done} twice"), None);
+            }
+            let old_name =
+                self.columns.made.get(&known).copied().filter(|_| !self.columns.renamed.contains_key(&known));
+            if key != "drop" && self.columns.dropped.contains(&known) {
+                self.say(path, format!("column `{name}` is {done} and dropped"), None);
+            } else if let Some(own) = kind.key_of_add.filter(|_| self.columns.added.contains(&known)) {
+                let hint = format!("rules name the source's columns; give the added column its {own} at once");
+                self.say(path, format!("column `{name}` is added and {done}"), Some(&hint));
+            } else if let Some(from) = old_name.filter(|_| key == "cast" || kind.since > Format(6)) {
+                // Released rules but `cast` may name a column that another one replaces.
+                let message = format!("`{name}` is a new name, and rules name the source's columns");
                 self.say(path, message, Some(&format!("name it `{from}`")));
             }
         }
-    }
-
-    /// A rule that changes a column of the source: it must be there before and after. True when something was said.
-    fn on_source_column(&mut self, path: Path, name: &str, done: &str, property: &str) -> bool {
-        let key = lower(name);
-        if name.is_empty() {
-            return false;
-        }
-        if self.columns.dropped.contains(&key) {
-            self.say(path, format!("column `{name}` is {done} and dropped"), None);
-            return true;
-        }
-        if self.columns.added.contains(&key) {
-            let hint = format!("rules name the source's columns; give the added column its {property} at once");
-            self.say(path, format!("column `{name}` is added and {done}"), Some(&hint));
-            return true;
-        }
-        false
+        self.new_names(schema, at);
     }
 
     fn new_names(&mut self, schema: &SchemaRules, at: &Path) {
+        let names: Vec<String> = schema.rename.iter().map(new_path).collect();
+        let twice = repeated(names.iter().map(String::as_str));
         for (index, rule) in schema.rename.iter().enumerate() {
             let path = at.key("rename").item(index).key("to");
+            if twice.contains(&index) {
+                self.say(path.clone(), format!("column `{}` is the new name of two columns", rule.to), None);
+            }
             if rule.from.is_empty() || rule.to.is_empty() {
                 continue;
             }
             if rule.from == rule.to {
                 self.say(path, format!("column `{}` is renamed to itself", rule.from), None);
-            } else if self.columns.added.contains(&lower(&rule.to)) {
+            } else if self.columns.added.contains(&lower(&names[index])) {
                 self.say(path, format!("column `{}` is added, and another column gets its name", rule.to), None);
             }
         }
@@ -342,21 +329,67 @@ impl Finder<'_> {
         if spec.strategy != Strategy::Copy {
             return;
         }
-        let transforming = [
-            ("filter", spec.filter.is_some()),
-            ("clean", !spec.clean.is_empty()),
-            ("schema.add", !spec.schema.add.is_empty()),
-            ("schema.rename", !spec.schema.rename.is_empty()),
-            ("schema.drop", !spec.schema.drop.is_empty()),
-            ("schema.cast", !spec.schema.cast.is_empty()),
-            ("schema.types.char", spec.schema.types.char == CharRule::Trim),
-        ];
-        let against: Vec<String> =
-            transforming.iter().filter(|(_, used)| *used).map(|(name, _)| format!("`{name}`")).collect();
+        let rows =
+            [("filter", spec.filter.is_some()), ("clean", !spec.clean.is_empty()), ("rejects", spec.rejects.is_some())];
+        let mut against: Vec<String> =
+            rows.iter().filter(|(_, used)| *used).map(|(name, _)| format!("`{name}`")).collect();
+        let columns = spec.schema.all().into_iter().filter(|one| one.kind.transforms && one.index == 0);
+        against.extend(columns.map(|one| format!("`schema.{}`", one.key)));
+        against.extend((spec.schema.types.char == CharRule::Trim).then(|| "`schema.types.char`".to_owned()));
         if !against.is_empty() {
             let message =
                 format!("`copy` leaves rows and values as they are, and {} would change them", against.join(", "));
             self.say(Path::of("spec.strategy"), message, Some("leave the strategy out, or take the rules out"));
+        }
+    }
+
+    fn merges_and_changes(&mut self) {
+        let (spec, target) = (&self.policy.spec, &self.policy.spec.target);
+        let (merges, upserts) = (spec.strategy == Strategy::Merge, target.if_exists == Some(IfTableExists::Upsert));
+        let keeps_one = spec.clean.iter().any(|rule| matches!(rule, CleanRule::KeepOne(_)));
+        let all = [
+            (target.origin_column.is_some() && !merges, "spec.target.originColumn", "it is only for `strategy: merge`"),
+            (target.upsert.is_some() && !upserts, "spec.target.upsert", "it is only for `ifExists: upsert`"),
+            (
+                target.upsert.is_none() && upserts,
+                "spec.target.ifExists",
+                "an upsert needs its key: `upsert: { key: [id] }`",
+            ),
+            (
+                keeps_one && upserts,
+                "spec.clean",
+                "an upsert keeps one row of each key by itself, so `keepOne` has no place",
+            ),
+            (
+                merges && spec.validate.witness.is_some(),
+                "spec.validate.witness",
+                "a witness is asked about one table, and a merge has several",
+            ),
+        ];
+        for (_, path, message) in all.into_iter().filter(|(holds, ..)| *holds) {
+            self.say(Path::of(path), message, None);
+        }
+        let once = [
+            ("strategy: merge", merges),
+            ("target.ifExists", target.if_exists.is_some()),
+            ("rejects", spec.rejects.is_some()),
+        ];
+        let later =
+            [("follow", spec.follow.is_some()), ("verify", spec.verify.is_some()), ("cutover", spec.cutover.is_some())];
+        if let Some((cause, _)) = once.into_iter().find(|(_, is_set)| *is_set) {
+            for (key, _) in later.into_iter().filter(|(_, is_set)| *is_set) {
+                let message =
+                    format!("it needs one source table that equals one target table, and `{cause}` breaks that");
+                self.say(Path::of("spec").key(key), message, Some("leave one of them out"));
+            }
+        }
+    }
+
+    fn examples(&mut self) {
+        for (index, example) in self.policy.spec.examples.iter().enumerate() {
+            if example.expected.is_some() == (example.removed == Some(true)) {
+                self.say(Path::of("spec.examples").item(index), "an example has either `out` or `removed: true`", None);
+            }
         }
     }
 

@@ -9,8 +9,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::clean::CleanRule;
-use super::criteria::{Approval, Run, Validate};
-use super::error::PolicyCode;
+use super::criteria::{Approval, Example, Rejects, Run, Validate};
+use super::error::{Path, PolicyCode};
 use super::follow::Follow;
 use super::rules::{Exception, SchemaRules};
 use super::selection::Source;
@@ -97,6 +97,12 @@ pub struct Spec {
     /// What must hold before a table is published.
     #[serde(default)]
     pub validate: Validate,
+    /// Where rows go that break a rule. Without it, such a row stops its table.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rejects: Option<Rejects>,
+    /// Rows with what the rules must make of them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub examples: Vec<Example>,
     /// Keeps published tables equal to their sources while these are still written.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<Follow>,
@@ -115,6 +121,26 @@ pub struct Spec {
 }
 
 impl Spec {
+    /// Each set of column rules with its place in the document.
+    pub(super) fn schemas(&self) -> impl Iterator<Item = (Path, &SchemaRules)> {
+        let exceptions = self.exceptions.iter().enumerate();
+        let exceptions =
+            exceptions.map(|(index, one)| (Path::of("spec.exceptions").item(index).key("schema"), &one.schema));
+        std::iter::once((Path::of("spec.schema"), &self.schema)).chain(exceptions)
+    }
+
+    /// What the policy may say and probably does not mean, each with its place.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        let all = self.schemas().flat_map(|(at, schema)| {
+            schema
+                .all()
+                .into_iter()
+                .filter_map(move |one| Some(format!("{}: {}", at.key(one.key).item(one.index), one.rule.warning()?)))
+        });
+        all.collect()
+    }
+
     /// What happens to the columns of `dataset`.
     #[must_use]
     pub fn schema_of(&self, dataset: &TableName) -> &SchemaRules {
@@ -132,6 +158,8 @@ choice! {
         Copy = "copy",
         /** Rows through the policy's rules. */
         Transform = "transform",
+        /** All selected tables with the same target name become one table. */
+        Merge = "merge",
     } default Auto
 }
 
@@ -187,6 +215,8 @@ impl Decode for Spec {
             clean: fields.or("clean", Vec::new()),
             filter: fields.with("filter", filter).flatten(),
             validate: fields.or("validate", Validate::default()),
+            rejects: fields.optional("rejects"),
+            examples: fields.or("examples", Vec::new()),
             follow: fields.optional("follow"),
             verify: fields.optional("verify"),
             cutover: fields.optional("cutover"),
@@ -205,6 +235,8 @@ impl Decode for Spec {
             clean: Vec::new(),
             filter: None,
             validate: Validate::default(),
+            rejects: None,
+            examples: Vec::new(),
             follow: None,
             verify: None,
             cutover: None,

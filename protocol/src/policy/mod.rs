@@ -10,15 +10,13 @@ mod additions;
 mod clean;
 mod contradictions;
 mod criteria;
-mod default_value;
 mod document;
 mod draft;
 mod error;
 mod follow;
-mod properties;
 mod quantity;
 mod revision;
-mod rules;
+pub(crate) mod rules;
 mod selection;
 mod target;
 #[cfg(test)]
@@ -27,35 +25,29 @@ mod witness;
 mod yaml;
 
 pub use clean::{CleanRule, Direction, Duplicates, KeepOne, Nulls, OrderBy};
-pub use criteria::ColumnGlob;
 pub use criteria::{
     Approval, Approver, BatchComparison, Check, FinalComparison, MAX_AFTER, MAX_APPROVALS, MAX_ATTEMPTS, MAX_PARALLEL,
     MAX_PRIORITY, OnDifference, Run, Tolerances, Validate,
 };
-pub use default_value::{DefaultValue, MAX_DEFAULT_CHARS};
+pub use criteria::{ColumnGlob, Example, Rejects, RowCheck};
 pub use document::{ApiVersion, Kind, Metadata, Policy, Spec, Strategy};
-pub use draft::{
-    Addition, ColumnWish, Draft, FIELDS, Field, GENERAL_RULES, Looked, Moved, Selection, Shape, has_remarks,
-};
+pub use draft::{Addition, ColumnWish, Draft, Field, GENERAL_RULES, Looked, Moved, Selection, Shape, has_remarks};
 pub use error::{PolicyCode, PolicyError};
 pub use follow::finish::{CutoverRules, StopWriters, Verify};
 pub use follow::{Follow, NewColumns};
-pub(crate) use properties::may_carry_over;
-pub use properties::{MAX_PROPERTIES, MAX_PROPERTY_CHARS};
 pub use quantity::{
     DataSize, FileSize, MAX_DATA_BYTES, MAX_FILE_BYTES, MAX_MEMORY_BYTES, MAX_WAIT_SECONDS, MIN_DATA_BYTES,
     MIN_FILE_BYTES, MIN_MEMORY_BYTES, MemorySize, Percent, TimeLimit,
 };
 pub use revision::Revision;
-pub use rules::{
-    AddColumn, CastColumn, CharRule, DescribeColumn, DropColumn, Exception, IfExists, IfMissing, IntegerRule,
-    RenameColumn, SchemaRules, TimestampRule, TypeRules,
-};
+pub use rules::*;
 pub use selection::Source;
 pub use skein_model::glob::{Glob, MAX_GLOB_CHARS};
+pub(crate) use target::properties::may_carry_over;
+pub use target::properties::{MAX_PROPERTIES, MAX_PROPERTY_CHARS};
 pub use target::{
-    MAX_FORMAT_VERSION, MAX_TEMPLATE_CHARS, MAX_ZSTD_LEVEL, MIN_FORMAT_VERSION, MIN_ZSTD_LEVEL, NameTemplate,
-    PartitionBy, Partitioning, PartitioningMode, Target,
+    IfTableExists, MAX_FORMAT_VERSION, MAX_TEMPLATE_CHARS, MAX_ZSTD_LEVEL, MIN_FORMAT_VERSION, MIN_ZSTD_LEVEL,
+    NameTemplate, PartitionBy, Partitioning, PartitioningMode, Target, Upsert,
 };
 pub use witness::{IfUnavailable, MAX_PARTITIONS, MAX_QUERIES, Witness};
 pub use yaml::decode::BadText;

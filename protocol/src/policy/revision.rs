@@ -35,7 +35,8 @@ impl Revision {
     /// Hash of what a policy says is done with `dataset`. It is the same with and without `follow`.
     #[must_use]
     pub fn key(policy: &Policy, dataset: &TableName) -> Hash256 {
-        let spec = Spec { follow: None, approval: Default::default(), ..general(policy.clone()).spec };
+        let spec =
+            Spec { follow: None, examples: Vec::new(), approval: Default::default(), ..general(policy.clone()).spec };
         let own = (policy.spec.schema_of(dataset), tolerated(&policy.spec, dataset).collect::<Vec<_>>());
         Hash256::of_document(&(spec, own)).expect("a policy always has a JSON form")
     }

@@ -74,17 +74,29 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
                     format!(" Values that do not fit their column's type and are null, as Hive shows them: {nulled}.")
                 }
             };
-            match &migration.problem {
-                None => format!(
+            let rejected = evidence
+                .rejects
+                .as_ref()
+                .map(|rejects| format!(" Rejected rows, in {}: {}.", rejects.table, rejects.rows));
+            let nulls = nulls + &rejected.unwrap_or_default();
+            match (&migration.problem, &evidence.change) {
+                (None, Some(change)) => format!(
+                    "{target} has the source's rows under the plan: {kept}, {} of its rows replaced; no difference was found.{nulls} Proved at {validated_at}.",
+                    change.replaced_rows()
+                ),
+                (None, None) => format!(
                     "{target} is published and equals its source under the plan: {kept}; no difference was found.{nulls} Proved at {validated_at}."
                 ),
-                Some(problem) => format!(
+                (Some(problem), _) => format!(
                     "{target} stays published ({kept}): it was not withdrawn, {}: {}",
                     problem.code, problem.why
                 ),
             }
         }
         (Phase::Committed, None) => format!("{target} is published."),
+        (Phase::RolledBack, _) if migration.is_change() => {
+            format!("The change of {target} was rolled back; the source was never touched.")
+        }
         (Phase::RolledBack, _) => format!("{target} was taken back; the source was never touched."),
         (Phase::Cancelled, _) => "Cancelled; nothing is visible and the source was never touched.".to_owned(),
         (Phase::Paused, _) => format!(
@@ -96,6 +108,28 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
         (Phase::RollingBack, _) => format!("{target} is being taken back."),
         (phase, _) => format!("Under way, in phase {phase}; nothing is visible yet."),
     }
+}
+
+/// Where rows came from and went in a merge, with rejects, or in a table that existed: a label and a sentence each.
+#[must_use]
+pub fn accounts(evidence: &TableEvidence) -> Vec<(String, String)> {
+    let sources = evidence.sources.iter().map(|one| {
+        let [read, kept] = [one.read.rows, one.kept.rows].map(shown::number);
+        (format!("From {}", one.dataset), format!("{read} rows read with sum {}, {kept} kept", one.read.sum))
+    });
+    let rejects = evidence
+        .rejects
+        .iter()
+        .map(|one| (format!("In {}", one.table), format!("{} rejected rows", shown::number(one.rows))));
+    let change = evidence.change.iter().map(|change| {
+        let [files, replaced, carried] =
+            [change.removed.len() as u64, change.replaced_rows(), change.carried_rows].map(shown::number);
+        (
+            "The existing table".to_owned(),
+            format!("{files} data files left it: {replaced} rows are replaced, {carried} written again"),
+        )
+    });
+    sources.chain(rejects).chain(change).collect()
 }
 
 /// What an outsider runs on the legacy cluster, and what it must give; `None` where `spark64` was not computed, and for a

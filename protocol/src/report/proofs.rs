@@ -109,8 +109,13 @@ impl Adding {
 
 /// What a rule removes.
 fn words(policy: &Policy, rule: &str) -> Option<String> {
-    if rule == "filter" {
-        return Some("rows that the filter does not want".to_owned());
+    let named = [
+        ("filter", "rows that the filter does not want"),
+        ("upsert", "rows for whose key another row comes first"),
+        (crate::plan::rejects::REJECTS, "rows that break a rule"),
+    ];
+    if let Some((_, words)) = named.iter().find(|(name, _)| *name == rule) {
+        return Some((*words).to_owned());
     }
     let place: usize = rule.strip_prefix("clean[")?.strip_suffix(']')?.parse().ok()?;
     Some(match policy.spec.clean.get(place)? {

@@ -76,7 +76,11 @@ pub(super) fn write(folder: &Path, chases: &[Chase], whole: bool) -> Result<()> 
             Some(why) => writeln!(text, "{defect} {subject} # {}", why.replace('#', ""))?,
             None => {
                 let pin = format!("{defect} {subject}");
-                writeln!(text, "{}", before.lines().find(|line| line.starts_with(&format!("{pin} #"))).unwrap_or(&pin))?;
+                writeln!(
+                    text,
+                    "{}",
+                    before.lines().find(|line| line.starts_with(&format!("{pin} #"))).unwrap_or(&pin)
+                )?;
             }
         }
     }

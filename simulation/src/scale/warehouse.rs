@@ -200,6 +200,7 @@ impl Warehouse {
                 occupied_by: None,
             },
             absent_columns: Default::default(),
+            inputs: Default::default(),
         }
     }
 
@@ -243,7 +244,14 @@ impl Warehouse {
                 partition: Vec::new(),
             }],
         };
-        BatchResult { verified: None, files, evidence, follow: None }
+        BatchResult {
+            verified: None,
+            files,
+            evidence,
+            follow: None,
+            rejects: Default::default(),
+            replaced: Default::default(),
+        }
     }
 
     /// What a batch finds: copies fall away, everything else comes out as it must.
@@ -284,6 +292,7 @@ impl Warehouse {
             first_difference: None,
             summed: true,
             witness: None,
+            sources: Default::default(),
         }
     }
 

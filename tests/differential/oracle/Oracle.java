@@ -81,6 +81,7 @@ public class Oracle {
                     case "write" -> Writer.write(new Orders(in), in, false);
                     case "lines" -> Writer.write(new Orders(in), in, true);
                     case "serve" -> frame(out, TYPE, String.valueOf(Metastore.serve(new Orders(in))).getBytes("UTF-8"));
+                    case "evaluate" -> Functions.evaluate(in, out);
                     case "avro" -> Writer.avro(in);
                     default -> throw new IOException("no such order: " + order);
                 }

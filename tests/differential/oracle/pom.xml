@@ -58,5 +58,16 @@
       <artifactId>lz4-java</artifactId>
       <version>1.7.1</version>
     </dependency>
+    <!-- Hive 4's registry of functions loads these. -->
+    <dependency>
+      <groupId>org.apache.commons</groupId>
+      <artifactId>commons-math3</artifactId>
+      <version>3.6.1</version>
+    </dependency>
+    <dependency>
+      <groupId>ch.qos.reload4j</groupId>
+      <artifactId>reload4j</artifactId>
+      <version>1.2.25</version>
+    </dependency>
   </dependencies>
 </project>

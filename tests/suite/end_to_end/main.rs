@@ -20,4 +20,5 @@ mod released;
 mod rules;
 mod source_changes;
 mod spreadsheets;
+mod transforming;
 mod undo;

@@ -5,6 +5,7 @@ mod compatibility;
 mod cutover;
 mod expressions;
 mod following;
+mod merging;
 mod migrating;
 mod moving;
 mod scripts;

@@ -12,7 +12,7 @@ use crate::site::Metastore;
 
 /// Sources by connection, with the rules of their policies. `legacy` is the metastore, `files` the folders of
 /// `tests/data/legacy`, and `skein` the lake itself.
-const CASES: [(&str, &str, &str); 13] = [
+const CASES: [(&str, &str, &str); 17] = [
     ("legacy", "hub.every_parquet", "filter: \"id > 20 and (word is null or word like 'g%') and day < date '1971-01-01'\""),
     ("legacy", "hub.every_orc", "clean: [{ dropDuplicates: exact }]"),
     (
@@ -56,6 +56,40 @@ const CASES: [(&str, &str, &str); 13] = [
     ("legacy", "scripted.json", ""),
     ("files", "radio.airings_text", ""),
     ("files", "radio.airings_opencsv", ""),
+    (
+        "legacy",
+        "scripted.people",
+        r#"schema:
+    compute:
+      - { name: email, sql: "lower(trim(email))" }
+      - { name: seen, sql: "to_timestamp(seen, 'dd/MM/yyyy HH:mm')" }
+      - { name: born, sql: "make_date(1990 + id, id % 12 + 1, id)" }
+      - { name: local, sql: "date_format(from_utc_timestamp(to_timestamp(seen, 'dd/MM/yyyy HH:mm'), 'Asia/Tokyo'), 'yyyyMMdd HH')" }
+      - { name: parts, sql: "named_struct('host', split(email, '@')[1], 'all', split(email, '@'), 'by', map('k', lpad(ssn, 14, '0')))" }
+      - { name: hashes, sql: "array(md5(email), sha1(email), regexp_extract(email, '(\\\\d+)'))" }
+      - { name: tier, sql: "get_json_object(extra, '$.tier')", type: int }
+      - { name: age, sql: "datediff(date_add(date '2024-01-31', id), date '2020-01-01') + crc32(ssn)" }
+    order: [born, email]"#,
+    ),
+    (
+        "legacy",
+        "scripted.people",
+        "schema:
+    mask:
+      - { column: ssn, with: keyedHash, key: people }
+      - { column: email, with: hash }
+      - { column: seen, with: keepLast, last: 4 }
+      - { column: id, with: redact }
+      - { column: home.street, with: redact }",
+    ),
+    ("legacy", "scripted.people", "schema: { rename: [{ from: home.geo.lat, to: latitude }], drop: [home.street] }"),
+    (
+        "legacy",
+        "scripted.people",
+        "schema: { cast: [{ column: amount, type: int }] }
+  validate: { rows: [{ sql: amount < 20 }] }
+  rejects: { maxPercent: 90 }",
+    ),
 ];
 /// The full size adds these tables of `files`, for the other formats.
 const FORMATS: [&str; 10] = [
@@ -101,6 +135,14 @@ not JSON
 "#,
     ),
 ];
+const KEY: &str = "a key of more than thirty-two bytes, with é";
+const PEOPLE: &str = "CREATE TABLE scripted.people STORED AS PARQUET AS
+    SELECT CAST(id AS int) AS id, if(id = 3, NULL, concat(' Ann', id, '@Example.ORG')) AS email, concat('19800101-', 1000 + id) AS ssn,
+        concat(lpad(id, 2, '0'), '/01/2024 ', lpad(id % 24, 2, '0'), ':30') AS seen, concat('{\"tier\": ', id % 3, '}') AS extra,
+        if(id % 7 = 0, 'n/a', CAST(id AS string)) AS amount,
+        if(id = 5, NULL, named_struct('street', concat('Street ', id), 'geo', named_struct('lat', id / 2, 'lon', 1))) AS home
+    FROM range(1, 28)";
+
 /// The first case also has a layout of its own.
 const LAYOUT: &str = ", partitioning: [{ column: id, transform: \"bucket[2]\" }, { column: day, transform: year }], \
                       sortBy: [{ column: big, direction: desc }], tableProperties: { comment: \"it's\", team: a }";
@@ -113,21 +155,17 @@ fn spark_gets_the_published_table_from_the_script_of_each_kind_of_rule_and_sourc
         "files": { "kind": "hive-files", "warehouse": fixture.join("warehouse"), "description": fixture.join("metastore.json") },
         "skein": { "kind": "iceberg", "catalogFile": world.catalog(), "warehouse": world.lake() },
     });
-    let node =
-        world.start_with(&Options { legacy: Some(metastore.source()), further: Some(further), ..Options::default() });
-    for (key, value) in [
-        ("lake", "org.apache.iceberg.spark.SparkCatalog".to_owned()),
-        ("lake.type", "hadoop".to_owned()),
-        ("lake.warehouse", format!("file://{}/by-spark", world.root().display())),
-        ("skein", "org.apache.iceberg.spark.SparkCatalog".to_owned()),
-        ("skein.type", "jdbc".to_owned()),
-        ("skein.uri", format!("jdbc:sqlite:{}", world.catalog().display())),
-        ("skein.warehouse", format!("file://{}", world.lake().display())),
-        ("skein.jdbc.schema-version", "V1".to_owned()),
-    ] {
-        metastore.run(&format!("SET `spark.sql.catalog.{key}`={value}"));
-    }
+    let more = format!("maskingKeys: {{ people: {{ secret: \"{KEY}\" }} }}\n");
+    let node = world.start_with(&Options {
+        legacy: Some(metastore.source()),
+        further: Some(further),
+        more,
+        ..Options::default()
+    });
+    add_catalogs(metastore, &world, "skein", "lake");
+    metastore.run(&format!("CREATE TEMPORARY VIEW skein_keys AS SELECT 'people' AS name, '{KEY}' AS secret"));
     metastore.run("CREATE DATABASE scripted LOCATION 'file:{folder}/warehouse/scripted.db'");
+    metastore.run(PEOPLE);
     metastore.run("CREATE TABLE scripted.nested (a ARRAY<VARCHAR(4)>, s STRUCT<x:CHAR(2)>) STORED AS PARQUET");
     metastore.run("INSERT INTO scripted.nested VALUES (ARRAY('q', NULL), NAMED_STRUCT('x', 'y')), (NULL, NULL)");
     for (provider, more, options, lines) in OF_SPARK {
@@ -140,11 +178,28 @@ fn spark_gets_the_published_table_from_the_script_of_each_kind_of_rule_and_sourc
     let mut wrong = Vec::new();
     for (number, (connection, dataset, rules)) in CASES.into_iter().chain(formats).enumerate() {
         let (target, script) = migrated(&node, number, connection, dataset, rules);
-        if let Err(why) = run(metastore, &script).and_then(|()| compare(metastore, &target)) {
+        if let Err(why) = run(metastore, &script).and_then(|()| compare(metastore, &target, ["skein", "lake"])) {
             wrong.push(format!("{why}\n{script}"));
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
+}
+
+/// Shows Spark the world's lake as the catalog `ours`, and gives it an empty one, `theirs`, for the tables of scripts.
+pub(crate) fn add_catalogs(metastore: &Metastore, world: &World, ours: &str, theirs: &str) {
+    for (catalog, key, value) in [
+        (theirs, "", "org.apache.iceberg.spark.SparkCatalog".to_owned()),
+        (theirs, ".type", "hadoop".to_owned()),
+        (theirs, ".warehouse", format!("file://{}/by-spark", world.root().display())),
+        (ours, "", "org.apache.iceberg.spark.SparkCatalog".to_owned()),
+        (ours, ".type", "jdbc".to_owned()),
+        (ours, ".uri", format!("jdbc:sqlite:{}", world.catalog().display())),
+        (ours, ".warehouse", format!("file://{}", world.lake().display())),
+        (ours, ".jdbc.schema-version", "V1".to_owned()),
+        (ours, ".cache-enabled", "false".to_owned()),
+    ] {
+        metastore.run(&format!("SET `spark.sql.catalog.{catalog}{key}`={value}"));
+    }
 }
 
 /// Migrates one table; returns its target and its script.
@@ -171,7 +226,10 @@ spec:
 }
 
 /// Runs each statement; the script's own checks must hold.
-fn run(metastore: &Metastore, script: &str) -> Result<(), String> {
+pub(crate) fn run(metastore: &Metastore, script: &str) -> Result<(), String> {
+    // All scripts name their views alike, and share one session.
+    static RUNNING: std::sync::Mutex<()> = std::sync::Mutex::new(());
+    let _alone = RUNNING.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
     for statement in
         script.split(";\n").filter(|text| text.lines().any(|line| !line.is_empty() && !line.starts_with("--")))
     {
@@ -183,7 +241,7 @@ fn run(metastore: &Metastore, script: &str) -> Result<(), String> {
     Ok(())
 }
 
-fn compare(metastore: &Metastore, target: &PlanTarget) -> Result<(), String> {
+pub(crate) fn compare(metastore: &Metastore, target: &PlanTarget, [ours, theirs]: [&str; 2]) -> Result<(), String> {
     let table = &target.name;
     // The entries of a map have no order.
     let values =
@@ -197,7 +255,7 @@ fn compare(metastore: &Metastore, target: &PlanTarget) -> Result<(), String> {
         ));
         rows.as_array().filter(|rows| !rows.is_empty()).cloned().ok_or_else(|| format!("{catalog}.{table}: {rows}"))
     };
-    let (skein, spark) = (read("skein")?, read("lake")?);
+    let (skein, spark) = (read(ours)?, read(theirs)?);
     if skein == spark {
         return Ok(());
     }

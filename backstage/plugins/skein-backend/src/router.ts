@@ -22,7 +22,7 @@ const FORWARDED: { method: 'get' | 'post'; path: RegExp; permission: BasicPermis
   { method: 'get', path: /^\/migrations\/[\da-f-]+(\/approval|\/logs)?$/, permission: skeinReadPermission },
   {
     method: 'get',
-    path: /^\/migrations\/[\da-f-]+\/(plan|report|difference|rounds|verification|retirement)$/,
+    path: /^\/migrations\/[\da-f-]+\/(plan|preview|report|difference|rounds|verification|retirement)$/,
     permission: skeinReadPermission,
     slow: true,
   },
@@ -60,6 +60,11 @@ export function createRouter(people: People, httpAuth: HttpAuthService): express
   });
   router.post('/plan', async (request, response) => {
     response.json(await planPolicy(await caller(request, skeinApplyPermission), text(request, 'policy')));
+  });
+  router.post('/preview', async (request, response) => {
+    const call = await caller(request, skeinApplyPermission);
+    const { search } = new URL(request.url, 'http://portal');
+    response.json(await call({ path: `/v1/preview${search}`, body: text(request, 'policy'), slow: true }));
   });
   router.post('/policies', async (request, response) => {
     response.json(

@@ -1,5 +1,5 @@
 import type { Entity } from '@backstage/catalog-model';
-import type { MigrationRow } from './api';
+import type { MigrationRow } from './generated';
 
 export const MIGRATION_API_VERSION = 'skein/v1';
 export const MIGRATION_KIND = 'Migration';

@@ -1,5 +1,6 @@
 export type * from './api';
 export * from './entities';
+export * from './generated';
 export * from './permissions';
 export * from './problem';
 export * from './text';

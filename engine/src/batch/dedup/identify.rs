@@ -5,44 +5,54 @@
 
 use arrow::array::RecordBatch;
 use arrow::compute::filter_record_batch;
+use arrow::datatypes::Schema;
+use arrow::error::ArrowError;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
 use skein_model::evidence::{BatchEvidence, RuleCheck};
 
 use super::identity::{Identities, KeyColumns, range_of};
 use super::order::OrderEncoder;
 use super::scratch::ScratchWriter;
-use crate::batch::failures::placed;
+use crate::batch::failures::{placed, refused};
 use crate::batch::input::{Place, Sources};
 use crate::batch::work::Work;
+use crate::batch::write::transformed;
 use crate::checksum::RowHasher;
 use crate::dictionaries::TextForm;
 use crate::failure::internal;
-use crate::transform::Transform;
+use crate::transform::unbroken;
 
 /// Part of a batch's memory that waiting identities may take before they are written.
 const WAITING_SHARE: usize = 4;
 
 /// Runs an identifying batch.
 pub(crate) fn identify(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Failure> {
-    let transform = Transform::new(work.plan()).map_err(|error| error.into_failure(work.plan(), None))?;
-    let mut identifier = Identifier::new(work, ranges)?;
+    let mut transform = work.transform()?;
+    let is_upsert = KeyColumns::of(work.plan())?.is_upsert;
+    let keyed = if is_upsert { transform.target_schema() } else { transform.source_schema() };
+    let mut identifier = Identifier::new(work, keyed, ranges)?;
     let mut kept = 0;
     let mut sources = Sources::new(work, TextForm::Plain)?;
-    while let Some((batch, place)) = sources.next()? {
-        let (batch, rows) = match transform.filter() {
-            None => (batch, None),
-            Some((_, filter)) => {
-                let mask = filter.mask(&batch).map_err(|error| placed(work, error, place, None))?;
-                let kept = filter_record_batch(&batch, &mask)
-                    .map_err(|error| internal("filtering rows", error.to_string()))?;
-                (kept, Some(mask))
-            }
-        };
-        kept += batch.num_rows() as u64;
-        match rows {
-            None => identifier.add(&batch, place, 0..batch.num_rows())?,
-            Some(mask) => identifier.add(&batch, place, mask.values().set_indices())?,
+    let split = |error: ArrowError| internal("filtering rows", error.to_string());
+    while let Some((mut batch, place)) = sources.next()? {
+        let mask = transform.filter().map(|(_, filter)| filter.mask(&batch)).transpose();
+        let mask = mask.map_err(|error| placed(work, error, place, None))?;
+        let mut rows: Vec<usize> =
+            mask.as_ref().map_or_else(|| (0..batch.num_rows()).collect(), |mask| mask.values().set_indices().collect());
+        if let Some(mask) = &mask {
+            batch = filter_record_batch(&batch, mask).map_err(split)?;
         }
+        let mut target = None;
+        if is_upsert {
+            let (made, broken) =
+                transformed(work, &mut transform, &batch, place, mask.as_ref().map(|mask| mask.values()))?;
+            // A rejected row replaces nothing.
+            let mask = unbroken(rows.len(), &broken);
+            rows = mask.values().set_indices().map(|at| rows[at]).collect();
+            (batch, target) = (filter_record_batch(&batch, &mask).map_err(split)?, Some(made));
+        }
+        kept += rows.len() as u64;
+        identifier.add(&batch, target.as_ref().unwrap_or(&batch), place, &rows)?;
     }
     let (files, identified) = identifier.finish()?;
     let check = RuleCheck {
@@ -53,13 +63,13 @@ pub(crate) fn identify(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Fail
     };
     Ok(BatchResult {
         files,
-        verified: None,
         follow: work.plan().follow.as_ref().map(|_| Vec::new()),
         evidence: BatchEvidence { rules: vec![check], ..BatchEvidence::default() },
+        ..BatchResult::default()
     })
 }
 
-struct Identifier<'a> {
+pub(super) struct Identifier<'a> {
     work: &'a Work<'a>,
     question: KeyColumns<'a>,
     rows: RowHasher,
@@ -74,28 +84,20 @@ struct Identifier<'a> {
 }
 
 impl<'a> Identifier<'a> {
-    fn new(work: &'a Work<'a>, ranges: u32) -> Result<Self, Failure> {
+    /// `keyed` is the schema of the batches that have the key's columns.
+    pub(super) fn new(work: &'a Work<'a>, keyed: &Schema, ranges: u32) -> Result<Self, Failure> {
         let plan = work.plan();
         let question = KeyColumns::of(plan)?;
         let schema = crate::types::source_schema(&plan.source.columns);
-        let hasher = |columns: &[usize]| {
-            RowHasher::new(&schema, columns).map_err(|error| crate::batch::failures::refused(work, error))
-        };
         let all: Vec<usize> = (0..plan.source.columns.len()).collect();
         let keys = match question.key {
             None => None,
-            Some(key) => {
-                let position = |name: &String| plan.source.columns.iter().position(|column| column.name == *name);
-                let columns: Option<Vec<usize>> = key.iter().map(position).collect();
-                let columns =
-                    columns.ok_or_else(|| internal("identifying rows", "a column of the key is not in the source"))?;
-                Some((hasher(&columns)?, OrderEncoder::new(plan, question.order)?))
-            }
+            Some(key) => Some((key_hasher(work, keyed, key)?, OrderEncoder::new(plan, keyed, question.order)?)),
         };
         Ok(Self {
             work,
             question,
-            rows: hasher(&all)?,
+            rows: RowHasher::new(&schema, &all).map_err(|error| refused(work, error))?,
             keys,
             ranges: (0..ranges.max(1)).map(|_| (Identities::default(), None)).collect(),
             waiting: 0,
@@ -107,22 +109,34 @@ impl<'a> Identifier<'a> {
     }
 
     /// Adds the rows of `batch`, which are `rows` of a batch of the file that begins at `place`.
-    fn add(&mut self, batch: &RecordBatch, place: Place, rows: impl Iterator<Item = usize>) -> Result<(), Failure> {
-        let hashed = |error| crate::batch::failures::refused(self.work, error);
+    pub(super) fn add(
+        &mut self,
+        batch: &RecordBatch,
+        keyed: &RecordBatch,
+        place: Place,
+        rows: &[usize],
+    ) -> Result<(), Failure> {
+        let hashed = |error| refused(self.work, error);
         self.rows.hash(batch, &mut self.row_hashes).map_err(hashed)?;
         if let Some((keys, order)) = &mut self.keys {
-            keys.hash(batch, &mut self.key_hashes).map_err(hashed)?;
+            keys.hash(keyed, &mut self.key_hashes).map_err(hashed)?;
             self.orders.clear();
             self.order_ends.clear();
-            order.encode(batch, &mut self.orders, &mut self.order_ends)?;
+            order.encode(keyed, &mut self.orders, &mut self.order_ends)?;
         }
         let ranges = u32::try_from(self.ranges.len()).expect("made from a u32");
         let mut order_from = 0;
-        for (at, row) in rows.enumerate() {
+        // In a tie, an upsert's source comes before its target.
+        let side = self.question.is_upsert.then(|| u8::from(self.work.plan().is_rewrite()));
+        let mut order = Vec::new();
+        for (at, row) in rows.iter().copied().enumerate() {
             let row128 = self.row_hashes[at];
             let key = self.keys.is_some().then(|| {
                 let from = std::mem::replace(&mut order_from, self.order_ends[at]);
-                (self.key_hashes[at], &self.orders[from..order_from])
+                order.clear();
+                order.extend_from_slice(&self.orders[from..order_from]);
+                order.extend(side);
+                (self.key_hashes[at], order.as_slice())
             });
             let range = range_of(key.map_or(row128, |(key, _)| key), ranges);
             self.ranges[range as usize].0.push(row128, place.file, place.row + row as u64, key);
@@ -152,7 +166,7 @@ impl<'a> Identifier<'a> {
     }
 
     /// The files, and how many identities they have.
-    fn finish(mut self) -> Result<(Vec<StagedFile>, u64), Failure> {
+    pub(super) fn finish(mut self) -> Result<(Vec<StagedFile>, u64), Failure> {
         self.flush()?;
         let mut files = Vec::new();
         for (range, (_, writer)) in (0_u32..).zip(self.ranges) {
@@ -163,4 +177,10 @@ impl<'a> Identifier<'a> {
         let identified = files.iter().map(|file| file.rows).sum();
         Ok((files, identified))
     }
+}
+
+pub(crate) fn key_hasher(work: &Work<'_>, schema: &Schema, key: &[String]) -> Result<RowHasher, Failure> {
+    let columns: Result<Vec<usize>, _> = key.iter().map(|name| schema.index_of(name)).collect();
+    let columns = columns.map_err(|_| internal("identifying rows", "a column of the key is missing"))?;
+    RowHasher::new(schema, &columns).map_err(|error| refused(work, error))
 }

@@ -28,22 +28,25 @@ pub(crate) struct KeyColumns<'a> {
     pub(crate) keyed: Option<usize>,
     /// The position of the rule that drops exact duplicates.
     pub(crate) exact: Option<usize>,
+    /// Whether key and order name columns of the target.
+    pub(crate) is_upsert: bool,
 }
 
 impl<'a> KeyColumns<'a> {
     /// The question of `plan`.
     pub(crate) fn of(plan: &'a Plan) -> Result<Self, Failure> {
-        let mut question = Self { key: None, order: &[], keyed: None, exact: None };
+        let mut question = Self { key: None, order: &[], keyed: None, exact: None, is_upsert: false };
         for (position, planned) in plan.rules.iter().enumerate() {
             match &planned.rule {
                 Rule::Filter { .. } => {}
                 Rule::DropExactDuplicates => {
                     question.exact.get_or_insert(position);
                 }
-                Rule::KeepOne { .. } if question.keyed.is_some() => {
+                Rule::KeepOne { .. } | Rule::Upsert { .. } if question.keyed.is_some() => {
                     return Err(internal("finding rows that lose", "a plan can keep one row of one key only"));
                 }
-                Rule::KeepOne { key, order } => {
+                Rule::KeepOne { key, order } | Rule::Upsert { key, order } => {
+                    question.is_upsert = matches!(planned.rule, Rule::Upsert { .. });
                     question.key = Some(key);
                     question.order = order;
                     question.keyed = Some(position);

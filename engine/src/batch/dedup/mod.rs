@@ -8,6 +8,7 @@ pub(crate) mod duplicate_rows;
 pub(crate) mod exact;
 pub(crate) mod identify;
 mod identity;
+pub(crate) mod matching;
 pub(crate) mod order;
 pub(crate) mod resolve;
 mod scratch;

@@ -7,7 +7,7 @@
 use arrow::array::{Array, ArrayRef, AsArray, RecordBatch};
 use arrow::datatypes::{
     DataType as ArrowType, Date32Type, Decimal128Type, Float32Type, Float64Type, Int8Type, Int16Type, Int32Type,
-    Int64Type, TimeUnit, TimestampMicrosecondType,
+    Int64Type, Schema, TimeUnit, TimestampMicrosecondType,
 };
 use skein_model::data_plane::Failure;
 use skein_model::plan::{OrderBy, Plan};
@@ -36,14 +36,11 @@ struct Term {
 }
 
 impl OrderEncoder {
-    /// An encoder of `order` over the source's columns of `plan`.
-    pub(crate) fn new(plan: &Plan, order: &[OrderBy]) -> Result<Self, Failure> {
+    /// An encoder of `order` over batches of `schema`.
+    pub(crate) fn new(plan: &Plan, schema: &Schema, order: &[OrderBy]) -> Result<Self, Failure> {
         let terms = order.iter().map(|term| {
-            let column = plan
-                .source
-                .columns
-                .iter()
-                .position(|column| column.name == term.column && column.data_type.is_primitive());
+            let column =
+                schema.index_of(&term.column).ok().filter(|column| !schema.field(*column).data_type().is_nested());
             let column = column.ok_or_else(|| refused(plan, &term.column))?;
             Ok(Term {
                 column,

@@ -49,7 +49,7 @@ fn only_a_file_with_a_dictionary_is_read_with_one() {
     let plan = warehouse.plan("");
     for (file, expected) in [(0, true), (1, false)] {
         let input = BatchInput { file, row_groups: None };
-        let mut reader = read_input_as(&warehouse.files, &plan, &input, 16, TextForm::Dictionary).unwrap();
+        let mut reader = read_input_as(&warehouse.files, &plan.source, &input, 16, TextForm::Dictionary).unwrap();
         assert_eq!(dictionaries::parts(reader.next().unwrap().unwrap().column(1)).is_some(), expected);
     }
 }

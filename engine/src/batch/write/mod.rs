@@ -7,6 +7,7 @@ mod expected;
 mod extremes;
 mod layout;
 mod read_back;
+mod rejects;
 mod rows;
 mod sink;
 mod sorter;
@@ -17,10 +18,11 @@ use std::collections::BTreeMap;
 
 use arrow::error::ArrowError;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};
-use skein_model::evidence::{BatchEvidence, ColumnEvidence, ColumnReading, RuleCheck, Sum128};
+use skein_model::evidence::{BatchEvidence, ColumnEvidence, RuleCheck, Sum128};
 use skein_model::follow::{FileShare, Partition};
-use skein_model::plan::{Origin, Rule};
+use skein_model::plan::Rule;
 
+use super::dedup::duplicate_rows::DuplicateRows;
 use super::input::Readings;
 use super::work::Work;
 use crate::failure::{internal, of_io};
@@ -30,15 +32,21 @@ use extremes::Columns;
 pub(crate) use extremes::Extremes;
 use layout::Layout;
 use read_back::Found;
+pub(super) use rows::transformed;
 use rows::{RowPass, RowPassTotals};
 use sink::Sink;
+pub(super) use sink::is_uniform;
+pub(super) use verify::values;
 
 /// Runs a writing batch.
 pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
     if let Some((round, planned)) = work.plan().round().zip(work.plan().verification()) {
         return verify::verify(work, round, planned);
     }
-    let Written { files, unsynced, passed, expected, partitions } = write_files(work)?;
+    if work.plan().reads_target(work.batch()?) {
+        return rewrite(work);
+    }
+    let Written { files, unsynced, passed, expected, partitions, rejects } = write_files(work)?;
     let (evidence, synced) = unsynced.sync_during(|| prove(work, &files, passed, expected));
     if let Err(error) = synced {
         return Err(of_io("writing data files", &work.path(0)?, &error));
@@ -46,13 +54,26 @@ pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let (evidence, sums) = evidence?;
     let share = |(file, partition): (&StagedFile, Partition)| FileShare { partition, sum: sums[&file.location] };
     let follow = work.plan().follow.as_ref().map(|_| files.iter().zip(partitions).map(share).collect());
-    Ok(BatchResult { files, evidence, follow, verified: None })
+    Ok(BatchResult { files, evidence, follow, rejects, ..BatchResult::default() })
+}
+
+/// Copies the files of an upsert's target that have rows to be replaced, without these rows.
+fn rewrite(work: &Work<'_>) -> Result<BatchResult, Failure> {
+    let (plan, losers) = (work.plan(), DuplicateRows::read(work)?);
+    let mut inputs = work.batch()?.inputs.clone();
+    inputs.retain(|input| !losers.of(input.file, 0, u64::MAX).is_empty());
+    drop(losers);
+    let first = u32::try_from(plan.source.files.len()).expect("plans count in 32 bits");
+    let replaced = Some(inputs.iter().map(|input| input.file - first).collect());
+    let request = work.request_for(plan.of_target(work.request.batch, inputs, |_| true))?;
+    Ok(BatchResult { replaced, ..write(&Work { request: &request, ..*work })? })
 }
 
 /// The files of a batch before they are read back.
 pub(super) struct Written<'a> {
     pub(super) files: Vec<StagedFile>,
     unsynced: Unsynced,
+    rejects: Vec<StagedFile>,
     /// The source partition of each file, if the table is followed.
     partitions: Vec<Partition>,
     pub(super) passed: RowPassTotals<'a>,
@@ -70,11 +91,12 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
     let plan = work.plan();
     let summed = is_summed(work);
     let layout = Layout::of(plan);
-    let mut sink = Sink::new(work)?;
+    let mut sink = Sink::new(work, &plan.target)?;
+    let mut rejects = rejects::RejectsWriter::of(work)?;
     let mut expecting = Expecting::new(work, &layout, summed)?;
     let pass = RowPass::new(work, summed)?;
     let (mut partitions, mut open) = (Vec::new(), None::<&Partition>);
-    let passed = pass.run(|kept| {
+    let take = |kept: &rows::Kept<'_>| {
         // Rows come partition by partition.
         let partition = &plan.source.files[kept.file as usize].partition;
         if plan.follow.is_some()
@@ -84,10 +106,22 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
         }
         expecting.add(work, kept)?;
         sink.write(kept.target)
-    })?;
+    };
+    let mut passed =
+        pass.run_with_rejects(take, |rows| rejects.iter_mut().try_for_each(|writer| writer.write(rows)))?;
+    let rejected = passed.removed.last().map_or(0, |removed| removed.rows.rows);
+    let (rejects, check) = rejects.map(|writer| writer.finish(rejected)).transpose()?.unzip();
+    passed.checks.extend(check);
     let (files, unsynced) = sink.finish()?;
     open.into_iter().for_each(|last| partitions.resize(files.len(), last.clone()));
-    Ok(Written { files, unsynced, partitions, passed, expected: expecting.expected })
+    Ok(Written {
+        files,
+        unsynced,
+        rejects: rejects.unwrap_or_default(),
+        partitions,
+        passed,
+        expected: expecting.expected,
+    })
 }
 
 /// The second half: reads back and compares.
@@ -134,6 +168,7 @@ pub(super) fn prove(
         columns: columns(work, &expected, &found, &passed.readings)
             .map_err(|error| internal("comparing columns", error.to_string()))?,
         spark: passed.spark,
+        sources: passed.sources,
         rules,
         first_difference,
         summed,
@@ -150,6 +185,10 @@ fn columns(
 ) -> Result<Vec<ColumnEvidence>, ArrowError> {
     let extremes =
         |columns: &Columns, at: usize| columns.extremes.get(at).map_or(Ok((None, None)), |extremes| extremes.texts());
+    let reading = |column: &str| {
+        let reading = readings.get(column).cloned().unwrap_or_default();
+        if work.plan().masking.hides(column) { reading.without_examples() } else { reading }
+    };
     let columns = work.plan().target.columns.iter().enumerate().map(|(at, column)| {
         let (min_expected, max_expected) = extremes(&expected.columns, at)?;
         let (min_found, max_found) = extremes(&found.columns, at)?;
@@ -161,10 +200,7 @@ fn columns(
             min_found,
             max_expected,
             max_found,
-            reading: match &column.origin {
-                Origin::Source { column } => readings.get(column).cloned().unwrap_or_default(),
-                Origin::Constant { .. } => ColumnReading::default(),
-            },
+            reading: column.origin.source_column().map(reading).unwrap_or_default(),
         })
     });
     columns.collect()

@@ -180,6 +180,14 @@ pub(super) struct Reading<'a> {
 
 impl<'a> Reading<'a> {
     pub(super) fn at(work: &'a Work<'a>, place: &'a str) -> Result<Self, Failure> {
+        Self::of(work, &work.plan().target, place)
+    }
+
+    pub(super) fn of(
+        work: &'a Work<'a>,
+        target: &skein_model::plan::PlanTarget,
+        place: &'a str,
+    ) -> Result<Self, Failure> {
         let plan = work.plan();
         let unreadable = |why: String| changed(plan, place, &why);
         let opened = work.files.open(place).map_err(|error| unreadable(error.to_string()))?;
@@ -187,7 +195,7 @@ impl<'a> Reading<'a> {
         let plain = ArrowReaderMetadata::load(&opened, options).map_err(|error| unreadable(error.to_string()))?;
         let (metadata, fields) = (plain.metadata(), plain.schema().fields());
         let names = fields.iter().map(|field| field.name());
-        if !names.eq(plan.target.columns.iter().map(|column| &column.name)) {
+        if !names.eq(target.columns.iter().map(|column| &column.name)) {
             return Err(unreadable("it has other columns".to_owned()));
         }
         let footer_rows = metadata.file_metadata().num_rows();

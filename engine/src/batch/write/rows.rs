@@ -8,9 +8,11 @@
 use arrow::array::{BooleanArray, BooleanBufferBuilder, RecordBatch};
 use arrow::buffer::BooleanBuffer;
 use arrow::compute::{filter_record_batch, not};
+use arrow::error::ArrowError;
 use skein_model::data_plane::Failure;
-use skein_model::evidence::{Removed, RowSum, RuleCheck, SparkSum};
+use skein_model::evidence::{Removed, RowSum, RuleCheck, SourceEvidence, SparkSum, Sum128};
 use skein_model::plan::Rule;
+use skein_model::plan::rejects::REJECTS;
 use skein_model::types::DataType;
 
 use super::witness::WitnessRows;
@@ -22,7 +24,7 @@ use crate::batch::work::Work;
 use crate::checksum::{RowComparer, RowHasher, SparkHasher};
 use crate::dictionaries::TextForm;
 use crate::failure::internal;
-use crate::transform::Transform;
+use crate::transform::{BrokenRows, Transform, unbroken};
 
 /// Rows that are kept, from one record batch.
 pub(crate) struct Kept<'a> {
@@ -32,6 +34,16 @@ pub(crate) struct Kept<'a> {
     pub(crate) hashes: &'a [u128],
     /// The target's columns.
     pub(crate) target: &'a RecordBatch,
+    /// The position of their source file in the plan.
+    pub(crate) file: u32,
+}
+
+/// Rows of one record batch that break a rule.
+pub(crate) struct Rejected {
+    /// The source's columns.
+    pub(crate) source: RecordBatch,
+    /// Each row's number in its file, from 1, and the reason.
+    pub(crate) rows: Vec<(u64, String)>,
     /// The position of their source file in the plan.
     pub(crate) file: u32,
 }
@@ -56,6 +68,8 @@ pub(crate) struct RowPass<'a> {
     kept: RowSum,
     /// For each of the plan's rules.
     removed: Vec<RowSum>,
+    rejected: RowSum,
+    sources: Vec<SourceEvidence>,
     filter_check: FilterCheck,
     partition: Option<u32>,
     hashes: Vec<u128>,
@@ -71,6 +85,7 @@ pub(crate) struct RowPassTotals<'a> {
     pub(crate) witness: Option<WitnessRows<'a>>,
     pub(crate) checks: Vec<RuleCheck>,
     pub(crate) readings: Readings,
+    pub(crate) sources: Vec<SourceEvidence>,
 }
 
 #[derive(Default)]
@@ -83,7 +98,7 @@ impl<'a> RowPass<'a> {
     /// A pass that computes sums, or counts only.
     pub(crate) fn new(work: &'a Work<'a>, summed: bool) -> Result<Self, Failure> {
         let plan = work.plan();
-        let transform = Transform::new(plan).map_err(|error| error.into_failure(plan, None))?;
+        let transform = work.transform()?;
         let schema = transform.source_schema().clone();
         let all: Vec<usize> = (0..schema.fields().len()).collect();
         let hasher = RowHasher::new(&schema, &all).map_err(|error| refused(work, error))?;
@@ -108,6 +123,8 @@ impl<'a> RowPass<'a> {
             source: RowSum::default(),
             kept: RowSum::default(),
             removed: vec![RowSum::default(); plan.rules.len()],
+            rejected: RowSum::default(),
+            sources: Vec::new(),
             filter_check: FilterCheck::default(),
             partition: None,
             hashes: Vec::new(),
@@ -115,16 +132,35 @@ impl<'a> RowPass<'a> {
     }
 
     /// Lets all rows pass; `take` gets the kept ones.
-    pub(crate) fn run(
+    pub(crate) fn run(self, take: impl FnMut(&Kept<'_>) -> Result<(), Failure>) -> Result<RowPassTotals<'a>, Failure> {
+        self.run_with_rejects(take, |_| Ok(()))
+    }
+
+    /// The same, where `reject` gets the rejected rows.
+    pub(crate) fn run_with_rejects(
         mut self,
         mut take: impl FnMut(&Kept<'_>) -> Result<(), Failure>,
+        mut reject: impl FnMut(&Rejected) -> Result<(), Failure>,
     ) -> Result<RowPassTotals<'a>, Failure> {
         // The filter's expression is typed for plain texts.
         let texts = if self.transform.filter().is_some() { TextForm::Plain } else { TextForm::Dictionary };
         let mut sources = Sources::new(self.work, texts)?;
         while let Some((batch, place)) = sources.next()? {
             self.begin(place);
-            self.pass(&batch, place, &mut take)?;
+            let before = [self.source, self.kept];
+            self.pass(&batch, place, &mut take, &mut reject)?;
+            let plan = self.work.plan();
+            if let Some((table, _)) = plan.merged.first().and_then(|_| plan.table_of(place.file)) {
+                let share = SourceEvidence::of(&mut self.sources, &table.dataset);
+                for ((share, now), before) in
+                    [(&mut share.read, self.source), (&mut share.kept, self.kept)].into_iter().zip(before)
+                {
+                    share.merge(&RowSum {
+                        rows: now.rows - before.rows,
+                        sum: Sum128(now.sum.0.wrapping_sub(before.sum.0)),
+                    });
+                }
+            }
         }
         Ok(self.passed(sources))
     }
@@ -147,6 +183,7 @@ impl<'a> RowPass<'a> {
         batch: &RecordBatch,
         place: Place,
         take: &mut impl FnMut(&Kept<'_>) -> Result<(), Failure>,
+        reject: &mut impl FnMut(&Rejected) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         let rows = batch.num_rows();
         if self.summed || matches!(self.removal, Removal::Here(_)) {
@@ -174,7 +211,6 @@ impl<'a> RowPass<'a> {
                 &compacted
             }
         };
-        add(&mut self.kept, &self.hashes, kept.num_rows());
         if let Removal::Here(duplicates) = &mut self.removal {
             duplicates.end_batch(batch, kept)?;
         }
@@ -182,10 +218,31 @@ impl<'a> RowPass<'a> {
         if kept.num_rows() == 0 {
             return Ok(());
         }
+        let (target, broken) = transformed(self.work, &mut self.transform, kept, place, keep.as_ref())?;
+        let unbroken_rows;
+        let mut kept = kept;
+        if !broken.is_empty() {
+            let (mask, split) =
+                (unbroken(kept.num_rows(), &broken), |error: ArrowError| internal("rejecting rows", error.to_string()));
+            let numbers: Vec<usize> =
+                keep.as_ref().map_or_else(|| (0..rows).collect(), |keep| keep.set_indices().collect());
+            let reasons = broken.iter().map(|(row, error)| (place.row + numbers[*row] as u64 + 1, error.to_string()));
+            let source = not(&mask).and_then(|others| filter_record_batch(kept, &others)).map_err(split)?;
+            reject(&Rejected { source, rows: reasons.collect(), file: place.file })?;
+            broken.keys().for_each(|row| self.rejected.add(self.hashes.get(*row).copied().unwrap_or(0)));
+            if !self.hashes.is_empty() {
+                retain(&mut self.hashes, mask.values());
+            }
+            unbroken_rows = filter_record_batch(kept, &mask).map_err(split)?;
+            kept = &unbroken_rows;
+        }
+        add(&mut self.kept, &self.hashes, kept.num_rows());
         if let Some(witness) = self.witness.as_mut().filter(|witness| !witness.is_of_all_rows()) {
             witness.add_of_file(self.work, kept, place.file)?;
         }
-        let target = self.transform.apply(kept).map_err(|error| placed(self.work, error, place, keep.as_ref()))?;
+        if kept.num_rows() == 0 {
+            return Ok(());
+        }
         take(&Kept { source: kept, hashes: &self.hashes, target: &target, file: place.file })
     }
 
@@ -282,10 +339,13 @@ impl<'a> RowPass<'a> {
             checks.extend(duplicates.checks());
         }
         let removed = rules.iter().zip(self.removed).map(|(rule, rows)| Removed { rule: rule.id.clone(), rows });
+        let rejected =
+            self.work.plan().rejects.as_ref().map(|_| Removed { rule: REJECTS.to_owned(), rows: self.rejected });
         RowPassTotals {
+            sources: self.sources,
             footer_rows: sources.footer_rows,
             source: self.source,
-            removed: removed.collect(),
+            removed: removed.chain(rejected).collect(),
             kept: self.kept,
             spark: self.spark.map(|(_, sum)| sum),
             witness: self.witness,
@@ -293,6 +353,22 @@ impl<'a> RowPass<'a> {
             readings: sources.readings,
         }
     }
+}
+
+/// The target's rows of `batch`, and the rows that are rejected. `keep` says which rows of the record batch at `place` it has.
+pub(crate) fn transformed(
+    work: &Work<'_>,
+    transform: &mut Transform,
+    batch: &RecordBatch,
+    place: Place,
+    keep: Option<&BooleanBuffer>,
+) -> Result<(RecordBatch, BrokenRows), Failure> {
+    transform.begin_file(work.plan(), place.file);
+    let outcome = match work.plan().rejects {
+        Some(_) => transform.sort_out(batch, usize::MAX),
+        None => transform.apply(batch).map(|rows| (rows, BrokenRows::new())),
+    };
+    outcome.map_err(|error| placed(work, error, place, keep))
 }
 
 /// Leaves the hashes of the rows that `keep` has set.
@@ -320,7 +396,7 @@ fn removal(work: &Work<'_>, comparer: RowComparer) -> Result<Removal, Failure> {
             }
             // A second time there is nothing to be found.
             (Rule::DropExactDuplicates, _) => {}
-            (Rule::KeepOne { .. }, _) => {
+            (Rule::KeepOne { .. } | Rule::Upsert { .. }, _) => {
                 return Err(internal(
                     "preparing a batch",
                     "rows of one key are resolved in stages of their own, which the plan lacks",

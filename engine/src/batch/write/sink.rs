@@ -17,7 +17,8 @@ use arrow::error::ArrowError;
 use parquet::errors::ParquetError;
 use serde_json::Value;
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
-use skein_model::plan::{Origin, Plan};
+use skein_model::expr::{Expression, Kind};
+use skein_model::plan::{Origin, Plan, PlanTarget};
 use skein_model::problem::Code;
 
 use super::sorter::Sorter;
@@ -44,6 +45,7 @@ const LEAST_GROUP_BYTES: usize = 1024 * 1024;
 /// Writes the data files of a batch.
 pub(crate) struct Sink<'a> {
     work: &'a Work<'a>,
+    target: &'a PlanTarget,
     codec: Codec,
     format: FileFormat,
     partitioner: Option<Partitioner>,
@@ -77,19 +79,20 @@ struct Waiting {
 }
 
 impl<'a> Sink<'a> {
-    pub(crate) fn new(work: &'a Work<'a>) -> Result<Self, Failure> {
-        let plan = work.plan();
-        let schema: SchemaRef = writer_schema(&plan.target);
+    /// A sink for `target`, which is the plan's own or that of its rejects.
+    pub(crate) fn new(work: &'a Work<'a>, target: &'a PlanTarget) -> Result<Self, Failure> {
+        let schema: SchemaRef = writer_schema(target);
         let broken = |error: ParquetError| internal("preparing data files", error.to_string());
-        let codec = Codec::new(plan.target.zstd_level).map_err(broken)?;
+        let codec = Codec::new(target.zstd_level).map_err(broken)?;
         let format = FileFormat::new(&schema, &codec, expected_rows(work)?).map_err(broken)?;
         Ok(Self {
             work,
+            target,
             codec,
             format,
-            partitioner: Partitioner::of(&plan.target)?,
-            sorter: Sorter::of(&plan.target),
-            uniform: is_uniform(plan),
+            partitioner: Partitioner::of(target)?,
+            sorter: Sorter::of(target),
+            uniform: target.partitioning.is_empty() || is_uniform(work.plan()),
             open: Vec::new(),
             waiting: BTreeMap::new(),
             waiting_bytes: 0,
@@ -215,7 +218,7 @@ impl<'a> Sink<'a> {
             }
         };
         file.encoder.write(batch, &mut self.format, &mut self.codec).map_err(|error| broken(&file.place, &error))?;
-        let full = file.encoder.bytes() as u64 >= self.work.plan().target.file_bytes;
+        let full = file.encoder.bytes() as u64 >= self.target.file_bytes;
         if full { self.close(file) } else { self.keep(file) }
     }
 
@@ -231,7 +234,7 @@ impl<'a> Sink<'a> {
     }
 
     fn create(&mut self, name: String, partition: Vec<Value>) -> Result<OpenFile, Failure> {
-        let place = self.work.path(self.next)?;
+        let place = self.work.path_in(&self.target.location, self.next)?;
         let sink = self.work.files.create_new(&place).map_err(|error| of_io("writing a data file", &place, &error))?;
         let encoder = FileEncoder::new(sink, &self.format).map_err(|error| broken(&place, &error))?;
         let number = self.next;
@@ -262,16 +265,18 @@ fn name_of(partition: &[Value]) -> String {
 }
 
 /// Whether every partition field comes from a column that has one value in each source file.
-pub(super) fn is_uniform(plan: &Plan) -> bool {
-    plan.target.partitioning.iter().all(|field| {
-        let column = plan.target.columns.iter().find(|column| column.name == field.column);
-        column.is_some_and(|column| match &column.origin {
-            Origin::Constant { .. } => true,
-            Origin::Source { column } => {
-                plan.source.columns.iter().any(|source| source.name == *column && source.partition)
-            }
+pub(crate) fn is_uniform(plan: &Plan) -> bool {
+    let is_key = |name: &String| plan.source.columns.iter().any(|source| source.name == *name && source.partition);
+    plan.is_rewrite()
+        || plan.target.partitioning.iter().all(|field| {
+            let column = plan.target.columns.iter().find(|column| column.name == field.column);
+            column.is_some_and(|column| match &column.origin {
+                Origin::Constant { .. } | Origin::Table => true,
+                Origin::Computed { sql, .. } => Expression::of_plan(sql, Kind::Row)
+                    .is_ok_and(|sql| sql.columns().iter().all(|one| is_key(&one.name))),
+                Origin::Source { column } => is_key(column),
+            })
         })
-    })
 }
 
 /// Rows that a file will have, about: a hint for the encoder.

@@ -63,7 +63,7 @@ pub(super) fn verify(
     let sums =
         tally.sums.into_iter().map(|((source, target), sum)| PartitionSum { source: source.cloned(), target, sum });
     let verified = VerifiedBatch { sums: sums.collect(), damaged, details: tally.details };
-    Ok(BatchResult { files: Vec::new(), evidence, follow: Some(Vec::new()), verified: Some(Box::new(verified)) })
+    Ok(BatchResult { evidence, follow: Some(Vec::new()), verified: Some(Box::new(verified)), ..BatchResult::default() })
 }
 
 fn read_source<'a>(work: &'a Work<'a>, tally: &mut Tally<'a>) -> Result<BatchEvidence, Failure> {
@@ -179,7 +179,8 @@ impl<'a> Tally<'a> {
 }
 
 /// The values of a batch's only row.
-fn values(row: &RecordBatch) -> Result<Vec<Option<String>>, ArrowError> {
+pub(crate) fn values(row: &RecordBatch) -> Result<Vec<Option<String>>, ArrowError> {
+    let row = unpack_batch(row)?;
     let value = |column: &dyn Array| {
         if column.logical_null_count() > 0 {
             return Ok(None);

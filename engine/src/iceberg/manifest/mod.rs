@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::avro::{Encoder, Marker, container};
 use super::bounds;
-use super::schema::{SCHEMA_ID, SPEC_ID, TableShape};
+use super::schema::{SPEC_ID, TableShape};
 use super::statistics::FileStatistics;
 use super::value::{NotAValue, shortest_big_endian, to_bytes};
 
@@ -119,7 +119,7 @@ pub(super) fn manifest(
         data_file(&mut encoder, entry, &kinds, shape)?;
     }
     let spec = json!(shape.spec.fields()).to_string();
-    let (schema_id, spec_id) = (SCHEMA_ID.to_string(), SPEC_ID.to_string());
+    let (schema_id, spec_id) = (shape.schema.schema_id().to_string(), shape.spec.spec_id().to_string());
     let version = shape.format_version.to_string();
     let metadata: [(&str, &[u8]); 6] = [
         ("schema", &schema_json(&shape.schema)),
@@ -212,7 +212,7 @@ pub(super) fn list_of(shape: &TableShape, manifests: &[ManifestFile], header: &L
         [
             one.manifest_length,
             one.partition_spec_id.into(),
-            DATA,
+            one.content as i64,
             one.sequence_number,
             one.min_sequence_number,
             one.added_snapshot_id,

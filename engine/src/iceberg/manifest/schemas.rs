@@ -82,7 +82,7 @@ fn partition_fields(shape: &TableShape) -> Vec<Value> {
     fields
         .map(|(field, kind)| {
             let kind = avro_type(&kind, field.id);
-            json!({"name": field.name, "type": ["null", kind], "default": null, "field-id": field.id})
+            json!({"name": crate::iceberg::schema::avro_name(&field.name), "type": ["null", kind], "default": null, "field-id": field.id})
         })
         .collect()
 }

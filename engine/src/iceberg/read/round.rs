@@ -62,7 +62,10 @@ pub fn read_round(from: &Files, request: &ReadRoundRequest) -> Result<TableReadi
         differences.add(format!("{location}: the new manifests neither keep nor delete it"));
     }
     let rows = |all: &[ManifestFile]| -> u64 {
-        all.iter().map(|one| one.added_rows_count.unwrap_or(0) + one.existing_rows_count.unwrap_or(0)).sum()
+        all.iter()
+            .filter(|one| one.content == iceberg::spec::ManifestContentType::Data)
+            .map(|one| one.added_rows_count.unwrap_or(0) + one.existing_rows_count.unwrap_or(0))
+            .sum()
     };
     let kept = rows(&before).saturating_sub(request.removed.iter().map(|file| file.rows).sum());
     let summary = metadata.current_snapshot().map(|snapshot| &snapshot.summary().additional_properties);

@@ -86,7 +86,7 @@ pub fn commit(files: &Files, catalog: &dyn Catalog, request: &CommitRequest) -> 
             }
         }
     }
-    let history = History::of(&metadata, &head, request.expire_before);
+    let history = request.expire_before.map(|before| History::of(&metadata, &head, before)).unwrap_or_default();
     // One update for each: Java's catalogs take no more.
     updates.extend(history.expired.iter().map(|id| json!({"action": "remove-snapshots", "snapshot-ids": [id]})));
     let next = updated(&metadata, &base, &updates).map_err(|failure| unsendable(failure.problem.why))?;

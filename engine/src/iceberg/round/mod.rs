@@ -1,7 +1,9 @@
 //! Changes a published table: reads its state, compares it with what Skein knows, and stages and commits further snapshots.
 
 mod commit;
+mod existing;
 mod stage;
+pub use existing::existing_table;
 mod survey;
 
 use std::collections::BTreeMap;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use iceberg::spec::{Datum, ManifestEntry, ManifestFile, PrimitiveLiteral, TableMetadata};
+use iceberg::spec::{Datum, ManifestContentType, ManifestEntry, ManifestFile, PrimitiveLiteral, TableMetadata};
 use serde_json::{Value, json};
 use skein_model::data_plane::{Failure, StagedTable};
 use skein_model::follow::{StageRoundRequest, StagedRound, TargetFile, TargetVersion};
@@ -40,7 +40,8 @@ impl Snapshot<'_> {
     fn write(&mut self, entries: &[Entry]) -> Result<(), Failure> {
         let path = self.names.manifest(self.manifests.len());
         let (listed, bytes) = stage::write_manifest(&self.shape, &self.names, &path, entries)?;
-        self.manifests.push(manifest::listed_in(&self.header, &listed, entries, &mut self.next_row_id));
+        let listed = manifest::listed_in(&self.header, &listed, entries, &mut self.next_row_id);
+        self.manifests.push(ManifestFile { partition_spec_id: self.shape.spec.spec_id(), ..listed });
         self.pending.add(path, bytes)
     }
 }
@@ -52,16 +53,11 @@ impl Snapshot<'_> {
 pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<StagedRound, Failure> {
     let (added, base) = (&request.added, &request.base);
     let (plan, metadata) = (&added.plan, metadata_at(files, &base.metadata_location)?);
-    let round = plan.round().ok_or_else(|| internal("staging a round", "its plan is of a first copy"))?;
-    let names = MetadataNames::of(
-        files,
-        &plan.target.location,
-        "round",
-        plan.migration,
-        added.run,
-        added.epoch,
-        added.attempt,
-    )?;
+    // A change of an existing table is staged again on each new state of the table, within one attempt.
+    let round = plan.round();
+    let what = round.map_or_else(|| format!("change {:?} {}", base.version, base.sequence), |_| "round".to_owned());
+    let names =
+        MetadataNames::of(files, &plan.target.location, &what, plan.migration, added.run, added.epoch, added.attempt)?;
     let header = ListHeader {
         snapshot_id: names.snapshot_id(),
         parent: base.version.snapshot,
@@ -80,7 +76,7 @@ pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<StagedR
     for chunk in added.files.chunks(most) {
         snapshot.write(&stage::entries(files, &snapshot.shape, chunk)?)?;
     }
-    let reused = rewrite(files, &metadata, &request.removed, most, &mut snapshot)?;
+    let reused = rewrite(files, &metadata, &request.removed, (most, round.is_some()), &mut snapshot)?;
     let Snapshot { shape, names, mut pending, mut manifests, next_row_id, .. } = snapshot;
     manifests.extend(reused);
     let list = manifest::list_of(&shape, &manifests, &header, names.marker("list"));
@@ -96,7 +92,7 @@ pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<StagedR
     pending.write()?;
 
     let mut updates = Vec::new();
-    if round.changes_schema {
+    if round.is_some_and(|round| round.changes_schema) {
         updates.push(json!({"action": "add-schema", "schema": manifest::schema_value(&shape.schema)}));
         updates.push(json!({"action": "set-current-schema", "schema-id": -1}));
     }
@@ -117,9 +113,10 @@ pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<StagedR
         (snapshot["first-row-id"], snapshot["added-rows"]) =
             (json!(header.first_row_id), json!(next_row_id - header.first_row_id));
     }
-    let marker = format!("{}:{}", round.number, header.snapshot_id);
+    let marker = round.map(|round| format!("{}:{}", round.number, header.snapshot_id)).unwrap_or_default();
     let unset = BOUNDS.into_iter().filter(|(name, _)| !metadata.properties().contains_key(*name));
-    let mut properties: BTreeMap<&str, &str> = unset.chain([(MARKER, marker.as_str())]).collect();
+    let mut properties: BTreeMap<&str, &str> =
+        unset.chain([(MARKER, marker.as_str())]).filter(|_| round.is_some()).collect();
     properties.extend(request.properties.iter().map(|(name, value)| (name.as_str(), value.as_str())));
     updates.push(json!({"action": "add-snapshot", "snapshot": snapshot}));
     updates.push(
@@ -139,7 +136,7 @@ fn rewrite(
     files: &Files,
     metadata: &TableMetadata,
     removed: &[TargetFile],
-    most: usize,
+    (most, may_merge): (usize, bool),
     snapshot: &mut Snapshot<'_>,
 ) -> Result<Vec<ManifestFile>, Failure> {
     let kinds = snapshot.shape.partition_primitives();
@@ -154,11 +151,14 @@ fn rewrite(
     let mut manifests = manifests_of(files, metadata, snapshot.header.parent)?;
     manifests.retain(|manifest| live_files(manifest) > 0);
     let is_small = |manifest: &ManifestFile| live_files(manifest) < most / 2;
-    let merges = manifests.iter().filter(|manifest| is_small(manifest)).count() >= MERGED_FROM;
+    let merges = may_merge && manifests.iter().filter(|manifest| is_small(manifest)).count() >= MERGED_FROM;
     let (mut reused, mut waiting) = (Vec::new(), Vec::new());
     for manifest in manifests {
         let summaries = manifest.partitions.as_deref().unwrap_or_default();
-        let is_candidate = !wanted.is_empty() && partitions.iter().any(|one| may_contain(summaries, &kinds, one));
+        let is_own = manifest.content == ManifestContentType::Data
+            && manifest.partition_spec_id == snapshot.shape.spec.spec_id();
+        let is_candidate =
+            is_own && !wanted.is_empty() && partitions.iter().any(|one| may_contain(summaries, &kinds, one));
         let is_merged = merges && is_small(&manifest);
         let entries = if is_candidate || is_merged { entries_of(files, &manifest)? } else { Vec::new() };
         let (mut next_row_id, before) = (manifest.first_row_id, wanted.len());
@@ -241,6 +241,9 @@ fn summary(
         |manifest: &ManifestFile| manifest.added_rows_count.unwrap_or(0) + manifest.existing_rows_count.unwrap_or(0);
     let parent = metadata.current_snapshot().map(|parent| &parent.summary().additional_properties);
     let bytes = parent.and_then(|summary| summary.get("total-files-size")?.parse::<u64>().ok());
+    let manifests = manifests.iter().filter(|manifest| manifest.content == ManifestContentType::Data);
+    let as_before =
+        |name: &'static str| (name, parent.and_then(|summary| summary.get(name)?.parse().ok()).unwrap_or(0));
     let counts = [
         ("added-data-files", added.files),
         ("added-records", added.rows),
@@ -248,11 +251,11 @@ fn summary(
         ("deleted-data-files", removed.len() as u64),
         ("deleted-records", removed_rows),
         ("removed-files-size", removed_bytes),
-        ("total-data-files", manifests.iter().map(live_files).sum::<usize>() as u64),
-        ("total-records", manifests.iter().map(rows).sum()),
-        ("total-delete-files", 0),
-        ("total-position-deletes", 0),
-        ("total-equality-deletes", 0),
+        ("total-data-files", manifests.clone().map(live_files).sum::<usize>() as u64),
+        ("total-records", manifests.map(rows).sum()),
+        as_before("total-delete-files"),
+        as_before("total-position-deletes"),
+        as_before("total-equality-deletes"),
     ];
     let total_bytes = bytes.map(|bytes| ("total-files-size", (bytes + added.bytes).saturating_sub(removed_bytes)));
     let operation = match (removed.is_empty(), added.files) {

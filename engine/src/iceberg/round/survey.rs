@@ -48,11 +48,7 @@ pub fn survey(files: &Files, request: &SurveyRequest) -> Result<Survey, Failure>
             if is_known && !request.checks_files {
                 continue;
             }
-            let values = kinds.iter().zip(partition_of(entry)).map(|(kind, one)| value::to_json(kind, one.as_ref()));
-            let values: Value =
-                values.collect::<Result<_, _>>().map_err(|error| internal("reading a manifest", error.to_string()))?;
-            let (rows, bytes, partition) = (entry.record_count(), entry.file_size_in_bytes(), values.to_string());
-            let file = TargetFile { location: location.to_owned(), rows, bytes, partition, content: None };
+            let file = target_file(entry, &kinds)?;
             unknown.extend((!is_known).then(|| file.clone()));
             live.extend(request.checks_files.then_some(file));
         }
@@ -63,6 +59,17 @@ pub fn survey(files: &Files, request: &SurveyRequest) -> Result<Survey, Failure>
         damaged: damaged(files, &live)?,
         objection: None,
     })
+}
+
+pub(super) fn target_file(
+    entry: &iceberg::spec::ManifestEntry,
+    kinds: &[iceberg::spec::PrimitiveType],
+) -> Result<TargetFile, Failure> {
+    let values = kinds.iter().zip(partition_of(entry)).map(|(kind, one)| value::to_json(kind, one.as_ref()));
+    let values: Value =
+        values.collect::<Result<_, _>>().map_err(|error| internal("reading a manifest", error.to_string()))?;
+    let (rows, bytes, partition) = (entry.record_count(), entry.file_size_in_bytes(), values.to_string());
+    Ok(TargetFile { location: entry.file_path().to_owned(), rows, bytes, partition, content: None })
 }
 
 /// The files that are missing or have another length. Writers wait for this during a cut-over, so it asks for several at once.

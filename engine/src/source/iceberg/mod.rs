@@ -136,6 +136,7 @@ impl IcebergSource {
             problems: Vec::new(),
             notes: Vec::new(),
             target,
+            inputs: Default::default(),
         };
         if let Some(table) = table {
             columns::report_ambiguous(&table.columns, &mut findings);

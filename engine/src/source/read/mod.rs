@@ -18,7 +18,7 @@ use skein_model::data_plane::Failure;
 use skein_model::evidence::ColumnReading;
 use skein_model::ids::TableName;
 use skein_model::inspection::{SourceColumn, SourceFile, SourceFormat};
-use skein_model::plan::{BatchInput, Plan};
+use skein_model::plan::{BatchInput, Plan, PlanSource};
 use skein_model::problem::{Code, Problem};
 
 use super::formats::avro::AvroReader;
@@ -192,18 +192,17 @@ impl Constant {
 /// `SOURCE_CHANGED` if the file is not the planned one, `FILE_DAMAGED`, `SCHEMA_CONFLICT`, `SOURCE_UNREADABLE` (permanent);
 /// `IO` (transient).
 pub fn read_input(files: &Files, plan: &Plan, input: &BatchInput, batch_rows: usize) -> Result<InputReader, Failure> {
-    read_input_as(files, plan, input, batch_rows, TextForm::Plain)
+    read_input_as(files, &plan.source, input, batch_rows, TextForm::Plain)
 }
 
 /// As [`read_input`], with text columns in the form `texts`.
 pub(crate) fn read_input_as(
     files: &Files,
-    plan: &Plan,
+    source: &PlanSource,
     input: &BatchInput,
     batch_rows: usize,
     texts: TextForm,
 ) -> Result<InputReader, Failure> {
-    let source = &plan.source;
     let dataset = &source.dataset;
     let file = source.files.get(input.file as usize).ok_or_else(|| {
         let why = format!("the plan has {} files, the batch reads number {}", source.files.len(), input.file);

@@ -69,7 +69,7 @@ pub(crate) fn words(action: BulkAction) -> Words {
         BulkAction::Rollback => (
             "Roll back",
             "Published targets are rolled back, if they are still what was published; for some minutes readers may find empty tables in \
-             their place. The sources were never touched.",
+             their place. A table that existed before stays, without the change. The sources were never touched.",
             true,
         ),
     };

@@ -5,11 +5,13 @@
 //! Not here: which entry an outcome becomes (`skein_protocol::machine`).
 
 mod batch;
+mod change;
 mod elsewhere;
 mod prepare;
 mod publish;
 #[cfg(feature = "defects")]
 mod rebase;
+mod rejects;
 mod replan;
 mod rest;
 mod round;
@@ -94,6 +96,15 @@ impl Worker {
             (Job::Prepare, _) if self.context.has_round => self.round(Work::Prepare).await,
             (Job::Validate, _) if self.context.has_round => self.round(Work::Validate).await,
             (Job::Publish, _) if self.context.has_round => self.round(Work::Publish).await,
+            (Job::Validate, _) if self.context.is_change => {
+                self.finish(Work::Validate, Box::pin(self.validate_change()).await).await
+            }
+            (Job::Publish, _) if self.context.is_change => {
+                self.finish(Work::Publish, Box::pin(self.commit_change()).await).await
+            }
+            (Job::Withdraw, _) if self.context.is_change => {
+                self.finish(Work::Withdraw, Box::pin(self.undo_change()).await).await
+            }
             (Job::Prepare, _) => self.prepare().await,
             (Job::Batch(batch), _) => self.batch(batch).await,
             (Job::Validate, _) => self.validate().await,
@@ -122,9 +133,13 @@ impl Worker {
                 .and_then(|migration| Some((migration, state.policies().get(&migration.policy)?)));
             let (migration, record) = found.ok_or_else(|| defect("its policy is not there"))?;
             let (team, policy) = (&record.policy.owner, core.policy_of(migration, state));
-            core.check_table(team, &record.policy.source_connection, &context.dataset)?;
+            migration
+                .datasets()
+                .try_for_each(|dataset| core.check_table(team, &record.policy.source_connection, dataset))?;
             core.check_table(team, &context.target_connection, &context.target)?;
             let Some(policy) = policy else { return Ok(()) };
+            let mut rejects = policy.spec.rejects.iter().map(|rejects| rejects.name_for(&context.target));
+            rejects.try_for_each(|name| core.check_table(team, &context.target_connection, &name))?;
             let witness = policy.spec.validate.witness.as_ref().filter(|witness| witness.is_about(&context.dataset));
             witness.map_or(Ok(()), |witness| core.check_table(team, &witness.connection, &context.dataset))?;
             core.check_approval(&policy)

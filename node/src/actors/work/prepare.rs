@@ -1,7 +1,6 @@
 //! Preparation: inspect the dataset, plan it, store the plan.
 
-use skein_protocol::data_plane::{Failure, InspectRequest};
-use skein_protocol::follow::PartitionScope;
+use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::entry::{RulesApproval, Work};
 use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::machine::outcome;
@@ -12,6 +11,7 @@ use super::validate::ValidateError;
 use super::{Worker, defect};
 use crate::actors::job::{End, JobError};
 use crate::follow::first::{self, FirstPlan};
+use crate::follow::inputs::Subject;
 
 impl Worker {
     pub(super) async fn prepare(&self) -> Result<End, JobError> {
@@ -26,14 +26,9 @@ impl Worker {
         });
         let unknown = || Failure::permanent(defect("its policy is not there, or does not read back"));
         let (policy, generation) = known.ok_or_else(unknown)?;
-        let request = InspectRequest {
-            connection: policy.spec.source.connection.clone(),
-            dataset: migration.dataset.clone(),
-            target_connection: migration.target_connection.clone(),
-            target: migration.target.clone(),
-            scope: PartitionScope::All,
-        };
-        match first::plan(&self.core, policy, (migration.id, generation), request, Some(migration.changed_at)).await? {
+        let Migration { id, dataset, merged, target, .. } = migration;
+        let subject = Subject { id: *id, dataset: dataset.clone(), merged: merged.clone(), target: target.clone() };
+        match first::plan(&self.core, policy, (&subject, generation), Some(migration.changed_at)).await? {
             FirstPlan::Made(planned, approval) => self.planned(migration, planned, approval).await,
             FirstPlan::Wait(until, why) => Ok(Entry::Postponed { fence: self.context.fence, until, why }),
         }

@@ -22,6 +22,9 @@ impl Worker {
         if defects::is(Defect::PublishByRebase) {
             return self.publish_by_rebase(intent).await;
         }
+        if let Some(outcome) = self.publish_rejects().await.transpose() {
+            return self.finish(Work::Publish, outcome).await;
+        }
         let mut last = None;
         for _ in 0..LOOKS {
             let found = match self.look().await {

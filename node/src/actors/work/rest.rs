@@ -60,10 +60,14 @@ impl Worker {
             Err(error) => return Ok(End::Later(sort(error)?)),
         };
         let (mut files, mut bytes) = (0, 0);
-        for run in migration.earlier.as_ref().map_or(fence.run, |earlier| earlier.first_run).0..=fence.run.0 {
+        let runs = migration.earlier.as_ref().map_or(fence.run, |earlier| earlier.first_run).0..=fence.run.0;
+        let tables = [Some(&plan.target), plan.rejects.as_ref().map(|rejects| &rejects.target)];
+        let folders: Vec<_> =
+            runs.flat_map(|run| tables.into_iter().flatten().map(move |table| (run, &table.location))).collect();
+        for (run, location) in folders {
             let request = CollectRequest {
                 connection: self.context.target_connection.clone(),
-                table_location: plan.target.location.clone(),
+                table_location: location.clone(),
                 migration: fence.migration,
                 run: Run(run),
                 up_to: fence.epoch,
@@ -87,7 +91,12 @@ impl Worker {
         for stage in first..stages {
             let blobs = results_of(migration, StageNo(stage)).into_iter().map(|(_, blob)| blob).collect();
             let results: Vec<BatchResult> = documents(&self.core, "a batch's result", blobs).await?;
-            keep.extend(results.into_iter().flat_map(|result| result.files).map(|file| file.location));
+            keep.extend(
+                results
+                    .into_iter()
+                    .flat_map(|result| result.files.into_iter().chain(result.rejects))
+                    .map(|file| file.location),
+            );
         }
         keep.extend(self.context.intent.iter().map(|intent| intent.table.metadata_location.clone()));
         keep.extend(self.context.tombstone.iter().map(|tombstone| tombstone.location.clone()));

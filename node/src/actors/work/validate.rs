@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::follow::FollowError;
+use skein_protocol::data_plane::StagedTable;
 use skein_protocol::data_plane::{Failure, ReadRequest, RegisterRequest, StageRequest, StagedFile};
 use skein_protocol::defects::{self, Defect};
 use skein_protocol::evidence::BatchEvidence;
+use skein_protocol::evidence::SourceEvidence;
 use skein_protocol::evidence::TableEvidence;
 use skein_protocol::follow::{ListRequest, PartitionScope};
 use skein_protocol::hash::Hash256;
@@ -16,6 +18,7 @@ use skein_protocol::ledger::Entry;
 use skein_protocol::ledger::entry::Work;
 use skein_protocol::machine::outcome;
 use skein_protocol::plan::Plan;
+use skein_protocol::plan::merge::{partition_positions, united_file};
 use skein_protocol::problem::Problem;
 use skein_protocol::witness::{self, Scope, Testimony};
 
@@ -106,12 +109,26 @@ impl Worker {
         let request =
             ReadRequest { plan: plan.clone(), table: table.clone(), files, memory_bytes: self.memory_bytes() };
         let reading = self.core.act(|plane| plane.read_staged(request)).await?;
-        let mut evidence = judge::table(&table.metadata_location, &evidences, reading);
-        if let Some(heard) = heard {
-            evidence.witness = self.testimony(&plan, heard, &evidences)?;
+        let evidence = judge::table(&table.metadata_location, &evidences, reading);
+        self.intend((&plan, hash), table, evidence, heard.map(|heard| (heard, evidences.as_slice()))).await
+    }
+
+    /// Completes and judges the evidence of what is staged, and lists the source again.
+    pub(super) async fn intend(
+        &self,
+        (plan, hash): (&Arc<Plan>, Hash256),
+        table: StagedTable,
+        mut evidence: TableEvidence,
+        heard: Option<(Heard, &[BatchEvidence])>,
+    ) -> Result<Entry, ValidateError> {
+        let fence = self.context.fence;
+        if let Some((heard, evidences)) = heard {
+            evidence.witness = self.testimony(plan, heard, evidences)?;
         }
-        if let Some(problem) = outcome::table_problem(&plan, Some(&table), &evidence) {
-            return self.differs(&plan, problem, evidence).await;
+        plan.merged.iter().for_each(|table| _ = SourceEvidence::of(&mut evidence.sources, &table.dataset));
+        self.stage_rejects((plan, hash), &mut evidence).await?;
+        if let Some(problem) = outcome::table_problem(plan, Some(&table), &evidence) {
+            return self.differs(plan, problem, evidence).await;
         }
         let (document, _) = self.core.store(evidence).await?;
         if plan.follow.is_some() {
@@ -119,8 +136,16 @@ impl Worker {
             return Ok(Entry::PublishIntent { fence, plan: hash, table, evidence: document });
         }
         // The last look before the intent: from here on nothing but the name changes.
-        let listed = self.core.act(|plane| plane.list_source(plan.clone())).await?;
-        Ok(outcome::validated(fence, (&plan, hash), table, document, &listed))
+        let mut listed = Vec::new();
+        for table in &plan.merged {
+            let files = self.core.act(|plane| plane.list_source(Arc::new(plan.with_source(table.clone())))).await?;
+            let positions = partition_positions(&plan.source.columns, &table.columns);
+            listed.extend(files.iter().map(|file| united_file(&table.dataset, &positions, file)));
+        }
+        if plan.merged.is_empty() {
+            listed = self.core.act(|plane| plane.list_source(plan.clone())).await?;
+        }
+        Ok(outcome::validated(fence, (plan, hash), table, document, &listed))
     }
 
     /// The data files that the ledger recorded, in the order of batches, and the evidence of each batch.

@@ -46,6 +46,11 @@ impl Worker {
                     Err(error) => return self.finish(Work::Withdraw, Err(error)).await,
                 };
             }
+            if matches!(verdict, WithdrawVerdict::Done | WithdrawVerdict::NotOurs)
+                && let Err(error) = self.remove_rejects().await
+            {
+                return self.finish(Work::Withdraw, Err(error)).await;
+            }
             let outcome = match verdict {
                 WithdrawVerdict::Done => {
                     let now = self.core.now();

@@ -9,6 +9,7 @@ pub mod migrations;
 pub mod overview;
 pub mod plans;
 pub mod policies;
+pub mod preview;
 pub mod reports;
 pub mod sign_in;
 pub mod tokens;

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use crate::api::request::extract::Params;
 use crate::follow::first::{self, FirstPlan};
+use crate::follow::inputs::Subject;
 use crate::follow::published::Published;
 use axum::Extension;
 use axum::body::{Body, Bytes};
@@ -17,8 +18,7 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use futures::stream::{self, Stream, StreamExt};
 use skein_protocol::api::{BehindTable, PlanLine, PlanQuery, PlanTotals, PlannedDataset};
-use skein_protocol::data_plane::{Failure, InspectRequest};
-use skein_protocol::follow::PartitionScope;
+use skein_protocol::data_plane::Failure;
 use skein_protocol::hash::{Hash256, canonical_json};
 use skein_protocol::ids::{Generation, MigrationId, TableName};
 use skein_protocol::ledger::{Kept, State as LedgerState};
@@ -62,6 +62,8 @@ pub struct Planning {
     generation: Generation,
     /// Datasets with their targets that there is something to plan for, sorted.
     pub open: Vec<(TableName, TableName)>,
+    /// All tables of each merge, by the first.
+    merged: BTreeMap<TableName, Vec<TableName>>,
     /// Datasets that an applied generation has published or is publishing already.
     pub settled: u32,
     /// Datasets for which the policy changes nothing.
@@ -78,23 +80,38 @@ impl Planning {
             // Whoever asks about a policy as it was applied wants to see its plans.
             let is_new = state.policies().get(&applied.name).is_some_and(|record| record.generation != generation);
             let kept = state.kept_by(&applied).into_iter().filter(|(_, why)| is_new || *why == Kept::Settled);
-            let kept = kept.filter_map(|(id, why)| Some((state.migration(id)?.dataset.clone(), why)));
+            let kept = kept
+                .filter_map(|(id, why)| {
+                    Some(state.migration(id)?.datasets().map(move |dataset| (dataset.clone(), why)))
+                })
+                .flatten();
             (generation, kept.collect::<BTreeMap<TableName, Kept>>())
         };
         let (generation, kept) = core.ledger.read(look);
         let why = |(dataset, _): &(TableName, TableName)| kept.get(dataset).copied();
         let stay = |reason| count(applied.datasets.iter().filter(|one| why(one) == Some(reason)).count());
         let (settled, unchanged) = (stay(Kept::Settled), stay(Kept::Unchanged));
-        let open: Vec<_> = applied.datasets.iter().filter(|one| why(one).is_none()).cloned().collect();
-        Ok(Self { core: core.clone(), policy: Arc::new(policy), generation, open, settled, unchanged })
+        let all = applied.migrations(|dataset| !kept.contains_key(dataset));
+        let open = all.iter().map(|(dataset, target, _)| ((*dataset).clone(), (*target).clone())).collect();
+        let merged =
+            all.into_iter().filter(|_| applied.merges).map(|(dataset, _, merged)| (dataset.clone(), merged)).collect();
+        Ok(Self { core: core.clone(), policy: Arc::new(policy), generation, open, merged, settled, unchanged })
     }
 
     /// Plans these datasets, several at once, in their order.
     pub fn plans(&self, datasets: Vec<(TableName, TableName)>) -> impl Stream<Item = PlannedDataset> + Send + use<> {
         let (core, policy, generation) = (self.core.clone(), self.policy.clone(), self.generation);
         let at_once = (core.config.slots * INSPECTIONS_PER_SLOT).max(1);
-        stream::iter(datasets)
-            .map(move |(dataset, target)| plan_one(core.clone(), policy.clone(), generation, dataset, target))
+        let subjects: Vec<Subject> = datasets
+            .into_iter()
+            .map(|(dataset, target)| {
+                let (id, merged) =
+                    (MigrationId::derive(&policy.metadata.name, generation, &dataset), self.merged.get(&dataset));
+                Subject { id, merged: merged.cloned().unwrap_or_default(), dataset, target }
+            })
+            .collect();
+        stream::iter(subjects)
+            .map(move |subject| plan_one(core.clone(), policy.clone(), generation, subject))
             .buffered(at_once)
     }
 }
@@ -163,27 +180,14 @@ pub fn add(totals: &mut PlanTotals, planned: &PlannedDataset) {
     }
 }
 
-async fn plan_one(
-    core: Arc<Core>,
-    policy: Arc<Policy>,
-    generation: Generation,
-    dataset: TableName,
-    target: TableName,
-) -> PlannedDataset {
+async fn plan_one(core: Arc<Core>, policy: Arc<Policy>, generation: Generation, subject: Subject) -> PlannedDataset {
+    let Subject { dataset, target, .. } = &subject;
     let refused = |failure: Failure| {
-        let problems = vec![failure.problem.of(&dataset)];
+        let problems = vec![failure.problem.of(dataset)];
         let refusal = Refusal { dataset: dataset.clone(), target: Some(target.clone()), problems, notes: Vec::new() };
         PlannedDataset { planned: Planned::Refused(refusal), hash: None, estimated_seconds: 0 }
     };
-    let request = InspectRequest {
-        connection: policy.spec.source.connection.clone(),
-        dataset: dataset.clone(),
-        target_connection: policy.spec.target.connection.clone(),
-        target: target.clone(),
-        scope: PartitionScope::All,
-    };
-    let id = MigrationId::derive(&policy.metadata.name, generation, &dataset);
-    let problem = match first::plan(&core, policy, (id, generation), request, None).await {
+    let problem = match first::plan(&core, policy, (&subject, generation), None).await {
         Ok(FirstPlan::Made(planned, _)) => match core.compute(move || shown(planned)).await {
             Ok(planned) => return planned,
             Err(error) => ApiError::from(error).into_problem(),

@@ -31,10 +31,7 @@ use crate::core::Core;
 use crate::ledger::LedgerError;
 
 pub(crate) async fn lint(body: Body) -> Result<Json<LintAnswer>, ApiError> {
-    Ok(Json(match policy::parse(&text(body, MAX_DOCUMENT_BYTES).await?) {
-        Ok(policy) => LintAnswer { policy: Some(policy.metadata.name), errors: Vec::new() },
-        Err(errors) => LintAnswer { policy: None, errors },
-    }))
+    Ok(Json(LintAnswer::of(&text(body, MAX_DOCUMENT_BYTES).await?)))
 }
 
 /// A policy document out of a body.

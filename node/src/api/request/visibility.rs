@@ -43,7 +43,7 @@ pub(crate) fn hidden_tables(
         let ids = records.filter(|record| sees_policy(&rights, record) == seen).flat_map(|record| &record.migrations);
         // A table that was selected by mistake is released by cancelling its migration.
         let migrations = ids.filter_map(|id| state.migration(*id)).filter(|one| seen || one.phase != Phase::Cancelled);
-        migrations.map(|migration| &migration.dataset).collect()
+        migrations.flat_map(Migration::datasets).collect()
     };
     tables(false).difference(&tables(true)).map(|table| (*table).clone()).collect()
 }

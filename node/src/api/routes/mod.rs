@@ -14,9 +14,10 @@ use skein_protocol::api::{
     AuditPage, CauseRow, ConnectionRow, DecisionRequest, DifferenceQuery, Digest, DrainRequest, EventFilter, EventPage,
     Facets, Filter, FleetDemand, FleetHistory, FleetView, HistoryQuery, JoinToken, LintAnswer, LogQuery, MessageTest,
     MessageTests, MigrationDetail, MigrationLog, MigrationRow, NodeDetail, NodeRow, Page, PlanLine, PlanQuery,
-    PlannedDataset, PolicyDetail, PolicyFilter, PolicyRow, Preview, PreviewRequest, QuarantineFilter,
+    PlannedDataset, PolicyDetail, PolicyFilter, PolicyRow, Preview, PreviewQuery, PreviewRequest, QuarantineFilter,
     QuarantineRequest, QuarantineRow, RemoveQuery, Report, ReportQuery, RevokeQuery, RevokedToken, RoundRow,
-    RoundsQuery, SourceTable, Status, Summary, SyncRequest, TableFilter, TokenRequest, TokenRow, ViewRequest, ViewRow,
+    RoundsQuery, RowsPreview, SourceTable, Status, Summary, SyncRequest, TableFilter, TokenRequest, TokenRow,
+    ViewRequest, ViewRow,
 };
 use skein_protocol::audit::{Head, Record};
 use skein_protocol::connection::{CheckOptions, CheckStep};
@@ -25,7 +26,7 @@ use skein_protocol::policy::Policy;
 
 use super::handlers::migrations::{self, actions, approvals, bulk, logs, quarantine};
 use super::handlers::overview::{self, StatusQuery};
-use super::handlers::{audit, connections, events, fleet, messages, plans, policies, reports, views};
+use super::handlers::{audit, connections, events, fleet, messages, plans, policies, preview, reports, views};
 use super::{Api, openapi};
 
 type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
@@ -169,6 +170,13 @@ fn of_policies() -> Vec<Route> {
         )
         .query(of::<PlanQuery>),
         Route::post(
+            "/v1/preview",
+            "Sample rows of one table before and after a policy's rules; nothing is recorded",
+            (policy, json::<RowsPreview>()),
+            post(preview::post),
+        )
+        .query(of::<PreviewQuery>),
+        Route::post(
             "/v1/policies",
             "Apply a policy; with a header Idempotency-Key, a repeated call gets its first answer",
             (policy, json::<ApplyAnswer>()),
@@ -205,6 +213,13 @@ fn of_migrations() -> Vec<Route> {
             json::<PlannedDataset>(),
             get(migrations::plan),
         ),
+        Route::get(
+            "/v1/migrations/{id}/preview",
+            "Sample rows before and after a plan's rules, for the operators and approvers of its team",
+            json::<RowsPreview>(),
+            get(preview::get),
+        )
+        .query(of::<PreviewQuery>),
         Route::get("/v1/migrations/{id}/script", "A migration's SQL script", text, get(migrations::script)),
         Route::get(
             "/v1/migrations/{id}/report",

@@ -224,7 +224,14 @@ pub(super) fn finish(
         }
         rows::read_back(&request.plan, &mut evidence, &found);
     }
-    Ok(BatchResult { files: written, evidence, follow: request.plan.follow.as_ref().map(|_| shares), verified })
+    Ok(BatchResult {
+        files: written,
+        evidence,
+        follow: request.plan.follow.as_ref().map(|_| shares),
+        verified,
+        rejects: Default::default(),
+        replaced: Default::default(),
+    })
 }
 
 fn changed(plan: &Plan, file: &SourceFile) -> Failure {

@@ -48,6 +48,7 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
             occupied_by: occupied.cloned(),
         },
         dataset,
+        inputs: Default::default(),
     })
 }
 

@@ -224,6 +224,44 @@ pub struct BatchEvidence {
     /// What the legacy engine must come to, where the plan has a witness.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witness: Option<Facts>,
+    /// Each table's share, in a merge.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sources: Vec<SourceEvidence>,
+}
+
+/// The share of one table in a merge. Sums are over the columns of the union.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct SourceEvidence {
+    /// The table.
+    pub dataset: crate::ids::TableName,
+    /// Its rows as read.
+    pub read: RowSum,
+    /// Those that no rule removed.
+    pub kept: RowSum,
+}
+
+impl SourceEvidence {
+    /// The entry of `dataset` in `all`, which is sorted by table.
+    pub fn of<'a>(all: &'a mut Vec<Self>, dataset: &crate::ids::TableName) -> &'a mut Self {
+        let position = all.binary_search_by(|one| one.dataset.cmp(dataset)).unwrap_or_else(|position| {
+            all.insert(position, Self { dataset: dataset.clone(), read: RowSum::default(), kept: RowSum::default() });
+            position
+        });
+        &mut all[position]
+    }
+}
+
+/// A table of rejects that is staged and was read back.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RejectsEvidence {
+    /// Its name.
+    pub table: crate::ids::TableName,
+    /// Its metadata file.
+    pub metadata_location: String,
+    /// Its rows by the manifests.
+    pub rows: u64,
 }
 
 /// A difference between what must be and what is.
@@ -294,6 +332,23 @@ pub struct TableEvidence {
     /// What the legacy engine computed itself, where the policy wants a witness.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witness: Option<Testimony>,
+    /// Each table's share, in a merge.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sources: Vec<SourceEvidence>,
+    /// The table of rejects, if the plan has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rejects: Option<RejectsEvidence>,
+    /// Present if an existing table is changed. The other fields are then about the rows that it gets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<crate::plan::change::ChangeEvidence>,
+}
+
+impl TableEvidence {
+    /// The rows in the new data files: those kept, and those that an upsert has carried over.
+    #[must_use]
+    pub fn written_rows(&self) -> u64 {
+        self.kept.rows + self.change.as_ref().map_or(0, |change| change.carried_rows)
+    }
 }
 
 #[cfg(test)]

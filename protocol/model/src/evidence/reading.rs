@@ -43,6 +43,13 @@ fn is_zero(number: &u64) -> bool {
 }
 
 impl ColumnReading {
+    /// The same counts without any value.
+    #[must_use]
+    pub fn without_examples(self) -> Self {
+        let fields = self.fields.into_iter().map(|(name, field)| (name, field.without_examples())).collect();
+        Self { example: None, fields, ..self }
+    }
+
     /// Counts a value that does not fit the column's type.
     pub fn add_nulled(&mut self, value: &[u8]) {
         self.nulled += 1;

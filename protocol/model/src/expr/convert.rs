@@ -154,18 +154,14 @@ impl Converter {
                 let mut value = self.expr(root);
                 for access in access_chain {
                     let key = match access {
-                        AccessExpr::Dot(Expr::Identifier(field)) => Some(field_name(field)),
-                        AccessExpr::Subscript(Subscript::Index { index: Expr::Value(index) }) => match &index.value {
-                            Value::SingleQuotedString(key) => Some(key.clone()),
-                            _ => None,
-                        },
-                        _ => None,
+                        AccessExpr::Dot(Expr::Identifier(field)) => Node::Text(field_name(field)),
+                        AccessExpr::Subscript(Subscript::Index { index }) => self.expr(index),
+                        _ => return self.refuse(expr, "brackets hold one position, key or field", ""),
                     };
-                    let Some(key) = key else {
-                        let hint = "positions start at 0 in Hive and at 1 elsewhere, so they are left out";
-                        return self.refuse(expr, "brackets hold a text: a map's key or a struct's field", hint);
+                    value = match key {
+                        Node::Text(key) => Node::Field(Box::new(value), key),
+                        position => Node::Call(&super::functions::SUBSCRIPT, vec![value, position]),
                     };
-                    value = Node::Field(Box::new(value), key);
                 }
                 value
             }

@@ -1,7 +1,7 @@
 //! The functions that expressions may call.
 //!
 //! Each gives the same value for the same arguments, today and tomorrow, on every node: that is what a batch
-//! that runs twice needs. Functions that could blow a short text up to gigabytes (`repeat`, `lpad`) are left out.
+//! that runs twice needs.
 
 use super::shape::Shape;
 
@@ -76,6 +76,18 @@ static FUNCTIONS: &[Function] = &[
     function("regexp_like", 2, 3, Shape::Boolean),
     function("regexp_replace", 3, 4, Shape::Text),
     function("regexp_count", 2, 4, Shape::Number),
+    function("regexp_extract", 2, 3, Shape::Text),
+    function("split", 2, 2, Shape::Unknown),
+    function("lpad", 3, 3, Shape::Text),
+    function("rpad", 3, 3, Shape::Text),
+    function("repeat", 2, 2, Shape::Text),
+    function("get_json_object", 2, 2, Shape::Text),
+    // Hashes.
+    function("md5", 1, 1, Shape::Text),
+    function("sha1", 1, 1, Shape::Text),
+    function("sha2", 2, 2, Shape::Text),
+    function("crc32", 1, 1, Shape::Number),
+    function(KEYED_HASH, 2, 2, Shape::Text),
     // Nulls and choices.
     passing("coalesce", 1, MANY),
     passing("nullif", 2, 2),
@@ -109,12 +121,32 @@ static FUNCTIONS: &[Function] = &[
     function("timestamp_seconds", 1, 2, Shape::Time),
     function("timestamp_millis", 1, 2, Shape::Time),
     function("timestamp_micros", 1, 2, Shape::Time),
-    function("from_unixtime", 1, 1, Shape::Text),
-    function("unix_timestamp", 1, 1, Shape::Number),
+    function("from_unixtime", 1, 2, Shape::Text),
+    function("unix_timestamp", 1, 2, Shape::Number),
+    function("date_format", 2, 2, Shape::Text),
+    function("from_utc_timestamp", 2, 2, Shape::Time),
+    function("to_utc_timestamp", 2, 2, Shape::Time),
+    function("date_add", 2, 2, Shape::Time),
+    function("date_sub", 2, 2, Shape::Time),
+    function("datediff", 2, 2, Shape::Number),
     // Arrays and maps.
     function("size", 1, 1, Shape::Number),
     function("array_contains", 2, 2, Shape::Boolean),
+    function("array", 1, MANY, Shape::Unknown),
+    function("map", 2, MANY, Shape::Unknown),
+    function("map_keys", 1, 1, Shape::Unknown),
+    function("map_values", 1, 1, Shape::Unknown),
+    function("named_struct", 2, MOST_STRUCT_ARGUMENTS, Shape::Unknown),
 ];
+
+/// A struct that loses a field is built again from all others, so this is also the limit of that rule.
+const MOST_STRUCT_ARGUMENTS: usize = 4_096;
+
+/// HMAC-SHA256 under a key of the node's configuration. Neither Hive nor Spark has it.
+pub const KEYED_HASH: &str = "keyed_hash";
+
+/// `value[position]`, for any subscript but a string literal.
+pub(super) static SUBSCRIPT: Function = function("[]", 2, 2, Shape::Unknown);
 
 /// What [`OF_SUM_AND_COUNT`] is called.
 pub(super) const MEAN: &str = "mean of sum and count";
@@ -130,6 +162,7 @@ const ALIASES: &[(&str, &str)] = &[
     ("nvl", "coalesce"),
     ("ifnull", "coalesce"),
     ("ceiling", "ceil"),
+    ("sha", "sha1"),
     ("signum", "sign"),
     ("btrim", "trim"),
     ("substring", "substr"),

@@ -14,6 +14,7 @@ use std::str::FromStr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use sqlparser::dialect::GenericDialect;
+use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
@@ -32,7 +33,7 @@ mod text;
 mod tree;
 pub mod typed;
 
-pub use functions::{aggregate_names, function_names};
+pub use functions::{KEYED_HASH, aggregate_names, function_names};
 pub use legacy::{legacy_name, legacy_text};
 pub use render::UnknownColumns;
 use shape::Shape;
@@ -122,9 +123,22 @@ impl Expression {
             let message = format!("the expression has {chars} characters; {most_chars} are allowed");
             return Err(single(1, 1, message, None));
         }
-        let (tokens, doubts) = text::tokens(source)
+        let (mut tokens, doubts) = text::tokens(source)
             .map_err(|error| single(narrow(error.location.line), narrow(error.location.column), error.message, None))?;
         scan::scan(&tokens, most_brackets)?;
+        // The parser would expect a subquery after `array(`, and try a type after `map(`.
+        for at in 0..tokens.len() {
+            let is_called = || {
+                let next = tokens[at + 1..].iter().find(|next| !matches!(next.token, Token::Whitespace(_)));
+                next.is_some_and(|next| next.token == Token::LParen)
+            };
+            if matches!(&tokens[at].token, Token::Word(word) if matches!(word.keyword, Keyword::ARRAY | Keyword::MAP))
+                && is_called()
+                && let Token::Word(word) = &mut tokens[at].token
+            {
+                word.keyword = Keyword::NoKeyword;
+            }
+        }
         let mut parser = Parser::new(&GenericDialect {}).with_tokens_with_locations(tokens);
         let parsed = parser.parse_expr().map_err(|error| syntax(source, &error))?;
         let next = parser.peek_token();
@@ -156,6 +170,38 @@ impl Expression {
         tokens.retain(|token| !matches!(token.token, Token::Whitespace(_)));
         let is_name = |token: &Token| matches!(token, Token::Word(word) if word.value.eq_ignore_ascii_case(name));
         tokens.windows(2).any(|pair| is_name(&pair[0].token) && pair[1].token == Token::LParen)
+    }
+
+    /// Each call's function and number of arguments, whatever name the text uses. A subscript counts as `[]`.
+    #[must_use]
+    pub fn functions(&self) -> Vec<(&'static str, usize)> {
+        let mut found = Vec::new();
+        self.tree.visit(&mut |node| {
+            if let Node::Call(function, arguments) = node {
+                found.push((function.name, arguments.len()));
+            }
+        });
+        found
+    }
+
+    /// The names of the keys that its keyed hashes use.
+    #[must_use]
+    pub fn keys(&self) -> Vec<&str> {
+        let mut found = Vec::new();
+        self.tree.visit(&mut |node| {
+            if let Node::Call(function, arguments) = node
+                && let (KEYED_HASH, [_, Node::Text(key)]) = (function.name, arguments.as_slice())
+            {
+                found.push(key.as_str());
+            }
+        });
+        found
+    }
+
+    /// The canonical form of a plan's expression, with the SQL that `hash` makes of the value and key of each keyed hash.
+    #[must_use]
+    pub fn for_spark(&self, hash: &dyn Fn(&str, &str) -> String) -> String {
+        render::for_spark(&self.tree, hash)
     }
 
     /// False when the value is certainly no truth value (a number, a text, a time).

@@ -31,12 +31,24 @@ enum Precedence {
 }
 
 pub(super) fn render(tree: &Node, resolve: &dyn Fn(&str) -> Option<String>) -> Result<String, UnknownColumns> {
-    let mut renderer = Renderer { out: String::new(), resolve, unknown: Vec::new() };
+    let mut renderer = Renderer { out: String::new(), resolve, unknown: Vec::new(), keyed_hash: None };
     renderer.node(tree);
     if renderer.unknown.is_empty() { Ok(renderer.out) } else { Err(UnknownColumns(renderer.unknown)) }
 }
 
+/// Makes SQL of a keyed hash's value and the name of its key.
+type KeyedHash<'a> = &'a dyn Fn(&str, &str) -> String;
+
+pub(super) fn for_spark(tree: &Node, keyed_hash: KeyedHash<'_>) -> String {
+    let resolve = |name: &str| Some(name.to_owned());
+    let mut renderer =
+        Renderer { out: String::new(), resolve: &resolve, unknown: Vec::new(), keyed_hash: Some(keyed_hash) };
+    renderer.node(tree);
+    renderer.out
+}
+
 struct Renderer<'a> {
+    keyed_hash: Option<KeyedHash<'a>>,
     out: String,
     resolve: &'a dyn Fn(&str) -> Option<String>,
     unknown: Vec<String>,
@@ -160,6 +172,15 @@ impl Renderer<'_> {
                 self.operand(text, Precedence::Atom);
                 self.text(" RLIKE ");
                 self.node(pattern);
+            }
+            (super::KEYED_HASH, [value, Node::Text(key)]) if self.keyed_hash.is_some() => {
+                self.out.extend(self.keyed_hash.map(|hash| hash(&for_spark(value, hash), key)));
+            }
+            ("[]", [value, position]) => {
+                self.operand(value, Precedence::Atom);
+                self.text("[");
+                self.node(position);
+                self.text("]");
             }
             // With two arguments in brackets, Hive and Spark disagree which is which.
             ("trim" | "ltrim" | "rtrim", [text, characters]) => {

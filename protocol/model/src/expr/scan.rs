@@ -54,8 +54,10 @@ fn refused_word(word: Keyword, next: Option<&Token>) -> Option<(&'static str, &'
         (Keyword::OVERLAY | Keyword::CONVERT, Some(Token::LParen)) => {
             Some(("this function is not on the list of functions", "use substr and concat, or cast"))
         }
-        (Keyword::ARRAY | Keyword::STRUCT, Some(Token::LParen | Token::LBracket | Token::Lt))
-        | (Keyword::MAP, Some(Token::LParen)) => Some(("arrays, maps and structs cannot be made in an expression", "")),
+        (Keyword::ARRAY | Keyword::STRUCT, Some(Token::LBracket | Token::Lt))
+        | (Keyword::STRUCT, Some(Token::LParen)) => {
+            Some(("arrays and structs cannot be made in this way", "write array(1, 2) or named_struct('a', 1)"))
+        }
         _ => None,
     }
 }

@@ -137,6 +137,6 @@ pub struct CommitRequest {
     pub staged: StagedRound,
     /// Locations of the data files that it adds, which must still exist.
     pub files: Vec<String>,
-    /// Snapshots from before this time are expired, milliseconds since 1970.
-    pub expire_before: u64,
+    /// Snapshots from before this time are expired, milliseconds since 1970. A table of others keeps all.
+    pub expire_before: Option<u64>,
 }

@@ -94,6 +94,8 @@ pub struct CheckRequest {
     pub plan: Arc<Plan>,
     /// The table's metadata file.
     pub metadata_location: String,
+    /// The data files to check, instead of all.
+    pub files: Option<Vec<String>>,
     /// Most bytes of working memory.
     pub memory_bytes: u64,
 }

@@ -368,4 +368,39 @@ pub struct Inspection {
     pub notes: Vec<String>,
     /// The target's state.
     pub target: TargetState,
+    /// What the node adds for the planner.
+    #[serde(skip)]
+    pub inputs: PlanInputs,
+}
+
+/// What a plan depends on beside its source table and the name of its target.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct PlanInputs {
+    /// The fingerprints of the masking keys that the policy's team may use, by name.
+    pub masking_keys: BTreeMap<String, String>,
+    /// The tables of a merge, of which the inspection is the union.
+    pub merged: Vec<crate::plan::PlanSource>,
+    /// The state of the name of the table of rejects.
+    pub rejects: Option<TargetState>,
+    /// The target, if it exists and the policy changes it.
+    pub existing: Option<Box<crate::plan::change::ExistingTable>>,
+    /// The same table as a source, for an upsert.
+    pub existing_rows: Option<Box<Inspection>>,
+}
+
+impl Inspection {
+    /// The table as a plan has it, if its format is known.
+    #[must_use]
+    pub fn as_source(&self) -> Option<crate::plan::PlanSource> {
+        Some(crate::plan::PlanSource {
+            connection: self.connection.clone(),
+            dataset: self.dataset.clone(),
+            location: self.location.clone(),
+            format: self.format.clone()?,
+            described_by: self.described_by.clone(),
+            columns: self.columns.clone(),
+            files: self.files.clone(),
+            other_formats: self.other_formats.clone(),
+        })
+    }
 }

@@ -269,6 +269,8 @@ fn described(column: &TargetColumn) -> String {
         Origin::Source { column } => format!("from {column}"),
         Origin::Constant { value: Some(value) } => format!("always {value:?}"),
         Origin::Constant { value: None } => "always null".to_owned(),
+        Origin::Computed { sql, .. } => format!("computed as {sql}"),
+        Origin::Table => "the name of the row's table".to_owned(),
     };
     let change = match &column.conversion {
         Conversion::Same | Conversion::Add => "",
@@ -284,7 +286,7 @@ fn rules(plan: &Plan) -> Parts {
     let rule = |rule: &Rule| match rule {
         Rule::Filter { sql } => format!("keeps rows where {sql}"),
         Rule::DropExactDuplicates => "keeps one of equal rows".to_owned(),
-        Rule::KeepOne { key, order: by } => {
+        Rule::KeepOne { key, order: by } | Rule::Upsert { key, order: by } => {
             format!("keeps the first row of each {}, by {}", key.join(", "), list(by, order))
         }
     };
@@ -306,7 +308,7 @@ fn checks(plan: &Plan) -> Parts {
         ("rows removed by cleaning", percent(checks.removed_rows_percent)),
         ("rows removed by the filter", percent(checks.filtered_rows_percent)),
     ];
-    let sql = checks.sql.iter().map(|check| (check.name.clone(), check.sql.clone()));
+    let sql = checks.sql.iter().chain(&checks.rows).map(|check| (check.name.clone(), check.sql.clone()));
     let nulls =
         checks.only_nulls.iter().map(|column| (format!("values of {column}"), "may all become null".to_owned()));
     all.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(nulls).chain(sql).collect()

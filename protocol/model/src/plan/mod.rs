@@ -3,8 +3,12 @@
 //! In: nothing (plain types; `planner` makes plans, `script` renders them). Holds: [`Plan`].
 //! Not here: estimates of time, names of nodes: they would change the hash.
 
+pub mod change;
 pub mod difference;
+pub mod merge;
+pub mod rejects;
 pub mod source_changes;
+pub mod trial;
 pub(crate) mod witness_scope;
 
 use std::collections::BTreeMap;
@@ -60,6 +64,48 @@ pub struct Plan {
     /// Present if the source may change while it is copied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<PlanFollow>,
+    /// The values that must appear nowhere, and the keys that hide them.
+    #[serde(default, skip_serializing_if = "Masking::is_empty")]
+    pub masking: Masking,
+    /// The tables of a merge. `source` is then their union.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub merged: Vec<PlanSource>,
+    /// Present if rows that break a rule go to a table of their own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rejects: Option<Box<rejects::PlannedRejects>>,
+    /// Present if the target exists, and the plan changes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<Box<change::PlannedChange>>,
+}
+
+/// The part of a plan that keeps values secret.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Masking {
+    /// Source columns whose values no message, sample or reject may show.
+    pub hidden: Vec<String>,
+    /// The fingerprint of each key of a keyed hash. A node with another key under that name refuses the work.
+    pub keys: BTreeMap<String, String>,
+}
+
+impl Masking {
+    /// Whether nothing is masked.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.hidden.is_empty() && self.keys.is_empty()
+    }
+
+    /// Whether a source column is masked.
+    #[must_use]
+    pub fn hides(&self, column: &str) -> bool {
+        self.hidden.iter().any(|hidden| hidden == column)
+    }
+
+    /// The fingerprint of a key.
+    #[must_use]
+    pub fn fingerprint(key: &crate::secret::Secret) -> String {
+        Hash256::of(format!("skein masking key\n{}", key.expose()).as_bytes()).short()
+    }
 }
 
 /// What SQL expressions of a plan mean. Plans without any have the first, which was the only one once.
@@ -154,6 +200,9 @@ pub struct PlanTarget {
     /// Properties of the table beside those that every table gets: the source's owner and comment, the policy's.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub properties: BTreeMap<String, String>,
+    /// The ids of a table that exists.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub existing: Option<change::TableDefinition>,
 }
 
 impl PlanTarget {
@@ -204,6 +253,28 @@ pub enum Origin {
         /// The value as text (as a cast from string would read it); absent for null.
         value: Option<String>,
     },
+    /// An expression over the source's columns.
+    Computed {
+        /// Its SQL, names quoted.
+        sql: String,
+        /// The source column whose place it takes.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        replaces: Option<String>,
+    },
+    /// The name of the merged table that the row comes from.
+    Table,
+}
+
+impl Origin {
+    /// The source column that it carries over or replaces.
+    #[must_use]
+    pub fn source_column(&self) -> Option<&str> {
+        match self {
+            Self::Source { column } => Some(column),
+            Self::Computed { replaces, .. } => replaces.as_deref(),
+            Self::Constant { .. } | Self::Table => None,
+        }
+    }
 }
 
 /// What happens to a column's values.
@@ -251,6 +322,8 @@ pub enum StrategyKind {
     Copy,
     /// Rows are filtered, cleaned or changed on the way.
     Transform,
+    /// Several tables become one.
+    Merge,
 }
 
 impl StrategyKind {
@@ -260,6 +333,7 @@ impl StrategyKind {
         match self {
             Self::Copy => "copy",
             Self::Transform => "transform",
+            Self::Merge => "merge",
         }
     }
 }
@@ -290,6 +364,14 @@ pub enum Rule {
         /// Columns of the key.
         key: Vec<String>,
         /// The order; the first row is kept.
+        order: Vec<OrderBy>,
+    },
+    /// Keeps the first row of each key among the transformed rows and those of the existing target. In a tie, the source's row is
+    /// first.
+    Upsert {
+        /// Columns of the target.
+        key: Vec<String>,
+        /// The order, by columns of the target.
         order: Vec<OrderBy>,
     },
 }
@@ -330,6 +412,11 @@ pub enum StageKind {
     },
     /// Reads the identities of one range and writes which rows lose.
     Resolve,
+    /// Reads the keys of the existing target's files, and writes the identities of rows whose key the source has too.
+    Match {
+        /// Number of ranges.
+        ranges: u32,
+    },
 }
 
 /// The unit of work and of validation.
@@ -350,7 +437,7 @@ pub struct Batch {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct BatchInput {
-    /// Position in the source's list of files.
+    /// Position in the source's list of files. Those of an upsert's target follow the source's.
     pub file: u32,
     /// First row group and number of row groups; absent for the whole file.
     pub row_groups: Option<(u32, u32)>,
@@ -376,6 +463,9 @@ pub struct PlannedChecks {
     pub spark64: bool,
     /// SQL expressions that must be true of the target.
     pub sql: Vec<SqlCheck>,
+    /// SQL expressions that must not be false for any transformed row.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rows: Vec<SqlCheck>,
     /// Most rows that cleaning rules may remove, percent.
     pub removed_rows_percent: Option<f64>,
     /// Most rows that the filter may remove, percent.
@@ -397,7 +487,7 @@ pub struct PlannedChecks {
 pub struct SqlCheck {
     /// Its name in reports.
     pub name: String,
-    /// One aggregate boolean expression over the target's columns, names quoted.
+    /// A boolean expression over the target's columns, names quoted.
     pub sql: String,
 }
 
@@ -458,10 +548,28 @@ impl Plan {
         PartitionFiles::of(&source.files, source.described_by.acid(), &formats)
     }
 
-    /// Whether it has a filter or a check.
+    /// Why no round can bring its table up to date, if none can.
+    #[must_use]
+    pub fn without_rounds(&self) -> Option<&'static str> {
+        let reasons = [
+            (
+                self.change.is_some(),
+                "it changes a table that has rows of others, so Skein cannot tell which rows must equal the source",
+            ),
+            (!self.merged.is_empty(), "it merges tables, and a round follows one table"),
+            (self.rejects.is_some(), "it has a table of rejects, and a round changes one table"),
+        ];
+        reasons.into_iter().find_map(|(holds, why)| holds.then_some(why))
+    }
+
+    /// Whether it has a filter, a check or a computed column.
     #[must_use]
     pub fn has_expressions(&self) -> bool {
-        !self.checks.sql.is_empty() || self.rules.iter().any(|rule| matches!(rule.rule, Rule::Filter { .. }))
+        let computes = self.target.columns.iter().any(|column| matches!(column.origin, Origin::Computed { .. }));
+        computes
+            || !self.checks.sql.is_empty()
+            || !self.checks.rows.is_empty()
+            || self.rules.iter().any(|rule| matches!(rule.rule, Rule::Filter { .. }))
     }
 
     /// Why it must not be executed, if its expressions were approved with the meaning of release 0.1.
@@ -505,7 +613,7 @@ impl Plan {
         let kept = self.target.columns.iter().filter(|column| column.conversion.keeps_sum());
         kept.filter_map(|column| match &column.origin {
             Origin::Source { column: source } => Some((source.as_str(), column.name.as_str())),
-            Origin::Constant { .. } => None,
+            _ => None,
         })
         .collect()
     }

@@ -102,11 +102,13 @@ impl<'a> Scope<'a> {
 
 /// Where the values of a source column are that the new table has; none if it has not.
 fn place(plan: &Plan, planned: &Witnessed, name: &str) -> Option<Place> {
-    let carried = |origin: &Origin| matches!(origin, Origin::Source { column } if column == name);
+    // The answer would hold a masked column's least and greatest value.
+    let carried = |origin: &Origin| origin.source_column() == Some(name) && !plan.masking.hides(name);
     let position = plan.target.columns.iter().position(|column| carried(&column.origin))?;
     Some(match plan.target.columns[position].conversion {
         // Files of the new table hold rows of all partitions: which of them are in the sample, the source's files tell.
         _ if planned.sample.is_some() => Place::Source,
+        _ if matches!(plan.target.columns[position].origin, Origin::Computed { .. }) => Place::Source,
         Conversion::Same | Conversion::Widen | Conversion::TrimPadding => Place::Table(position),
         Conversion::Cast { .. } | Conversion::Add => Place::Source,
     })

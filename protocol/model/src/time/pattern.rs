@@ -62,10 +62,9 @@ pub struct ParsedTime {
     pub offset: Option<i64>,
 }
 
-impl FromStr for TimePattern {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
+impl TimePattern {
+    /// Splits a pattern whose fields, as a letter and its count, `is_supported` accepts.
+    fn of(text: &str, is_supported: fn(char, usize) -> bool) -> Result<Self, String> {
         let (mut parts, mut quoted, mut rest) = (Vec::new(), false, text.chars().peekable());
         while let Some(letter) = rest.next() {
             if letter == '\'' && rest.next_if_eq(&'\'').is_none() {
@@ -74,18 +73,7 @@ impl FromStr for TimePattern {
                 parts.push(PatternPart::Literal(letter));
             } else {
                 let count = 1 + std::iter::from_fn(|| rest.next_if_eq(&letter)).count();
-                // The century of a year with two digits depends on the library and on the day of reading.
-                let is_supported = matches!(
-                    (letter, count),
-                    ('y' | 'u', 4)
-                        | ('M' | 'E', 1..=4)
-                        | ('d' | 'H' | 'h' | 'm' | 's', 1..=2)
-                        | ('S', 1..=9)
-                        | ('a', 1)
-                        | ('Z', 1..=2)
-                        | ('X', 1..=3)
-                );
-                if !is_supported {
+                if !is_supported(letter, count) {
                     return Err(format!("{} in {text:?} is not supported", letter.to_string().repeat(count)));
                 }
                 parts.push(PatternPart::Field(letter, count));
@@ -94,7 +82,40 @@ impl FromStr for TimePattern {
         if quoted {
             return Err(format!("a quote in {text:?} is not closed"));
         }
-        let pattern = Self { text: text.to_owned(), parts };
+        Ok(Self { text: text.to_owned(), parts })
+    }
+
+    /// A pattern that every version of Hive and Spark writes alike. It may lack the year.
+    ///
+    /// # Errors
+    /// Names the first field that is not supported.
+    pub fn for_writing(text: &str) -> Result<Self, String> {
+        Self::of(text, |letter, count| {
+            matches!(
+                (letter, count),
+                ('y', 2 | 4) | ('M' | 'E', 1..=4) | ('d' | 'H' | 'h' | 'm' | 's', 1..=2) | ('S', 3) | ('a', 1)
+            )
+        })
+    }
+}
+
+impl FromStr for TimePattern {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        // The century of a year with two digits depends on the library and on the day of reading.
+        let pattern = Self::of(text, |letter, count| {
+            matches!(
+                (letter, count),
+                ('y' | 'u', 4)
+                    | ('M' | 'E', 1..=4)
+                    | ('d' | 'H' | 'h' | 'm' | 's', 1..=2)
+                    | ('S', 1..=9)
+                    | ('a', 1)
+                    | ('Z', 1..=2)
+                    | ('X', 1..=3)
+            )
+        })?;
         if !(pattern.has('y') || pattern.has('u')) || pattern.has('h') != pattern.has('a') {
             return Err(format!("{text:?} lacks the year, or has only one of h and a"));
         }
@@ -187,6 +208,12 @@ impl TimePattern {
     /// The text of a time in UTC, given in seconds since 1970.
     #[must_use]
     pub fn format(&self, seconds: i64) -> String {
+        self.format_with_millis(seconds, 0)
+    }
+
+    /// The same with the milliseconds that `SSS` shows.
+    #[must_use]
+    pub fn format_with_millis(&self, seconds: i64, millis: i64) -> String {
         let (days, clock) = (seconds.div_euclid(DAY_SECONDS), seconds.rem_euclid(DAY_SECONDS));
         let (year, month, day) = date_parts(days);
         let name = |names: &[&'static str], index: i64, count: usize| {
@@ -204,6 +231,7 @@ impl TimePattern {
                 PatternPart::Field('Z', _) => text.write_str("+0000"),
                 PatternPart::Field(letter, count) => {
                     let number = match letter {
+                        'y' if count == 2 => year.rem_euclid(100),
                         'y' | 'u' => year,
                         'M' => month,
                         'd' => day,
@@ -211,7 +239,7 @@ impl TimePattern {
                         'h' => (clock / 3_600 + 11) % 12 + 1,
                         'm' => clock / 60 % 60,
                         's' => clock % 60,
-                        _ => 0,
+                        _ => millis,
                     };
                     write!(text, "{number:0count$}")
                 }

@@ -48,8 +48,11 @@ pub struct MigrationRow {
     pub from: Option<Phase>,
     /// The code of its problem.
     pub problem: Option<Code>,
-    /// `copy` or `transform`, once planned.
+    /// `copy`, `transform` or `merge`, once planned.
     pub strategy: Option<String>,
+    /// Whether the plan changes a table that exists. A rollback then reverses the change, and the table stays.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_change: bool,
     /// The present plan's hash.
     pub plan: Option<Hash256>,
     /// Batches that are done.
@@ -143,6 +146,12 @@ pub struct MigrationDetail {
     pub empty_until: Option<u64>,
     /// What happened.
     pub history: Vec<HistoryItem>,
+    /// All source tables, if it is a merge.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub merged: Vec<TableName>,
+    /// Why its table cannot be synced, verified or cut over, if it cannot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub without_rounds: Option<String>,
 }
 
 /// A migration's report with its evidence.

@@ -38,7 +38,9 @@ pub(crate) fn rows_are_conserved(step: &AppliedChange<'_>) -> Verdict {
     {
         let rows: u64 = done().map(|totals| totals.rows_out).sum();
         let files: u64 = done().map(|totals| u64::from(totals.files)).sum();
-        ensure((intent.rows, intent.files) == (rows, files), || {
+        // The files that an upsert rewrites also hold the rows that the table had.
+        let has_rows = intent.rows == rows || after.is_change && intent.rows > rows;
+        ensure(has_rows && intent.files == files, || {
             let (intended, written) = (intent.rows, intent.files);
             format!("{rows} rows in {files} files are done, and {intended} in {written} are published")
         })?;

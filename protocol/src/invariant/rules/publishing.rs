@@ -67,7 +67,7 @@ pub(crate) fn one_intent(step: &AppliedChange<'_>) -> Verdict {
         )
     })?;
     let uuid = TableUuid::derive(step.id, intent.run, &intent.plan);
-    ensure(after.has_round || intent.uuid == uuid, || {
+    ensure(after.has_round || after.is_change || intent.uuid == uuid, || {
         format!("its table has uuid {}, and should have {uuid}", intent.uuid)
     })
 }

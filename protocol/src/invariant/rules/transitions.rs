@@ -61,7 +61,9 @@ fn may_pass(step: &AppliedChange<'_>, from: Phase, to: Phase) -> bool {
     let has_round = step.after.has_round;
     match step.entry {
         Entry::Replanned { .. } => {
-            to == P::Queued && (matches!(from, P::Execution | P::Validation) || from == P::Commit && has_round)
+            to == P::Queued
+                && (matches!(from, P::Execution | P::Validation)
+                    || from == P::Commit && (has_round || step.before.is_some_and(|before| before.is_change)))
         }
         Entry::TaskEnded { .. } => matches!(from, P::Preparation | P::Validation) && to == P::Paused,
         Entry::WrittenLate { .. } => step.after.has_handover && to == P::Paused,
@@ -112,7 +114,8 @@ fn may_be_asked(step: &AppliedChange<'_>, request: Request, from: Phase, to: Pha
         Request::Resume => {
             let back = if before.from == Some(P::Preparation) { Some(P::Queued) } else { before.from };
             let has_open_intent = before.intent.is_some() && before.from != Some(P::Committed);
-            let doubted = has_open_intent && before.problem == Some(Code::Difference);
+            // A doubted round goes on only to find out whether it was applied.
+            let doubted = has_open_intent && !before.has_round && before.problem == Some(Code::Difference);
             from == P::Paused && Some(to) == back && !doubted
         }
         Request::Cancel => {

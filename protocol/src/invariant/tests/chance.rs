@@ -84,6 +84,8 @@ fn policy(chance: &mut Random) -> Entry {
         after: Vec::new(),
         datasets: (0..tables).map(dataset).collect(),
         follows: document == 1,
+        changes_tables: Default::default(),
+        merges: Default::default(),
     };
     let key = chance.one_in(3).then(|| RequestKey {
         key: format!("key-{}", chance.below(5)),
@@ -138,6 +140,8 @@ fn plan(chance: &mut Random, migration: &Migration) -> PlanSummary {
                 (Hash256::of(&[chance.below(2) as u8]), chance.one_in(4).then(|| "a new column".to_owned()));
             Box::new(RulesApproval { key, are_new: migration.round().is_none(), question })
         }),
+        is_change: Default::default(),
+        without_rounds: Default::default(),
     }
 }
 

@@ -33,6 +33,8 @@ fn planned(scenario: &mut Scenario, id: MigrationId) -> Scene {
         files: 1,
         notes: 0,
         rules: None,
+        is_change: Default::default(),
+        without_rounds: Default::default(),
     };
     Scene::of(scenario, id, Entry::Planned { fence, plan, kept: Vec::new() }).holds()
 }

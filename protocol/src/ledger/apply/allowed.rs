@@ -103,6 +103,7 @@ impl State {
     /// # Errors
     /// `WRONG_PHASE`.
     pub fn allows_sync(&self, migration: &Migration) -> Result<(), Problem> {
+        has_rounds(migration, "sync")?;
         match migration.phase {
             _ if migration.is_handed_over() && self.is_frozen(migration) => {
                 Err(super::tasks::handed_over(migration, "sync"))
@@ -152,6 +153,11 @@ impl State {
         waits_for(migration, plan, "rejection")
     }
 
+    /// Whether a migration's policy changes tables that exist, which may be the targets of other migrations.
+    pub(super) fn changes_tables(&self, migration: &Migration) -> bool {
+        self.policies.get(&migration.policy).is_some_and(|record| record.policy.changes_tables)
+    }
+
     fn retryable(&self, migration: &Migration) -> Result<(), Problem> {
         // An open intent must be fulfilled or taken back first: its table may still become visible.
         let open_intent =
@@ -165,7 +171,7 @@ impl State {
             return Err(Problem::new(Code::WrongPhase, "retry", why, "retry that one").of(&migration.dataset));
         }
         match self.claims.get(&Claim::of(&migration.target_connection, &migration.target)) {
-            Some(other) if *other != migration.id => Err(Problem::new(
+            Some(other) if *other != migration.id && !self.changes_tables(migration) => Err(Problem::new(
                 Code::TargetCollision,
                 format!("target {}", migration.target),
                 format!("it belongs to migration {other}"),
@@ -175,6 +181,14 @@ impl State {
             _ => Ok(()),
         }
     }
+}
+
+/// Refuses what needs a round of a table that can have none.
+pub(super) fn has_rounds(migration: &Migration, what: &str) -> Result<(), Problem> {
+    let next = "its report has the proof of its publication; to bring it up to date, roll it back and retry it";
+    migration
+        .without_rounds()
+        .map_or(Ok(()), |why| Err(Problem::new(Code::WrongPhase, what, why, next).of(&migration.dataset)))
 }
 
 fn another(migration: &Migration, why: String) -> Problem {

@@ -27,11 +27,16 @@ impl State {
         let Some(record) = self.policies.get(&policy.name) else { return BTreeMap::new() };
         let read = |policy: &AppliedPolicy| serde_json::from_str::<Policy>(&policy.document).ok();
         let revision = read(&record.policy).zip(read(policy)).map(|(before, after)| Revision::of(before, after));
-        let wanted: BTreeSet<(&TableName, &TableName)> =
-            policy.datasets.iter().map(|(dataset, target)| (dataset, target)).collect();
+        let settled = record
+            .migrations
+            .iter()
+            .filter_map(|id| self.migrations.get(id))
+            .filter(|one| policy.merges && one.is_settled());
+        let settled: BTreeSet<&TableName> = settled.flat_map(Migration::datasets).collect();
+        let wanted = BTreeSet::from_iter(policy.migrations(|dataset| !settled.contains(dataset)));
         let is_unchanged = |migration: &Migration| {
-            revision.as_ref().is_some_and(|revision| revision.leaves(&migration.dataset))
-                && wanted.contains(&(&migration.dataset, &migration.target))
+            revision.as_ref().is_some_and(|revision| migration.datasets().all(|dataset| revision.leaves(dataset)))
+                && wanted.contains(&(&migration.dataset, &migration.target, migration.merged.clone()))
         };
         let all = record.migrations.iter().filter_map(|id| self.migrations.get(id));
         let kept = all.filter_map(|migration| match migration.phase {

@@ -55,14 +55,11 @@ fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: Nod
     let earlier = known.map(|record| record.migrations.clone()).unwrap_or_default();
     let (superseded, kept) = supersede(state, stamp, &earlier, policy, generation);
     let kept_datasets: BTreeSet<TableName> =
-        kept.iter().filter_map(|id| state.migrations.get(id)).map(|m| m.dataset.clone()).collect();
+        kept.iter().filter_map(|id| state.migrations.get(id)).flat_map(Migration::datasets).cloned().collect();
     let mut migrations = earlier;
     let mut created = Vec::new();
-    for (dataset, target) in &policy.datasets {
-        if kept_datasets.contains(dataset) {
-            continue;
-        }
-        let id = create(state, stamp, policy, generation, owner, dataset, target);
+    for (dataset, target, merged) in policy.migrations(|dataset| !kept_datasets.contains(dataset)) {
+        let id = create(state, stamp, policy, generation, owner, (dataset, merged), target);
         created.push(id);
         migrations.push(id);
     }
@@ -100,8 +97,9 @@ pub(super) fn tables_found(
     let (policy, mut known) = (record.policy.clone(), state.datasets_of(record));
     let Some(owner) = state.active().map(|member| member.node).next() else { return Ok(Answer::Unchanged) };
     let new = datasets.iter().filter(|(dataset, _)| known.insert(dataset.clone()));
-    let created: Vec<MigrationId> =
-        new.map(|(dataset, target)| create(state, stamp, &policy, generation, owner, dataset, target)).collect();
+    let created: Vec<MigrationId> = new
+        .map(|(dataset, target)| create(state, stamp, &policy, generation, owner, (dataset, Vec::new()), target))
+        .collect();
     if created.is_empty() {
         return Ok(Answer::Unchanged);
     }
@@ -118,7 +116,7 @@ impl State {
     #[must_use]
     pub fn datasets_of(&self, record: &PolicyRecord) -> BTreeSet<TableName> {
         let all = record.migrations.iter().filter_map(|id| self.migrations.get(id));
-        all.filter(|one| one.stands_for == record.generation).map(|one| one.dataset.clone()).collect()
+        all.filter(|one| one.stands_for == record.generation).flat_map(Migration::datasets).cloned().collect()
     }
 }
 
@@ -191,7 +189,7 @@ fn create(
     policy: &AppliedPolicy,
     generation: Generation,
     owner: NodeId,
-    dataset: &TableName,
+    (dataset, merged): (&TableName, Vec<TableName>),
     target: &TableName,
 ) -> MigrationId {
     let id = MigrationId::derive(&policy.name, generation, dataset);
@@ -231,10 +229,12 @@ fn create(
         approved_rules: None,
         earlier: None,
         following: None,
+        merged,
     };
     let key = Claim::of(&policy.target_connection, target);
     let claimed = state.claims.get(&key).filter(|_| !defects::is(Defect::ClaimIgnored));
     match claimed.and_then(|other| state.migrations.get(other)) {
+        _ if policy.changes_tables => {}
         Some(other) => {
             migration.from = Some(Phase::Queued);
             migration.phase = Phase::Quarantined;

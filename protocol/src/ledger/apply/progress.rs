@@ -93,7 +93,9 @@ pub(super) fn replanned(
     let fits = match (batch, migration.step()) {
         (Some((id, attempt)), _) => migration.batch(id).and_then(|batch| batch.running) == Some(attempt),
         // The intent of a first publication stays until it is fulfilled or rolled back.
-        (None, step) => step == Phase::Validation || step == Phase::Commit && migration.round().is_some(),
+        (None, step) => {
+            step == Phase::Validation || step == Phase::Commit && (migration.round().is_some() || migration.is_change())
+        }
     };
     if !tolerates || !fits {
         return Err(wrong_phase(migration, "new plan"));

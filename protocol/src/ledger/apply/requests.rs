@@ -91,7 +91,7 @@ pub(super) fn requested(
     each(state, migrations, |state, id| {
         let migration = state.migrations.get(id).ok_or_else(|| unknown(*id))?;
         state.allows(migration, request)?;
-        if request == Request::Retry {
+        if request == Request::Retry && !state.changes_tables(migration) {
             let key = Claim::of(&migration.target_connection, &migration.target);
             state.claims.insert(key, *id);
         }
@@ -156,7 +156,8 @@ fn is_paused_by_source(migration: &Migration) -> bool {
 fn resume(migration: &mut Migration) -> &'static str {
     let from = migration.from.take().unwrap_or(Phase::Queued);
     migration.problem = None;
-    migration.difference = None;
+    // A round that was found to differ after its intent must not be sent, so its commit needs to know.
+    migration.difference = migration.difference.filter(|_| from == Phase::Commit && migration.round().is_some());
     match from {
         Phase::Preparation => migration.set_step(Phase::Queued),
         Phase::Validation | Phase::Commit | Phase::RollingBack => enter(migration, from),

@@ -52,6 +52,10 @@ pub struct AppliedPolicy {
     pub datasets: Vec<(TableName, TableName)>,
     /// Whether it has `follow`.
     pub follows: bool,
+    /// Whether the datasets of one target are one migration.
+    pub merges: bool,
+    /// Whether it changes targets that exist. Its migrations then claim no name.
+    pub changes_tables: bool,
 }
 
 impl AppliedPolicy {
@@ -82,7 +86,24 @@ impl AppliedPolicy {
             after: run.after.clone(),
             datasets,
             follows: policy.spec.follow.is_some(),
+            merges: policy.spec.strategy == crate::policy::Strategy::Merge,
+            changes_tables: policy.spec.target.if_exists.is_some(),
         })
+    }
+
+    /// The migrations of the datasets that `wanted` accepts: each one's first dataset, its target, and all its datasets if it is a
+    /// merge.
+    #[must_use]
+    pub fn migrations(&self, wanted: impl Fn(&TableName) -> bool) -> Vec<(&TableName, &TableName, Vec<TableName>)> {
+        let (mut all, mut by_target) = (Vec::new(), std::collections::BTreeMap::new());
+        for (dataset, target) in self.datasets.iter().filter(|(dataset, _)| wanted(dataset)) {
+            let position = if self.merges { *by_target.entry(target).or_insert(all.len()) } else { all.len() };
+            if position == all.len() {
+                all.push((dataset, target, Vec::new()));
+            }
+            all[position].2.extend(self.merges.then(|| dataset.clone()));
+        }
+        all
     }
 }
 
@@ -125,6 +146,10 @@ pub struct PlanSummary {
     pub notes: u32,
     /// Present if an approval is of the plan's rules, whatever files the source has.
     pub rules: Option<Box<RulesApproval>>,
+    /// Why its table can have no rounds, if it cannot.
+    pub without_rounds: Option<Box<str>>,
+    /// Whether it changes a table that exists.
+    pub is_change: bool,
 }
 
 /// The approval that a plan of a changing source needs.

@@ -285,6 +285,8 @@ pub struct Migration {
     pub earlier: Option<Box<EarlierRun>>,
     /// Rounds and lag of the published table.
     pub following: Option<Box<Following>>,
+    /// All source tables, if it is a merge. `dataset` is the first.
+    pub merged: Vec<TableName>,
 }
 
 impl Migration {
@@ -292,6 +294,23 @@ impl Migration {
     #[must_use]
     pub fn fence(&self) -> Fence {
         Fence { migration: self.id, run: self.run, epoch: self.epoch }
+    }
+
+    /// Its source tables.
+    pub fn datasets(&self) -> impl Iterator<Item = &TableName> {
+        std::iter::once(&self.dataset).chain(self.merged.iter().skip(1))
+    }
+
+    /// Whether its plan changes a table that exists.
+    #[must_use]
+    pub fn is_change(&self) -> bool {
+        self.plan.as_ref().is_some_and(|plan| plan.is_change)
+    }
+
+    /// Why its table can have no rounds, if it cannot.
+    #[must_use]
+    pub fn without_rounds(&self) -> Option<&str> {
+        self.plan.as_ref()?.without_rounds.as_deref()
     }
 
     /// The stage whose batches are not all done.

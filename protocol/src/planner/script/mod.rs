@@ -1,9 +1,11 @@
 //! Renders a plan as Spark SQL that builds the same table without Skein. The engine never runs it, so it is a second opinion.
 //! Where Spark cannot do the same, a comment says so.
 
+mod keys;
 mod source;
 mod spark_sql;
 mod target;
+mod union;
 
 use crate::expr::{Expression, Kind, quote_identifier as name, quote_text};
 use crate::plan::{OrderBy, Plan, PlannedRule, Rule};
@@ -14,8 +16,11 @@ use spark_sql::{Script, contains, order_term};
 /// The view of the source's rows.
 const SOURCE: &str = "skein_source";
 
+/// The column of a merge's union that names the table of each row.
+const ORIGIN: &str = "skein_origin";
 /// Functions that Spark lacks or computes otherwise, with the difference.
-const OTHERWISE: [(&str, &str); 6] = [
+const OTHERWISE: [(&str, &str); 7] = [
+    ("map", "fails on a repeated key"),
     ("greatest", "skips nulls, where Hive and Skein give null"),
     ("least", "skips nulls, where Hive and Skein give null"),
     ("substr", "differs for a position before the start, and for characters beyond U+FFFF"),
@@ -29,16 +34,22 @@ const OTHERWISE: [(&str, &str); 6] = [
 pub fn render(plan: &Plan) -> String {
     let mut script = Script::default();
     header(&mut script, plan);
-    let external_table = source::declare(&mut script, plan);
+    let external_tables = match plan.merged.is_empty() {
+        true => Vec::from_iter(source::declare(&mut script, &plan.source, SOURCE)),
+        false => union::declare(&mut script, plan),
+    };
+    keys::declare(&mut script, plan);
     let mut rows = SOURCE.to_owned();
     for (number, rule) in (1..).zip(&plan.rules) {
         let view = format!("skein_rule_{number}");
-        apply_rule(&mut script, plan, rule, &rows, &view);
-        rows = view;
+        if let Some(query) = rule_query(&mut script, plan, rule, &rows) {
+            script.statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {view} AS\n{query}"));
+            rows = view;
+        }
     }
     let table = target::write(&mut script, plan, &rows);
     checks(&mut script, plan, &table);
-    if let Some(external_table) = external_table {
+    for external_table in external_tables {
         script.section("The table is external: its files stay.");
         script.statement(&format!("DROP TABLE {external_table}"));
     }
@@ -60,9 +71,12 @@ fn header(script: &mut Script, plan: &Plan) {
     }
 }
 
-/// Declares `view` as the rows of `from` that the rule keeps.
-fn apply_rule(script: &mut Script, plan: &Plan, planned: &PlannedRule, from: &str, view: &str) {
-    let query = match &planned.rule {
+/// The rows of `from` that a rule over the source's columns keeps.
+fn rule_query(script: &mut Script, plan: &Plan, planned: &PlannedRule, from: &str) -> Option<String> {
+    let mut columns: Vec<_> =
+        plan.source.columns.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
+    columns.extend((!plan.merged.is_empty()).then_some((ORIGIN, &DataType::String)));
+    Some(match &planned.rule {
         Rule::Filter { sql } => {
             script.section(&format!("{}: keeps the rows for which the condition is true.", planned.id));
             note_functions(script, sql, Kind::Row);
@@ -71,29 +85,37 @@ fn apply_rule(script: &mut Script, plan: &Plan, planned: &PlannedRule, from: &st
         Rule::DropExactDuplicates => {
             script.section(&format!("{}: keeps one of equal rows.", planned.id));
             let all: Vec<String> = plan.source.columns.iter().map(|column| column.name.clone()).collect();
-            first_of_each(script, plan, from, &all, &[])
+            if plan.target.columns.iter().any(|column| column.origin == crate::plan::Origin::Table) {
+                script.difference("of equal rows in several tables it keeps any, so their origin may be another");
+            }
+            first_of_each(script, &columns, from, &all, &[])
         }
         Rule::KeepOne { key, order } => {
             script.section(&format!("{}: keeps the first row of each key.", planned.id));
             script.difference("among rows that tie in this order it keeps any; Skein decides by their checksums");
-            first_of_each(script, plan, from, key, order)
+            first_of_each(script, &columns, from, key, order)
         }
-    };
-    script.statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {view} AS\n{query}"));
+        Rule::Upsert { .. } => return None,
+    })
 }
 
-fn first_of_each(script: &mut Script, plan: &Plan, from: &str, key: &[String], order: &[OrderBy]) -> String {
-    let columns = &plan.source.columns;
-    let key: Vec<_> = columns.iter().filter(|column| key.contains(&column.name)).collect();
-    if key.iter().any(|column| contains(&column.data_type, |part| matches!(part, DataType::Float | DataType::Double))) {
+fn first_of_each(
+    script: &mut Script,
+    columns: &[(&str, &DataType)],
+    from: &str,
+    key: &[String],
+    order: &[OrderBy],
+) -> String {
+    let key: Vec<_> = columns.iter().filter(|(column, _)| key.iter().any(|one| one == column)).collect();
+    if key.iter().any(|(_, data_type)| contains(data_type, |part| matches!(part, DataType::Float | DataType::Double))) {
         script.difference("it takes 0.0 and -0.0 for the same value; Skein keeps them apart");
     }
-    let key: Vec<String> = key.iter().map(|column| spark_comparable(&name(&column.name), &column.data_type)).collect();
+    let key: Vec<String> = key.iter().map(|(column, data_type)| spark_comparable(&name(column), data_type)).collect();
     let order: Vec<String> = order.iter().map(order_term).collect();
     let order = if order.is_empty() { "1".to_owned() } else { order.join(", ") };
-    let all: Vec<String> = columns.iter().map(|column| name(&column.name)).collect();
+    let all: Vec<String> = columns.iter().map(|(column, _)| name(column)).collect();
     let mut rank = "skein_rank".to_owned();
-    while columns.iter().any(|column| column.name.eq_ignore_ascii_case(&rank)) {
+    while columns.iter().any(|(column, _)| column.eq_ignore_ascii_case(&rank)) {
         rank.push('_');
     }
     let window = format!("ROW_NUMBER() OVER (PARTITION BY {} ORDER BY {order})", key.join(", "));
@@ -111,6 +133,14 @@ fn checks(script: &mut Script, plan: &Plan, table: &str) {
     script.section("Checks. Skein also compares checksums of every batch.");
     script.statement(&format!("SELECT 'rows in the source' AS `check`, count(*) AS `found` FROM {SOURCE}"));
     script.statement(&format!("SELECT 'rows in the target' AS `check`, count(*) AS `found` FROM {table}"));
+    let table = if plan.change.is_some() { target::ROWS } else { table };
+    for check in plan.checks.rows.iter().filter(|_| plan.rejects.is_none()) {
+        let label = quote_text(&check.name);
+        script.statement(&format!(
+            "SELECT {label} AS `check`, count_if(NOT ({})) = 0 AS `holds` FROM {table}",
+            check.sql
+        ));
+    }
     for check in &plan.checks.sql {
         note_functions(script, &check.sql, Kind::Aggregate);
         let label = quote_text(&check.name);

@@ -1,18 +1,16 @@
 //! The part of a script that shows Spark the source's rows: by the table's name where a catalog has it, else from its files.
 
-use super::SOURCE;
 use super::spark_sql::{Script, contains, lines, properties, table_name, type_name};
 use crate::expr::{quote_identifier as name, quote_text};
 use crate::inspection::{
     DescribedBy, HIVE_NULL_PARTITION, LineReader, LinesFormat, OpenCsvFormat, RecordFormat, SourceColumn, SourceFormat,
     SparkCsvOptions, SparkTimePatterns, TextFormat, TimestampFormats,
 };
-use crate::plan::{Plan, PlanSource};
+use crate::plan::PlanSource;
 use crate::types::DataType;
 
-/// Declares the view [`SOURCE`]. Returns the external table that the script has to drop at its end, if it made one.
-pub(super) fn declare(script: &mut Script, plan: &Plan) -> Option<String> {
-    let source = &plan.source;
+/// Declares `view`. Returns the external table that the script has to drop at its end, if it made one.
+pub(super) fn declare(script: &mut Script, source: &PlanSource, view: &str) -> Option<String> {
     let mut external = None;
     let from = match &source.described_by {
         DescribedBy::Iceberg { snapshot, .. } => {
@@ -36,13 +34,13 @@ pub(super) fn declare(script: &mut Script, plan: &Plan) -> Option<String> {
             }
             match hive_storage(&source.format) {
                 Some(storage) => external.insert(external_table(script, source, &storage)).clone(),
-                None => files_view(script, source),
+                None => files_view(script, source, &view.replace("source", "files")),
             }
         }
     };
     let is_hive = !matches!(source.described_by, DescribedBy::Iceberg { .. });
     let values = lines(source.columns.iter().map(|column| value(column, is_hive)));
-    script.statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {SOURCE} AS\nSELECT\n{values}\nFROM {from}"));
+    script.statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {view} AS\nSELECT\n{values}\nFROM {from}"));
     external
 }
 
@@ -124,8 +122,8 @@ fn location(source: &PlanSource) -> String {
     })
 }
 
-fn files_view(script: &mut Script, source: &PlanSource) -> String {
-    let (view, columns) = ("skein_files", declarations(source.columns.iter()));
+fn files_view(script: &mut Script, source: &PlanSource, view: &str) -> String {
+    let columns = declarations(source.columns.iter());
     let (format, options) = match source.format.base() {
         SourceFormat::Lines(LinesFormat { reader: LineReader::SparkCsv(options), .. }) => ("csv", csv_options(options)),
         SourceFormat::Lines(LinesFormat { reader: LineReader::SparkJson(times), .. }) => ("json", time_options(times)),

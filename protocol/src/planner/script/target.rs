@@ -1,39 +1,118 @@
 //! The part of a script that creates the Iceberg table and fills it.
 
 use super::spark_sql::{Script, lines, order_term, properties, table_name, type_name};
-use crate::expr::{quote_identifier as name, quote_text};
+use super::{ORIGIN, first_of_each, keys, note_functions};
+use crate::expr::{Expression, Kind, quote_identifier as name, quote_text};
 use crate::partitioning::{PartitionField, Transform};
-use crate::plan::{Conversion, Origin, Plan, PlanTarget, TargetColumn};
+use crate::plan::change::ChangeMode;
+use crate::plan::{Conversion, OrderBy, Origin, Plan, PlanTarget, Rule, TargetColumn};
 use crate::types::DataType;
 
 /// Table properties that Spark refuses, because it sets them itself.
 const RESERVED: [&str; 4] = ["external", "location", "owner", "provider"];
 
-/// Creates the target from the view `rows`, and returns its name. It has no location, so Spark stays out of Skein's folder.
+/// The view of the rows that the target gets, where more happens to them than an insert.
+pub(super) const ROWS: &str = "skein_rows";
+
+/// Fills the target from the view `rows`, and returns its name.
 pub(super) fn write(script: &mut Script, plan: &Plan, rows: &str) -> String {
     let target = &plan.target;
     let table = table_name(&target.connection.0, &target.name);
     script.section(&format!("The target, in an Iceberg catalog that Spark calls {}.", target.connection));
+    if plan.change.is_none() {
+        create(script, target, &table);
+    }
+    let mut query = select(script, plan, rows);
+    let upsert = plan
+        .rules
+        .iter()
+        .find_map(|planned| if let Rule::Upsert { key, order } = &planned.rule { Some((key, order)) } else { None });
+    if let Some((key, order)) = upsert {
+        script.difference(
+            "among the source's rows that tie in the upsert's order it keeps any; Skein decides by their checksums",
+        );
+        let columns: Vec<_> = target.columns.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
+        query = first_of_each(script, &columns, &format!("(\n{query}\n)"), key, order);
+    }
+    let Some(change) = &plan.change else {
+        script.statement(&format!("INSERT INTO {table}\n{query}"));
+        return table;
+    };
+    script.statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {ROWS} AS\n{query}"));
+    match upsert {
+        Some((key, order)) => script.statement(&merge_into(&table, key, order)),
+        None if change.mode == ChangeMode::Append => {
+            script.statement(&format!("INSERT INTO {table} SELECT * FROM {ROWS}"))
+        }
+        None => {
+            script.statement("SET spark.sql.sources.partitionOverwriteMode=dynamic");
+            script.statement(&format!("INSERT OVERWRITE {table} SELECT * FROM {ROWS}"));
+        }
+    }
+    table
+}
+
+/// The table has no location, so Spark stays out of Skein's folder.
+fn create(script: &mut Script, target: &PlanTarget, table: &str) {
     for key in target.properties.keys().filter(|key| RESERVED.contains(&key.as_str())) {
         script.difference(&format!("it sets the table property {key} itself"));
     }
     let namespace = format!("{}.{}", name(&target.connection.0), name(&target.name.database));
     script.statement(&format!("CREATE NAMESPACE IF NOT EXISTS {namespace}"));
-    script.statement(&create_table(target, &table));
+    script.statement(&create_table(target, table));
     if !target.sort.is_empty() {
         let terms: Vec<String> = target.sort.iter().map(order_term).collect();
         script.statement(&format!("ALTER TABLE {table} WRITE LOCALLY ORDERED BY {}", terms.join(", ")));
     }
-    if target.columns.iter().any(|column| matches!(column.conversion, Conversion::Cast { .. })) {
-        script.difference("a value that does not fit its cast becomes null or wraps around; Skein stops");
-    }
-    let mut values = Vec::new();
-    for column in &target.columns {
-        let (value, name) = (value(script, plan, column), name(&column.name));
+}
+
+/// The target's columns of the rows of `from` that are not rejected.
+fn select(script: &mut Script, plan: &Plan, from: &str) -> String {
+    let (mut values, mut fits) = (Vec::new(), Vec::new());
+    for column in &plan.target.columns {
+        let (original, value) = value(script, plan, column);
+        if matches!(column.conversion, Conversion::Cast { .. }) {
+            fits.push(format!(
+                "(({original}) IS NULL OR try_cast({original} AS {}) IS NOT NULL)",
+                iceberg_type(&column.data_type)
+            ));
+        }
+        let name = name(&column.name);
         values.push(if value == name { name } else { format!("{value} AS {name}") });
     }
-    script.statement(&format!("INSERT INTO {table}\nSELECT\n{}\nFROM {rows}", lines(values)));
-    table
+    let query = format!("SELECT\n{}\nFROM {from}", lines(values));
+    plan.checks.rows.iter().for_each(|check| note_functions(script, &check.sql, Kind::Row));
+    let Some(rejects) = &plan.rejects else {
+        if !fits.is_empty() {
+            script.difference("a value that does not fit its cast becomes null or wraps around; Skein stops");
+        }
+        return query;
+    };
+    script.difference(&format!(
+        "it leaves out the rows that break a rule, and does not write them to {}",
+        rejects.target.name
+    ));
+    let only = |query: String, all: Vec<String>| {
+        if all.is_empty() { query } else { format!("{query}\nWHERE {}", all.join("\n  AND ")) }
+    };
+    let holds = plan.checks.rows.iter().map(|check| format!("({}) IS NOT FALSE", check.sql));
+    only(format!("SELECT * FROM (\n{}\n)", only(query, fits)), holds.collect())
+}
+
+/// The table's row stays only if it comes strictly before the source's.
+fn merge_into(table: &str, key: &[String], order: &[OrderBy]) -> String {
+    let on: Vec<String> = key.iter().map(|column| format!("t.{0} <=> s.{0}", name(column))).collect();
+    let stays = order.iter().rev().fold("FALSE".to_owned(), |later, term| {
+        let (column, sign) = (name(&term.column), if term.descending { ">" } else { "<" });
+        let (null, other) = if term.nulls_first { ("t", "s") } else { ("s", "t") };
+        let before =
+            format!("coalesce(t.{column} {sign} s.{column}, {null}.{column} IS NULL AND {other}.{column} IS NOT NULL)");
+        format!("{before} OR (t.{column} <=> s.{column} AND ({later}))")
+    });
+    format!(
+        "MERGE INTO {table} t USING {ROWS} s ON {}\nWHEN MATCHED AND NOT ({stays}) THEN UPDATE SET *\nWHEN NOT MATCHED THEN INSERT *",
+        on.join(" AND ")
+    )
 }
 
 fn iceberg_type(data_type: &DataType) -> String {
@@ -76,27 +155,39 @@ fn partition_field(field: &PartitionField) -> String {
     }
 }
 
-fn value(script: &mut Script, plan: &Plan, column: &TargetColumn) -> String {
+/// A column's value before and after its conversion.
+fn value(script: &mut Script, plan: &Plan, column: &TargetColumn) -> (String, String) {
     let to = iceberg_type(&column.data_type);
-    let from = match &column.origin {
-        Origin::Constant { value: None } => return format!("CAST(NULL AS {to})"),
-        Origin::Constant { value: Some(value) } if column.data_type == DataType::String => return quote_text(value),
-        Origin::Constant { value: Some(value) } => return format!("CAST({} AS {to})", quote_text(value)),
-        Origin::Source { column } => column,
+    let columns: Vec<_> = plan.source.columns.iter().map(|source| (source.name.as_str(), &source.data_type)).collect();
+    let (value, from) = match &column.origin {
+        Origin::Constant { value: None } => ("NULL".to_owned(), None),
+        Origin::Constant { value: Some(value) } => (quote_text(value), Some(DataType::String)),
+        Origin::Table => (ORIGIN.to_owned(), Some(DataType::String)),
+        Origin::Source { column } => {
+            (name(column), columns.iter().find(|(name, _)| name == column).map(|(_, from)| (*from).clone()))
+        }
+        Origin::Computed { sql, .. } => {
+            note_functions(script, sql, Kind::Row);
+            let expression = Expression::of_plan(sql, Kind::Row).expect("the planner has parsed it");
+            (expression.for_spark(&keys::hash), expression.typed(&columns).ok().map(|term| term.data_type))
+        }
     };
-    let source = plan.source.columns.iter().find(|source| source.name == *from);
-    let (value, source) = (name(from), &source.expect("a plan's columns come from its source").data_type);
-    match (source, &column.data_type) {
+    let is_computed = matches!(column.origin, Origin::Computed { .. });
+    let converted = match (&from, &column.data_type) {
         _ if column.conversion == Conversion::TrimPadding => format!("rtrim({value})"),
         // Skein writes ISO 8601, with a fraction of no, three or six digits.
-        (DataType::Timestamp, DataType::String) => {
+        (Some(DataType::Timestamp), DataType::String) => {
             format!(r"regexp_replace(date_format({value}, 'yyyy-MM-dd\'T\'HH:mm:ss.SSSSSS'), '([.]000)?000$', '')")
         }
-        (DataType::Float | DataType::Double, DataType::String) => {
-            script.difference(&format!("it writes very large and very small values of {from} with other exponents"));
+        (Some(DataType::Float | DataType::Double), DataType::String) => {
+            script.difference(&format!(
+                "it writes very large and very small values of {} with other exponents",
+                column.name
+            ));
             format!("CAST({value} AS {to})")
         }
-        _ if type_name(source, "timestamp") == to => value,
+        (Some(from), _) if type_name(from, "timestamp") == to && !is_computed => value.clone(),
         _ => format!("CAST({value} AS {to})"),
-    }
+    };
+    (value, converted)
 }

@@ -53,6 +53,7 @@ fn inspection() -> Inspection {
         notes: Vec::new(),
         target: TargetState { location: "/lake/music/plays".to_owned(), occupied_by: None },
         absent_columns: Default::default(),
+        inputs: Default::default(),
     }
 }
 

@@ -3,6 +3,7 @@
 //! Holds: [`Validate`], [`Approval`], [`Run`]. Not here: the judgement of evidence (`evidence`).
 
 mod column_glob;
+mod rows;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -18,6 +19,7 @@ use super::yaml::values::choice;
 use crate::expr::{Expression, Kind};
 use crate::ids::PolicyName;
 pub use column_glob::ColumnGlob;
+pub use rows::{Example, Rejects, RowCheck};
 
 /// Highest priority.
 pub const MAX_PRIORITY: u8 = 100;
@@ -43,6 +45,9 @@ pub struct Validate {
     /// SQL checks of the whole target table before it is published.
     #[serde(default)]
     pub checks: Vec<Check>,
+    /// Conditions on each row. A row that breaks one stops the table, or is rejected.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rows: Vec<RowCheck>,
     /// How many rows rules may remove, and which columns may lose all values.
     #[serde(default)]
     pub tolerances: Tolerances,
@@ -68,6 +73,7 @@ impl Default for Validate {
             each_batch: each_batch(),
             at_end: at_end(),
             checks: Vec::new(),
+            rows: Vec::new(),
             tolerances: Tolerances::default(),
             on_difference: OnDifference::default(),
             witness: None,
@@ -255,6 +261,7 @@ impl Decode for Validate {
                 each_batch,
                 at_end: at_end.unwrap_or_else(self::at_end),
                 checks: fields.or("checks", Vec::new()),
+                rows: fields.or("rows", Vec::new()),
                 tolerances: fields.or("tolerances", Tolerances::default()),
                 on_difference: fields.or("onDifference", OnDifference::default()),
                 witness: fields.optional("witness"),

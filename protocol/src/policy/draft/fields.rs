@@ -3,8 +3,11 @@
 //! A field is named by its place, so an error's path names the field that it is about. A field whose text is as it was shown
 //! changes nothing: what a form does not know, it does not lose.
 
+use std::sync::LazyLock;
+
 use super::{Draft, Part, steps};
 use crate::policy::error::PathSegment;
+use crate::policy::rule_forms;
 use crate::policy::yaml::scalar::{Meaning, meaning};
 
 /// How a part of a document looks as one text.
@@ -41,8 +44,8 @@ const fn field(path: &'static str, shape: Shape, default: &'static str) -> Field
     Field { path, shape, default }
 }
 
-/// All fields.
-pub const FIELDS: &[Field] = &[
+/// The fields that are not of column rules.
+const FIELDS: &[Field] = &[
     field("metadata.name", Shape::Text, ""),
     field("metadata.owner", Shape::Text, ""),
     field("metadata.labels", Shape::Pairs, ""),
@@ -56,24 +59,21 @@ pub const FIELDS: &[Field] = &[
     field("spec.target.partitioning[].column", Shape::Text, ""),
     field("spec.target.partitioning[].transform", Shape::Text, "identity"),
     field("spec.target.sortBy", Shape::Order, ""),
+    field("spec.target.ifExists", Shape::Text, "refuse"),
+    field("spec.target.upsert.key", Shape::Lines, ""),
+    field("spec.target.upsert.orderBy", Shape::Order, ""),
+    field("spec.target.originColumn", Shape::Text, ""),
+    field("spec.strategy", Shape::Text, "auto"),
+    field("spec.rejects.maxPercent", Shape::Bare, ""),
+    field("spec.rejects.table", Shape::Text, ""),
+    field("spec.validate.rows[].name", Shape::Text, ""),
+    field("spec.validate.rows[].sql", Shape::Text, ""),
+    field("spec.validate.rows[].ifMissing", Shape::Text, "refuse"),
     field("spec.filter", Shape::Text, ""),
     field("spec.clean[].dropDuplicates", Shape::Text, ""),
     field("spec.clean[].keepOne.key", Shape::Lines, ""),
     field("spec.clean[].keepOne.orderBy", Shape::Order, ""),
     field("spec.clean[].keepOne.ifMissing", Shape::Text, "refuse"),
-    field("spec.schema.add[].name", Shape::Text, ""),
-    field("spec.schema.add[].type", Shape::Text, ""),
-    field("spec.schema.add[].default", Shape::Quoted, ""),
-    field("spec.schema.add[].doc", Shape::Text, ""),
-    field("spec.schema.add[].ifExists", Shape::Text, "refuse"),
-    field("spec.schema.rename[].from", Shape::Text, ""),
-    field("spec.schema.rename[].to", Shape::Text, ""),
-    field("spec.schema.rename[].ifMissing", Shape::Text, "refuse"),
-    field("spec.schema.drop[].column", Shape::Text, ""),
-    field("spec.schema.drop[].ifMissing", Shape::Text, "refuse"),
-    field("spec.schema.cast[].column", Shape::Text, ""),
-    field("spec.schema.cast[].type", Shape::Text, ""),
-    field("spec.schema.cast[].ifMissing", Shape::Text, "refuse"),
     field("spec.validate.checks[].name", Shape::Text, ""),
     field("spec.validate.checks[].sql", Shape::Text, ""),
     field("spec.validate.checks[].ifMissing", Shape::Text, "refuse"),
@@ -94,16 +94,20 @@ pub const FIELDS: &[Field] = &[
     field("spec.run.memory", Shape::Text, ""),
 ];
 
-/// Lists whose items have fields of their own. An item of which nothing is left but what [`MANNERS`] say goes.
-const ROWS: [&str; 7] = [
-    "spec.target.partitioning",
-    "spec.clean",
-    "spec.schema.add",
-    "spec.schema.rename",
-    "spec.schema.drop",
-    "spec.schema.cast",
-    "spec.validate.checks",
-];
+/// All fields.
+static ALL: LazyLock<Vec<Field>> = LazyLock::new(|| {
+    let of_rules = rule_forms().iter().flat_map(|rule| {
+        rule.fields.iter().map(|one| {
+            let shape = match one.kind.as_str() {
+                "DefaultValue" => Shape::Quoted,
+                "integer" => Shape::Bare,
+                _ => Shape::Text,
+            };
+            field(format!("spec.schema.{}[].{}", rule.key, one.key).leak(), shape, &one.default)
+        })
+    });
+    FIELDS.iter().copied().chain(of_rules).collect()
+});
 /// Keys that say how a rule works, and nothing without one.
 const MANNERS: [&str; 2] = ["ifMissing", "ifExists"];
 /// How [`Shape::Mode`] says that there is a list.
@@ -131,6 +135,20 @@ impl Moved {
 }
 
 impl Field {
+    /// Every field.
+    #[must_use]
+    pub fn all() -> &'static [Self] {
+        &ALL
+    }
+
+    /// The lists whose items have fields of their own.
+    #[must_use]
+    pub fn lists() -> Vec<&'static str> {
+        let mut lists: Vec<&str> = ALL.iter().filter_map(|field| Some(field.path.split_once("[]")?.0)).collect();
+        lists.dedup();
+        lists
+    }
+
     /// The field at a place.
     #[must_use]
     pub fn at(path: &str) -> Option<Self> {
@@ -142,7 +160,7 @@ impl Field {
                 pattern.push(c);
             }
         }
-        FIELDS.iter().find(|field| field.path == pattern).copied()
+        ALL.iter().find(|field| field.path == pattern).copied()
     }
 
     /// The place of the field that a place belongs to: an item of a list belongs to the field that shows the list.
@@ -195,7 +213,7 @@ impl Draft {
     /// Takes away items of which nothing is left, and gives the others the form that documents have.
     fn tidy(&mut self) -> Moved {
         let mut moved = Moved::default();
-        for list in ROWS {
+        for list in Field::lists() {
             let Some(Part::List(items)) = self.root.find(&steps(list)) else { continue };
             let all = std::mem::take(items);
             for (then, mut item) in all.into_iter().enumerate().filter(|(_, item)| !item.is_blank()) {
@@ -203,7 +221,11 @@ impl Draft {
                 if now != then {
                     moved.0.push((format!("{list}[{now}]"), format!("{list}[{then}]")));
                 }
-                item.settle(list == "spec.schema.drop");
+                item.settle(
+                    rule_forms()
+                        .iter()
+                        .any(|rule| rule.is_short && list.strip_prefix("spec.schema.") == Some(rule.key)),
+                );
                 items.push(item);
             }
             // Partition fields are asked for where none is named: that is an error, and no wish for the default.

@@ -17,7 +17,7 @@ use super::error::{PathSegment, PolicyError};
 use super::yaml::scalar::Meaning;
 use super::yaml::tree::{self, Node, Value};
 pub use choice::{Looked, Selection};
-pub use fields::{FIELDS, Field, Moved, Shape};
+pub use fields::{Field, Moved, Shape};
 pub use mapping::{Addition, ColumnWish, GENERAL_RULES};
 
 /// A document that is being written.
@@ -41,9 +41,9 @@ enum Part {
 /// Keys in the order in which documents have them; others go behind them.
 const ORDER: &str = "\
 apiVersion kind metadata spec connection name owner labels description source target strategy filter clean schema \
-exceptions validate follow verify cutover approval run datasets include exclude partitioning sortBy formatVersion fileSize \
-zstdLevel tableProperties add rename drop cast describe types from to column transform direction nulls type \
-default doc key orderBy eachBatch final checks sql tolerances onDifference ifExists ifMissing required by count \
+exceptions validate rejects examples follow verify cutover approval run datasets include exclude partitioning sortBy formatVersion fileSize \
+zstdLevel tableProperties add rename drop cast describe compute types in out from to column transform direction nulls type \
+default doc key orderBy eachBatch final checks rows sql tolerances onDifference ifExists upsert ifMissing required by count \
 notBySubmitter priority after maxParallel attempts memory every settle rescan maxLag keep newColumns maxDropPercent";
 
 impl Default for Draft {

@@ -19,7 +19,7 @@ const USUAL: [(&str, &str); 8] = [
 /// Lists that say something by being empty.
 const SAYING: [&str; 2] = ["orderBy", "eachBatch"];
 /// Mappings whose keys are people's own.
-const NAMED: [&str; 2] = ["labels", "tableProperties"];
+const NAMED: [&str; 4] = ["labels", "tableProperties", "in", "out"];
 /// Sections of which a blank document has everything that is meant where nothing is said.
 const SECTIONS: [&str; 5] = ["schema", "validate", "approval", "run", "target"];
 
@@ -67,13 +67,15 @@ fn part(value: &Json, named: bool) -> Option<Part> {
             for (key, member) in members {
                 let is_usual = !named && USUAL.iter().any(|(name, value)| name == key && member == value);
                 let is_empty = member.as_array().is_some_and(Vec::is_empty) && !SAYING.contains(&key.as_str());
-                let within = part(member, NAMED.contains(&key.as_str()));
+                let null = || named.then(|| Part::Value { text: "null".to_owned(), bare: true });
+                let within = part(member, NAMED.contains(&key.as_str())).or_else(null);
                 if let Some(part) = within.filter(|part| !is_usual && !is_empty && *part != Part::Map(Vec::new())) {
                     let place = insert(&mut entries, key);
                     entries[place].1 = part;
                 }
             }
-            let is_short = members.len() == 2 && members.contains_key("ifMissing") && members.contains_key("column");
+            let is_short =
+                !named && members.len() == 2 && members.contains_key("ifMissing") && members.contains_key("column");
             match entries.as_mut_slice() {
                 [(_, column)] if is_short => std::mem::replace(column, Part::Map(Vec::new())),
                 _ => Part::Map(entries),

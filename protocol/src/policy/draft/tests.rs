@@ -2,14 +2,14 @@
 
 use proptest::prelude::*;
 
-use super::{Draft, FIELDS, Shape, has_remarks};
+use super::{Draft, Field, Shape, has_remarks};
 use crate::policy::tests::documented;
 use crate::policy::{Policy, parse};
 
 /// The fields of a form that shows all of a document, and room for one more item in each list.
 fn form(draft: &Draft) -> Vec<(String, String)> {
     let mut fields = Vec::new();
-    for field in FIELDS {
+    for field in Field::all() {
         match field.path.split_once("[]") {
             None => fields.push(field.path.to_owned()),
             Some((list, rest)) => fields.extend((0..=draft.len(list)).map(|index| format!("{list}[{index}]{rest}"))),
@@ -130,11 +130,11 @@ fn comments_and_aliases_are_noticed_and_other_hashes_are_not() {
 proptest! {
     #[test]
     fn from_a_form_to_yaml_and_back_nothing_is_lost(
-        said in proptest::collection::vec((0..FIELDS.len(), 0..3_usize, "[ -~äß€\u{85}\u{2028}😀]{0,12}|#[a-z]|true|0x1F|~|- a|a: b"), 1..12),
+        said in proptest::collection::vec((0..Field::all().len(), 0..3_usize, "[ -~äß€\u{85}\u{2028}😀]{0,12}|#[a-z]|true|0x1F|~|- a|a: b"), 1..12),
     ) {
         let mut draft = Draft::read(documented()[0]).unwrap();
         for (field, index, text) in said {
-            let field = FIELDS[field];
+            let field = Field::all()[field];
             let path = field.path.replace("[]", &format!("[{index}]"));
             let text = match field.shape {
                 // One of the words that the form offers.

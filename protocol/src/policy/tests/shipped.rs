@@ -55,14 +55,17 @@ fn keys(document: &Value, found: &mut BTreeSet<String>) {
 }
 
 #[test]
-fn the_complete_example_uses_every_key_of_the_schema() {
+fn the_complete_examples_use_every_key_of_the_schema() {
     let (mut known, mut used) = (BTreeSet::new(), BTreeSet::new());
     properties(&json_schema(), &mut known);
-    let text = documented()[1];
-    let policy = parse(text).unwrap_or_else(|errors| panic!("{errors:#?}"));
-    keys(&serde_json::to_value(&policy).unwrap(), &mut used);
-    // Labels and properties of tables have keys of their own.
-    for key in ["wave", "tier", "gc.enabled", "domain"] {
+    let examples = &documented()[1..];
+    for text in examples {
+        let policy = parse(text).unwrap_or_else(|errors| panic!("{errors:#?}"));
+        keys(&serde_json::to_value(&policy).unwrap(), &mut used);
+    }
+    let text = examples.concat();
+    // Labels, properties of tables and the rows of examples have keys of their own.
+    for key in ["wave", "tier", "gc.enabled", "domain", "title", "country", "plays"] {
         used.remove(key);
     }
     assert_eq!(used, known);

@@ -128,11 +128,18 @@ impl<'t> Decoder<'t> {
         None
     }
 
-    /// An SQL expression with a truth value. Its errors are placed at the characters that they are about.
-    pub(crate) fn predicate(&mut self, node: &Node, kind: Kind) -> Option<Expression> {
-        let text = self.text(node)?;
-        let expression = match Expression::parse(text, kind) {
-            Ok(expression) => expression,
+    /// Whether another key of the same mapping as the present one has an error.
+    pub(crate) fn is_sibling_broken(&self, key: &str) -> bool {
+        let mut path = self.path.clone();
+        path.pop();
+        path.push(PathSegment::Key(key.to_owned()));
+        self.errors.iter().any(|error| error.path == path.to_string())
+    }
+
+    /// An SQL expression. Its errors are placed at the characters that they are about.
+    pub(crate) fn expression(&mut self, node: &Node, kind: Kind) -> Option<Expression> {
+        match Expression::parse(self.text(node)?, kind) {
+            Ok(expression) => Some(expression),
             Err(errors) => {
                 for error in errors.0 {
                     let at = match &node.value {
@@ -141,9 +148,14 @@ impl<'t> Decoder<'t> {
                     };
                     self.report(at, PolicyCode::PolicyBadExpression, error.message, error.hint);
                 }
-                return None;
+                None
             }
-        };
+        }
+    }
+
+    /// An SQL expression with a boolean value.
+    pub(crate) fn predicate(&mut self, node: &Node, kind: Kind) -> Option<Expression> {
+        let expression = self.expression(node, kind)?;
         if !expression.may_be_boolean() {
             let hint = Some("compare it: ... = 0".to_owned());
             self.report(node.at, PolicyCode::PolicyBadExpression, "the expression is neither true nor false", hint);
@@ -177,6 +189,14 @@ impl<'t> Decoder<'t> {
             }
         }
     }
+}
+
+/// A list with at least one item, and none twice.
+pub(crate) fn filled<T: Decode + PartialEq>(node: &Node, decoder: &mut Decoder<'_>) -> Vec<T> {
+    if matches!(&node.value, Value::List(items) if items.is_empty()) {
+        decoder.report(node.at, PolicyCode::PolicyOutOfRange, "the list is empty; at least one item is needed", None);
+    }
+    distinct(node, decoder)
 }
 
 /// A list; items that stand in it twice are noted. Broken items are equal to nothing.

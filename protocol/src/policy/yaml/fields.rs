@@ -4,7 +4,7 @@
 
 use std::ops::RangeInclusive;
 
-use super::decode::{Decode, Decoder, distinct};
+use super::decode::{Decode, Decoder, distinct, filled};
 use super::scalar::Meaning;
 use super::tree::{Entry, Node, Position, Value};
 use crate::expr::nearest::nearest;
@@ -58,19 +58,7 @@ impl<'d, 'n, 't> Fields<'d, 'n, 't> {
 
     /// A list that must be there, with at least one item and nothing twice.
     pub(crate) fn some<T: Decode + PartialEq>(&mut self, key: &'static str) -> Vec<T> {
-        let items = self.with(key, |node, decoder| {
-            let empty = matches!(&node.value, Value::List(items) if items.is_empty());
-            if empty {
-                decoder.report(
-                    node.at,
-                    PolicyCode::PolicyOutOfRange,
-                    "the list is empty; at least one item is needed",
-                    None,
-                );
-            }
-            distinct(node, decoder)
-        });
-        items.unwrap_or_else(|| {
+        self.with(key, filled).unwrap_or_else(|| {
             self.missing(key);
             Vec::new()
         })

@@ -2,6 +2,7 @@
 
 pub(crate) mod decode;
 mod fields;
+pub(crate) mod keys;
 pub(crate) mod names;
 pub(super) mod places;
 pub(crate) mod scalar;

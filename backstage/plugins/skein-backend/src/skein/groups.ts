@@ -1,5 +1,5 @@
 // Skein's rules for groups, applied as its nodes apply them: the first rule that matches a group counts.
-import type { Grant, GroupRule, Role } from '@skein/backstage-plugin-common';
+import type { Rights, GroupRule, Role } from '@skein/backstage-plugin-common';
 import type { Fleet } from './Fleet';
 
 const TEAM = '{team}';
@@ -15,7 +15,7 @@ export async function readRules(fleet: Fleet, portal: string): Promise<GroupRule
   return found.groups;
 }
 
-export function grantOf(rules: GroupRule[], group: string): Grant | undefined {
+export function grantOf(rules: GroupRule[], group: string): Rights | undefined {
   const name = group.toLowerCase();
   for (const rule of rules) {
     const [before, after] = rule.group.toLowerCase().split(TEAM);

@@ -1,6 +1,6 @@
 import { usePermission } from '@backstage/plugin-permission-react';
 import {
-  type Action,
+  type PortalAction,
   type Role,
   skeinApplyPermission,
   skeinApprovePermission,
@@ -9,13 +9,13 @@ import {
 } from '@skein/backstage-plugin-common';
 import { useRead } from './hooks';
 
-export function isDecision(action: Action): boolean {
+export function isDecision(action: PortalAction): boolean {
   return action === 'approve' || action === 'reject';
 }
 
 export type Rights = {
   /** Without a team: in any team. */
-  may(action: Action, team?: string): boolean;
+  may(action: PortalAction, team?: string): boolean;
   mayApply: boolean;
 };
 

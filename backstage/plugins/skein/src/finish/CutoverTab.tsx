@@ -1,5 +1,5 @@
 import { Button, Text } from '@backstage/ui';
-import type { Cutover, CutoverDecision, MigrationRow, Retirement } from '@skein/backstage-plugin-common';
+import type { CutoverView, CutoverDecision, MigrationRow, Retirement } from '@skein/backstage-plugin-common';
 import { useState } from 'react';
 import { useRead } from '../api/hooks';
 import { useRights } from '../api/rights';
@@ -62,7 +62,7 @@ export function CutoverTab({ row }: { row: MigrationRow }): JSX.Element {
 }
 
 function Request({ id, onClose }: { id: string; onClose: () => void }): JSX.Element {
-  const preview = useRead<Cutover>('/cutovers', { body: { migrations: [id], dryRun: true } });
+  const preview = useRead<CutoverView>('/cutovers', { body: { migrations: [id], dryRun: true } });
   const body = preview.value && !preview.value.problem ? { migrations: [id] } : undefined;
   return (
     <Confirm verb="Cut over" path="/cutovers" body={body} onClose={onClose}>
@@ -74,7 +74,7 @@ function Request({ id, onClose }: { id: string; onClose: () => void }): JSX.Elem
 function Last({ of, team }: { of: number; team: string }): JSX.Element {
   const rights = useRights();
   return (
-    <Await loaded={useRead<Cutover>(`/cutovers/${of}`, { live: true })}>
+    <Await loaded={useRead<CutoverView>(`/cutovers/${of}`, { live: true })}>
       {cutover => (
         <>
           <Text as="p" weight="bold" role="status">
@@ -102,7 +102,7 @@ function Last({ of, team }: { of: number; team: string }): JSX.Element {
   );
 }
 
-function Steps({ cutover: { steps, tables, problem } }: { cutover: Cutover }): JSX.Element {
+function Steps({ cutover: { steps, tables, problem } }: { cutover: CutoverView }): JSX.Element {
   return (
     <>
       {problem && <ProblemAlert problem={problem} />}

@@ -1,7 +1,7 @@
 import { useRouteRef } from '@backstage/core-plugin-api';
 import { Button, ButtonLink, Card, CardBody, Container, Header, Table, Text } from '@backstage/ui';
 import {
-  type Action,
+  type PortalAction,
   counted,
   type Facets,
   type MigrationRow,
@@ -43,7 +43,7 @@ export function MigrationsPage(): JSX.Element {
   );
   const facets = useRead<Facets>(withQuery('/migrations/facets', filter), { live: true, keep: true }).value;
   const columnConfig = useMemo(() => columns(root), [root]);
-  const actions = (Object.keys(ACTIONS) as Action[]).filter(action => rights.may(action));
+  const actions = (Object.keys(ACTIONS) as PortalAction[]).filter(action => rights.may(action));
   const sort = filter.sort ?? 'dataset';
 
   return (

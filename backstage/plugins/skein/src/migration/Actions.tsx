@@ -1,8 +1,8 @@
 import { Alert, Button } from '@backstage/ui';
 import {
-  type Action,
+  type PortalAction,
   type ActionAnswer,
-  type Approval,
+  type ApprovalRow,
   counted,
   type MigrationDetail,
   type PlanDifference,
@@ -17,15 +17,19 @@ import { Await, ProblemAlert, RequestAlert } from '../parts/problems';
 import styles from '../parts/styles.module.css';
 
 /** Whose turn it is, and the buttons for what this person may do now. */
-export function Actions({ detail: { row, allowed } }: { detail: MigrationDetail }): JSX.Element {
+export function Actions({ detail: { row, allowed, withoutRounds } }: { detail: MigrationDetail }): JSX.Element {
   const rights = useRights();
-  const approval = useRead<Approval | null>(row.phase === 'approval' ? `/migrations/${row.id}/approval` : undefined, {
-    live: true,
-  }).value;
+  const approval = useRead<ApprovalRow | null>(
+    row.phase === 'approval' ? `/migrations/${row.id}/approval` : undefined,
+    {
+      live: true,
+    },
+  ).value;
   const [request, setRequest] = useState<ActionRequest>();
   const sync = useWrite<ActionAnswer>();
-  const maySync = row.phase === 'committed' && !row.follow?.handover && rights.may('resume', row.team);
-  const decisions: Action[] = [];
+  const maySync =
+    row.phase === 'committed' && !withoutRounds && !row.follow?.handover && rights.may('resume', row.team);
+  const decisions: PortalAction[] = [];
   if (approval && !approval.refused) decisions.push('approve');
   if (approval?.mayReject) decisions.push('reject');
   const actions = [...decisions, ...allowed].filter(action => action in ACTIONS && rights.may(action, row.team));
@@ -68,7 +72,7 @@ function Turn({
   approval: { submittedBy, wanted, given, refused },
   mine,
 }: {
-  approval: Approval;
+  approval: ApprovalRow;
   mine: boolean;
 }): JSX.Element {
   return (

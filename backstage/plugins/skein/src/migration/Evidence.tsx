@@ -54,6 +54,7 @@ function TableEvidence({ table }: { table: NonNullable<Report['table']> }): JSX.
         heads={['What', 'Rows', 'Checksum']}
         rows={[
           line('Read from the source', table.source),
+          ...(table.sources ?? []).map(({ dataset, read }) => line(`of which from ${dataset}`, read)),
           ...table.removed.map(({ rule, rows }) => line(`Removed by ${rule}`, rows)),
           line('Expected in the target', table.expected),
           line('Found in the target', table.found),

@@ -7,6 +7,7 @@ import { Verification } from '../finish/Verification';
 import { number, time } from '../parts/format';
 import { Rows, Section, Stack } from '../parts/layout';
 import { PhaseLabel } from '../parts/phases';
+import { SampleRows } from '../parts/SampleRows';
 import { Actions } from './Actions';
 import { Evidence } from './Evidence';
 import { Log } from './Log';
@@ -16,21 +17,25 @@ import { Status } from './Status';
 
 export function MigrationView({ detail }: { detail: MigrationDetail }): JSX.Element {
   const { row, batches, history } = detail;
-  const mayUndo = useRights().may('rollback', row.team) && !row.follow?.handover;
+  const rights = useRights();
+  const seesRows = row.plan && (rights.may('approve', row.team) || rights.may('retry', row.team));
+  const mayUndo = rights.may('rollback', row.team) && !row.follow?.handover;
   // A key makes a tab read its document again when that has changed.
   const tabs = {
     Plan: <PlanTab key={`${row.plan} ${row.problem}`} row={row} />,
+    ...(seesRows && { 'Sample rows': <SampleRows key={row.plan} path={`/migrations/${row.id}/preview?rows=4`} /> }),
     Evidence: <Evidence key={`${row.run} ${row.phase}`} id={row.id} />,
-    ...((row.follow || row.phase === 'committed') && {
-      Rounds: (
-        <>
-          <Rounds key={row.follow?.rounds} id={row.id} />
-          {mayUndo && <PartialRollback id={row.id} />}
-        </>
-      ),
-      Verification: <Verification row={row} />,
-      'Cut-over': <CutoverTab row={row} />,
-    }),
+    ...((row.follow || row.phase === 'committed') &&
+      !detail.withoutRounds && {
+        Rounds: (
+          <>
+            <Rounds key={row.follow?.rounds} id={row.id} />
+            {mayUndo && <PartialRollback id={row.id} />}
+          </>
+        ),
+        Verification: <Verification row={row} />,
+        'Cut-over': <CutoverTab row={row} />,
+      }),
     Batches: (
       <Rows
         title={batches.length < row.batches ? `The first ${number(batches.length)} batches` : 'Batches'}

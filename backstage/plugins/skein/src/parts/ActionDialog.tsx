@@ -1,5 +1,5 @@
 import { Alert, Button, Dialog, DialogBody, DialogFooter, DialogHeader, Text, TextField } from '@backstage/ui';
-import { type Action, type ActionAnswer, type ActionPreview, counted } from '@skein/backstage-plugin-common';
+import { type PortalAction, type ActionAnswer, type Preview, counted } from '@skein/backstage-plugin-common';
 import { useState } from 'react';
 import { useRead, useWrite } from '../api/hooks';
 import { isDecision } from '../api/rights';
@@ -10,7 +10,7 @@ import styles from './styles.module.css';
 
 const SHOWN = 8;
 
-export const ACTIONS: Record<Action, { verb: string; effect: string; destructive?: boolean }> = {
+export const ACTIONS: Record<PortalAction, { verb: string; effect: string; destructive?: boolean }> = {
   approve: { verb: 'Approve', effect: 'With all its approvals, a table is copied, checked and published.' },
   reject: { verb: 'Reject', effect: 'A rejected migration ends, and publishes nothing.', destructive: true },
   pause: { verb: 'Pause', effect: 'Finished batches are kept until you resume.' },
@@ -24,13 +24,13 @@ export const ACTIONS: Record<Action, { verb: string; effect: string; destructive
   rollback: {
     verb: 'Roll back',
     effect:
-      'The published table is withdrawn. For some minutes its readers find an empty table. The source stays as it is.',
+      'The published table is withdrawn. For some minutes its readers find an empty table. A table that existed before stays, without the change. The source stays as it is.',
     destructive: true,
   },
 };
 
 export type ActionRequest = {
-  action: Action;
+  action: PortalAction;
   scope: { migrations: string[] } | { filter: Record<string, string> };
   /** The plan that the person has read. Skein refuses the decision if the plan is another by now. */
   plan?: string | null;
@@ -44,7 +44,7 @@ export function ActionDialog({
   onClose,
 }: ActionRequest & { onClose: (acted: boolean) => void }): JSX.Element {
   const { verb, effect, destructive } = ACTIONS[action];
-  const preview = useRead<ActionPreview>('/actions/preview', { body: { action, ...scope } });
+  const preview = useRead<Preview>('/actions/preview', { body: { action, ...scope } });
   const write = useWrite<ActionAnswer>();
   const [reason, setReason] = useState('');
   const seen = preview.value?.seen ?? [];
@@ -69,7 +69,7 @@ export function ActionDialog({
           {write.value ? (
             <Outcome answer={write.value} />
           ) : (
-            <Await loaded={preview}>{value => <Preview preview={value} effect={effect} />}</Await>
+            <Await loaded={preview}>{value => <Affected preview={value} effect={effect} />}</Await>
           )}
           {!write.value && seen.length > 0 && (
             <TextField label="Reason" secondaryLabel="for the audit log" value={reason} onChange={setReason} />
@@ -91,7 +91,7 @@ export function ActionDialog({
   );
 }
 
-function Preview({ preview, effect }: { preview: ActionPreview; effect: string }): JSX.Element {
+function Affected({ preview, effect }: { preview: Preview; effect: string }): JSX.Element {
   const more = preview.seen.length - SHOWN;
   return (
     <>

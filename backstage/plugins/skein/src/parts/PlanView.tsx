@@ -1,5 +1,5 @@
 import { Alert, Text } from '@backstage/ui';
-import type { Column, Plan, Rule } from '@skein/backstage-plugin-common';
+import type { TargetColumn, PlanOutline, Rule } from '@skein/backstage-plugin-common';
 import { sentence } from './format';
 import { Code, Rows, Stack } from './layout';
 import styles from './styles.module.css';
@@ -11,20 +11,26 @@ function effectOf(rule: Rule): string {
     case 'dropExactDuplicates':
       return 'removes rows that are exact duplicates';
     case 'keepOne':
+    case 'upsert':
       return `keeps one row for each ${rule.key.join(', ')}`;
     default:
       return 'removes rows, as the script says';
   }
 }
 
-export function PlanView({ plan }: { plan: Plan }): JSX.Element {
+export function PlanView({ plan }: { plan: PlanOutline }): JSX.Element {
   const types = new Map(plan.source.columns.map(({ name, type }) => [name, type]));
-  const originOf = ({ origin }: Column): string =>
-    origin.kind === 'source'
-      ? `${origin.column} ${types.get(origin.column)}`
-      : `added, with ${JSON.stringify(origin.value)}`;
+  const originOf = ({ origin }: TargetColumn): string => {
+    if (origin.kind === 'source') return `${origin.column} ${types.get(origin.column)}`;
+    if (origin.kind === 'computed') return origin.sql;
+    return origin.kind === 'table' ? "the name of the row's table" : `added, with ${JSON.stringify(origin.value)}`;
+  };
   const notes = [...plan.rules.map(({ id, rule }) => `${id} ${effectOf(rule)}`), ...plan.notes];
-  const kept = new Set(plan.target.columns.flatMap(({ origin }) => (origin.kind === 'source' ? origin.column : [])));
+  const kept = new Set(
+    plan.target.columns.map(
+      ({ origin }) => ('column' in origin && origin.column) || ('replaces' in origin && origin.replaces),
+    ),
+  );
   const dropped = plan.source.columns.filter(({ name }) => !kept.has(name));
   return (
     <Stack>

@@ -58,8 +58,8 @@ export function Rows({ title, heads, rows }: { title: string; heads: string[]; r
       <caption>{title}</caption>
       <thead>
         <tr>
-          {heads.map(head => (
-            <th key={head} scope="col">
+          {heads.map((head, column) => (
+            <th key={column} scope="col">
               {head}
             </th>
           ))}
@@ -69,7 +69,7 @@ export function Rows({ title, heads, rows }: { title: string; heads: string[]; r
         {rows.map((cells, row) => (
           <tr key={row}>
             {cells.map((cell, column) => (
-              <td key={heads[column]}>{cell}</td>
+              <td key={column}>{cell}</td>
             ))}
           </tr>
         ))}

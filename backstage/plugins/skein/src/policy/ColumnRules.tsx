@@ -1,13 +1,7 @@
-import { Button, TextField } from '@backstage/ui';
+import { Button, Select, TextField } from '@backstage/ui';
+import { RULE_FORMS } from '@skein/backstage-plugin-common';
 import styles from '../parts/styles.module.css';
 import type { ColumnRule } from './draft';
-
-const KINDS: Record<ColumnRule['kind'], { button: string; column: string; argument?: string }> = {
-  add: { button: 'Add a column', column: 'New column', argument: 'Its type' },
-  rename: { button: 'Rename a column', column: 'Column to rename', argument: 'New name' },
-  cast: { button: 'Change a type', column: 'Column to cast', argument: 'New type' },
-  drop: { button: 'Drop a column', column: 'Column to drop' },
-};
 
 export function ColumnRules({
   rules,
@@ -19,16 +13,32 @@ export function ColumnRules({
   return (
     <>
       {rules.map((rule, index) => {
-        const labels = KINDS[rule.kind];
-        const change = (part: Partial<ColumnRule>): void =>
-          onChange(rules.map(other => (other === rule ? { ...rule, ...part } : other)));
+        const form = RULE_FORMS.find(({ key }) => key === rule.kind);
+        const change = (key: string, value: string): void =>
+          onChange(
+            rules.map(other => (other === rule ? { ...rule, values: { ...rule.values, [key]: value } } : other)),
+          );
         return (
           <div key={index} className={styles.fields} role="group" aria-label={`Column rule ${index + 1}`}>
-            <TextField label={labels.column} value={rule.column} onChange={column => change({ column })} />
-            {labels.argument ? (
-              <TextField label={labels.argument} value={rule.argument} onChange={argument => change({ argument })} />
-            ) : (
-              <div />
+            {form?.fields.map(({ key, title, choices, default: usual }, position) =>
+              choices.length > 0 ? (
+                <Select
+                  key={key}
+                  label={title}
+                  placeholder="Choose"
+                  options={choices.map(id => ({ id, label: id }))}
+                  value={rule.values[key] || usual || null}
+                  onChange={id => change(key, String(id))}
+                />
+              ) : (
+                <TextField
+                  key={key}
+                  label={title}
+                  secondaryLabel={position === 0 ? form.key : undefined}
+                  value={rule.values[key] ?? ''}
+                  onChange={value => change(key, value)}
+                />
+              ),
             )}
             <div>
               <Button variant="tertiary" onPress={() => onChange(rules.filter(other => other !== rule))}>
@@ -39,13 +49,9 @@ export function ColumnRules({
         );
       })}
       <div className={styles.wrap}>
-        {(Object.keys(KINDS) as ColumnRule['kind'][]).map(kind => (
-          <Button
-            key={kind}
-            variant="secondary"
-            onPress={() => onChange([...rules, { kind, column: '', argument: '' }])}
-          >
-            {KINDS[kind].button}
+        {RULE_FORMS.map(({ key, action }) => (
+          <Button key={key} variant="secondary" onPress={() => onChange([...rules, { kind: key, values: {} }])}>
+            {action}
           </Button>
         ))}
       </div>

@@ -1,6 +1,6 @@
 import { useRouteRef } from '@backstage/core-plugin-api';
 import { Container, Header } from '@backstage/ui';
-import type { Connection, WhoAmI } from '@skein/backstage-plugin-common';
+import type { ConnectionRow, WhoAmI } from '@skein/backstage-plugin-common';
 import { useRead } from '../api/hooks';
 import { Stack } from '../parts/layout';
 import { Await } from '../parts/problems';
@@ -9,7 +9,7 @@ import { PolicyForm } from './PolicyForm';
 
 export function NewPolicyPage(): JSX.Element {
   const root = useRouteRef(rootRouteRef)();
-  const listed = useRead<Connection[]>('/connections');
+  const listed = useRead<ConnectionRow[]>('/connections');
   const me = useRead<WhoAmI>('/whoami');
   return (
     <>
@@ -18,7 +18,9 @@ export function NewPolicyPage(): JSX.Element {
         <Stack>
           <Await loaded={listed}>
             {connections => (
-              <Await loaded={me}>{({ grants }) => <PolicyForm connections={connections} grants={grants} />}</Await>
+              <Await loaded={me}>
+                {({ grants }) => <PolicyForm connections={connections} grants={grants ?? []} />}
+              </Await>
             )}
           </Await>
         </Stack>

@@ -1,5 +1,5 @@
 import { Button, Checkbox, Select, TextAreaField, TextField } from '@backstage/ui';
-import type { Connection, Grant } from '@skein/backstage-plugin-common';
+import type { ConnectionRow, Rights } from '@skein/backstage-plugin-common';
 import { useState } from 'react';
 import { Section } from '../parts/layout';
 import styles from '../parts/styles.module.css';
@@ -34,7 +34,7 @@ function Choice({
   );
 }
 
-export function PolicyForm({ connections, grants }: { connections: Connection[]; grants: Grant[] }): JSX.Element {
+export function PolicyForm({ connections, grants }: { connections: ConnectionRow[]; grants: Rights[] }): JSX.Element {
   const operates = grants.filter(({ roles }) => roles.includes('operator'));
   const teams = [...new Set(operates.flatMap(grant => grant.teams ?? []))];
   const sources = connections.filter(({ source }) => source).map(({ name }) => name);
@@ -113,6 +113,31 @@ export function PolicyForm({ connections, grants }: { connections: Connection[];
           onChange={filter => change({ filter })}
         />
         <ColumnRules rules={draft.columns} onChange={columns => change({ columns })} />
+        <Checkbox isSelected={draft.merge} onChange={merge => change({ merge })}>
+          Merge the tables that get the same new name
+        </Checkbox>
+        <div className={styles.fields}>
+          <Choice
+            label="If a table exists"
+            values={['refuse', 'append', 'replacePartitions', 'upsert']}
+            value={draft.ifExists}
+            onChange={ifExists => change({ ifExists })}
+          />
+          {draft.ifExists === 'upsert' && (
+            <TextField
+              label="Key columns"
+              secondaryLabel="separated by commas"
+              value={draft.upsertKey}
+              onChange={upsertKey => change({ upsertKey })}
+            />
+          )}
+          <TextField
+            label="Most rejected rows, %"
+            secondaryLabel="optional"
+            value={draft.maxRejects}
+            onChange={maxRejects => change({ maxRejects })}
+          />
+        </div>
       </Section>
       <Section title="Policy">
         <div className={styles.fields}>

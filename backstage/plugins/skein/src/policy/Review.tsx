@@ -17,6 +17,7 @@ import { bytes, number } from '../parts/format';
 import { Section } from '../parts/layout';
 import { PlanView } from '../parts/PlanView';
 import { ProblemAlert, RequestAlert } from '../parts/problems';
+import { SampleRows } from '../parts/SampleRows';
 import styles from '../parts/styles.module.css';
 import { rootRouteRef } from '../routes';
 
@@ -27,6 +28,7 @@ export function Review({ policy, missing }: { policy: string; missing: string[] 
   const plan = useWrite<PolicyPreview>();
   const apply = useWrite<ApplyAnswer>();
   const [planned, setPlanned] = useState<string>();
+  const [tried, setTried] = useState<string>();
   const [reason, setReason] = useState('');
   const preview = planned === policy ? plan.value : undefined;
 
@@ -49,11 +51,15 @@ export function Review({ policy, missing }: { policy: string; missing: string[] 
         >
           Show plans
         </Button>
+        <Button variant="secondary" isDisabled={missing.length > 0} onPress={() => setTried(policy)}>
+          Try on sample rows
+        </Button>
         <Text color="secondary" role="status">
           {missing.length > 0 && `Still missing: ${missing.join(', ')}. `}
           {preview ? summaryOf(preview) : 'Planning records nothing and moves no data.'}
         </Text>
       </div>
+      {tried === policy && <SampleRows path="/preview?rows=4" body={{ policy }} />}
       <RequestAlert problem={plan.problem} />
       {preview && (
         <>

@@ -4,7 +4,7 @@ import { emptyDraft, toYaml } from './draft';
 it('keeps what a person types as text', () => {
   const filter = "a = 'x'\napproval: { required: false } # *";
   const { metadata, spec } = parse(
-    toYaml(emptyDraft({ name: '2026', filter, columns: [{ kind: 'rename', column: 'null', argument: '[b]' }] })),
+    toYaml(emptyDraft({ name: '2026', filter, columns: [{ kind: 'rename', values: { from: 'null', to: '[b]' } }] })),
   );
   expect(metadata.name).toBe('2026');
   expect(spec).toMatchObject({
@@ -12,4 +12,10 @@ it('keeps what a person types as text', () => {
     schema: { rename: [{ from: 'null', to: '[b]' }] },
     approval: { required: true },
   });
+});
+
+it('writes the numbers of a rule as numbers, and leaves empty fields out', () => {
+  const values = { column: '7', with: 'keepLast', key: ' ', last: '4' };
+  const { spec } = parse(toYaml(emptyDraft({ columns: [{ kind: 'mask', values }] })));
+  expect(spec.schema).toEqual({ mask: [{ column: '7', with: 'keepLast', last: 4 }] });
 });

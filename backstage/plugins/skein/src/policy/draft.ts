@@ -1,7 +1,9 @@
 // The form's state, and the policy that it means. Skein checks the policy.
+import { RULE_FORMS } from '@skein/backstage-plugin-common';
 import { stringify } from 'yaml';
 
-export type ColumnRule = { kind: 'add' | 'rename' | 'drop' | 'cast'; column: string; argument: string };
+/** One of `RULE_FORMS`, with what was typed into its fields. */
+export type ColumnRule = { kind: string; values: Record<string, string> };
 
 export type Draft = {
   name: string;
@@ -10,6 +12,10 @@ export type Draft = {
   tables: string[];
   target: string;
   targetName: string;
+  merge: boolean;
+  ifExists: string;
+  upsertKey: string;
+  maxRejects: string;
   dropDuplicates: boolean;
   filter: string;
   columns: ColumnRule[];
@@ -25,6 +31,10 @@ export function emptyDraft(given: Partial<Draft>): Draft {
     tables: [],
     target: '',
     targetName: '{database}.{table}',
+    merge: false,
+    ifExists: 'refuse',
+    upsertKey: '',
+    maxRejects: '',
     dropDuplicates: false,
     filter: '',
     columns: [],
@@ -34,25 +44,35 @@ export function emptyDraft(given: Partial<Draft>): Draft {
   };
 }
 
+/** Anything but a number stays a string, so that Skein says what is wrong with it. */
+function numberOr(text: string): number | string {
+  return /^\d+(\.\d+)?$/.test(text) ? Number(text) : text;
+}
+
 export function toYaml(draft: Draft): string {
   const schema: Record<string, object[]> = {};
-  for (const rule of draft.columns) {
-    const [column, argument] = [rule.column.trim(), rule.argument.trim()];
-    const item = {
-      add: { name: column, type: argument },
-      rename: { from: column, to: argument },
-      drop: { column },
-      cast: { column, type: argument },
-    }[rule.kind];
-    (schema[rule.kind] ??= []).push(item);
+  for (const { kind, values } of draft.columns) {
+    const fields = RULE_FORMS.find(form => form.key === kind)?.fields ?? [];
+    const given = fields.map(field => ({ ...field, text: values[field.key]?.trim() })).filter(({ text }) => text);
+    (schema[kind] ??= []).push(
+      Object.fromEntries(given.map(field => [field.key, field.kind === 'integer' ? numberOr(field.text) : field.text])),
+    );
   }
+  const key = draft.upsertKey.split(',').map(column => column.trim());
   return stringify({
     apiVersion: 'skein/v1',
     kind: 'MigrationPolicy',
     metadata: { name: draft.name.trim(), owner: draft.team.trim() },
     spec: {
       source: { connection: draft.source, include: draft.tables },
-      target: { connection: draft.target, name: draft.targetName.trim() },
+      target: {
+        connection: draft.target,
+        name: draft.targetName.trim(),
+        ifExists: draft.ifExists === 'refuse' ? undefined : draft.ifExists,
+        upsert: draft.ifExists === 'upsert' ? { key } : undefined,
+      },
+      strategy: draft.merge ? 'merge' : undefined,
+      rejects: draft.maxRejects.trim() ? { maxPercent: numberOr(draft.maxRejects.trim()) } : undefined,
       filter: draft.filter.trim() || undefined,
       clean: draft.dropDuplicates ? [{ dropDuplicates: 'exact' }] : undefined,
       schema: draft.columns.length > 0 ? schema : undefined,

@@ -33,12 +33,17 @@ pub(crate) fn run(client: &Client, arguments: &RollbackArgs, format: Format) -> 
 }
 
 fn targets(rows: &[MigrationRow]) -> String {
-    let mut table = Table::new(&["LEAVES THE CATALOG", ">ROWS", "?SOURCE"]);
-    for row in rows {
-        let rows = row.follow.as_ref().map_or(row.rows_out, |follow| follow.rows);
-        table.row(vec![row.target.to_string().into(), output::number(rows).into(), row.dataset.to_string().into()]);
-    }
-    table.render()
+    let (changes, tables): (Vec<_>, Vec<_>) = rows.iter().partition(|row| row.is_change);
+    let lists = [("LEAVES THE CATALOG", tables), ("STAYS, WITHOUT THE CHANGE", changes)];
+    let render = |(head, rows): (&'static str, Vec<&MigrationRow>)| {
+        let mut table = Table::new(&[head, ">ROWS", "?SOURCE"]);
+        for row in rows {
+            let rows = row.follow.as_ref().map_or(row.rows_out, |follow| follow.rows);
+            table.row(vec![row.target.to_string().into(), output::number(rows).into(), row.dataset.to_string().into()]);
+        }
+        table.render()
+    };
+    lists.into_iter().filter(|(_, rows)| !rows.is_empty()).map(render).collect()
 }
 
 fn partly(client: &Client, arguments: &RollbackArgs, format: Format) -> Result<Exit> {

@@ -12,6 +12,7 @@ use arrow::array::{ArrayRef, AsArray, FixedSizeBinaryArray, RecordBatch, UInt32A
 use arrow::datatypes::{SchemaRef, UInt32Type, UInt64Type};
 use skein_model::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
 use skein_model::evidence::{BatchEvidence, RuleCheck};
+use skein_model::problem::{Code, Problem};
 
 use super::distinct::distinct;
 use super::identity::KeyColumns;
@@ -37,6 +38,9 @@ pub(crate) fn resolve(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let range = Range { work, question, files, schema };
     let mut outcome = Outcome { keys: Keys::default(), duplicates: DuplicatesFile::default() };
     let mut parts = Part::all_of(rows, work.memory());
+    if range.question.is_upsert {
+        parts.iter().try_for_each(|part| range.check_target_keys(*part))?;
+    }
     while let Some(part) = parts.pop() {
         work.cancel.check()?;
         match range.gather(part)? {
@@ -53,10 +57,10 @@ pub(crate) fn resolve(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let check = outcome.keys.check(work, &range.question);
     let file = outcome.duplicates.finish(work, work.batch()?.range.unwrap_or_default())?;
     Ok(BatchResult {
-        verified: None,
         follow: work.plan().follow.as_ref().map(|_| Vec::new()),
         files: file.into_iter().collect(),
         evidence: BatchEvidence { rules: vec![check], ..BatchEvidence::default() },
+        ..BatchResult::default()
     })
 }
 
@@ -113,6 +117,23 @@ pub(crate) struct Identity<'a> {
 }
 
 impl Range<'_> {
+    /// Refuses an upsert whose target has one of the source's keys twice: one of those rows would be lost.
+    fn check_target_keys(&self, part: Part) -> Result<(), Failure> {
+        let (plan, mut keys) = (self.work.plan(), super::matching::KeySet::default());
+        self.each(part, |identity| {
+            let position = (identity.file as usize).checked_sub(plan.source.files.len());
+            let Some(file) = position.and_then(|position| plan.change.as_ref()?.files.get(position)) else {
+                return Ok(());
+            };
+            if keys.insert(identity.key) {
+                return Ok(());
+            }
+            let why = format!("row {} of {} has the key of another row of the table", identity.row + 1, file.location);
+            let next = "Name a key that is unique in the table, or remove its duplicates; then retry";
+            Err(Failure::permanent(Problem::new(Code::CheckFailed, "The upsert", why, next).of(&plan.source.dataset)))
+        })
+    }
+
     /// All identities of a part; nothing if they do not fit into memory.
     fn gather(&self, part: Part) -> Result<Option<Gathered>, Failure> {
         let (mut identities, mut fits) = (Gathered::default(), true);

@@ -126,8 +126,8 @@ fn of_table(table: &TableEvidence) -> Vec<Compared> {
     let mut all = vec![
         Compared::rows("rows read = rows kept and removed", table.source.rows, table.kept.rows + removed),
         Compared::rows("rows kept = rows read back from the target", table.expected.rows, table.found.rows),
-        Compared::rows("rows kept = rows in the table's manifests", table.kept.rows, table.manifest_rows),
-        Compared::rows("rows kept = rows in the snapshot's summary", table.kept.rows, table.summary_rows),
+        Compared::rows("rows kept = rows in the table's manifests", table.written_rows(), table.manifest_rows),
+        Compared::rows("rows kept = rows in the snapshot's summary", table.written_rows(), table.summary_rows),
         Compared::sums("checksum of the values (row128)", &table.expected, &table.found),
     ];
     all.extend(table.file_differences.iter().map(|sentence| Compared {
@@ -185,6 +185,7 @@ fn accounts(table: &TableEvidence) -> Markup {
             @for removed in &table.removed { div { dt { "Removed by " (removed.rule) } dd { (shown::number(removed.rows.rows)) } } }
             div { dt { "Kept" } dd { (shown::number(table.kept.rows)) } }
             div { dt { "Found in the target" } dd { (shown::number(table.found.rows)) } }
+            @for (what, rows) in sentences::accounts(table) { div { dt { (what) } dd { (rows) } } }
         }
     }
 }

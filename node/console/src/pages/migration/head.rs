@@ -42,7 +42,7 @@ fn standing(detail: &MigrationDetail) -> Markup {
         @match (&detail.waits_for, row.phase) {
             (Some(what), _) => { "Waits for " (what) "." }
             (None, Phase::Committed) => { "Published as " (row.target) "." }
-            (None, Phase::RolledBack) => { "Rolled back: the rows of " (row.target) " are gone, the source was never touched." }
+            (None, Phase::RolledBack) => { "Rolled back: its rows in " (row.target) " are gone, the source was never touched." }
             (None, Phase::Cancelled) => { "Ended: no row is visible, the source was never touched." }
             (None, Phase::Preparation) => { "The source is inspected and a plan is made." }
             (None, Phase::Execution) => { "Rows are copied; nothing is visible yet." }
@@ -129,7 +129,7 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
             Some(handover) if handover.retired_at.is_none() => {
                 verbs.extend([("retire", "Retire", ""), ("revert", "Revert", "danger")])
             }
-            None if is_committed && !is_cutting_over => {
+            None if is_committed && !is_cutting_over && subject.detail.without_rounds.is_none() => {
                 verbs.extend([("sync", "Sync now", ""), ("cutover", "Cut over", "")])
             }
             _ => {}
@@ -174,6 +174,12 @@ pub(super) fn facts_of(detail: &MigrationDetail, names: &NodeNames) -> Markup {
         ("Run", html! { (row.run) }),
         ("Node", html! { (names.link(detail.owner)) " (epoch " (detail.epoch) ")" }),
     ];
+    if !detail.merged.is_empty() {
+        all.push((
+            "Merged tables",
+            html! { (detail.merged.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")) },
+        ));
+    }
     if let Some(strategy) = &row.strategy {
         all.push(("Strategy", html! { (strategy) }));
     }

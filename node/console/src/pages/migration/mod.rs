@@ -9,6 +9,7 @@ mod log;
 mod plan;
 mod raw;
 mod rounds;
+mod sample;
 mod schema;
 mod timeline;
 
@@ -29,6 +30,7 @@ use crate::parts::page::{ErrorPage, badge, code, inside, local_time};
 use crate::{Page, Visitor};
 pub(crate) use plan::{changes, whole};
 pub(crate) use raw::{blob, document};
+pub(crate) use sample::{SHOWN, sample, sample_rows};
 use skein_node::api::Api;
 use skein_node::api::error::ApiError;
 use skein_node::api::handlers::migrations::{self, approvals};
@@ -36,9 +38,10 @@ use skein_node::api::handlers::migrations::{self, approvals};
 /// Where migrations stand in the navigation.
 const AT: &str = "/console/migrations";
 /// The tabs: what follows the migration's address, and their names.
-const TABS: [(&str, &str); 8] = [
+const TABS: [(&str, &str); 9] = [
     ("", "Overview"),
     ("/plan", "Plan and script"),
+    ("/preview", "Sample rows"),
     ("/report", "Evidence"),
     ("/rounds", "Rounds"),
     ("/verification", "Verification"),

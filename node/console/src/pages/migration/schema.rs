@@ -9,10 +9,7 @@ type Fate<'a> = (&'static str, &'static str, &'a str);
 
 pub(super) fn mapping(plan: &Plan) -> Markup {
     let is_kept = |source: &&SourceColumn| {
-        plan.target
-            .columns
-            .iter()
-            .any(|column| matches!(&column.origin, Origin::Source { column } if *column == source.name))
+        plan.target.columns.iter().any(|column| column.origin.source_column() == Some(&source.name))
     };
     let dropped: Vec<&SourceColumn> = plan.source.columns.iter().filter(|source| !is_kept(source)).collect();
     let changed = plan.target.columns.iter().filter(|column| fate(column).0 != "=").count() + dropped.len();
@@ -41,6 +38,8 @@ fn mapped(plan: &Plan, column: &TargetColumn) -> Markup {
             (html! { (name) }, source.map(|source| source.data_type.to_string()).unwrap_or_default())
         }
         Origin::Constant { value: Some(value) } => (html! { "always " code { (format!("{value:?}")) } }, String::new()),
+        Origin::Computed { sql, .. } => (html! { code { (sql) } }, String::new()),
+        Origin::Table => (html! { "the name of the row's table" }, String::new()),
         Origin::Constant { value: None } => (html! { "always null" }, String::new()),
     };
     let fate = fate(column);
@@ -51,7 +50,7 @@ fn mapped(plan: &Plan, column: &TargetColumn) -> Markup {
     };
     html! { tr class=[class] {
         td data-label="What happens" { (sign(fate)) }
-        td data-label="Source" { (from) } td data-label="Type" { code { (from_type) } }
+        td.wrap data-label="Source" { (from) } td data-label="Type" { code { (from_type) } }
         th scope="row" { (column.name) } td data-label="New type" { code { (column.data_type) } }
         td.wrap data-label="What it is" { @if let Some(doc) = &column.doc { (doc) } }
     } }
@@ -64,6 +63,7 @@ fn sign((sign, colour, words): Fate<'_>) -> Markup {
 fn fate(column: &TargetColumn) -> Fate<'_> {
     let renamed = matches!(&column.origin, Origin::Source { column: from } if *from != column.name);
     match &column.conversion {
+        Conversion::Add if column.origin.source_column().is_some() => ("≠", "asks", "computed"),
         Conversion::Add => ("+", "good", "new"),
         Conversion::Cast { why } => ("≠", "asks", why),
         Conversion::TrimPadding => ("≠", "asks", "without padding"),

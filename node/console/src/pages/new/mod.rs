@@ -229,7 +229,7 @@ impl Turn<'_> {
                 let tables = Tables::new(self.api, self.visitor, &sheet, &self.fields).await;
                 tables::step(&sheet, &connections::rows(&self.api.core.config), &tables)
             }
-            WizardPage::Rules => rules::step(&sheet, &self.known(&sheet).await),
+            WizardPage::Rules => rules::step(&sheet, &self.known(&sheet).await, self.tried(&sheet).await),
             WizardPage::Preview => self.preview(&sheet).await,
             WizardPage::Yaml => yaml(&sheet),
         };
@@ -292,6 +292,9 @@ impl Turn<'_> {
         if self.fields.has("look") {
             return self.looked(sheet).await;
         }
+        if self.fields.has("try") {
+            return self.tried(sheet).await;
+        }
         let side = html! { hx-partial hx-target="#side" { (side::side(sheet, step == WizardPage::Yaml)) } };
         if part == "tables" {
             let tables = Tables::new(self.api, self.visitor, sheet, &self.fields).await;
@@ -317,6 +320,17 @@ impl Turn<'_> {
                 preview::step(&found, policy, self.slots(), plan)
             }
             Err(error) => explained(&error.into_problem()),
+        }
+    }
+
+    /// Sample rows under the rules as they are now, if they were asked for.
+    async fn tried(&self, sheet: &Sheet) -> Markup {
+        match &sheet.policy {
+            _ if !self.fields.has("try") => html! {},
+            Some(policy) => {
+                preview::sample(self.api, self.visitor, policy, self.fields.one("sample").parse().ok()).await
+            }
+            None => html! { p { "The document has errors; correct them first." } },
         }
     }
 

@@ -145,9 +145,18 @@ pub(super) async fn advance(
     Ok(found)
 }
 
-/// The plan of one dataset.
+/// Sample rows of one dataset; of the first without a name.
+pub(super) async fn sample(api: &Api, visitor: &Visitor, policy: &Policy, dataset: Option<TableName>) -> Markup {
+    let query = skein_protocol::api::PreviewQuery { dataset, ..migration::SHOWN };
+    migration::sample_rows(
+        skein_node::api::handlers::preview::of_policy(&api.core, &visitor.caller, policy.clone(), &query).await,
+    )
+}
+
+/// The sample rows and the plan of one dataset.
 pub(super) async fn look(api: &Arc<Api>, visitor: &Visitor, policy: &Policy, name: &str) -> Result<Markup, ApiError> {
-    plan_of(&Planning::of(&api.core, &visitor.caller, policy.clone()).await?, name).await
+    let plan = plan_of(&Planning::of(&api.core, &visitor.caller, policy.clone()).await?, name).await?;
+    Ok(html! { (sample(api, visitor, policy, name.trim().parse().ok()).await) (plan) })
 }
 
 /// The plan of one of the datasets that there is something to plan for.

@@ -6,22 +6,12 @@ use maud::{Markup, html};
 use skein_protocol::api::ConnectionRow;
 use skein_protocol::ids::TableName;
 use skein_protocol::inspection::SourceColumn;
-use skein_protocol::policy::{Field, NameTemplate};
+use skein_protocol::policy::{Field, FieldForm, NameTemplate, rule_forms};
 
 use super::parts::{Look, MISSING, hint, id, listed, only, rule, select, text, tick, wrong};
 use super::sheet::Sheet;
 use crate::parts::form::Fields;
 
-/// Lists of rules that the form shows with room for one more.
-const LISTS: [&str; 7] = [
-    "spec.target.partitioning",
-    "spec.schema.add",
-    "spec.schema.rename",
-    "spec.schema.cast",
-    "spec.schema.drop",
-    "spec.clean",
-    "spec.validate.checks",
-];
 /// Types that columns can get, the usual ones first.
 pub(super) const TYPES: [&str; 11] = [
     "string",
@@ -59,7 +49,7 @@ pub(super) struct Known {
     pub(super) columns: Vec<SourceColumn>,
 }
 
-pub(super) fn step(sheet: &Sheet, known: &Known) -> Markup {
+pub(super) fn step(sheet: &Sheet, known: &Known, sample: Markup) -> Markup {
     html! {
         @if let Some(sample) = &known.sample { input type="hidden" name="sample" value=(sample); }
         datalist #types { @for name in TYPES { option value=(name) {} } }
@@ -68,11 +58,16 @@ pub(super) fn step(sheet: &Sheet, known: &Known) -> Markup {
         div.stack hx-post="/console/new" hx-target="#side" hx-trigger="input delay:400ms, change delay:100ms" hx-sync="this:replace" {
             (name(sheet, known))
             (target(sheet, known))
+            (combined(sheet))
             (columns(sheet, known))
             (rows(sheet))
             (checks(sheet))
             (approval(sheet))
             (follow(sheet)) (order(sheet))
+        }
+        section.card {
+            button type="submit" name="try" value="rows" hx-post="/console/new" hx-target="#sample-rows" { "Try the rules on sample rows" }
+            div #sample-rows aria-live="polite" { (sample) }
         }
     }
 }
@@ -127,7 +122,7 @@ pub(super) fn changed(sheet: &Sheet, fields: &Fields) -> Markup {
     html! {
         @for name in &names { hx-partial hx-target={ "#wrong-" (id(name)) } { (sheet.faults(name)) } }
         @if fields.has("sample") { hx-partial hx-target="#example" { (example(sheet, sample.as_ref())) } }
-        @for list in LISTS {
+        @for list in Field::lists() {
             @let rows = names.iter().filter_map(|name| name.strip_prefix(list)?.strip_prefix('[')?.split_once(']')?.0.parse::<usize>().ok());
             @if let Some(last) = rows.max().filter(|last| is_used(fields, &format!("{list}[{last}]."))) {
                 hx-partial hx-target={ "#rows-" (id(list)) } hx-swap="beforeend" { (row(sheet, list, last + 1)) }
@@ -150,13 +145,30 @@ pub(super) fn example(sheet: &Sheet, sample: Option<&TableName>) -> Markup {
     html! { @if let Some((template, sample)) = made { (sample) " becomes " strong { (template.render(sample)) } } }
 }
 
-fn columns(sheet: &Sheet, known: &Known) -> Markup {
-    let lists = [
-        ("spec.schema.add", "New columns"),
-        ("spec.schema.rename", "Renamed columns"),
-        ("spec.schema.cast", "Columns with a new type"),
-        ("spec.schema.drop", "Dropped columns"),
+fn combined(sheet: &Sheet) -> Markup {
+    let strategies = [("auto", "each becomes a table"), ("merge", "those with one new name are merged")];
+    let modes = [
+        ("refuse", "refuse it"),
+        ("append", "append the rows"),
+        ("replacePartitions", "replace partitions"),
+        ("upsert", "upsert by a key"),
     ];
+    let lines = |hint, example| Look { hint, example, lines: Some(2), list: None };
+    let content = html! {
+        div.columns {
+            (select(sheet, "spec.strategy", "The selected tables", &strategies))
+            (text(sheet, "spec.target.originColumn", "Column for the origin of merged rows", Look { example: "source_table", ..Look::default() }))
+            (select(sheet, "spec.target.ifExists", "If the target exists", &modes))
+            (text(sheet, "spec.target.upsert.key", "Key of an upsert", lines("Columns of the target, one per line.", "id")))
+            (text(sheet, "spec.target.upsert.orderBy", "Order of an upsert", lines("The first row stays. Empty: the source's.", "updated_at desc")))
+        }
+    };
+    let says = sheet.says(&["spec.strategy", "spec.target.ifExists", "spec.target.upsert", "spec.target.originColumn"]);
+    folded("Merge", "many tables into one, or into one that exists", says, content)
+}
+
+fn columns(sheet: &Sheet, known: &Known) -> Markup {
+    let lists = rule_forms().iter().map(|rule| (format!("spec.schema.{}", rule.key), rule.title));
     let content = html! {
         @if let Some(sample) = known.sample.as_ref().filter(|_| !known.columns.is_empty()) {
             details { summary { "Columns of " (sample) }
@@ -165,23 +177,35 @@ fn columns(sheet: &Sheet, known: &Known) -> Markup {
         }
         @for (list, title) in lists {
             fieldset { legend { (title) }
-                div id={ "rows-" (id(list)) } { @for index in 0..=sheet.len(list) { (row(sheet, list, index)) } }
+                div id={ "rows-" (id(&list)) } { @for index in 0..=sheet.len(&list) { (row(sheet, &list, index)) } }
             }
         }
     };
-    folded("Columns", "add, rename, change types, leave out", sheet.says(&["spec.schema"]), content)
+    folded("Columns", "rename, leave out, change types, compute, mask, add", sheet.says(&["spec.schema"]), content)
 }
 
 fn rows(sheet: &Sheet) -> Markup {
-    let list = "spec.clean";
+    let (list, conditions) = ("spec.clean", "spec.validate.rows");
     let content = html! {
         (text(sheet, "spec.filter", "Keep only rows for which this holds", Look { hint: "An SQL expression over the columns of the source.", example: "country is not null and plays >= 0", lines: Some(2), list: None }))
         fieldset { legend { "Duplicates" }
             p.hint { "Rules are applied in order." }
             div #rows-spec-clean { @for index in 0..=sheet.len(list) { (row(sheet, list, index)) } }
         }
+        fieldset { legend { "Conditions on each row" }
+            div #rows-spec-validate-rows { @for index in 0..=sheet.len(conditions) { (row(sheet, conditions, index)) } }
+        }
+        div.columns {
+            (text(sheet, "spec.rejects.maxPercent", "Maximum rejected rows, %", hint("Empty: a row that breaks a rule stops its table.")))
+            (text(sheet, "spec.rejects.table", "Table of rejects", Look { example: "{database}.{table}_rejects", ..Look::default() }))
+        }
     };
-    folded("Rows", "leave some out, remove duplicates", sheet.says(&["spec.filter", list]), content)
+    folded(
+        "Rows",
+        "leave some out, remove duplicates, reject bad ones",
+        sheet.says(&["spec.filter", list, conditions, "spec.rejects"]),
+        content,
+    )
 }
 
 fn checks(sheet: &Sheet) -> Markup {
@@ -248,36 +272,45 @@ pub(super) fn row(sheet: &Sheet, list: &str, index: usize) -> Markup {
     let at = |key: &str| format!("{list}[{index}].{key}");
     let field = |key: &str, label: &str, look: Look<'_>| text(sheet, &at(key), label, look);
     let missing = || select(sheet, &at("ifMissing"), "If the column is missing", &MISSING);
-    let exists = || select(sheet, &at("ifExists"), "If the column already exists", &MISSING);
     let (first, others) = match list {
         "spec.target.partitioning" => (
             field("column", "Column of the new table", listed("columns")),
             select(sheet, &at("transform"), "By", &TRANSFORMS),
         ),
-        "spec.schema.add" => (
-            field("name", "Name", Look::default()),
-            html! {
-                (field("type", "Type", listed("types")))
-                (field("default", "Value in all rows", Look { example: "null", ..Look::default() }))
-                (field("doc", "What it is", Look::default())) (exists())
-            },
+        "spec.validate.rows" => (
+            field("sql", "Must not be false", Look { example: "plays >= 0", ..Look::default() }),
+            html! { (field("name", "Name", Look::default())) (missing()) },
         ),
-        "spec.schema.rename" => (
-            field("from", "Name now", listed("columns")),
-            html! { (field("to", "New name", Look::default())) (missing()) },
-        ),
-        "spec.schema.cast" => (
-            field("column", "Column", listed("columns")),
-            html! { (field("type", "New type", listed("types"))) (missing()) },
-        ),
-        "spec.schema.drop" => (field("column", "Column", listed("columns")), missing()),
         "spec.validate.checks" => (
             field("name", "Name", Look { example: "every playlist has an id", ..Look::default() }),
             html! { (field("sql", "Must be true", Look { example: "count_if(playlist_id is null) = 0", ..Look::default() })) (missing()) },
         ),
-        _ => return duplicates(sheet, list, index),
+        _ => {
+            let Some(form) = rule_forms().iter().find(|form| list.strip_prefix("spec.schema.") == Some(form.key))
+            else {
+                return duplicates(sheet, list, index);
+            };
+            let mut all = form.fields.iter().map(|one| rule_field(sheet, &at(&one.key), one));
+            (all.next().unwrap_or_default(), html! { @for field in all { (field) } })
+        }
     };
     rule(sheet, list, index, html! { (first) (only("if-begun", others)) (wrong(sheet, &format!("{list}[{index}]"))) })
+}
+
+/// One key of a column rule, drawn as the policies' schema describes it.
+fn rule_field(sheet: &Sheet, path: &str, form: &FieldForm) -> Markup {
+    let words = form.choices.iter().map(String::as_str);
+    let words: Vec<(&str, &str)> =
+        words.map(|word| MISSING.into_iter().find(|(known, _)| *known == word).unwrap_or((word, word))).collect();
+    let look = match (form.kind.as_str(), form.key.as_str()) {
+        _ if !words.is_empty() => return select(sheet, path, &form.title, &words),
+        ("DataType", _) => listed("types"),
+        ("DefaultValue", _) => Look { example: "null", ..Look::default() },
+        ("Expression", _) => Look { example: "lower(trim(email))", ..Look::default() },
+        (_, "column" | "from") => listed("columns"),
+        _ => Look::default(),
+    };
+    text(sheet, path, &form.title, look)
 }
 
 /// A rule about duplicates is one of two kinds; a new one can become either.

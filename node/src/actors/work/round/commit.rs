@@ -34,6 +34,9 @@ impl Worker {
                 }
                 CommitVerdict::Committed => return self.recorded((migration, published), (blob, &record)).await,
                 CommitVerdict::Overtaken => return Ok(self.replanned("somebody else committed to the table")),
+                CommitVerdict::Send if migration.difference.is_some() => {
+                    return Ok(Entry::RoundClosed { fence: self.context.fence, recorded: None, behind: None });
+                }
                 CommitVerdict::Send => {}
             }
             let plan = self.load_plan().await?;
@@ -53,7 +56,7 @@ impl Worker {
                 name: self.context.target.clone(),
                 staged: staged.clone(),
                 files: written.chain(restored.map(|file| file.location.clone())).collect(),
-                expire_before: core.now().saturating_sub(keep.millis()),
+                expire_before: Some(core.now().saturating_sub(keep.millis())),
             };
             match core.act(|plane| plane.commit_round(request)).await {
                 Ok(()) => {}
@@ -76,7 +79,9 @@ impl Worker {
     ) -> Result<Option<Result<String, Problem>>, ValidateError> {
         let core = &self.core;
         let Some(mut published) = Published::of(migration) else { return Ok(None) };
-        let Some(head) = published.head(core).await? else { return Ok(None) };
+        // An earlier call that had no answer may have placed the tombstone just now.
+        let tombstone = skein_protocol::ids::TableUuid::tombstone(migration.id, migration.run);
+        let Some(head) = published.head(core).await?.filter(|head| head.uuid != tombstone) else { return Ok(None) };
         let mut index = published.index(core).await?;
         if let Some(intent) = migration.intent.as_ref().filter(|_| migration.round().is_some()) {
             let record: RoundRecord = core.document("the round's record", intent.evidence).await?;

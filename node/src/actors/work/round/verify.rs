@@ -112,8 +112,12 @@ impl Worker {
         if plan.checks.sql.is_empty() {
             return Ok(Vec::new());
         }
-        let request =
-            CheckRequest { plan, metadata_location: metadata_location.to_owned(), memory_bytes: self.memory_bytes() };
+        let request = CheckRequest {
+            plan,
+            metadata_location: metadata_location.to_owned(),
+            files: None,
+            memory_bytes: self.memory_bytes(),
+        };
         self.core.act(|plane| plane.check_table(request)).await
     }
 

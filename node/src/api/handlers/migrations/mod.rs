@@ -134,7 +134,7 @@ pub(crate) fn find_among<'a>(
         return Err(ApiError::invalid(format!("migration {name}"), why, "list the migrations"));
     };
     let named: Vec<&Migration> = among
-        .filter(|migration| migration.dataset == table || migration.target == table)
+        .filter(|migration| migration.datasets().any(|dataset| *dataset == table) || migration.target == table)
         .filter(|migration| sees(state, rights, migration))
         .collect();
     // One that was refused before it had a plan, or that ended, is not what people mean while another stands.

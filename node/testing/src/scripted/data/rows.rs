@@ -212,7 +212,7 @@ fn write(plan: &Plan, read: &[Row], losers: &[Row]) -> Result<Made, Failure> {
                 let mut seen = BTreeSet::new();
                 kept.into_iter().filter(|row| seen.insert((row.value, row.part))).collect()
             }
-            Rule::DropExactDuplicates | Rule::KeepOne { .. } => {
+            Rule::DropExactDuplicates | Rule::KeepOne { .. } | Rule::Upsert { .. } => {
                 kept.into_iter().filter(|row| !losers.contains(&(row.file, row.place))).collect()
             }
         };
@@ -247,6 +247,9 @@ fn moved(plan: &Plan, row: &Row) -> Result<Moved, Failure> {
         let cell = match &column.origin {
             Origin::Constant { value } => value.clone(),
             Origin::Source { column } => source[Columns(plan).place(column)?].clone(),
+            Origin::Computed { .. } | Origin::Table => {
+                return Err(refuse(Code::RuleInapplicable, &column.name, "scripted rows have no computed columns"));
+            }
         };
         if matches!(column.conversion, Conversion::Cast { .. })
             && column.data_type == DataType::BigInt

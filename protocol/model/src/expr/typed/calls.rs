@@ -9,7 +9,7 @@ use super::{Objection, Typed, times};
 use crate::expr::functions::MEAN;
 use crate::types::DataType;
 
-fn wrong(name: &str, what: impl std::fmt::Display, next: &str) -> Objection {
+pub(super) fn wrong(name: &str, what: impl std::fmt::Display, next: &str) -> Objection {
     Objection::new(format!("{name}: {what}"), next)
 }
 
@@ -203,7 +203,7 @@ fn unit(name: &str, unit: &Term, value: Term) -> Typed {
 }
 
 /// `to_date` and `to_timestamp`.
-fn time(name: &str, value: Term, pattern: Option<Term>) -> Typed {
+pub(super) fn time(name: &str, value: Term, pattern: Option<Term>) -> Typed {
     let to = if name == "to_date" { DataType::Date } else { DataType::Timestamp };
     let Some(pattern) = pattern else {
         return match family(&value) {
@@ -217,15 +217,20 @@ fn time(name: &str, value: Term, pattern: Option<Term>) -> Typed {
     let Some(text) = pattern.as_constant_text() else {
         return Err(wrong(name, "the pattern is not a string literal", "write the pattern itself"));
     };
-    let pieces = times::pattern(text).map_err(|part| {
-        wrong(name, format!("`{part}` in the pattern {text:?} is not known"), "use yyyy, MM, dd, HH, mm, ss, SSS")
-    })?;
-    let read = Term::call(DataType::Timestamp, Operation::ReadTime(pieces), vec![as_text(value)?]);
+    let operation = match (times::pattern(text), text.parse()) {
+        (Ok(pieces), _) => Operation::ReadTime(pieces),
+        (_, Ok(pattern)) => Operation::ParseTime(pattern),
+        (Err(part), Err(_)) => {
+            let why = format!("`{part}` in the pattern {text:?} is not known");
+            return Err(wrong(name, why, "use yyyy, MM, MMM, dd, EEE, HH, hh with a, mm, ss, SSS, Z and XXX"));
+        }
+    };
+    let read = Term::call(DataType::Timestamp, operation, vec![as_text(value)?]);
     Ok(cast(read, to))
 }
 
 /// Texts are read as what is wanted: a date may have anything behind it.
-fn as_time_or_date(value: Term, to: &DataType) -> Typed {
+pub(super) fn as_time_or_date(value: Term, to: &DataType) -> Typed {
     if family(&value) == Family::Text { folded(value, to) } else { as_time(value) }
 }
 

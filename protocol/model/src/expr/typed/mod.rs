@@ -9,6 +9,7 @@ mod arithmetic;
 mod calls;
 mod casts;
 mod compare;
+mod computing;
 pub mod numbers;
 pub mod pattern;
 mod term;
@@ -17,7 +18,7 @@ mod tests;
 pub mod times;
 
 pub use aggregate::{AggregateFunction, Aggregated, Parts};
-pub use term::{Constant, Form, Operation, Term, TimePart};
+pub use term::{Constant, Digest, Form, JsonStep, Operation, Term, TimePart};
 
 use super::tree::{Node, Operator, Test};
 use super::{Expression, Kind, UnknownColumns};
@@ -56,6 +57,23 @@ impl Expression {
     /// # Errors
     /// A column is missing, or the expression has no certain meaning over columns of these types.
     pub fn planned(&self, columns: &[(&str, &DataType)]) -> Result<String, NotPlanned> {
+        let (sql, data_type) = self.planned_value(columns)?;
+        if let Some(other) = data_type.filter(|data_type| *data_type != DataType::Boolean) {
+            let why = format!("its value is {other}, neither true nor false");
+            return Err(Objection::new(why, "compare it with something").into());
+        }
+        if !self.keys().is_empty() {
+            let why = format!("{} is only for computed columns", super::KEYED_HASH);
+            return Err(Objection::new(why, "compute a column, and check that").into());
+        }
+        Ok(sql)
+    }
+
+    /// As [`Self::planned`], for a value of any type. Returns the type too, which a bare null lacks.
+    ///
+    /// # Errors
+    /// As of [`Self::planned`].
+    pub fn planned_value(&self, columns: &[(&str, &DataType)]) -> Result<(String, Option<DataType>), NotPlanned> {
         let names: Vec<&str> = columns.iter().map(|(name, _)| *name).collect();
         // Names first: a policy may leave out datasets that lack a column.
         self.render(super::resolver(&names))?;
@@ -74,11 +92,7 @@ impl Expression {
             Kind::Row => again.typed(columns)?,
             Kind::Aggregate => again.parts().typed(columns)?,
         };
-        if value.data_type != DataType::Boolean && !value.is_null() {
-            let why = format!("its value is {}, neither true nor false", value.data_type);
-            return Err(Objection::new(why, "compare it with something").into());
-        }
-        Ok(sql)
+        Ok((sql, (!value.is_null() || value.data_type != DataType::Boolean).then_some(value.data_type)))
     }
 
     /// The expression over `columns`, by whose order the term names them.
@@ -211,7 +225,10 @@ impl Typing<'_> {
                 compare::case(conditions, values)
             }
             Node::Cast { value, to, lenient } => casts::explicit(self.term(value)?, to, *lenient),
-            Node::Call(function, arguments) => calls::call(function.name, self.terms(arguments)?),
+            Node::Call(function, arguments) => {
+                let arguments = self.terms(arguments)?;
+                computing::call(function.name, &arguments).unwrap_or_else(|| calls::call(function.name, arguments))
+            }
             Node::Aggregate { .. } => Err(Objection::new(
                 "an aggregate is not allowed in an expression over single rows",
                 "write it in a check",

@@ -1,5 +1,7 @@
 //! The form of typed expressions.
 
+use crate::time::pattern::TimePattern;
+use crate::time::zone::Zone;
 use crate::types::DataType;
 
 /// A value whose type is known.
@@ -185,6 +187,76 @@ pub enum Operation {
     Has,
     /// The mean of a sum and a count.
     Mean,
+    /// The hash of a string or of bytes, in hexadecimal digits.
+    Digest(Digest),
+    /// The CRC-32 of a string or of bytes.
+    Crc32,
+    /// The HMAC-SHA256 of a string or of bytes under the key of this name, in hexadecimal digits.
+    KeyedHash(String),
+    /// This group of the first match; the empty string without a match.
+    ExtractMatch(usize),
+    /// The strings between the matches.
+    Split,
+    /// Filled up or cut to a length.
+    Pad {
+        /// Whether it is filled at the start.
+        start: bool,
+    },
+    /// A string several times.
+    Repeat,
+    /// A part of a JSON document.
+    JsonPath(Vec<JsonStep>),
+    /// A timestamp by a pattern that has names or an offset.
+    ParseTime(TimePattern),
+    /// The string of a timestamp.
+    FormatTime(TimePattern),
+    /// The same instant on another clock.
+    ChangeZone {
+        /// The zone other than UTC.
+        zone: Zone,
+        /// Whether the value is in that zone, and the result in UTC.
+        to_utc: bool,
+    },
+    /// A date, and a number of days that is multiplied by this sign.
+    AddDays(i64),
+    /// The days from the second date to the first.
+    DaysBetween,
+    /// A struct of the values.
+    MakeStruct,
+    /// An array of the values.
+    MakeArray,
+    /// A map of keys and values in turn. The last of equal keys counts.
+    MakeMap,
+    /// An array's element, counted from 0.
+    Element,
+    /// A map's keys.
+    Keys,
+    /// A map's values.
+    Values,
+    /// A separator, and an array of strings. Nulls are left out.
+    Join,
+}
+
+/// A hash function.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Digest {
+    /// MD5.
+    Md5,
+    /// SHA-1.
+    Sha1,
+    /// SHA-2 with 224, 256, 384 or 512 bits.
+    Sha2(u16),
+}
+
+/// One step of a path into a JSON document.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum JsonStep {
+    /// `.name`
+    Key(String),
+    /// `[2]`
+    Position(usize),
+    /// `[*]`
+    Every,
 }
 
 /// Parts of times.

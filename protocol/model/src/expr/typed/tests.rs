@@ -47,7 +47,7 @@ fn what_versions_of_hive_and_spark_read_in_different_ways_is_refused_by_name() {
         ("length(list) = 1", "used as a text"),
         ("regexp_like(s, '(a)\\\\1')", "`\\1` is not supported"),
         ("regexp_replace(s, 'a', '$1') = 'x'", "no group 1"),
-        ("to_date(s, 'dd MMM yyyy') = day", "`MMM` in the pattern"),
+        ("to_date(s, 'dd MM yy') = day", "`yy` in the pattern"),
         ("address.street = 'x'", "there is no field street"),
         ("i and flag", "int stands where a condition is expected"),
         ("coalesce(flag, i) = 1", "have no common type"),

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use super::error::PolicyCode;
-use super::yaml::decode::{BadText, Decode, Decoder};
-use super::yaml::tree::Node;
-use super::yaml::values::texts_by_name;
+use crate::policy::error::PolicyCode;
+use crate::policy::yaml::decode::{BadText, Decode, Decoder};
+use crate::policy::yaml::tree::Node;
+use crate::policy::yaml::values::texts_by_name;
 
 /// Most properties of a table: a metadata file is read whole, by every reader.
 pub const MAX_PROPERTIES: usize = 100;

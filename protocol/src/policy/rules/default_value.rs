@@ -5,10 +5,10 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::error::PolicyCode;
-use super::yaml::decode::{BadText, Decoder};
-use super::yaml::scalar::Meaning;
-use super::yaml::tree::{Node, Value};
+use crate::policy::error::PolicyCode;
+use crate::policy::yaml::decode::{BadText, Decoder};
+use crate::policy::yaml::scalar::Meaning;
+use crate::policy::yaml::tree::{Node, Value};
 use crate::types::DataType;
 
 /// Longest default, in characters: it is written into the plan's script.
@@ -65,6 +65,14 @@ impl DefaultValue {
     #[must_use]
     pub fn text(&self) -> Option<&str> {
         self.0.as_deref()
+    }
+
+    /// Reads a value whose type is not known yet.
+    pub(crate) fn untyped(node: &Node, decoder: &mut Decoder<'_>) -> Self {
+        if matches!(&node.value, Value::Scalar(scalar) if scalar.meaning() == Meaning::Null) {
+            return Self::default();
+        }
+        Self(decoder.scalar(node, "a single value").map(|scalar| scalar.text().to_owned()))
     }
 
     /// Reads a value of `data_type`.

@@ -2,6 +2,9 @@
 //!
 //! Holds: [`Target`], [`NameTemplate`], [`Partitioning`]. Not here: whether a name is free (`planner`).
 
+mod existing;
+pub(super) mod properties;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
@@ -11,7 +14,6 @@ use serde::{Deserialize, Serialize};
 
 use super::clean::OrderBy;
 use super::error::PolicyCode;
-use super::properties::Properties;
 use super::quantity::FileSize;
 use super::yaml::decode::{BadText, Decode, Decoder};
 use super::yaml::tree::{Node, Value};
@@ -19,6 +21,8 @@ use super::yaml::values::{as_text, choice};
 use crate::expr::nearest::nearest;
 use crate::ids::{ConnectionName, TableName};
 use crate::partitioning::Transform;
+pub use existing::{IfTableExists, Upsert};
+use properties::Properties;
 
 /// Longest template; what it renders to is bounded by the catalog.
 pub const MAX_TEMPLATE_CHARS: usize = 255;
@@ -60,8 +64,17 @@ pub struct Target {
     pub zstd_level: Option<u8>,
     /// Properties of the tables beside those that every table gets.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[schemars(extend("maxProperties" = super::properties::MAX_PROPERTIES))]
+    #[schemars(extend("maxProperties" = properties::MAX_PROPERTIES))]
     pub table_properties: BTreeMap<String, String>,
+    /// What to do when the table exists; `refuse` unless given.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub if_exists: Option<IfTableExists>,
+    /// For `ifExists: upsert`: which rows are the same, and which of them stays.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upsert: Option<Upsert>,
+    /// For `strategy: merge`: a new column that names the table of each row.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin_column: Option<String>,
 }
 
 /// A template of target names: `namespace.table`, with `{database}` and `{table}` standing for the dataset's.
@@ -226,6 +239,9 @@ impl Decode for Target {
             file_size: fields.optional("fileSize"),
             zstd_level: fields.small("zstdLevel", MIN_ZSTD_LEVEL..=MAX_ZSTD_LEVEL),
             table_properties: fields.or("tableProperties", Properties::default()).0,
+            if_exists: fields.optional("ifExists").filter(|mode| *mode != IfTableExists::Refuse),
+            upsert: fields.optional("upsert"),
+            origin_column: fields.optional("originColumn"),
         })
     }
 
@@ -239,6 +255,9 @@ impl Decode for Target {
             file_size: None,
             zstd_level: None,
             table_properties: BTreeMap::new(),
+            if_exists: None,
+            upsert: None,
+            origin_column: None,
         }
     }
 }

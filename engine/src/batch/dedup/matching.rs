@@ -1,0 +1,113 @@
+//! The matching stage of an upsert: finds the target's rows whose keys the source has too. It reads only key and order columns.
+
+use std::collections::BTreeMap;
+
+use arrow::array::{AsArray, RecordBatch, UInt64Array};
+use arrow::compute::take_record_batch;
+use hashbrown::HashTable;
+use skein_model::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
+use skein_model::plan::BatchInput;
+
+use super::identify::{Identifier, key_hasher};
+use super::identity::KeyColumns;
+use super::scratch;
+use crate::batch::failures::refused;
+use crate::batch::input::{Place, Sources};
+use crate::batch::work::Work;
+use crate::dictionaries::TextForm;
+use crate::failure::internal;
+use crate::types::source_schema;
+
+/// Memory of one key in a set that has just grown, with room for the rest of the batch.
+pub(crate) const KEY_BYTES: u64 = 64;
+
+/// Hashes of keys.
+#[derive(Debug, Default)]
+pub(crate) struct KeySet(HashTable<u128>);
+
+impl KeySet {
+    /// Returns whether the key is new.
+    pub(crate) fn insert(&mut self, key: u128) -> bool {
+        let is_new = !self.has(key);
+        if is_new {
+            self.0.insert_unique(key as u64, key, |key| *key as u64);
+        }
+        is_new
+    }
+
+    fn has(&self, key: u128) -> bool {
+        self.0.find(key as u64, |other| *other == key).is_some()
+    }
+}
+
+/// Runs a matching batch. The first one also hands on the source's identities, which the next stage needs too.
+pub(crate) fn identify_matches(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Failure> {
+    let question = KeyColumns::of(work.plan())?;
+    let mut by_range: BTreeMap<u32, Vec<&StagedFile>> = BTreeMap::new();
+    for file in work.request.prior.iter() {
+        if let StagedKind::Identities { range } = file.kind {
+            by_range.entry(range).or_default().push(file);
+        }
+    }
+    let request = request_of_keys(work, work.batch()?.inputs.clone())?;
+    let keyed = Work { request: &request, ..*work };
+    let mut identifier = Identifier::new(&keyed, &source_schema(&request.plan.source.columns), ranges)?;
+    // The target is read once for each set of ranges whose keys fit into memory.
+    let (mut keys, mut ranges) = (KeySet::default(), by_range.into_values().peekable());
+    while let Some(files) = ranges.next() {
+        for file in files {
+            scratch::read(work, file, &question.schema(), |batch| {
+                let hashes =
+                    batch.column_by_name("key").ok_or_else(|| internal("matching keys", "identities have no key"))?;
+                let hashes = hashes.as_fixed_size_binary().iter().flatten().filter_map(|hash| hash.try_into().ok());
+                hashes.for_each(|hash| _ = keys.insert(u128::from_be_bytes(hash)));
+                Ok(())
+            })?;
+        }
+        let next = ranges.peek().map(|files| files.iter().map(|file| file.rows).sum::<u64>());
+        if next.is_none_or(|rows| (keys.0.len() as u64 + rows) * KEY_BYTES > work.request.memory_bytes) {
+            each_match(&keyed, &std::mem::take(&mut keys), |batch, place, rows| {
+                let matched =
+                    take_record_batch(batch, &UInt64Array::from_iter_values(rows.iter().map(|row| *row as u64)));
+                let matched = matched.map_err(|error| internal("matching keys", error.to_string()))?;
+                identifier.add(&matched, &matched, place, rows)
+            })?;
+        }
+    }
+    let (mut files, _) = identifier.finish()?;
+    if work.request.batch.batch.0 == 0 {
+        files.extend(work.request.prior.iter().cloned());
+    }
+    Ok(BatchResult { files, ..BatchResult::default() })
+}
+
+/// The request that reads the key and order columns of some files of the target.
+pub(crate) fn request_of_keys(
+    work: &Work<'_>,
+    inputs: Vec<BatchInput>,
+) -> Result<skein_model::data_plane::BatchRequest, Failure> {
+    let KeyColumns { key, order, .. } = KeyColumns::of(work.plan())?;
+    let wanted =
+        |name: &str| key.into_iter().flatten().chain(order.iter().map(|term| &term.column)).any(|one| one == name);
+    work.request_for(work.plan().of_target(work.request.batch, inputs, wanted))
+}
+
+/// Shows each record batch of `keyed` that has rows with one of `keys`, and the positions of these rows.
+pub(crate) fn each_match(
+    keyed: &Work<'_>,
+    keys: &KeySet,
+    mut take: impl FnMut(&RecordBatch, Place, &[usize]) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let plan = keyed.plan();
+    let mut hasher =
+        key_hasher(keyed, &source_schema(&plan.source.columns), KeyColumns::of(plan)?.key.unwrap_or_default())?;
+    let (mut sources, mut hashes) = (Sources::new(keyed, TextForm::Plain)?, Vec::new());
+    while let Some((batch, place)) = sources.next()? {
+        hasher.hash(&batch, &mut hashes).map_err(|error| refused(keyed, error))?;
+        let rows: Vec<usize> = (0..batch.num_rows()).filter(|row| keys.has(hashes[*row])).collect();
+        if !rows.is_empty() {
+            take(&batch, place, &rows)?;
+        }
+    }
+    Ok(())
+}

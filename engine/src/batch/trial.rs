@@ -1,0 +1,242 @@
+//! Tries a plan's rules and writes nothing: on sample rows, on a policy's examples, or against an existing table.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use arrow::array::{ArrayRef, BooleanArray, RecordBatch};
+use arrow::compute::filter_record_batch;
+use arrow::datatypes::SchemaRef;
+use arrow::error::ArrowError;
+use serde_json::Value;
+use skein_model::data_plane::Failure;
+use skein_model::plan::trial::{ExampleRow, MASKED, RowFate, SampleCell, Touched, Trial, TrialResult, TrialRow};
+use skein_model::plan::{BatchInput, Plan, Rule};
+
+use super::dedup::identify::key_hasher;
+use super::dedup::matching::{KEY_BYTES, KeySet, each_match, request_of_keys};
+use super::failures::{placed, refused};
+use super::input::{Place, Sources};
+use super::work::Work;
+use super::write::{is_uniform, values};
+use crate::dictionaries::TextForm;
+use crate::failure::internal;
+use crate::iceberg::partition::Partitioner;
+use crate::transform::{BrokenRows, Transform, TransformError, constant};
+
+/// Rows at the start of each sampled file.
+const SAMPLE_ROWS: usize = 1_000;
+/// Files that are sampled: the first, the last, and some between them. A merge has more, since its tables differ.
+const SAMPLE_FILES: usize = 3;
+const SAMPLE_FILES_OF_MERGE: usize = 12;
+
+pub(crate) fn try_plan(work: &Work<'_>, trial: &Trial) -> Result<TrialResult, Failure> {
+    let mut transform = work.transform()?;
+    match trial {
+        Trial::Sample { shown } => sample(work, &mut transform, *shown),
+        Trial::Touched => Ok(TrialResult { touched: touched(work, &mut transform)?, ..TrialResult::default() }),
+        Trial::Examples(examples) => {
+            let examples =
+                examples.iter().map(|example| check_example(work.plan(), &mut transform, example).err()).collect();
+            Ok(TrialResult { examples, ..TrialResult::default() })
+        }
+    }
+}
+
+fn broken(error: ArrowError) -> Failure {
+    internal("trying the rules", error.to_string())
+}
+
+/// Shows record batches of a source file to `take` until it returns false.
+fn read(
+    work: &Work<'_>,
+    file: usize,
+    mut take: impl FnMut(&RecordBatch, Place) -> Result<bool, Failure>,
+) -> Result<(), Failure> {
+    let inputs = vec![BatchInput { file: u32::try_from(file).expect("plans count in 32 bits"), row_groups: None }];
+    let mut sources = Sources::of(work, inputs, TextForm::Plain);
+    while let Some((batch, place)) = sources.next()? {
+        if !take(&batch, place)? {
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// A batch after the rules.
+struct Tried {
+    /// Which rows the filter keeps.
+    kept: BooleanArray,
+    target: RecordBatch,
+    /// By position among the kept rows.
+    broken: BrokenRows,
+}
+
+fn apply(transform: &mut Transform, batch: &RecordBatch) -> Result<Tried, TransformError> {
+    let all = || Ok(BooleanArray::from(vec![true; batch.num_rows()]));
+    let kept = transform.filter().map_or_else(all, |(_, filter)| filter.mask(batch))?;
+    let rows = filter_record_batch(batch, &kept).map_err(|error| TransformError::Plan { why: error.to_string() })?;
+    let (target, broken) = transform.sort_out(&rows, usize::MAX)?;
+    Ok(Tried { kept, target, broken })
+}
+
+fn sample(work: &Work<'_>, transform: &mut Transform, shown: usize) -> Result<TrialResult, Failure> {
+    let (plan, work) = (work.plan(), &Work { batch_rows: SAMPLE_ROWS, ..*work });
+    let filled: Vec<usize> = (0..)
+        .zip(&plan.source.files)
+        .filter(|(_, file)| file.bytes > 0 && file.rows != Some(0))
+        .map(|(at, _)| at)
+        .collect();
+    let count = if plan.merged.is_empty() { SAMPLE_FILES } else { SAMPLE_FILES_OF_MERGE }.min(filled.len());
+    let (mut result, mut rows) = (TrialResult::default(), Vec::new());
+    for file in (0..count).map(|number| filled[number * (filled.len() - 1) / (count - 1).max(1)]) {
+        read(work, file, |batch, place| {
+            transform.begin_file(plan, place.file);
+            let mut tried = apply(transform, batch).map_err(|error| placed(work, error, place, None))?;
+            result.read += batch.num_rows() as u64;
+            result.broken += tried.broken.len() as u64;
+            let (mut kept, mut written, mut faults) = (0.., 0.., 0);
+            for row in 0..batch.num_rows() {
+                let position = tried.kept.value(row).then(|| kept.next()).flatten();
+                let error = position.and_then(|position| tried.broken.get(&position));
+                let after = position.filter(|_| error.is_none()).and_then(|_| written.next());
+                faults += usize::from(error.is_some());
+                if row < shown || error.is_some() && faults <= shown {
+                    let after = after.map(|after| tried.target.slice(after, 1));
+                    rows.push(
+                        sample_row(plan, (&batch.slice(row, 1), after), (file, place.row + row as u64), error)
+                            .map_err(broken)?,
+                    );
+                }
+            }
+            if let Some((_, error)) = tried.broken.pop_first().filter(|_| result.problem.is_none()) {
+                result.problem = Some(placed(work, error, place, Some(tried.kept.values())).problem);
+            }
+            Ok(false)
+        })?;
+    }
+    // Up to half of the rows are ones that break a rule. The others are the first of each file.
+    let mut faults = 0..shown.div_ceil(2);
+    let mut ranked: Vec<_> =
+        rows.into_iter().map(|row| (row.reason.is_none() || faults.next().is_none(), row)).collect();
+    ranked.sort_by_key(|(is_ordinary, row)| (*is_ordinary, row.row));
+    result.rows = ranked.into_iter().take(shown).map(|(_, row)| row).collect();
+    result.rows.sort_by(|one, other| (&one.file, one.row).cmp(&(&other.file, other.row)));
+    Ok(result)
+}
+
+fn sample_row(
+    plan: &Plan,
+    (source, target): (&RecordBatch, Option<RecordBatch>),
+    (file, row): (usize, u64),
+    error: Option<&TransformError>,
+) -> Result<TrialRow, ArrowError> {
+    let columns = &plan.source.columns;
+    let hidden = |(value, column): (Option<String>, &skein_model::inspection::SourceColumn)| {
+        value.map(|value| if plan.masking.hides(&column.name) { MASKED.to_owned() } else { value })
+    };
+    let before: Vec<Option<String>> = values(source)?.into_iter().zip(columns).map(hidden).collect();
+    let after = target.as_ref().map(values).transpose()?.into_iter().flatten().zip(&plan.target.columns).map(
+        |(value, column)| {
+            let position =
+                column.origin.source_column().and_then(|name| columns.iter().position(|column| column.name == name));
+            SampleCell { changed: position.is_none_or(|position| before[position] != value), value }
+        },
+    );
+    let fate = match (error, &target) {
+        (Some(_), _) if plan.rejects.is_some() => RowFate::Rejected,
+        (Some(_), _) => RowFate::Stops,
+        (None, Some(_)) => RowFate::Written,
+        (None, None) => RowFate::Filtered,
+    };
+    let (file, after) = (plan.source.files[file].path.clone(), after.collect());
+    Ok(TrialRow { file, row: row + 1, before, after, fate, reason: error.map(ToString::to_string) })
+}
+
+/// One row of `schema`, which is null where `given` has no value.
+fn row_of(schema: &SchemaRef, given: &BTreeMap<String, Option<String>>) -> Result<RecordBatch, String> {
+    let columns =
+        schema.fields().iter().map(|field| constant(field, given.get(field.name()).and_then(Option::as_deref)));
+    let columns: Vec<ArrayRef> = columns.collect::<Result<_, _>>().map_err(|error| format!("the example's {error}"))?;
+    RecordBatch::try_new(schema.clone(), columns).map_err(|error| error.to_string())
+}
+
+fn check_example(plan: &Plan, transform: &mut Transform, example: &ExampleRow) -> Result<(), String> {
+    transform.begin_file(plan, 0);
+    let given = row_of(transform.source_schema(), &example.given)?;
+    let mut tried = apply(transform, &given).map_err(|error| error.to_string())?;
+    let expected = match (tried.broken.pop_first(), &example.expected, tried.target.num_rows()) {
+        (Some(_), None, _) if plan.rejects.is_some() => return Ok(()),
+        (Some((_, error)), ..) => return Err(error.to_string()),
+        (None, None, 0) => return Ok(()),
+        (None, None, _) => return Err("the row is written, and was expected to be removed".to_owned()),
+        (None, Some(_), 0) => return Err("the filter removes the row".to_owned()),
+        (None, Some(expected), _) => expected,
+    };
+    // A nested value has no cast from a string, so it is compared as a preview shows it.
+    let is_nested =
+        |name: &str| tried.target.schema_ref().field_with_name(name).is_ok_and(|field| field.data_type().is_nested());
+    let plain = expected
+        .iter()
+        .filter(|(name, _)| !is_nested(name))
+        .map(|(name, value)| (name.clone(), value.clone()))
+        .collect();
+    let wanted = row_of(transform.target_schema(), &plain)?;
+    let found = values(&tried.target).map_err(|error| error.to_string())?;
+    let shown = |value: &Option<String>| value.as_ref().map_or_else(|| "null".to_owned(), |value| format!("{value:?}"));
+    let differences = plan.target.columns.iter().enumerate().filter_map(|(at, column)| {
+        let value = expected.get(&column.name)?;
+        let is_same =
+            if is_nested(&column.name) { *value == found[at] } else { wanted.column(at) == tried.target.column(at) };
+        (!is_same).then(|| format!("column {} is {}, expected {}", column.name, shown(&found[at]), shown(value)))
+    });
+    let differences: Vec<String> = differences.collect();
+    if differences.is_empty() { Ok(()) } else { Err(differences.join("; ")) }
+}
+
+/// None if the source has more keys than fit into memory.
+fn touched(work: &Work<'_>, transform: &mut Transform) -> Result<Option<Touched>, Failure> {
+    let plan = work.plan();
+    let change = plan.change.as_ref().ok_or_else(|| internal("counting rows", "the plan changes no table"))?;
+    let key = plan
+        .rules
+        .iter()
+        .find_map(|planned| if let Rule::Upsert { key, .. } = &planned.rule { Some(key) } else { None });
+    let mut hasher = key.map(|key| key_hasher(work, transform.target_schema(), key)).transpose()?;
+    let (partitioner, is_uniform) = (Partitioner::of(&plan.target)?, is_uniform(plan));
+    let (mut keys, mut partitions, mut hashes, mut count) = (KeySet::default(), BTreeSet::new(), Vec::new(), 0);
+    for file in 0..plan.source.files.len() {
+        read(work, file, |batch, place| {
+            transform.begin_file(plan, place.file);
+            let rows = apply(transform, batch).map_err(|error| placed(work, error, place, None))?.target;
+            if let Some(hasher) = &mut hasher {
+                hasher.hash(&rows, &mut hashes).map_err(|error| refused(work, error))?;
+                count += hashes.iter().filter(|hash| keys.insert(**hash)).count() as u64;
+                return Ok(count * KEY_BYTES <= work.request.memory_bytes);
+            }
+            match &partitioner {
+                Some(partitioner) => partitions
+                    .extend(partitioner.split(&rows)?.into_iter().map(|part| Value::from(part.partition).to_string())),
+                None => partitions.extend((rows.num_rows() > 0).then(|| "[]".to_owned())),
+            }
+            Ok(!is_uniform || rows.num_rows() == 0)
+        })?;
+        if count * KEY_BYTES > work.request.memory_bytes {
+            return Ok(None);
+        }
+    }
+    let (mut matched, first) = (BTreeMap::<usize, u64>::new(), plan.source.files.len());
+    if key.is_some() {
+        let inputs = (0..).skip(first).take(change.files.len()).map(|file| BatchInput { file, row_groups: None });
+        let request = request_of_keys(work, inputs.collect())?;
+        each_match(&Work { request: &request, ..*work }, &keys, |_, place, rows| {
+            *matched.entry(place.file as usize - first).or_default() += rows.len() as u64;
+            Ok(())
+        })?;
+    }
+    let files = change
+        .files
+        .iter()
+        .enumerate()
+        .filter(|(at, file)| matched.contains_key(at) || partitions.contains(&file.partition));
+    let (files, rows) = files.fold((0, 0), |(files, rows), (_, file)| (files + 1, rows + file.rows));
+    Ok(Some(Touched { files, rows, matched: matched.values().sum(), partitions }))
+}

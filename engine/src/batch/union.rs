@@ -1,0 +1,63 @@
+//! Gives the rows of one merged table the columns of the union: found by name, widened, and null where the table lacks them.
+
+use std::sync::Arc;
+
+use arrow::array::{Array, ArrayRef, AsArray, ListArray, MapArray, RecordBatch, StructArray, new_null_array};
+use arrow::compute::{CastOptions, cast_with_options};
+use arrow::datatypes::{DataType as ArrowType, Fields};
+use arrow::error::ArrowError;
+use skein_model::data_plane::Failure;
+use skein_model::plan::Plan;
+use skein_model::problem::Code;
+
+use crate::dictionaries;
+use crate::failure::of_error;
+use crate::types::source_schema;
+
+pub(super) fn is_same(one: &str, other: &str) -> bool {
+    one == other || one.to_lowercase() == other.to_lowercase()
+}
+
+pub(super) fn united(batch: &RecordBatch, plan: &Plan) -> Result<RecordBatch, Failure> {
+    let schema = source_schema(&plan.source.columns);
+    by_name(batch.schema_ref().fields(), batch.columns(), schema.fields(), batch.num_rows())
+        .and_then(|columns| dictionaries::batch(&schema, columns, batch.num_rows()))
+        .map_err(|error| {
+            of_error(
+                "widening the columns of a merged table",
+                &plan.target.name.to_string(),
+                &error,
+                Code::ValueInvalid,
+            )
+        })
+}
+
+fn by_name(fields: &Fields, columns: &[ArrayRef], wanted: &Fields, rows: usize) -> Result<Vec<ArrayRef>, ArrowError> {
+    let one =
+        |field: &Arc<arrow::datatypes::Field>| match fields.iter().position(|own| is_same(own.name(), field.name())) {
+            Some(position) => widened(&columns[position], field.data_type()),
+            None => Ok(new_null_array(field.data_type(), rows)),
+        };
+    wanted.iter().map(one).collect()
+}
+
+fn widened(array: &ArrayRef, to: &ArrowType) -> Result<ArrayRef, ArrowError> {
+    Ok(match (array.data_type(), to) {
+        (from, to) if from == to => array.clone(),
+        (ArrowType::Dictionary(..), ArrowType::Utf8) => array.clone(),
+        (ArrowType::Struct(own), ArrowType::Struct(fields)) => {
+            let columns = by_name(own, array.as_struct().columns(), fields, array.len())?;
+            Arc::new(StructArray::try_new(fields.clone(), columns, array.nulls().cloned())?)
+        }
+        (ArrowType::List(_), ArrowType::List(element)) => {
+            let (_, offsets, values, nulls) = array.as_list::<i32>().clone().into_parts();
+            Arc::new(ListArray::try_new(element.clone(), offsets, widened(&values, element.data_type())?, nulls)?)
+        }
+        (ArrowType::Map(..), ArrowType::Map(field, sorted)) => {
+            let (_, offsets, entries, nulls, _) = array.as_map().clone().into_parts();
+            let entries = widened(&(Arc::new(entries) as ArrayRef), field.data_type())?.as_struct().clone();
+            Arc::new(MapArray::try_new(field.clone(), offsets, entries, nulls, *sorted)?)
+        }
+        _ => cast_with_options(array, to, &CastOptions { safe: false, ..CastOptions::default() })?,
+    })
+}

@@ -1,0 +1,95 @@
+//! Writes the rows that break a rule into data files of the table of rejects, and reads them back.
+
+use std::sync::Arc;
+
+use arrow::array::{ArrayRef, Int64Array, RecordBatch, StringArray, StructArray};
+use arrow::compute::cast;
+use arrow::datatypes::{DataType as ArrowType, Field, Schema, SchemaRef};
+use arrow::error::ArrowError;
+use skein_model::data_plane::{Failure, StagedFile};
+use skein_model::evidence::{RowSum, RuleCheck};
+use skein_model::plan::PlanTarget;
+use skein_model::plan::rejects::REJECTS;
+
+use super::read_back::Reading;
+use super::rows::Rejected;
+use super::sink::Sink;
+use crate::batch::failures::refused;
+use crate::batch::work::Work;
+use crate::checksum::RowHasher;
+use crate::failure::{internal, of_io};
+use crate::types::arrow_type;
+
+pub(super) struct RejectsWriter<'a> {
+    work: &'a Work<'a>,
+    target: &'a PlanTarget,
+    schema: SchemaRef,
+    sink: Sink<'a>,
+    hasher: RowHasher,
+    expected: RowSum,
+}
+
+impl<'a> RejectsWriter<'a> {
+    /// None if the plan has no table of rejects.
+    pub(super) fn of(work: &'a Work<'a>) -> Result<Option<Self>, Failure> {
+        let Some(target) = work.plan().rejects.as_ref().map(|rejects| &rejects.target) else { return Ok(None) };
+        let fields: Vec<Field> =
+            target.columns.iter().map(|one| Field::new(&one.name, arrow_type(&one.data_type), true)).collect();
+        let (all, schema) = ((0..fields.len()).collect::<Vec<_>>(), Arc::new(Schema::new(fields)));
+        let hasher = RowHasher::new(&schema, &all).map_err(|error| refused(work, error))?;
+        Ok(Some(Self { work, target, schema, sink: Sink::new(work, target)?, hasher, expected: RowSum::default() }))
+    }
+
+    pub(super) fn write(&mut self, rejected: &Rejected) -> Result<(), Failure> {
+        let batch = self.batch(rejected).map_err(|error| internal("writing rejected rows", error.to_string()))?;
+        self.hasher.add(&batch, &mut self.expected).map_err(|error| refused(self.work, error))?;
+        self.sink.write(&batch)
+    }
+
+    fn batch(&self, rejected: &Rejected) -> Result<RecordBatch, ArrowError> {
+        let path = self.work.plan().source.files.get(rejected.file as usize).map(|file| file.path.as_str());
+        let mut columns: Vec<ArrayRef> = vec![
+            Arc::new(StringArray::from(vec![path; rejected.rows.len()])),
+            Arc::new(Int64Array::from_iter_values(rejected.rows.iter().map(|(row, _)| row.cast_signed()))),
+            Arc::new(StringArray::from_iter_values(rejected.rows.iter().map(|(_, reason)| reason))),
+        ];
+        if let Some(ArrowType::Struct(fields)) = self.schema.fields().get(columns.len()).map(|field| field.data_type())
+        {
+            let value = |field: &Arc<Field>| {
+                cast(rejected.source.column(rejected.source.schema_ref().index_of(field.name())?), field.data_type())
+            };
+            columns.push(Arc::new(StructArray::try_new(
+                fields.clone(),
+                fields.iter().map(value).collect::<Result<_, _>>()?,
+                None,
+            )?));
+        }
+        RecordBatch::try_new(self.schema.clone(), columns)
+    }
+
+    /// The files, durable, and the check that they hold the `rows` rejected rows.
+    pub(super) fn finish(mut self, rows: u64) -> Result<(Vec<StagedFile>, RuleCheck), Failure> {
+        let (files, unsynced) = self.sink.finish()?;
+        let mut found = RowSum::default();
+        let (read, synced) = unsynced.sync_during(|| {
+            files.iter().try_for_each(|file| {
+                let mut batches = Reading::of(self.work, self.target, &file.location)?;
+                batches.try_for_each(|batch| {
+                    self.hasher.add(&batch?, &mut found).map_err(|error| refused(self.work, error))
+                })
+            })
+        });
+        synced.map_err(|error| of_io("writing rejected rows", &self.target.location, &error))?;
+        read?;
+        let check = RuleCheck {
+            rule: REJECTS.to_owned(),
+            checked: format!(
+                "the files of the table of rejects hold the {rows} rejected rows, with sum {}",
+                self.expected.sum
+            ),
+            holds: found == self.expected && found.rows == rows,
+            found: format!("{} rows with sum {}", found.rows, found.sum),
+        };
+        Ok((files, check))
+    }
+}

@@ -1,0 +1,69 @@
+//! Sample rows before and after the rules. Each row is a column of the table, since tables are wide and samples are short.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::{Path, State};
+use maud::{Markup, html};
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::preview;
+use skein_protocol::api::{PreviewColumn, PreviewQuery, RowsPreview};
+use skein_protocol::plan::trial::{RowFate, TrialRow};
+
+use super::Subject;
+use crate::parts::page::{ErrorPage, explained};
+use crate::{Page, Visitor};
+
+/// As many as fit beside each other.
+pub(crate) const SHOWN: PreviewQuery = PreviewQuery { dataset: None, rows: Some(5) };
+
+pub(crate) async fn sample(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Page {
+    let subject = Subject::find(&api, &visitor, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
+    let preview = preview::of_migration(&api.core, &visitor.caller, &name, &SHOWN).await;
+    Ok(subject.page(&visitor, "/preview", sample_rows(preview)))
+}
+
+/// The rows, or why there are none.
+pub(crate) fn sample_rows(preview: Result<RowsPreview, ApiError>) -> Markup {
+    let preview = match preview {
+        Ok(preview) => preview,
+        Err(error) => return explained(&error.into_problem()),
+    };
+    html! {
+        h2 { "Sample rows of " (preview.dataset) }
+        p { (preview.summary()) }
+        @if !preview.rows.is_empty() {
+            div.scrolls tabindex="0" role="region" aria-label="Sample rows" { table.sample {
+                thead { tr {
+                    th scope="col" { "Column" }
+                    @for row in &preview.rows { th scope="col" title=(row.file) { "Row " (row.row) " " small { (row.fate.as_str()) } } }
+                } }
+                tbody { @for column in preview.columns() { tr {
+                    th scope="row" { (column.label) }
+                    @for row in &preview.rows { (cell(row, &column)) }
+                } } }
+            } }
+        }
+        @for row in &preview.rows { @if let Some(reason) = &row.reason {
+            p { "Row " (row.row) " of " code { (row.file) } ": " (reason) }
+        } }
+    }
+}
+
+fn cell(row: &TrialRow, column: &PreviewColumn) -> Markup {
+    let value = |value: &Option<String>| html! { @match value { Some(text) => { (text) } None => { em { "null" } } } };
+    let (before, after) =
+        (column.before.and_then(|at| row.before.get(at)), column.after.and_then(|at| row.after.get(at)));
+    let is_changed = after.is_some_and(|cell| cell.changed);
+    html! { td.wrap.add[is_changed].del[row.fate != RowFate::Written || after.is_none()] data-label={ "Row " (row.row) } {
+        @match after.filter(|_| is_changed) {
+            Some(cell) => { @if let Some(before) = before { del { (value(before)) } " → " } ins { (value(&cell.value)) } }
+            None => { (before.map(value).unwrap_or_default()) }
+        }
+    } }
+}

@@ -1,0 +1,128 @@
+//! Sample rows before and after the rules: of a policy that is being written, or of a migration's plan. Nothing is recorded.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::{Extension, Json};
+use skein_protocol::access::Permission;
+use skein_protocol::api::{PreviewQuery, RowsPreview};
+use skein_protocol::ids::{Generation, MigrationId};
+use skein_protocol::plan::trial::Trial;
+use skein_protocol::plan::{Plan, Planned};
+use skein_protocol::planner;
+use skein_protocol::policy::Policy;
+use skein_protocol::problem::{Code, Problem};
+
+use super::migrations::{find, none, unplanned};
+use super::policies::{document, may_apply, select};
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::request::auth::Caller;
+use crate::api::request::extract::Params;
+use crate::core::Core;
+use crate::follow::FollowError;
+use crate::follow::inputs::Subject;
+
+const USUAL_ROWS: u32 = 10;
+const MAX_ROWS: u32 = 100;
+
+pub(crate) async fn post(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Params(query): Params<PreviewQuery>,
+    body: Body,
+) -> Result<Json<RowsPreview>, ApiError> {
+    of_policy(&api.core, &caller, document(body).await?.0, &query).await.map(Json)
+}
+
+pub(crate) async fn get(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    Params(query): Params<PreviewQuery>,
+) -> Result<Json<RowsPreview>, ApiError> {
+    of_migration(&api.core, &caller, &name, &query).await.map(Json)
+}
+
+/// The preview of one table under a policy that the caller may apply.
+///
+/// # Errors
+/// The first problem of the table's plan, or why its rows cannot be read.
+pub async fn of_policy(
+    core: &Core,
+    caller: &Caller,
+    policy: Policy,
+    query: &PreviewQuery,
+) -> Result<RowsPreview, ApiError> {
+    may_apply(core, caller, &policy)?;
+    let (applied, policy) = (select(core, caller, &policy).await?, Arc::new(policy));
+    let wanted = query.dataset.as_ref();
+    let found = applied
+        .migrations(|_| true)
+        .into_iter()
+        .find(|(first, _, merged)| wanted.is_none_or(|one| one == *first || merged.contains(one)));
+    let Some((dataset, target, merged)) = found else {
+        let what = format!("the preview of {}", wanted.map(ToString::to_string).unwrap_or_default());
+        return Err(Problem::new(
+            Code::NothingSelected,
+            what,
+            "the policy does not select this table",
+            "name one that `skein plan` lists",
+        )
+        .into());
+    };
+    let id = MigrationId::derive(&applied.name, Generation::default(), dataset);
+    let subject = Subject { id, dataset: dataset.clone(), merged, target: target.clone() };
+    let inspection = subject.inspect(core, &policy, true).await.map_err(FollowError::into_problem)?;
+    match core.compute(move || planner::plan(&policy, id, Generation::default(), &subject.target, &inspection)).await? {
+        Planned::Ready(plan) => sample(core, *plan, query).await,
+        Planned::Refused(refusal) => {
+            Err(refusal.problems.into_iter().next().map_or_else(|| unplanned(&dataset.to_string()), Into::into))
+        }
+    }
+}
+
+/// The preview of a migration's plan, for the operators and approvers of its team.
+///
+/// # Errors
+/// When the caller is neither, the migration has no plan, or its rows cannot be read.
+pub async fn of_migration(
+    core: &Core,
+    caller: &Caller,
+    name: &str,
+    query: &PreviewQuery,
+) -> Result<RowsPreview, ApiError> {
+    let hash = core.ledger.read(|state| {
+        let migration = state.migration(find(state, &caller.rights, name)?).ok_or_else(|| none(name))?;
+        let policy = &state.policies().get(&migration.policy).ok_or_else(|| none(name))?.policy;
+        let may = |permission| caller.rights_in(&policy.owner, permission, "a preview of rows");
+        may(Permission::Decide).or_else(|_| may(Permission::Operate))?;
+        migration
+            .datasets()
+            .try_for_each(|dataset| core.check_table(&policy.owner, &policy.source_connection, dataset))?;
+        migration.plan.as_ref().map(|plan| plan.hash).ok_or_else(|| unplanned(name))
+    })?;
+    sample(core, core.document("the plan", hash).await?, query).await
+}
+
+async fn sample(core: &Core, plan: Plan, query: &PreviewQuery) -> Result<RowsPreview, ApiError> {
+    let shown = query.rows.unwrap_or(USUAL_ROWS);
+    if !(1..=MAX_ROWS).contains(&shown) {
+        return Err(ApiError::invalid("rows", format!("it is {shown}"), "ask for 1 to 100 rows"));
+    }
+    let (plan, trial) = (Arc::new(plan), Trial::Sample { shown: shown as usize });
+    let result = core
+        .act(|plane| plane.try_plan(plan.clone(), trial, core.config.batch_memory_bytes))
+        .await
+        .map_err(|failure| failure.problem)?;
+    Ok(RowsPreview {
+        dataset: plan.source.dataset.clone(),
+        target: plan.target.name.clone(),
+        source_columns: plan.source.columns.clone(),
+        target_columns: plan.target.columns.clone(),
+        read: result.read,
+        broken: result.broken,
+        rows: result.rows,
+    })
+}

@@ -1,0 +1,59 @@
+//! The section `maskingKeys`: the secrets of keyed hashes.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use serde_yaml_ng::Value;
+use skein_protocol::plan::Masking;
+use skein_protocol::secret::Secret;
+
+use super::sections::section;
+use super::{Config, ConfigError};
+
+/// Plans show a key's fingerprint, against which a shorter key could be guessed.
+const MIN_SECRET_BYTES: usize = 32;
+
+/// A key of keyed hashes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MaskingKey {
+    /// The key.
+    pub secret: Secret,
+    /// The teams whose policies may use it; all if absent.
+    pub teams: Option<Vec<String>>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct KeySection {
+    secret: String,
+    teams: Option<Vec<String>>,
+}
+
+pub(super) fn masking_keys(value: Option<Value>, errors: &mut Vec<ConfigError>) -> BTreeMap<String, MaskingKey> {
+    let items: BTreeMap<String, Value> = section(value, "maskingKeys", errors).unwrap_or_default();
+    let keys = items.into_iter().filter_map(|(name, item)| {
+        let at = format!("maskingKeys.{name}");
+        let KeySection { secret, teams } = section(Some(item), &at, errors)?;
+        if secret.len() < MIN_SECRET_BYTES {
+            let why = format!("it has {} bytes; expected at least {MIN_SECRET_BYTES}", secret.len());
+            errors.push(ConfigError::new(format!("{at}.secret"), why, "make one with `openssl rand -hex 32`"));
+        }
+        Some((name, MaskingKey { secret: Secret::new(secret), teams }))
+    });
+    keys.collect()
+}
+
+impl Config {
+    /// The fingerprints of the masking keys that `team` may use, by name.
+    #[must_use]
+    pub fn masking_keys_of(&self, team: &str) -> BTreeMap<String, String> {
+        let allowed = |(_, key): &(&String, &MaskingKey)| {
+            key.teams.as_ref().is_none_or(|teams| teams.iter().any(|one| one == team))
+        };
+        self.masking_keys
+            .iter()
+            .filter(allowed)
+            .map(|(name, key)| (name.clone(), Masking::fingerprint(&key.secret)))
+            .collect()
+    }
+}

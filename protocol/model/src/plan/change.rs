@@ -1,0 +1,172 @@
+//! A change of a table that exists: what the plan knows of the table, and what the data plane tells of it now.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{Batch, BatchInput, Conversion, Origin, Plan, PlanSource, PlannedRule, Rule, Stage, StageKind};
+use crate::follow::{TargetFile, TargetHead};
+use crate::ids::{BatchId, ConnectionName, MigrationId, TableName};
+use crate::inspection::SourceFormat;
+use crate::partitioning::PartitionField;
+use crate::types::DataType;
+
+/// How rows get into a table that exists.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum ChangeMode {
+    /// They are added.
+    Append,
+    /// They replace the partitions that they fall into.
+    ReplacePartitions,
+    /// They replace the rows with their keys, and are added otherwise.
+    Upsert,
+}
+
+impl ChangeMode {
+    /// As a policy writes it.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Append => "append",
+            Self::ReplacePartitions => "replacePartitions",
+            Self::Upsert => "upsert",
+        }
+    }
+}
+
+/// The part of a plan that changes an existing table.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PlannedChange {
+    /// How.
+    pub mode: ChangeMode,
+    /// The table when it was planned.
+    pub base: TargetHead,
+    /// Its data files then. An append has none.
+    pub files: Vec<TargetFile>,
+    /// For an upsert: how these files are read. It lists them in the same order.
+    pub table: Option<PlanSource>,
+}
+
+/// The current schema and partition spec of an existing table, in Iceberg's JSON.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct TableDefinition {
+    /// The schema.
+    pub schema: String,
+    /// The partition spec.
+    pub spec: String,
+}
+
+/// Asks for the table under a name.
+#[derive(Debug, Clone)]
+pub struct ExistingRequest {
+    /// Target connection.
+    pub connection: ConnectionName,
+    /// Target table.
+    pub name: TableName,
+    /// The migration whose [marker](marker_property) is wanted.
+    pub migration: MigrationId,
+    /// Whether to read the manifests too.
+    pub lists_files: bool,
+}
+
+/// The table property that says what became of a migration's change. Unlike a snapshot, it cannot expire.
+#[must_use]
+pub fn marker_property(migration: MigrationId) -> String {
+    format!("skein.change.{migration}")
+}
+
+/// A table that exists, as one metadata file has it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ExistingTable {
+    /// Its state. The marker is that of the migration that asked.
+    pub head: TargetHead,
+    /// Its columns and partitioning, or why Skein cannot write to it.
+    pub layout: Result<TableLayout, String>,
+    /// Its live data files.
+    pub files: Vec<TargetFile>,
+    /// Its live delete files: the partition, unless one applies to all, and the location.
+    pub deletes: Vec<(Option<String>, String)>,
+    /// A data file that is not Parquet, or is of an earlier partitioning.
+    pub odd_file: Option<String>,
+}
+
+/// The form of an existing table.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TableLayout {
+    /// Its folder.
+    pub location: String,
+    /// Iceberg's format version.
+    pub format_version: u8,
+    /// Each column's name and type, and whether it is required.
+    pub columns: Vec<(String, DataType, bool)>,
+    /// Its partition fields.
+    pub partitioning: Vec<PartitionField>,
+    /// The same with ids.
+    pub definition: TableDefinition,
+}
+
+/// What a change does to its table, beside adding the source's rows.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ChangeEvidence {
+    /// The data files that leave the table.
+    pub removed: Vec<TargetFile>,
+    /// Rows of these files that an upsert has written again unchanged, and read back.
+    pub carried_rows: u64,
+}
+
+impl ChangeEvidence {
+    /// Rows that the table loses.
+    #[must_use]
+    pub fn replaced_rows(&self) -> u64 {
+        self.removed.iter().map(|file| file.rows).sum::<u64>().saturating_sub(self.carried_rows)
+    }
+}
+
+impl Plan {
+    /// Whether a batch reads files of an upsert's target.
+    #[must_use]
+    pub fn reads_target(&self, batch: &Batch) -> bool {
+        batch.inputs.first().is_some_and(|input| input.file as usize >= self.source.files.len())
+    }
+
+    /// Whether it copies files of its own target, as [`Self::of_target`] does.
+    #[must_use]
+    pub fn is_rewrite(&self) -> bool {
+        self.target.existing.is_some() && self.change.is_none()
+    }
+
+    /// The plan whose batch `id` copies `inputs` of an upsert's target. It reads all columns, or those that `wanted` accepts. Files
+    /// and rules keep their positions, by which earlier stages name the rows that lose.
+    #[must_use]
+    pub fn of_target(&self, id: BatchId, inputs: Vec<BatchInput>, wanted: impl Fn(&str) -> bool) -> Option<Self> {
+        let mut source = self.change.as_ref()?.table.clone()?;
+        let SourceFormat::Iceberg(format) = &mut source.format else { return None };
+        let columns = std::mem::take(&mut source.columns).into_iter().zip(std::mem::take(&mut format.fields));
+        (source.columns, format.fields) = columns.filter(|(column, _)| wanted(&column.name)).unzip();
+        source.files.splice(..0, self.source.files.iter().cloned());
+        let rows = inputs.iter().map(|input| source.files.get(input.file as usize)?.rows).sum();
+        let mut plan = self.with_source(source);
+        for column in &mut plan.target.columns {
+            (column.origin, column.conversion) = (Origin::Source { column: column.name.clone() }, Conversion::Same);
+        }
+        let upsert = self.rules.iter().find(|planned| matches!(planned.rule, Rule::Upsert { .. }))?;
+        plan.rules =
+            self.rules.iter().map(|planned| PlannedRule { id: planned.id.clone(), ..upsert.clone() }).collect();
+        (plan.checks.rows, plan.checks.witness, plan.checks.spark64) = (Vec::new(), None, false);
+        plan.target.sort.clear();
+        Some(plan.with_batch(id, Batch { inputs, range: None, rows, bytes: 0 }))
+    }
+
+    /// The plan with `batch` as its only work, under the name `id`.
+    #[must_use]
+    pub fn with_batch(mut self, id: BatchId, batch: Batch) -> Self {
+        let mut batches = vec![Batch { inputs: Vec::new(), range: None, rows: None, bytes: 0 }; id.batch.0 as usize];
+        batches.push(batch);
+        self.stages = vec![Stage { kind: StageKind::Write, batches: Vec::new() }; id.stage.0 as usize];
+        self.stages.push(Stage { kind: StageKind::Write, batches });
+        self
+    }
+}

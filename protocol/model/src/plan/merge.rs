@@ -1,0 +1,79 @@
+//! Finds the files of a merge's tables in their union, where each path begins with its table's name.
+
+use super::{Plan, PlanSource};
+use crate::ids::TableName;
+use crate::inspection::{SourceColumn, SourceFile};
+
+/// Where the union's partition columns are among those of one table.
+#[must_use]
+pub fn partition_positions(united: &[SourceColumn], own: &[SourceColumn]) -> Vec<usize> {
+    let own: Vec<String> =
+        own.iter().filter(|column| column.partition).map(|column| column.name.to_lowercase()).collect();
+    let keys = united.iter().filter(|column| column.partition);
+    keys.filter_map(|key| own.iter().position(|name| *name == key.name.to_lowercase())).collect()
+}
+
+/// A table's file as the union has it.
+#[must_use]
+pub fn united_file(table: &TableName, positions: &[usize], file: &SourceFile) -> SourceFile {
+    let partition = positions.iter().map(|position| file.partition.get(*position).cloned().flatten()).collect();
+    SourceFile { path: format!("{table}/{}", file.path), partition, ..file.clone() }
+}
+
+impl Plan {
+    /// The table that a source file belongs to, and the file's position there.
+    #[must_use]
+    pub fn table_of(&self, file: u32) -> Option<(&PlanSource, u32)> {
+        let path = &self.source.files.get(file as usize)?.path;
+        if self.merged.is_empty() {
+            return Some((&self.source, file));
+        }
+        self.merged.iter().find_map(|table| {
+            let TableName { database, table: name } = &table.dataset;
+            let own = path.strip_prefix(database)?.strip_prefix('.')?.strip_prefix(name)?.strip_prefix('/')?;
+            let sorted = table.files.binary_search_by(|file| file.path.as_str().cmp(own)).ok();
+            let position = sorted.or_else(|| table.files.iter().position(|file| file.path == own))?;
+            Some((table, u32::try_from(position).ok()?))
+        })
+    }
+
+    /// The plan with another source and no work, for calls that need only a source or a target.
+    #[must_use]
+    pub fn with_source(&self, source: PlanSource) -> Self {
+        Self {
+            source,
+            policy: self.policy.clone(),
+            target: self.target.clone(),
+            strategy: self.strategy.clone(),
+            rules: Vec::new(),
+            stages: Vec::new(),
+            checks: self.checks.clone(),
+            notes: Vec::new(),
+            script: String::new(),
+            undo: String::new(),
+            follow: None,
+            masking: super::Masking::default(),
+            merged: Vec::new(),
+            rejects: None,
+            change: None,
+            ..*self
+        }
+    }
+}
+
+impl PlanSource {
+    /// The same table without files.
+    #[must_use]
+    pub fn without_files(&self) -> Self {
+        Self {
+            connection: self.connection.clone(),
+            dataset: self.dataset.clone(),
+            location: self.location.clone(),
+            format: self.format.clone(),
+            described_by: self.described_by.clone(),
+            columns: self.columns.clone(),
+            files: Vec::new(),
+            other_formats: Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,119 @@
+//! Tries a plan's rules without writing anything: on sample rows, on a policy's examples, or against an existing table.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::problem::Problem;
+
+/// What stands for the value of a masked column.
+pub const MASKED: &str = "(masked)";
+
+/// The question of a trial.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Trial {
+    /// What becomes of the first rows of a few files? `shown` of them, those that break a rule first, are returned.
+    Sample {
+        /// Rows to return.
+        shown: usize,
+    },
+    /// Do these rows give the expected values?
+    Examples(Vec<ExampleRow>),
+    /// How much of the existing target does the change touch?
+    Touched,
+}
+
+/// An example of a policy, with columns as the plan names them. Values are strings, as a cast reads them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExampleRow {
+    /// Values of source columns. The others are null.
+    pub given: BTreeMap<String, Option<String>>,
+    /// Values of target columns. Absent if the row must be filtered or rejected.
+    pub expected: Option<BTreeMap<String, Option<String>>>,
+}
+
+/// The answer to a trial. Only the parts that were asked for are filled.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct TrialResult {
+    /// Rows of the sample.
+    pub read: u64,
+    /// How many of them break a rule.
+    pub broken: u64,
+    /// Why the first of these does.
+    pub problem: Option<Problem>,
+    /// The rows that are shown, in the order of files and rows.
+    pub rows: Vec<TrialRow>,
+    /// For each example, how the result differs from it.
+    pub examples: Vec<Option<String>>,
+    /// The counts of a change.
+    pub touched: Option<Touched>,
+}
+
+/// How much of an existing table a change touches.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Touched {
+    /// Its data files that are affected.
+    pub files: u64,
+    /// Their rows.
+    pub rows: u64,
+    /// Those of these rows whose key the source has.
+    pub matched: u64,
+    /// The partitions that the source's rows fall into, unless the change is an upsert.
+    pub partitions: std::collections::BTreeSet<String>,
+}
+
+/// One source row before and after the rules.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct TrialRow {
+    /// Its file.
+    pub file: String,
+    /// Its number in the file, from 1.
+    pub row: u64,
+    /// Its value in each source column. A masked column shows `(masked)`.
+    pub before: Vec<Option<String>>,
+    /// Its value in each target column. Empty unless it is written.
+    pub after: Vec<SampleCell>,
+    /// What becomes of it.
+    pub fate: RowFate,
+    /// The rule that it breaks.
+    pub reason: Option<String>,
+}
+
+/// A value of a transformed row.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct SampleCell {
+    /// The value; null for null.
+    pub value: Option<String>,
+    /// Whether the column is new, or the source has another value.
+    pub changed: bool,
+}
+
+/// What becomes of a row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum RowFate {
+    /// It is written, unless it is a duplicate.
+    Written,
+    /// The filter removes it.
+    Filtered,
+    /// It goes to the table of rejects.
+    Rejected,
+    /// It stops the migration.
+    Stops,
+}
+
+impl RowFate {
+    /// In words.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Written => "written",
+            Self::Filtered => "filtered",
+            Self::Rejected => "rejected",
+            Self::Stops => "stops the migration",
+        }
+    }
+}

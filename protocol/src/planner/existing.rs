@@ -1,0 +1,180 @@
+//! Plans a change of a table that exists: fits the columns into its schema, and lists the files that may be replaced.
+
+use std::collections::BTreeMap;
+
+use super::columns::{Columns, same_name};
+use super::conversion;
+use crate::expr::quote_identifier;
+use crate::follow::TargetFile;
+use crate::ids::TableName;
+use crate::inspection::Inspection;
+use crate::plan::change::{ChangeMode, ExistingTable, PlannedChange, TableLayout};
+use crate::plan::{Conversion, Origin, SqlCheck, TargetColumn};
+use crate::policy::{Partitioning, Policy};
+use crate::problem::{Code, Problem};
+use crate::types::DataType;
+
+impl Columns {
+    /// Gives the target the table's columns, in its order and with its types, and its partitioning.
+    pub(super) fn fit_into(&mut self, policy: &Policy, inspection: &Inspection, layout: &TableLayout) {
+        let mut own = std::mem::take(&mut self.target);
+        let is_upsert = policy.spec.target.change_mode() == Some(ChangeMode::Upsert);
+        let mut refuse = |name: &str, why: String, next: &str| {
+            self.problems.push(Problem::new(Code::RuleInapplicable, format!("column {name}"), why, next));
+        };
+        for (name, data_type, is_required) in &layout.columns {
+            let found =
+                own.iter().position(|column| same_name(&column.name, name)).map(|position| own.remove(position));
+            let (origin, conversion) = match found {
+                Some(column) => match converted(&column, data_type, inspection) {
+                    Some(conversion) => (column.origin, conversion),
+                    None => {
+                        let why = format!("it is {}, and the existing table has {data_type}", column.data_type);
+                        refuse(name, why, "cast or compute it to the table's type");
+                        (column.origin, column.conversion)
+                    }
+                },
+                None => {
+                    if *is_required || is_upsert {
+                        let harm = if *is_required { "it is required" } else { "an upsert would erase its values" };
+                        refuse(
+                            name,
+                            format!("the existing table has it and the source does not; {harm}"),
+                            "add or compute it in the policy",
+                        );
+                    }
+                    self.notes.push(format!("column {name} of the existing table is null in the new rows"));
+                    (Origin::Constant { value: None }, Conversion::Add)
+                }
+            };
+            if *is_required {
+                self.required.push(SqlCheck {
+                    name: format!("required column {name}"),
+                    sql: format!("{} IS NOT NULL", quote_identifier(name)),
+                });
+            }
+            self.target.push(TargetColumn {
+                name: name.clone(),
+                data_type: data_type.clone(),
+                doc: None,
+                origin,
+                conversion,
+            });
+        }
+        for column in own {
+            refuse(
+                &column.name,
+                "the existing table has no such column".to_owned(),
+                "add it to the table, or drop or rename it in the policy",
+            );
+        }
+        self.partitioning.clone_from(&layout.partitioning);
+        let target = &policy.spec.target;
+        let shapes = target.partitioning != Partitioning::default()
+            || !target.sort_by.is_empty()
+            || !target.table_properties.is_empty();
+        if shapes || target.format_version.is_some() {
+            self.notes.push("the table exists, so the policy's partitioning, sort order, format version and properties are not used".to_owned());
+        }
+    }
+}
+
+/// How a column's values get the table's type, if nothing is lost on the way.
+fn converted(column: &TargetColumn, to: &DataType, inspection: &Inspection) -> Option<Conversion> {
+    if column.data_type == *to {
+        return Some(column.conversion.clone());
+    }
+    let is_wider = to.is_primitive() && conversion::united(&column.data_type, to).as_ref() == Some(to);
+    let is_instant = matches!((&column.data_type, to), (DataType::Timestamp, DataType::TimestampTz));
+    match (&column.origin, &column.conversion) {
+        _ if !is_wider && !is_instant => None,
+        // The rule's cast may lose what a cast to the wider type would keep.
+        (_, Conversion::Cast { .. }) => None,
+        (Origin::Source { column }, _) => {
+            conversion::cast(&super::columns::find(&inspection.columns, column)?.data_type, to).ok()
+        }
+        (_, other) => Some(other.clone()),
+    }
+}
+
+fn unchangeable(target: &TableName, why: impl Into<String>, next: &str) -> Problem {
+    Problem::new(Code::TargetExists, format!("target {target} cannot be changed"), why, next)
+}
+
+/// The refusal of a table with a delete file that applies to rows which the change would replace.
+pub(crate) fn has_deletes(target: &TableName, file: &str) -> Problem {
+    let why = format!(
+        "its delete file {file} applies to data files that would be replaced, and Skein does not apply delete files"
+    );
+    unchangeable(
+        target,
+        why,
+        "compact the table (in Spark: rewrite_data_files with delete-file-threshold 1, then rewrite_position_delete_files), then retry",
+    )
+}
+
+/// The change of `table`. `rows` is its inspection, which an upsert needs to be executed.
+pub(super) fn change(
+    mode: ChangeMode,
+    target: &TableName,
+    table: &ExistingTable,
+    rows: Option<&Inspection>,
+) -> Result<PlannedChange, Problem> {
+    table.layout.as_ref().map_err(|why| unchangeable(target, why, "change the table, or migrate into a new one"))?;
+    let mut change = PlannedChange { mode, base: table.head.clone(), files: Vec::new(), table: None };
+    if mode == ChangeMode::Append {
+        return Ok(change);
+    }
+    if let Some(file) = &table.odd_file {
+        let why = format!("its data file {file} is not Parquet, or is of an earlier partitioning");
+        return Err(unchangeable(
+            target,
+            why,
+            "compact the table (in Spark: rewrite_data_files with rewrite-all), then retry",
+        ));
+    }
+    if let Some((_, file)) =
+        table.deletes.iter().find(|(partition, _)| partition.is_none() || mode == ChangeMode::Upsert)
+    {
+        return Err(has_deletes(target, file));
+    }
+    change.files.clone_from(&table.files);
+    change.files.sort_by(|one, other| one.location.cmp(&other.location));
+    let Some(rows) = rows else { return Ok(change) };
+    if let Some(problem) = rows.problems.first() {
+        return Err(Problem { what: format!("target {target}: {}", problem.what), ..problem.clone() });
+    }
+    let aligned = with_rows(&change, &table.files, rows);
+    let why = "its manifests and its inspection list other files";
+    aligned
+        .filter(|aligned| aligned.files.len() == rows.files.len())
+        .ok_or_else(|| unchangeable(target, why, "retry the migration"))
+}
+
+/// `change` over these data files, as the table's inspection has them. `None` if that lacks one.
+#[must_use]
+pub fn with_rows(change: &PlannedChange, files: &[TargetFile], rows: &Inspection) -> Option<PlannedChange> {
+    // Manifests and connections spell the scheme of one store differently.
+    fn plain(location: &str) -> &str {
+        location
+            .split_once(':')
+            .filter(|(_, rest)| rest.starts_with('/'))
+            .map_or(location, |(_, rest)| rest.trim_start_matches('/'))
+    }
+    let mut by_name: BTreeMap<Option<&str>, Vec<&TargetFile>> = BTreeMap::new();
+    files.iter().for_each(|file| by_name.entry(file.location.rsplit('/').next()).or_default().push(file));
+    let (mut table, mut aligned) = (rows.as_source()?, Vec::new());
+    table.files.retain(|file| {
+        let named = by_name.get(&file.path.rsplit('/').next()).into_iter().flatten();
+        let same = named.filter(|one| one.bytes == file.bytes && one.location.ends_with(plain(&file.path)));
+        let same = same.min_by_key(|one| one.location.len());
+        aligned.extend(same.map(|one| (*one).clone()));
+        same.is_some()
+    });
+    (aligned.len() == files.len()).then(|| PlannedChange {
+        mode: change.mode,
+        base: change.base.clone(),
+        files: aligned,
+        table: Some(table),
+    })
+}

@@ -1,0 +1,118 @@
+//! Unites the tables of a merge, so that the rest of planning sees one source.
+
+use super::columns::{find, same_name};
+use super::conversion;
+use crate::inspection::{Inspection, SourceColumn};
+use crate::plan::merge::{partition_positions, united_file};
+use crate::policy::{Policy, SchemaRules};
+use crate::problem::{Code, Problem};
+use crate::types::DataType;
+
+/// The union of `first` and `others`. It has the name and the documentation of `first`.
+#[must_use]
+pub fn unite(policy: &Policy, first: Inspection, others: Vec<Inspection>) -> Inspection {
+    let schema = policy.spec.schema_of(&first.dataset);
+    let mut union = Inspection {
+        described_by: first.described_by.without_acid(),
+        columns: Vec::new(),
+        files: Vec::new(),
+        other_formats: Vec::new(),
+        absent_columns: Default::default(),
+        problems: Vec::new(),
+        notes: Vec::new(),
+        ..first.clone()
+    };
+    let tables: Vec<Inspection> = std::iter::once(first).chain(others).collect();
+    for table in &tables {
+        let name = &table.dataset;
+        let own = table
+            .problems
+            .iter()
+            .map(|problem| Problem { what: format!("{name}: {}", problem.what), ..problem.clone() });
+        union.problems.extend(own);
+        union.notes.extend(table.notes.iter().map(|note| format!("{name}: {note}")));
+        if policy.spec.schema_of(name) != schema {
+            let why = format!(
+                "an exception gives it other column rules than {}, and rules apply to the union",
+                union.dataset
+            );
+            let next = "give all tables of a merge the same rules; `compute` with `coalesce` unites columns of different names";
+            union.problems.push(Problem::new(Code::RuleInapplicable, format!("merge of {name}"), why, next));
+        }
+        for (column, doc) in &table.documentation.columns {
+            union.documentation.columns.entry(column.clone()).or_insert_with(|| doc.clone());
+        }
+        for column in &table.columns {
+            if find(&union.columns, &column.name).is_none() {
+                add_column(&mut union, column, &tables, schema);
+            }
+        }
+    }
+    union.columns.sort_by_key(|column| column.partition);
+    union.partitioning.retain(|field| tables.iter().all(|table| table.partitioning.contains(field)));
+    for table in &tables {
+        let positions = partition_positions(&union.columns, &table.columns);
+        union.files.extend(table.files.iter().map(|file| united_file(&table.dataset, &positions, file)));
+        union.format = union.format.filter(|_| table.format.is_some());
+    }
+    union.files.sort_by(|one, other| one.path.cmp(&other.path));
+    union.inputs.merged = tables.iter().filter_map(Inspection::as_source).collect();
+    union
+}
+
+/// Adds the column that `first` is the first of.
+fn add_column(union: &mut Inspection, first: &SourceColumn, tables: &[Inspection], schema: &SchemaRules) {
+    let name = &first.name;
+    let found: Vec<_> = tables.iter().filter_map(|table| Some((&table.dataset, find(&table.columns, name)?))).collect();
+    let mut kinds = found.clone();
+    kinds.sort_by_key(|(_, column)| column.data_type.to_string());
+    kinds.dedup_by_key(|(_, column)| column.data_type.clone());
+    let said: Vec<String> = kinds.iter().map(|(table, column)| format!("{} in {table}", column.data_type)).collect();
+    let said = said.join(", ");
+    let wide = kinds
+        .iter()
+        .try_fold(first.data_type.clone(), |wide, (_, column)| conversion::united(&wide, &column.data_type));
+    let is_ruled = schema
+        .all()
+        .iter()
+        .any(|one| matches!(one.key, "cast" | "drop" | "compute") && same_name(one.rule.column(), name));
+    let have_text =
+        kinds.iter().all(|(_, column)| column.data_type.is_primitive() && column.data_type != DataType::Binary);
+    let data_type = match wide {
+        Some(wide) => {
+            union.notes.extend(
+                (kinds.len() > 1)
+                    .then(|| format!("column {name} is {said}; the union has {wide}, and nothing is lost")),
+            );
+            wide
+        }
+        None if is_ruled && have_text => {
+            union.notes.push(format!("column {name} is {said}; its rule gets the values as strings"));
+            DataType::String
+        }
+        None => {
+            let next = if have_text {
+                "cast, compute or drop the column: its rule then gets the values as strings"
+            } else {
+                "merge only tables that agree on it"
+            };
+            let why = format!("it is {said}, and no type holds all these values");
+            union.problems.push(Problem::new(Code::RuleInapplicable, format!("merge of column {name}"), why, next));
+            first.data_type.clone()
+        }
+    };
+    if found.len() < tables.len() {
+        union.notes.push(format!(
+            "column {name} is in {} of {} tables, and null in the rows of the others",
+            found.len(),
+            tables.len()
+        ));
+    }
+    let partition = found.len() == tables.len() && kinds.len() == 1 && found.iter().all(|(_, column)| column.partition);
+    if !partition && found.iter().any(|(_, column)| column.partition) {
+        union
+            .notes
+            .push(format!("column {name} becomes an ordinary column: not all tables are partitioned by it alike"));
+    }
+    union.columns.push(SourceColumn { name: name.clone(), data_type, partition });
+}

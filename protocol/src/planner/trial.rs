@@ -1,0 +1,146 @@
+//! The second half of planning: which trials a plan needs on real rows, and what their answers mean for it.
+
+use std::collections::BTreeMap;
+
+use super::columns::same_name;
+use super::{existing, script};
+use crate::data_plane::Failure;
+use crate::plan::change::ChangeMode;
+use crate::plan::trial::{ExampleRow, Trial, TrialResult};
+use crate::plan::{Conversion, Origin, Plan, Planned, Refusal, Rule};
+use crate::policy::{DefaultValue, Example, Policy};
+use crate::problem::{Code, Problem};
+use crate::shown;
+
+/// The examples that are about a plan, each with its number in the policy.
+fn examples<'a>(policy: &'a Policy, plan: &'a Plan) -> impl Iterator<Item = (usize, &'a Example)> {
+    let tables = || plan.merged.iter().chain([&plan.source]);
+    policy
+        .spec
+        .examples
+        .iter()
+        .enumerate()
+        .filter(move |(_, example)| tables().any(|table| example.is_about(&table.dataset)))
+}
+
+fn example_row(plan: &Plan, number: usize, example: &Example) -> Result<ExampleRow, Problem> {
+    let resolved = |values: &BTreeMap<String, DefaultValue>, side: &str, names: Vec<&String>| {
+        let one = |(name, value): (&String, &DefaultValue)| match names.iter().find(|known| same_name(known, name)) {
+            Some(known) => Ok(((*known).clone(), value.text().map(str::to_owned))),
+            None => {
+                let next = "correct the name, or limit the example to some tables with `datasets`";
+                Err(Problem::new(
+                    Code::ColumnMissing,
+                    format!("examples[{number}]"),
+                    format!("the {side} has no column {name}"),
+                    next,
+                ))
+            }
+        };
+        values.iter().map(one).collect::<Result<BTreeMap<_, _>, _>>()
+    };
+    let targets = || plan.target.columns.iter().map(|column| &column.name).collect();
+    Ok(ExampleRow {
+        given: resolved(&example.given, "source", plan.source.columns.iter().map(|column| &column.name).collect())?,
+        expected: example.expected.as_ref().map(|values| resolved(values, "target", targets())).transpose()?,
+    })
+}
+
+/// The trials of a plan. A plan whose rules no row can break is not tried on a sample.
+#[must_use]
+pub fn trials(policy: &Policy, plan: &Plan) -> Vec<Trial> {
+    let rows: Result<Vec<_>, _> =
+        examples(policy, plan).map(|(number, example)| example_row(plan, number, example)).collect();
+    let mut columns = plan.target.columns.iter();
+    let can_break = !plan.checks.rows.is_empty()
+        || columns.any(|column| {
+            matches!(column.origin, Origin::Computed { .. }) || matches!(column.conversion, Conversion::Cast { .. })
+        });
+    let replaces = plan.change.as_ref().is_some_and(|change| change.mode != ChangeMode::Append);
+    let all = [
+        can_break.then_some(Trial::Sample { shown: 0 }),
+        rows.ok().filter(|rows| !rows.is_empty()).map(Trial::Examples),
+        replaces.then_some(Trial::Touched),
+    ];
+    all.into_iter().flatten().collect()
+}
+
+/// The plan with what its trials have shown, or its refusal. `deletes` are the delete files of an existing target.
+#[must_use]
+pub fn conclude(
+    policy: &Policy,
+    mut plan: Box<Plan>,
+    answers: Vec<(Trial, Result<TrialResult, Failure>)>,
+    deletes: &[(Option<String>, String)],
+) -> Planned {
+    let mut problems: Vec<Problem> =
+        examples(policy, &plan).filter_map(|(number, example)| example_row(&plan, number, example).err()).collect();
+    let mut notes = Vec::new();
+    for (trial, answer) in answers {
+        match (trial, answer) {
+            (Trial::Sample { .. }, Ok(TrialResult { problem: Some(problem), read, broken, .. })) => {
+                let removes = plan.rules.iter().any(|planned| matches!(planned.rule, Rule::KeepOne { .. }));
+                let harm = match (&plan.rejects, removes) {
+                    (Some(_), _) => "they will be rejected",
+                    (None, true) => "they stop the migration unless they are removed as duplicates",
+                    (None, false) => {
+                        problems.push(problem);
+                        continue;
+                    }
+                };
+                notes.push(format!(
+                    "{broken} of {read} sampled rows break a rule, and {harm}. The first: {}",
+                    problem.why
+                ));
+            }
+            (Trial::Sample { .. }, Ok(_)) => {}
+            (Trial::Examples(rows), Ok(result)) => {
+                let numbers = examples(policy, &plan).map(|(number, _)| number);
+                problems.extend(numbers.zip(&result.examples).filter_map(|(number, difference)| {
+                    Some(Problem::new(
+                        Code::CheckFailed,
+                        format!("examples[{number}]"),
+                        difference.clone()?,
+                        "correct the rule, or the example",
+                    ))
+                }));
+                let hold = result.examples.iter().filter(|difference| difference.is_none()).count();
+                notes.push(format!("{hold} of {} examples hold", rows.len()));
+            }
+            (Trial::Touched, Ok(TrialResult { touched: Some(touched), .. })) => {
+                let is_replaced =
+                    |partition: &Option<String>| partition.as_ref().is_some_and(|one| touched.partitions.contains(one));
+                let mut matter = deletes.iter().filter(|(partition, _)| is_replaced(partition));
+                problems.extend(matter.next().map(|(_, file)| existing::has_deletes(&plan.target.name, file)));
+                let (files, rows) = (shown::number(touched.files), shown::number(touched.rows));
+                notes.push(match plan.change.as_ref().map(|change| change.mode) {
+                    Some(ChangeMode::Upsert) => format!(
+                        "the source has the keys of {} rows of the table; at most {files} data files with {rows} rows are rewritten",
+                        shown::number(touched.matched)
+                    ),
+                    _ => format!("{} partitions are written; {files} data files with {rows} rows leave the table", touched.partitions.len()),
+                });
+            }
+            (Trial::Touched, Ok(_)) => {
+                notes.push("the source has more keys than a batch's memory holds, so they were not counted: any data file may be rewritten".to_owned());
+            }
+            (_, Err(failure)) => problems.push(failure.problem),
+        }
+    }
+    let is_noted = !notes.is_empty();
+    plan.notes.append(&mut notes);
+    if problems.is_empty() {
+        if is_noted {
+            plan.script = script::render(&plan);
+        }
+        return Planned::Ready(plan);
+    }
+    problems.dedup();
+    let problems = problems.into_iter().map(|problem| problem.of(&plan.source.dataset)).collect();
+    Planned::Refused(Refusal {
+        dataset: plan.source.dataset,
+        target: Some(plan.target.name),
+        problems,
+        notes: plan.notes,
+    })
+}

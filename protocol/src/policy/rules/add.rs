@@ -1,0 +1,91 @@
+//! `schema.add`: a new column with one value in every row.
+
+use super::projection::{ColumnValue, NotLowered, Projected, Projection};
+use super::{ColumnRule, DefaultValue, IfExists, IfMissing, RuleKind, prose, target_type};
+use crate::expr::{Expression, Kind};
+use crate::policy::yaml::keys::keys;
+use crate::problem::{Code, Problem};
+use crate::types::DataType;
+use crate::wire::Format;
+
+pub(super) const KIND: RuleKind = RuleKind {
+    title: "New columns",
+    action: "Add a column",
+    done: "added",
+    column_key: Some("name"),
+    key_of_add: None,
+    transforms: true,
+    since: Format::OLDEST,
+};
+
+keys! {
+    /// A column that the target has and the source has not.
+    AddColumn {
+        required {
+            /// Its name in the target.
+            "name" as "Name" => name: String,
+            /// Its type: one that Iceberg has (no tinyint, smallint, char, varchar).
+            "type" as "Type" => data_type: DataType = target_type,
+        }
+        optional {
+            /// Its documentation in the target.
+            "doc" as "What it is" => doc: String = prose,
+        }
+        defaults {
+            /// Its value in every row; null by default. Written as the type is: `0`, `1.50`, `true`, `""`, `2024-01-31`, `2024-01-31T12:00:00`.
+            "default" as "Value in all rows" => default: DefaultValue = |node, decoder| match decoder.is_sibling_broken("type") {
+                true => DefaultValue::default(),
+                false => DefaultValue::read(node, &data_type, decoder),
+            },
+            /// What to do when a table has such a column.
+            "ifExists" as "If the column already exists" => if_exists: IfExists,
+        }
+    }
+}
+
+impl ColumnRule for AddColumn {
+    fn column(&self) -> &str {
+        &self.name
+    }
+
+    fn if_missing(&self) -> IfMissing {
+        IfMissing::Refuse
+    }
+
+    fn lower(&self, columns: &mut Projection<'_>) -> Result<(), NotLowered> {
+        if let Some(existing) = columns.column(&self.name).ok().filter(|column| column.source.is_some()) {
+            let note = format!("column {} is not added: the source has it", existing.path);
+            if self.if_exists == IfExists::Skip {
+                columns.notes.push(note);
+                return Ok(());
+            }
+            return Err(NotLowered::Refused(Problem::new(
+                Code::ColumnExists,
+                format!("added column {}", self.name),
+                "the source has a column of that name",
+                "rename one of the two, or let the rule skip such datasets (ifExists: skip)",
+            )));
+        }
+        let value = self.default.text().map(str::to_owned);
+        let shown = value.as_deref().map_or_else(|| "null".to_owned(), |text| format!("{text:?}"));
+        let mut column = Projected::new(&self.name, self.data_type.clone(), ColumnValue::Constant(value));
+        column.notes.push(format!("column {} {} is added with the value {shown}", self.name, self.data_type));
+        column.doc.clone_from(&self.doc);
+        columns.columns.push(column);
+        Ok(())
+    }
+
+    fn warning(&self) -> Option<String> {
+        let text = self.default.text()?.trim();
+        let (name, rest) = text.split_once('(')?;
+        let is_name = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+        let is_call = is_name && rest.ends_with(')')
+            || Expression::parse(text, Kind::Row).is_ok_and(|sql| !sql.functions().is_empty());
+        is_call.then(|| {
+            format!(
+                "the default of column {} reads like a call, and every row gets that very string: {text:?}. To compute a value, use schema.compute",
+                self.name
+            )
+        })
+    }
+}

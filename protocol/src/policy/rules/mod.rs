@@ -1,0 +1,281 @@
+//! The rules about columns. Each has a file of its own, and a line in the list below.
+//!
+//! A rule lowers to changes of a [`Projection`]: names, types and SQL expressions, which engine, script and witness already know.
+//! All rules name the source's columns as they are in the source, so their order in a document means nothing.
+
+mod default_value;
+mod forms;
+pub(crate) mod projection;
+mod types;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::Glob;
+use super::error::PolicyCode;
+use super::yaml::decode::{Decode, Decoder};
+use super::yaml::names;
+use super::yaml::tree::Node;
+use super::yaml::values::choice;
+use crate::expr::Expression;
+use crate::types::DataType;
+use crate::wire::Format;
+pub use default_value::{DefaultValue, MAX_DEFAULT_CHARS};
+pub use forms::{FieldForm, RuleForm, rule_forms};
+use projection::{NotLowered, Projection};
+pub use types::{CharRule, IntegerRule, TimestampRule, TypeRules};
+
+/// Makes [`SchemaRules`] of the list of rules. Those of the first release are stored even when empty, as they were then.
+macro_rules! schema_rules {
+    ($($(#[$attribute:meta])* $key:ident: $rule:ident,)+) => {
+        $(pub use $key::$rule;)+
+
+        /// What happens to columns.
+        #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+        #[serde(rename_all = "camelCase", deny_unknown_fields)]
+        pub struct SchemaRules {
+            $($(#[$attribute])* #[serde(default)] pub $key: Vec<$rule>,)+
+            /// How types that Iceberg lacks are carried over, in columns without a cast.
+            #[serde(default)]
+            pub types: TypeRules,
+        }
+
+        /// Each kind of rule with its key.
+        const KINDS: &[(&str, &RuleKind)] = &[$((stringify!($key), &$key::KIND),)+];
+
+        impl SchemaRules {
+            /// Every rule, in the order in which they are lowered.
+            pub(crate) fn all(&self) -> Vec<ListedRule<'_>> {
+                let mut all = Vec::new();
+                $(all.extend(self.$key.iter().enumerate().map(|(index, rule)| {
+                    ListedRule { key: stringify!($key), kind: &$key::KIND, index, rule }
+                }));)+
+                all
+            }
+        }
+
+        impl Decode for SchemaRules {
+            fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
+                decoder.object(node, |fields| Self {
+                    $($key: fields.or(stringify!($key), Vec::new()),)+
+                    types: fields.or("types", TypeRules::default()),
+                })
+            }
+
+            fn blank() -> Self {
+                Self::default()
+            }
+        }
+    };
+}
+
+mod add;
+mod cast;
+mod compute;
+mod describe;
+mod drop;
+mod mask;
+mod order;
+mod rename;
+
+schema_rules! {
+    /// Columns, or fields of structs, that get another name.
+    rename: RenameColumn,
+    /// Columns, or fields of structs, that the target does not have.
+    drop: DropColumn,
+    /// Columns that get another type. A value that does not fit breaks the rule; it never becomes null.
+    cast: CastColumn,
+    /// Columns whose documentation in the target is not the source's.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    describe: DescribeColumn,
+    /// Columns whose values are computed from the source's. New ones come after the source's columns.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    compute: ComputeColumn,
+    /// Columns, or fields of structs, whose values must appear nowhere.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    mask: MaskColumn,
+    /// Columns with one value in every row. They come last, in this order.
+    add: AddColumn,
+    /// Columns that come first in the target, in this order. The others follow.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    order: OrderColumn,
+}
+
+/// What all rules of a kind have in common.
+#[derive(Debug)]
+pub(crate) struct RuleKind {
+    /// The heading of its list in forms.
+    pub(crate) title: &'static str,
+    /// The label of the button that adds one.
+    pub(crate) action: &'static str,
+    /// Completes "the column is …".
+    pub(crate) done: &'static str,
+    /// The key that names the column. None if the name alone is a rule.
+    pub(crate) column_key: Option<&'static str>,
+    /// The key of `add` that does the same for a new column, if this rule cannot be about one.
+    pub(crate) key_of_add: Option<&'static str>,
+    /// Whether it contradicts `strategy: copy`.
+    pub(crate) transforms: bool,
+    /// The first stored format whose nodes know it.
+    pub(crate) since: Format,
+}
+
+/// A rule about one column.
+pub(crate) trait ColumnRule {
+    /// The column that it names.
+    fn column(&self) -> &str;
+
+    /// What to do when a table lacks a column that it needs.
+    fn if_missing(&self) -> IfMissing;
+
+    /// Applies it to a table's columns.
+    fn lower(&self, columns: &mut Projection<'_>) -> Result<(), NotLowered>;
+
+    /// Why its keys cannot be meant together.
+    fn contradiction(&self) -> Option<String> {
+        None
+    }
+
+    /// What is allowed, and probably not meant.
+    fn warning(&self) -> Option<String> {
+        None
+    }
+
+    /// Its SQL, if the policy has written some.
+    fn expression(&self) -> Option<&Expression> {
+        None
+    }
+}
+
+/// A rule with its place in the document.
+pub(crate) struct ListedRule<'a> {
+    pub(crate) key: &'static str,
+    pub(crate) kind: &'static RuleKind,
+    pub(crate) index: usize,
+    pub(crate) rule: &'a dyn ColumnRule,
+}
+
+/// Makes a rule that is a column's name alone, or that name with `ifMissing`.
+macro_rules! named_column {
+    ($(#[doc = $doc:literal])* $name:ident) => {
+        $(#[doc = $doc])*
+        #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
+        #[serde(rename_all = "camelCase", from = "super::NameOrRule")]
+        pub struct $name {
+            /// The column.
+            pub column: String,
+            /// What to do when a table has no such column.
+            pub if_missing: super::IfMissing,
+        }
+
+        impl From<super::NameOrRule> for $name {
+            fn from(form: super::NameOrRule) -> Self {
+                match form {
+                    super::NameOrRule::Name(column) => Self { column, if_missing: super::IfMissing::default() },
+                    super::NameOrRule::Rule(rule) => Self { column: rule.column, if_missing: rule.if_missing },
+                }
+            }
+        }
+
+        impl super::Decode for $name {
+            fn decode(node: &super::Node, decoder: &mut super::Decoder<'_>) -> Self {
+                Self::from(match node.value {
+                    $crate::policy::yaml::tree::Value::Scalar(_) => super::NameOrRule::Name(String::decode(node, decoder)),
+                    _ => super::NameOrRule::Rule(super::NamedColumn::decode(node, decoder)),
+                })
+            }
+
+            fn blank() -> Self {
+                Self::from(super::NameOrRule::Name(String::new()))
+            }
+        }
+    };
+}
+use named_column;
+
+/// A column's name, alone or with what to do when it is missing.
+#[derive(Deserialize, JsonSchema)]
+#[serde(untagged)]
+enum NameOrRule {
+    /// The column's name in the source.
+    Name(String),
+    /// The column, and what to do when a table has no such column.
+    Rule(NamedColumn),
+}
+
+super::yaml::keys::keys! {
+    /// A column that a rule names.
+    NamedColumn {
+        required {
+            /// Its name in the source.
+            "column" as "Column" => column: String,
+        }
+        defaults {
+            /// What to do when a table has no such column.
+            "ifMissing" as "If the column is missing" => if_missing: IfMissing,
+        }
+    }
+}
+
+/// Datasets whose columns have rules of their own.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Exception {
+    /// The datasets: those that match at least one of these patterns.
+    #[schemars(length(min = 1))]
+    pub datasets: Vec<Glob>,
+    /// What happens to their columns, in the place of `spec.schema` as a whole.
+    #[serde(default)]
+    pub schema: SchemaRules,
+}
+
+choice! {
+    /** What to do when a dataset lacks a column that a rule names. */
+    IfMissing {
+        /** The dataset is not migrated; its plan says why. */
+        Refuse = "refuse",
+        /** The rule does nothing for this dataset; its plan says so. */
+        Skip = "skip",
+    } default Refuse
+}
+
+choice! {
+    /** What to do when a dataset has the column that a rule adds. */
+    IfExists {
+        /** The dataset is not migrated; its plan says why. */
+        Refuse = "refuse",
+        /** The dataset's own column stays as it is; its plan says so. */
+        Skip = "skip",
+    } default Refuse
+}
+
+/// A type that a target column can have.
+fn target_type(node: &Node, decoder: &mut Decoder<'_>) -> DataType {
+    let data_type = DataType::decode(node, decoder);
+    if !data_type.is_target_type() {
+        let hint = match data_type {
+            DataType::TinyInt | DataType::SmallInt => Some("use int".to_owned()),
+            DataType::Char { .. } | DataType::Varchar { .. } => Some("use string".to_owned()),
+            _ => None,
+        };
+        decoder.report(node.at, PolicyCode::PolicyBadType, format!("Iceberg has no type {data_type}"), hint);
+    }
+    data_type
+}
+
+fn prose(node: &Node, decoder: &mut Decoder<'_>) -> String {
+    decoder.parse(node, PolicyCode::PolicyOutOfRange, names::prose).unwrap_or_default()
+}
+
+impl Decode for Exception {
+    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
+        decoder.object(node, |fields| Self {
+            datasets: fields.some("datasets"),
+            schema: fields.or("schema", SchemaRules::default()),
+        })
+    }
+
+    fn blank() -> Self {
+        Self { datasets: Vec::new(), schema: SchemaRules::default() }
+    }
+}

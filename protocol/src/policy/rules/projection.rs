@@ -1,0 +1,199 @@
+//! The target's columns while rules are lowered: each is a name and a value over the source's columns.
+
+use crate::expr::typed::{NotPlanned, Objection};
+use crate::expr::{Expression, quote_identifier, quote_text};
+use crate::inspection::{Inspection, SourceColumn};
+use crate::problem::Problem;
+use crate::types::DataType;
+
+/// Whether Hive takes two names for the same.
+pub(crate) fn same_name(one: &str, two: &str) -> bool {
+    // Most names are ASCII, and every pair of a wide table is compared.
+    let ascii = one.is_ascii() && two.is_ascii();
+    if ascii { one.eq_ignore_ascii_case(two) } else { one.to_lowercase() == two.to_lowercase() }
+}
+
+/// Why a rule does not fit a table.
+#[derive(Debug)]
+pub(crate) enum NotLowered {
+    /// The table lacks a column, so `ifMissing` decides.
+    Missing(String),
+    /// The rule has no certain meaning over its columns.
+    Unfit(Objection),
+    /// A problem in the rule's own words.
+    Refused(Problem),
+}
+
+impl NotLowered {
+    pub(crate) fn unfit(why: impl Into<String>, next: impl Into<String>) -> Self {
+        Self::Unfit(Objection { why: why.into(), next: next.into() })
+    }
+}
+
+/// Where a column's values come from.
+#[derive(Debug)]
+pub(crate) enum ColumnValue {
+    /// A column or field of the source, by the SQL that reads it.
+    Source(String),
+    Constant(Option<String>),
+    Computed(String),
+}
+
+/// A column of the target, or a field of one.
+#[derive(Debug)]
+pub(crate) struct Projected {
+    /// The name by which rules find it; `column.field` for a field.
+    pub(crate) path: String,
+    /// Its name in the target.
+    pub(crate) name: String,
+    /// The source's column or field whose place it has.
+    pub(crate) source: Option<String>,
+    pub(crate) value: ColumnValue,
+    /// The type of `value`.
+    pub(crate) data_type: DataType,
+    /// The type that a rule states.
+    pub(crate) cast: Option<DataType>,
+    pub(crate) doc: Option<String>,
+    /// The fields of a struct, once a rule has named one.
+    pub(crate) fields: Vec<Projected>,
+    /// Its place among the columns that come first.
+    pub(crate) rank: Option<usize>,
+    pub(crate) is_dropped: bool,
+    /// Whether the source's values must appear nowhere.
+    pub(crate) is_hidden: bool,
+    pub(crate) notes: Vec<String>,
+}
+
+impl Projected {
+    pub(crate) fn new(name: &str, data_type: DataType, value: ColumnValue) -> Self {
+        Self {
+            path: name.to_owned(),
+            name: name.to_owned(),
+            source: matches!(value, ColumnValue::Source(_)).then(|| name.to_owned()),
+            value,
+            data_type,
+            cast: None,
+            doc: None,
+            fields: Vec::new(),
+            rank: None,
+            is_dropped: false,
+            is_hidden: false,
+            notes: Vec::new(),
+        }
+    }
+
+    /// Gives it another value.
+    pub(crate) fn compute(&mut self, sql: String, data_type: DataType) -> Result<(), NotLowered> {
+        if !self.fields.is_empty() {
+            return Err(NotLowered::unfit(
+                "other rules change its fields",
+                "keep the rule of the whole, or those of the fields",
+            ));
+        }
+        (self.value, self.data_type) = (ColumnValue::Computed(sql), data_type);
+        Ok(())
+    }
+
+    /// The SQL of its value. A struct whose fields change is built again.
+    pub(crate) fn sql(&self) -> String {
+        let whole = match &self.value {
+            ColumnValue::Source(sql) | ColumnValue::Computed(sql) => sql.clone(),
+            ColumnValue::Constant(value) => value.as_deref().map_or_else(|| "NULL".to_owned(), quote_text),
+        };
+        let kept = self.fields.iter().filter(|field| !field.is_dropped);
+        let kept: Vec<String> = kept.map(|field| format!("{}, {}", quote_text(&field.name), field.sql())).collect();
+        if self.fields.is_empty() {
+            whole
+        } else {
+            format!("CASE WHEN {whole} IS NOT NULL THEN named_struct({}) END", kept.join(", "))
+        }
+    }
+
+    /// It and all its fields that rules have opened.
+    pub(crate) fn with_fields(&self) -> Vec<&Self> {
+        std::iter::once(self).chain(self.fields.iter().flat_map(Self::with_fields)).collect()
+    }
+
+    fn field(&mut self, path: &str) -> Result<&mut Self, NotLowered> {
+        let (fields, whole) = match (&self.data_type, &self.value) {
+            (DataType::Struct(fields), ColumnValue::Source(whole)) if !self.is_dropped => (fields, whole),
+            (DataType::Struct(_), _) => {
+                return Err(NotLowered::unfit(
+                    format!("another rule drops or replaces {}", self.path),
+                    "take one of the two rules out",
+                ));
+            }
+            (DataType::Array(_) | DataType::Map(..), _) => {
+                let why = format!("{} is an array or a map, whose elements rules cannot change", self.path);
+                return Err(NotLowered::unfit(why, "drop, mask or compute the whole column"));
+            }
+            _ => return Err(NotLowered::Missing(format!("column {} has no fields", self.path))),
+        };
+        let (name, rest) = path.split_once('.').map_or((path, None), |(name, rest)| (name, Some(rest)));
+        let position = fields.iter().position(|field| same_name(&field.name, name));
+        let position =
+            position.ok_or_else(|| NotLowered::Missing(format!("column {} has no field {name}", self.path)))?;
+        if self.fields.is_empty() {
+            let fields = fields.iter().map(|field| {
+                let value = ColumnValue::Source(format!("{whole}.{}", quote_identifier(&field.name)));
+                Self {
+                    path: format!("{}.{}", self.path, field.name),
+                    ..Self::new(&field.name, field.data_type.clone(), value)
+                }
+            });
+            self.fields = fields.collect();
+        }
+        let field = &mut self.fields[position];
+        match rest {
+            Some(rest) => field.field(rest),
+            None => Ok(field),
+        }
+    }
+}
+
+/// The columns of one table.
+#[derive(Debug)]
+pub(crate) struct Projection<'a> {
+    source: &'a [SourceColumn],
+    pub(crate) columns: Vec<Projected>,
+    /// Notes about no column of the target.
+    pub(crate) notes: Vec<String>,
+}
+
+impl<'a> Projection<'a> {
+    /// The source's columns as they are.
+    pub(crate) fn of(inspection: &'a Inspection) -> Self {
+        let columns = inspection.columns.iter().map(|column| Projected {
+            doc: inspection.documentation.columns.get(&column.name).cloned(),
+            ..Projected::new(
+                &column.name,
+                column.data_type.clone(),
+                ColumnValue::Source(quote_identifier(&column.name)),
+            )
+        });
+        Self { source: &inspection.columns, columns: columns.collect(), notes: Vec::new() }
+    }
+
+    /// The column that a rule names.
+    pub(crate) fn column(&mut self, name: &str) -> Result<&mut Projected, NotLowered> {
+        let found = self.columns.iter_mut().find(|column| same_name(&column.path, name));
+        found.ok_or_else(|| NotLowered::Missing("there is no such column".to_owned()))
+    }
+
+    /// The column that a rule names, or else the field of a struct.
+    pub(crate) fn field(&mut self, path: &str) -> Result<&mut Projected, NotLowered> {
+        match path.split_once('.').filter(|_| self.column(path).is_err()) {
+            Some((column, rest)) => self.column(column)?.field(rest),
+            None => self.column(path),
+        }
+    }
+
+    /// The canonical SQL of an expression over the source's columns, and its type unless it is a bare null.
+    pub(crate) fn typed(&self, expression: &Expression) -> Result<(String, Option<DataType>), NotLowered> {
+        let columns: Vec<_> = self.source.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
+        expression.planned_value(&columns).map_err(|error| match error {
+            NotPlanned::Columns(unknown) => NotLowered::Missing(unknown.to_string()),
+            NotPlanned::Meaning(objection) => NotLowered::Unfit(objection),
+        })
+    }
+}

@@ -1,0 +1,51 @@
+//! What a policy does with a target table that exists.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::plan::change::ChangeMode;
+use crate::policy::OrderBy;
+use crate::policy::yaml::decode::filled;
+use crate::policy::yaml::keys::keys;
+use crate::policy::yaml::values::choice;
+
+choice! {
+    /** What to do when the target table exists. If it does not, it is created. */
+    IfTableExists {
+        /** The table is not migrated; its plan says why. */
+        Refuse = "refuse",
+        /** The rows are added. */
+        Append = "append",
+        /** The rows replace the partitions that they fall into. */
+        ReplacePartitions = "replacePartitions",
+        /** The rows replace those with the same key, and are added otherwise. */
+        Upsert = "upsert",
+    } default Refuse
+}
+
+keys! {
+    /// Of the source's and the table's rows with one key, the first in the order stays. Nulls in a key equal each other.
+    Upsert {
+        required {
+            /// Columns of the target.
+            "key" as "Key" => key: Vec<String> = filled,
+        }
+        defaults {
+            /// The order, by columns of the target. In a tie, and without an order, the source's row stays.
+            "orderBy" as "Order" => order_by: Vec<OrderBy>,
+        }
+    }
+}
+
+impl super::Target {
+    /// How the policy changes a table that exists, if it does.
+    #[must_use]
+    pub fn change_mode(&self) -> Option<ChangeMode> {
+        match self.if_exists? {
+            IfTableExists::Refuse => None,
+            IfTableExists::Append => Some(ChangeMode::Append),
+            IfTableExists::ReplacePartitions => Some(ChangeMode::ReplacePartitions),
+            IfTableExists::Upsert => Some(ChangeMode::Upsert),
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! Rows go into a table that exists, while others write to it.
+
+use serde_json::{Value, json};
+use skein_tests::{Node, World};
+
+use super::{applied, id_of, into, rows};
+
+const TABLE: &str = "shop.stock";
+const UPSERT: &str = "ifExists: upsert, upsert: { key: [id], orderBy: [{ column: version, direction: desc }] }";
+
+/// A published table with ids 0 to 5 in two partitions, and a source `shop.news`.
+fn stock(news: &[(&str, &str)]) -> (World, Node) {
+    let old = |from: u32| format!("SELECT i AS id, 2 AS version, 'old' AS who FROM range({from}, {from} + 3) t(i)");
+    let world = World::with(&[("shop.db/stock/day=1/a", &old(0)), ("shop.db/stock/day=2/a", &old(3))]);
+    for (folder, values) in news {
+        world.write(&[(
+            &format!("shop.db/news/{folder}/a"),
+            &format!("SELECT *, 'new' AS who FROM (VALUES {values}) t(id, version)"),
+        )]);
+    }
+    let node = world.start();
+    applied(&node.cli, &into("stock", TABLE, "name: shop.stock", ""), "committed", "");
+    (world, node)
+}
+
+/// Plans a change, and returns its id and its notes.
+fn planned(node: &Node, mode: &str) -> (String, String) {
+    let policy =
+        into("news", "shop.news", &format!("name: {TABLE}, {mode}"), "").replace("required: false", "required: true");
+    let id = applied(&node.cli, &policy, "approval", "");
+    let notes = node.cli.document(&["show", &id, "--plan"])["planned"]["ready"]["notes"].to_string();
+    (id, notes)
+}
+
+fn short(world: &World) -> String {
+    let row = |row: &Value| format!("{}{}", row[0], &row[2].as_str().expect("a string")[..1]);
+    rows(world, TABLE).iter().map(row).collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn an_append_and_its_rollback_leave_the_commits_of_others() {
+    let (world, node) = stock(&[("day=3", "(7, 1)")]);
+    let (id, _) = planned(&node, "ifExists: append");
+    world.outside(&["delete", TABLE, "id = 0"]);
+    node.cli.approve(&id);
+    assert_eq!(short(&world), "1o 2o 3o 4o 5o 7n");
+    world.outside(&["delete", TABLE, "id = 4"]);
+    node.cli.act("rollback", &id);
+    node.cli.expect(&id, "rolled_back", "");
+    assert_eq!(short(&world), "1o 2o 3o 5o");
+    node.cli.act("retry", &id);
+    node.cli.approve(&id);
+    assert_eq!(short(&world), "1o 2o 3o 5o 7n");
+
+    world.outside(&["compact", TABLE]);
+    node.cli.run(&["rollback", &id, "--yes"]).ended_with(1);
+    node.cli.expect(&id, "committed", "TARGET_MODIFIED");
+    assert_eq!(short(&world), "1o 2o 3o 5o 7n");
+}
+
+#[test]
+fn partitions_are_replaced_unless_somebody_has_written_to_them_since_the_plan() {
+    let (world, node) = stock(&[("day=2", "(8, 1)"), ("day=3", "(9, 1)")]);
+    let (id, notes) = planned(&node, "ifExists: replacePartitions");
+    assert!(notes.contains("2 partitions are written; 1 data files with 3 rows leave the table"), "{notes}");
+    world.outside(&["delete", TABLE, "id = 4"]);
+    node.cli.approve(&id);
+    node.cli.expect(&id, "paused", "TARGET_MODIFIED");
+    node.cli.act("retry", &id);
+    world.outside(&["delete", TABLE, "id = 0"]);
+    node.cli.approve(&id);
+    assert_eq!(short(&world), "1o 2o 8n 9n");
+    node.cli.act("rollback", &id);
+    assert_eq!(short(&world), "1o 2o 3o 5o");
+}
+
+#[test]
+fn an_upsert_keeps_the_first_row_of_each_key_and_plans_again_when_it_is_overtaken() {
+    let (world, node) = stock(&[("day=3", "(0, 3), (0, 1), (1, 2), (3, 1), (6, 0)")]);
+    let (id, notes) = planned(&node, UPSERT);
+    assert!(notes.contains("the keys of 3 rows of the table; at most 2 data files with 6 rows"), "{notes}");
+    world.outside(&["delete", TABLE, "id = 4"]);
+    node.cli.approve(&id);
+    assert_eq!(short(&world), "0n 1n 2o 3o 5o 6n");
+    let report = node.cli.document(&["report", &id]);
+    assert_eq!(
+        json!([
+            report["migration"]["row"]["run"],
+            report["table"]["kept"]["rows"],
+            report["table"]["change"]["carriedRows"]
+        ]),
+        json!([2, 3, 1])
+    );
+    node.cli.act("rollback", &id);
+    assert_eq!(short(&world), "0o 1o 2o 3o 5o");
+}
+
+#[test]
+fn a_source_that_does_not_fit_the_table_is_refused_by_column_and_a_missing_table_is_created() {
+    let (world, node) = stock(&[("day=3", "(0, 3), (0, 1)")]);
+    for (rules, why) in [
+        ("drop: [who]", "an upsert would erase its values"),
+        ("add: [{ name: extra, type: int }]", "the existing table has no such column"),
+        ("cast: [{ column: id, type: string }]", "it is string, and the existing table has bigint"),
+    ] {
+        let policy = into("news", "shop.news", &format!("name: {TABLE}, {UPSERT}"), &format!("schema: {{ {rules} }}"));
+        let answer = node.cli.run_with(&["plan", "-"], &policy);
+        assert!(answer.code == 1 && answer.stdout.contains(why), "{}", answer.stdout);
+    }
+    node.cli.apply(&into("fresh", "shop.news", &format!("name: shop.fresh, {UPSERT}"), ""));
+    node.cli.expect(&id_of(&node.cli, "fresh"), "committed", "");
+    assert_eq!(json!(rows(&world, "shop.fresh")), json!([[0, 3, "new", "3"]]));
+}
