@@ -132,7 +132,8 @@ step('an approver is notified, approves on the entity page, rejects one, and app
   await paul.press(/for you: podcasts/, 'link');
   await paul.press(/podcasts.episodes/, 'row');
   await paul.press('Show in catalog', 'link');
-  await paul.sees('Plan, evidence and actions');
+  await paul.sees('olga submitted it');
+  await paul.sees('Plan and evidence');
   await paul.sees('episodes-hive');
   await paul.screenshot('entity');
   await paul.page.goto(`${paul.page.url()}/migration`);
@@ -182,7 +183,7 @@ step('the owner is told, finds the lineage and the evidence, and takes a table b
   for (const [tab, text] of [
     ['Batches', 'Rows read'],
     ['Log', 'Recent log lines'],
-    ['History', 'user:default/paul'],
+    ['History', 'paul'],
   ]) {
     await olga.press(tab, 'tab');
     await olga.sees(text);

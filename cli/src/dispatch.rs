@@ -12,7 +12,7 @@ use crate::commands::{
     audit, bundle, connections, events, fleet, login, manual, plan, policy, report, reports, status, token, wait,
 };
 use crate::exit::Exit;
-use crate::{demo, watch};
+use crate::{demo, local, watch};
 
 /// Carries out what the arguments say.
 pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
@@ -20,11 +20,17 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
     let connection = &arguments.connection;
     let client = || Client::new(&sessions::resolve(connection)?);
     // Said before anything is done.
-    let has_csv = matches!(&arguments.command, Command::Report(report) if report.migration.is_none());
+    let has_csv = matches!(&arguments.command, Command::Report(report) if report.migration.is_none())
+        || matches!(arguments.command, Command::Assess(_));
     if format == Format::Csv && !has_csv {
-        bail!("this has no CSV form\nnext: write -o json; `skein report` without a migration has one");
+        bail!(
+            "this has no CSV form\nnext: write -o json; `skein report` without a migration and `skein assess` have one"
+        );
     }
     match arguments.command {
+        Command::Copy(arguments) => local::copy::run(&arguments, format),
+        Command::Assess(arguments) => local::assess::run(client, &arguments, format),
+        Command::Init(arguments) => local::init::run(&arguments),
         Command::Lint { file } => policy::lint(&file, format),
         Command::Plan { file, dataset } => plan::run(&client()?, &file, dataset.as_deref(), format),
         Command::Preview { file, dataset, rows } => {
@@ -79,7 +85,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
             None => reports::run(&client()?, &report, format),
         },
         Command::Bundle(bundle) => bundle::run(&client()?, &bundle),
-        Command::Wait { policy } => wait::run(&client()?, &policy, format),
+        Command::Wait { policy, timeout } => wait::run(&client()?, &policy, timeout, format),
         Command::Events(events) => events::run(&client()?, &events, format),
         Command::Logs { migration, limit } => logs::run(&client()?, &migration, limit, format),
         Command::Fleet(command) => fleet::run(client, &command, format),

@@ -16,6 +16,8 @@ pub(crate) enum Exit {
     NotCommitted,
     /// `audit verify`: something was altered or left out.
     Altered,
+    /// `wait --timeout`: the time is up.
+    TimedOut,
     /// Wrong arguments (`EX_USAGE` of BSD's sysexits).
     Usage,
 }
@@ -25,10 +27,11 @@ pub(crate) const HELP: &str = "Exit codes:
   0   done; for `plan`: nothing to do
   1   it failed
   2   `plan`: there is something to do; `show --diff`: something changed
-  3   `wait`, `apply --wait`: everything came to rest, and not all is committed;
+  3   `wait`, `apply --wait`, `copy`: everything came to rest, and not all is committed;
       `sync --wait`: a table is still behind, or needs a person;
       `verify`: a table is not equal; `cutover`: it needs a person, or was given up
   4   `audit verify`: something was altered or left out
+  5   `wait --timeout`: the time is up
   64  wrong arguments
 
 Text fits the terminal, or 100 columns; COLUMNS sets another width. Scripts read -o json.";
@@ -41,6 +44,7 @@ impl From<Exit> for ExitCode {
             Exit::Changes => 2,
             Exit::NotCommitted => 3,
             Exit::Altered => 4,
+            Exit::TimedOut => 5,
             Exit::Usage => 64,
         })
     }

@@ -10,6 +10,7 @@ mod demo;
 mod dispatch;
 mod exit;
 mod input;
+mod local;
 mod node_program;
 mod output;
 mod progress;

@@ -41,6 +41,13 @@ impl Progress {
         line.clone_into(&mut self.last);
     }
 
+    /// The same, behind a bar on a terminal.
+    pub(crate) fn show_share(&mut self, done: u64, all: u64, line: &str) {
+        const WIDTH: u64 = 20;
+        let bar: String = (0..WIDTH).map(|at| if at < done * WIDTH / all.max(1) { '█' } else { '░' }).collect();
+        self.show(&if self.terminal { format!("{bar} {line}") } else { line.to_owned() });
+    }
+
     /// Ends with `line`, or with nothing on a terminal.
     pub(crate) fn end(&mut self, line: &str) {
         let mut out = std::io::stderr().lock();

@@ -17,6 +17,14 @@ pub struct EngineMetrics {
     pub rows_read_back: u64,
     /// How often a file or folder was forced to the disk.
     pub fsyncs: u64,
+    /// Time in batches, in microseconds.
+    pub batch_micros: u64,
+    /// The part of it spent on fetching and decoding sources.
+    pub read_micros: u64,
+    /// The part spent on encoding and storing data files.
+    pub write_micros: u64,
+    /// The part spent on reading them back, while they are synced.
+    pub verify_micros: u64,
 }
 
 impl EngineMetrics {
@@ -29,6 +37,19 @@ impl EngineMetrics {
             bytes_written: self.bytes_written - before.bytes_written,
             rows_read_back: self.rows_read_back - before.rows_read_back,
             fsyncs: self.fsyncs - before.fsyncs,
+            batch_micros: self.batch_micros - before.batch_micros,
+            read_micros: self.read_micros - before.read_micros,
+            write_micros: self.write_micros - before.write_micros,
+            verify_micros: self.verify_micros - before.verify_micros,
         }
+    }
+
+    /// Reports where one batch's time went, as spans below the current one.
+    pub(crate) fn trace(self) {
+        let rest = self.batch_micros.saturating_sub(self.read_micros + self.write_micros + self.verify_micros);
+        tracing::info_span!("read", micros = self.read_micros, rows = self.rows_read, bytes = self.bytes_read);
+        tracing::info_span!("transform", micros = rest);
+        tracing::info_span!("write", micros = self.write_micros, rows = self.rows_written, bytes = self.bytes_written);
+        tracing::info_span!("verify", micros = self.verify_micros, rows = self.rows_read_back);
     }
 }

@@ -23,6 +23,7 @@ mod messages;
 pub mod metrics;
 mod node;
 pub mod pki;
+pub mod recovery;
 mod task;
 
 pub use actors::TreeError;

@@ -6,6 +6,7 @@
 pub mod access;
 pub mod alert;
 pub mod api;
+pub mod assess;
 pub mod audit;
 pub mod course;
 pub mod events;

@@ -51,3 +51,9 @@ pub fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
         std::thread::park_timeout((began.elapsed() / 10).clamp(Duration::from_millis(5), MAX_POLL_INTERVAL));
     }
 }
+
+/// The blocks of shell commands in a page of the manual.
+#[must_use]
+pub fn commands(page: &str) -> Vec<&str> {
+    page.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next()).collect()
+}

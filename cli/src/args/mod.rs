@@ -6,6 +6,7 @@ mod events;
 mod finish;
 mod fleet;
 mod list;
+mod local;
 mod report;
 mod token;
 
@@ -24,6 +25,7 @@ pub(crate) use fleet::{
     FleetCommand, FleetInit, MessagesCommand, NodeCommand, QuarantineAction, QuarantineCommand, QuarantineFilterArgs,
 };
 pub(crate) use list::{FilterArgs, ViewCommand};
+pub(crate) use local::{AssessArgs, CopyArgs, InitArgs, SourceArgs};
 pub(crate) use report::{BundleArgs, PoliciesArgs, PoliciesCommand, ReportArgs};
 pub(crate) use token::{RoleArg, TokenCommand, TokenCreate};
 
@@ -34,7 +36,7 @@ const GLOBAL: &str = "Global options";
 ///
 /// A policy says what is moved and how. `skein plan` shows what would be done, `skein apply` hands the policy to a node,
 /// `skein approve` lets its plans run, `skein status --watch` shows how it goes, `skein report` shows the evidence.
-/// To see all of it on this machine: `skein demo`. To migrate a table of your own: `skein docs first-table`.
+/// To see all of it on this machine: `skein demo`. To migrate a table of your own: `skein copy FOLDER lake`.
 #[derive(Debug, Parser)]
 #[command(name = "skein", version, after_help = exit::HELP, max_term_width = 100)]
 pub(crate) struct Arguments {
@@ -115,13 +117,20 @@ pub(crate) enum Format {
     Json,
     /// YAML.
     Yaml,
-    /// CSV; only for `skein report`.
+    /// CSV; only for `skein report` and `skein assess`.
     Csv,
 }
 
 /// What to do.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
+    /// Migrate a table, a database or a warehouse to Iceberg, with nothing else set up. Run it again to resume.
+    #[command(after_help = local::COPY_EXAMPLES)]
+    Copy(CopyArgs),
+    /// Assess a warehouse: its size, what is ready, an estimate, and waves of policies. Writes nothing to source or target.
+    Assess(AssessArgs),
+    /// Write a node's configuration and a first policy, and check the connections.
+    Init(InitArgs),
     /// Check a policy document: all errors at once, with line and column.
     Lint {
         /// The document, YAML or JSON; `-` for standard input.
@@ -284,6 +293,9 @@ pub(crate) enum Command {
     Wait {
         /// The policy.
         policy: String,
+        /// Give up after this long, such as 90s or 2h, with exit code 5. The migrations go on.
+        #[arg(long, value_parser = duration)]
+        timeout: Option<u64>,
     },
     /// List or follow events.
     Events(EventsArgs),

@@ -61,6 +61,7 @@ pub(crate) struct Client {
     token: Option<String>,
     /// What helps when the node does not take the token; its own advice is for programs.
     sign_in_advice: Option<&'static str>,
+    deadline: Option<Duration>,
 }
 
 /// A document and how current it is.
@@ -96,6 +97,17 @@ impl Client {
         Ok(Self { token, sign_in_advice, ..Self::without_token(connection)? })
     }
 
+    /// A client for a node that this process has started. No proxy can reach that one, or may see its token.
+    pub(crate) fn of_own_node(connection: &Connection) -> Result<Self> {
+        let agent = Agent::config_builder().http_status_as_error(false).proxy(None).build().into();
+        Ok(Self { agent, ..Self::new(connection)? })
+    }
+
+    /// The same client, whose reads fail if a node takes longer than `deadline` to answer.
+    pub(crate) fn with_deadline(&self, deadline: Option<Duration>) -> Self {
+        Self { deadline: deadline.map(|deadline| deadline.clamp(CONNECT_TIMEOUT, 6 * CONNECT_TIMEOUT)), ..self.clone() }
+    }
+
     /// A client that sends no token, whatever the arguments name.
     pub(crate) fn without_token(connection: &Connection) -> Result<Self> {
         let servers: Arc<[String]> = addresses(&connection.server).into();
@@ -109,7 +121,14 @@ impl Client {
         if servers.iter().any(|server| server.starts_with("https://")) {
             config = config.tls_config(trust::config(connection)?);
         }
-        Ok(Self { agent: config.build().into(), servers, present: Arc::default(), token: None, sign_in_advice: None })
+        Ok(Self {
+            agent: config.build().into(),
+            servers,
+            present: Arc::default(),
+            token: None,
+            sign_in_advice: None,
+            deadline: None,
+        })
     }
 
     /// The address of the node that is asked.
@@ -166,7 +185,7 @@ impl Client {
             for (key, value) in query {
                 request = request.query(key, value);
             }
-            self.authorized(request).call()
+            self.authorized(request).config().timeout_global(self.deadline).build().call()
         })
     }
 

@@ -16,7 +16,12 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, arguments: ConnectionsArg
         (None, _) => list(&client()?, format),
         (Some(connection), None) => tables(&client()?, connection, (text, free), limit, format),
         (Some("check"), Some(name)) => {
-            check(&client()?, &name, &CheckOptions { table, target: target.map(ConnectionName) }, format)
+            let exit =
+                show_check(&client()?, &name, &CheckOptions { table, target: target.map(ConnectionName) }, format)?;
+            if exit == Exit::Success && format == Format::Table {
+                output::next("list its tables", &["connections", &name]);
+            }
+            Ok(exit)
         }
         (Some(_), Some(extra)) => {
             note!(
@@ -27,7 +32,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, arguments: ConnectionsArg
     }
 }
 
-fn check(client: &Client, name: &str, options: &CheckOptions, format: Format) -> Result<Exit> {
+pub(crate) fn show_check(client: &Client, name: &str, options: &CheckOptions, format: Format) -> Result<Exit> {
     let steps: Vec<CheckStep> = client.post(&format!("/v1/connections/{name}/check"), options)?;
     let exit = if steps.iter().any(|step| step.result == CheckResult::Failed) { Exit::Failure } else { Exit::Success };
     if output::document(format, &steps)? {
@@ -50,9 +55,6 @@ fn check(client: &Client, name: &str, options: &CheckOptions, format: Format) ->
         }
     }
     output::print(&(table.render() + &problems))?;
-    if exit == Exit::Success {
-        output::next("list its tables", &["connections", name]);
-    }
     Ok(exit)
 }
 

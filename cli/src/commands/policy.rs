@@ -53,7 +53,7 @@ pub(crate) fn apply(client: &Client, file: &Path, options: &Options<'_>, format:
         client.post_policy("/v1/policies", &[("reason", reason)], &text, key.or(own.as_deref()))?;
     if wait {
         show_applied(&answer, Format::Table)?;
-        return wait::run(client, &answer.policy.0, format);
+        return wait::run(client, &answer.policy.0, None, format);
     }
     show_applied(&answer, format)?;
     if format == Format::Table {

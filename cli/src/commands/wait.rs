@@ -1,9 +1,10 @@
 //! `wait`: until the migrations of a policy have come to rest.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use skein_protocol::api::Status;
+use serde::Serialize;
+use skein_protocol::api::{MigrationRow, Status};
 use skein_protocol::ledger::Phase;
 
 use super::migrations::attention;
@@ -11,32 +12,61 @@ use crate::args::Format;
 use crate::client::Client;
 use crate::commands::status;
 use crate::exit::Exit;
-use crate::output;
+use crate::output::{self, note};
 use crate::progress::Progress;
 
-/// How often the node is asked.
-const INTERVAL: Duration = Duration::from_millis(250);
+/// The node is asked often at first, because small tables take a moment.
+const FIRST_INTERVAL: Duration = Duration::from_millis(20);
+const LAST_INTERVAL: Duration = Duration::from_millis(250);
+/// Migrations that the document lists.
+const LISTED: u32 = 100;
 
-pub(crate) fn run(client: &Client, policy: &str, format: Format) -> Result<Exit> {
-    let status = until(client, policy, at_rest)?;
-    output::document(format, &status)?;
-    let all: u32 = status.phases.values().sum();
-    let committed = status.phases.get(&Phase::Committed).copied().unwrap_or(0);
-    if committed == all {
-        if format == Format::Table {
-            output::next("see what was migrated", &["report", "--policy", policy]);
-        }
-        return Ok(Exit::Success);
-    }
-    if !attention::tell(client, &status, Some(policy)) {
-        output::next("see those that were cancelled or rolled back", &["list", "--policy", policy]);
-    }
-    Ok(Exit::NotCommitted)
+/// The document of `wait`: the status, and what a pipeline decides on.
+#[derive(Debug, Serialize)]
+struct WaitResult<'a> {
+    outcome: &'static str,
+    /// Migrations that wait for a person.
+    waiting: Vec<MigrationRow>,
+    #[serde(flatten)]
+    status: &'a Status,
 }
 
-/// Shows progress until `done` holds; the last status.
+pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: Format) -> Result<Exit> {
+    let (began, timeout) = (Instant::now(), timeout.map(Duration::from_secs));
+    let client = &client.with_deadline(timeout);
+    let status =
+        until(client, policy, |status| at_rest(status) || timeout.is_some_and(|timeout| began.elapsed() >= timeout))?;
+    let has = |phase: Phase| status.phases.get(&phase).is_some_and(|count| *count > 0);
+    let (outcome, exit) =
+        match [Phase::Quarantined, Phase::Paused, Phase::Approval].into_iter().find(|phase| has(*phase)) {
+            _ if !at_rest(&status) => ("timeout", Exit::TimedOut),
+            Some(phase) => (phase.as_str(), Exit::NotCommitted),
+            None if has(Phase::Cancelled) || has(Phase::RolledBack) => ("ended", Exit::NotCommitted),
+            None => ("committed", Exit::Success),
+        };
+    if format != Format::Table {
+        let waiting = client.migrations(
+            &[("policy", policy.to_owned()), ("phase", "approval,paused,quarantined".to_owned())],
+            LISTED,
+        )?;
+        output::document(format, &WaitResult { outcome, waiting: waiting.items, status: &status })?;
+    }
+    match exit {
+        Exit::Success if format == Format::Table => {
+            output::next("see what was migrated", &["report", "--policy", policy])
+        }
+        Exit::TimedOut => note!("the time is up; the migrations go on"),
+        Exit::NotCommitted if !attention::tell(client, &status, Some(policy)) => {
+            output::next("see those that were cancelled or rolled back", &["list", "--policy", policy]);
+        }
+        _ => {}
+    }
+    Ok(exit)
+}
+
+/// Shows progress until `done` holds. Returns the last status.
 pub(crate) fn until(client: &Client, policy: &str, done: impl Fn(&Status) -> bool) -> Result<Status> {
-    let mut progress = Progress::new();
+    let (mut progress, began) = (Progress::new(), Instant::now());
     loop {
         let status = status::get(client, Some(policy))?;
         let line = status::line(&status);
@@ -44,8 +74,11 @@ pub(crate) fn until(client: &Client, policy: &str, done: impl Fn(&Status) -> boo
             progress.end(&line);
             return Ok(status);
         }
-        progress.show(&line);
-        std::thread::sleep(INTERVAL);
+        // Tables that are not planned yet have no batches, and count as one each.
+        let unplanned: u32 =
+            [Phase::Queued, Phase::Preparation].iter().filter_map(|phase| status.phases.get(phase)).sum();
+        progress.show_share(status.batches_done, status.batches + u64::from(unplanned), &line);
+        std::thread::sleep((began.elapsed() / 20).clamp(FIRST_INTERVAL, LAST_INTERVAL));
     }
 }
 

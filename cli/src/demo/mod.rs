@@ -208,6 +208,11 @@ fn go_on(fleet: &Fleet, layout: &Layout, arguments: &DemoArgs) {
             node.client.server()
         );
     }
+    note!(
+        "\nOpen the console at {}/console, and sign in with the text of {}.",
+        servers[0],
+        shell(&layout.data(1).join("token"))
+    );
     eprintln!(
         "
   export SKEIN_SERVER={servers}

@@ -56,6 +56,10 @@ impl<'a> Sources<'a> {
 
     /// The next record batch that has rows.
     pub(super) fn next(&mut self) -> Result<Option<(RecordBatch, Place)>, Failure> {
+        Counters::time(&self.work.counters.read_micros, || self.read())
+    }
+
+    fn read(&mut self) -> Result<Option<(RecordBatch, Place)>, Failure> {
         loop {
             self.work.cancel.check()?;
             let Some((reader, place)) = &mut self.reader else {

@@ -39,10 +39,10 @@ pub const BATCH_ROWS: usize = 16 * 1024;
 /// # Errors
 /// As the parts say; the outcome is always that nothing that counts was done: a file that was written is in no result.
 pub fn run_batch(work: &Work<'_>) -> Result<BatchResult, Failure> {
-    match work.stage()?.kind {
+    Counters::time(&work.counters.batch_micros, || match work.stage()?.kind {
         StageKind::Write => write::write(work),
         StageKind::Identify { ranges } => identify::identify(work, ranges),
         StageKind::Match { ranges } => matching::identify_matches(work, ranges),
         StageKind::Resolve => resolve::resolve(work),
-    }
+    })
 }

@@ -8,7 +8,9 @@ use arrow::datatypes::SchemaRef;
 use arrow::error::ArrowError;
 use serde_json::Value;
 use skein_model::data_plane::Failure;
-use skein_model::plan::trial::{ExampleRow, MASKED, RowFate, SampleCell, Touched, Trial, TrialResult, TrialRow};
+use skein_model::plan::trial::{
+    ExampleRow, MASKED, MeasuredBatch, RowFate, SampleCell, Touched, Trial, TrialResult, TrialRow,
+};
 use skein_model::plan::{BatchInput, Plan, Rule};
 
 use super::dedup::identify::key_hasher;
@@ -33,12 +35,21 @@ pub(crate) fn try_plan(work: &Work<'_>, trial: &Trial) -> Result<TrialResult, Fa
     match trial {
         Trial::Sample { shown } => sample(work, &mut transform, *shown),
         Trial::Touched => Ok(TrialResult { touched: touched(work, &mut transform)?, ..TrialResult::default() }),
+        Trial::Measure => Ok(TrialResult { measured: Some(measure(work)?), ..TrialResult::default() }),
         Trial::Examples(examples) => {
             let examples =
                 examples.iter().map(|example| check_example(work.plan(), &mut transform, example).err()).collect();
             Ok(TrialResult { examples, ..TrialResult::default() })
         }
     }
+}
+
+fn measure(work: &Work<'_>) -> Result<MeasuredBatch, Failure> {
+    let (files, counters) = (&work.files.writing_to_memory(), &super::Counters::default());
+    let result = super::run_batch(&Work { files, counters, ..*work })?;
+    let counted = counters.metrics();
+    let bytes_out = result.files.iter().map(|file| file.bytes).sum();
+    Ok(MeasuredBatch { bytes_in: counted.bytes_read, bytes_out, micros: counted.batch_micros })
 }
 
 fn broken(error: ArrowError) -> Failure {

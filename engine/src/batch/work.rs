@@ -10,6 +10,7 @@ use super::cancel::Cancel;
 use crate::failure::internal;
 use crate::files::Files;
 use crate::iceberg::names::{Handout, staged_path};
+use crate::metrics::EngineMetrics;
 use crate::progress::ReadProgress;
 use crate::transform::Transform;
 
@@ -26,11 +27,52 @@ pub struct Counters {
     pub bytes_written: AtomicU64,
     /// Rows of staged data files that were read back.
     pub rows_read_back: AtomicU64,
+    pub(crate) batch_micros: AtomicU64,
+    pub(crate) read_micros: AtomicU64,
+    pub(crate) write_micros: AtomicU64,
+    pub(crate) verify_micros: AtomicU64,
 }
 
 impl Counters {
     pub(crate) fn add(counter: &AtomicU64, number: u64) {
         counter.fetch_add(number, Ordering::Relaxed);
+    }
+
+    /// Runs `work`, and adds its microseconds to `counter`.
+    pub(crate) fn time<T>(counter: &AtomicU64, work: impl FnOnce() -> T) -> T {
+        let (began, outcome) = (std::time::Instant::now(), work());
+        Self::add(counter, u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX));
+        outcome
+    }
+
+    /// Adds what a batch or a worker has counted.
+    pub(crate) fn merge(&self, other: EngineMetrics) {
+        Self::add(&self.rows_read, other.rows_read);
+        Self::add(&self.bytes_read, other.bytes_read);
+        Self::add(&self.rows_written, other.rows_written);
+        Self::add(&self.bytes_written, other.bytes_written);
+        Self::add(&self.rows_read_back, other.rows_read_back);
+        Self::add(&self.batch_micros, other.batch_micros);
+        Self::add(&self.read_micros, other.read_micros);
+        Self::add(&self.write_micros, other.write_micros);
+        Self::add(&self.verify_micros, other.verify_micros);
+    }
+
+    /// The counts so far, without syncs.
+    pub(crate) fn metrics(&self) -> EngineMetrics {
+        let of = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+        EngineMetrics {
+            rows_read: of(&self.rows_read),
+            bytes_read: of(&self.bytes_read),
+            rows_written: of(&self.rows_written),
+            bytes_written: of(&self.bytes_written),
+            rows_read_back: of(&self.rows_read_back),
+            batch_micros: of(&self.batch_micros),
+            read_micros: of(&self.read_micros),
+            write_micros: of(&self.write_micros),
+            verify_micros: of(&self.verify_micros),
+            fsyncs: 0,
+        }
     }
 }
 

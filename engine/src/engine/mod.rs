@@ -163,6 +163,22 @@ impl Engine {
         blocking("inspecting a table", move |_| source.inspect(&dataset, target, &scope)).await
     }
 
+    /// Inspects a table in a worker, if the engine has workers.
+    async fn inspect_isolated(
+        &self,
+        connection: ConnectionName,
+        dataset: TableName,
+        target: TargetState,
+        scope: PartitionScope,
+    ) -> Result<Inspection, Failure> {
+        let Some(workers) = &self.workers else {
+            return self.inspect_source(&connection, dataset, target, scope).await;
+        };
+        let (inspection, moved) = workers.inspect(connection, dataset, target, scope).await;
+        self.count(moved);
+        inspection
+    }
+
     /// Takes what a catalog gave out for the table at `location` from the process that asked.
     pub(crate) fn take_credentials(&self, location: &str, vended: Vended) -> std::io::Result<()> {
         self.files.take_credentials(location, vended)
@@ -192,26 +208,14 @@ impl Engine {
 
     /// Counts what a worker has done.
     fn count(&self, moved: EngineMetrics) {
-        Counters::add(&self.counters.rows_read, moved.rows_read);
-        Counters::add(&self.counters.bytes_read, moved.bytes_read);
-        Counters::add(&self.counters.rows_written, moved.rows_written);
-        Counters::add(&self.counters.bytes_written, moved.bytes_written);
-        Counters::add(&self.counters.rows_read_back, moved.rows_read_back);
+        self.counters.merge(moved);
         Counters::add(&self.fsyncs, moved.fsyncs);
     }
 
     /// What the engine has done since it was made.
     #[must_use]
     pub fn metrics(&self) -> EngineMetrics {
-        let of = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
-        EngineMetrics {
-            rows_read: of(&self.counters.rows_read),
-            bytes_read: of(&self.counters.bytes_read),
-            rows_written: of(&self.counters.rows_written),
-            bytes_written: of(&self.counters.bytes_written),
-            rows_read_back: of(&self.counters.rows_read_back),
-            fsyncs: of(&self.fsyncs),
-        }
+        EngineMetrics { fsyncs: self.fsyncs.load(Ordering::Relaxed), ..self.counters.metrics() }
     }
 
     fn source(&self, name: &ConnectionName) -> Result<Arc<Source>, Failure> {
@@ -288,6 +292,15 @@ fn run_checks(files: &Files, request: &CheckRequest, cancel: &batch::Cancel) -> 
         .map_err(|failure| Failure { problem: failure.problem.of(&plan.source.dataset), ..failure })
 }
 
+/// Runs a call to a catalog in a span of its own.
+async fn in_catalog<T: Send + 'static>(
+    what: &'static str,
+    work: impl FnOnce(&batch::Cancel) -> Result<T, Failure> + Send + 'static,
+) -> Result<T, Failure> {
+    let _span = tracing::info_span!("catalog", call = what);
+    blocking(what, work).await
+}
+
 /// An effect of which nobody knows whether it happened, if its thread died.
 fn unclear<T>(outcome: Result<T, Failure>) -> Result<T, Failure> {
     outcome.map_err(|failure| match failure.code() {
@@ -306,21 +319,18 @@ impl DataPlane for Engine {
     async fn inspect(&self, request: InspectRequest) -> Result<Inspection, Failure> {
         self.source(&request.connection)?;
         let target = self.target_state(request.target_connection, request.target).await?;
-        match &self.workers {
-            Some(workers) => {
-                let (inspection, moved) =
-                    workers.inspect(request.connection, request.dataset, target, request.scope).await;
-                self.count(moved);
-                inspection
-            }
-            None => self.inspect_source(&request.connection, request.dataset, target, request.scope).await,
-        }
+        self.inspect_isolated(request.connection, request.dataset, target, request.scope).await
+    }
+
+    async fn inspect_alone(&self, connection: ConnectionName, dataset: TableName) -> Result<Inspection, Failure> {
+        let target = TargetState { location: "/none".to_owned(), occupied_by: None };
+        self.inspect_isolated(connection, dataset, target, PartitionScope::All).await
     }
 
     async fn target_state(&self, connection: ConnectionName, name: TableName) -> Result<TargetState, Failure> {
         let target = self.target(&connection)?;
         let files = self.files.clone();
-        blocking("looking at a target's name", move |_| {
+        in_catalog("looking at a target's name", move |_| {
             target.catalog.fit_for(&name)?;
             let loaded = target.catalog.load(&name)?;
             let occupied_by = loaded.filter(|table| !table.tombstone).map(|table| table.metadata_location);
@@ -369,15 +379,17 @@ impl DataPlane for Engine {
         if let Some(workers) = &self.workers {
             let (result, moved) = workers.run_batch(&request, self.credentials(&request.plan).await?).await;
             self.count(moved);
+            moved.trace();
             return result;
         }
         let keys = self.settings.masking_keys.clone();
-        let (files, counters, batch_rows) = (self.files.clone(), Arc::clone(&self.counters), self.settings.batch_rows);
+        let counted = Arc::new(Counters::default());
+        let (files, counters, batch_rows) = (self.files.clone(), Arc::clone(&counted), self.settings.batch_rows);
         let target = self.target(&request.plan.target.connection)?;
         let progress = self.progress.clone();
         let witness = request.plan.checks.witness.as_ref();
         let legacy = witness.and_then(|witness| self.legacy.get(&witness.connection)).cloned();
-        blocking("running a batch", move |cancel| {
+        let result = blocking("running a batch", move |cancel| {
             let rejects = request.plan.rejects.iter().map(|rejects| &rejects.target);
             rejects.chain([&request.plan.target]).try_for_each(|table| target.catalog.prepare(&table.name))?;
             let (request, files, counters, progress) = (&request, &files, &counters, &progress);
@@ -385,7 +397,10 @@ impl DataPlane for Engine {
             let work = Work { request, files, cancel, counters, progress, batch_rows, legacy_engine, keys: &keys };
             batch::run_batch(&work)
         })
-        .await
+        .await;
+        self.count(counted.metrics());
+        counted.metrics().trace();
+        result
     }
 
     async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
@@ -420,12 +435,12 @@ impl DataPlane for Engine {
 
     async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
         let target = self.target(&request.connection)?;
-        unclear(blocking("registering a table", move |_| target.catalog.register(&request)).await)
+        unclear(in_catalog("registering a table", move |_| target.catalog.register(&request)).await)
     }
 
     async fn load(&self, connection: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
         let target = self.target(&connection)?;
-        blocking("loading a table", move |_| target.catalog.load(&name)).await
+        in_catalog("loading a table", move |_| target.catalog.load(&name)).await
     }
 
     async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
@@ -435,13 +450,17 @@ impl DataPlane for Engine {
 
     async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure> {
         let target = self.target(&request.connection)?;
-        unclear(blocking("replacing a table's metadata", move |_| target.catalog.replace(&request)).await)
+        unclear(in_catalog("replacing a table's metadata", move |_| target.catalog.replace(&request)).await)
     }
 
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {
         let target = self.target(&request.connection)?;
         let files = self.files.clone();
-        blocking("removing staged files", move |_| collect::collect(&files, &target.warehouse, &request)).await
+        blocking("removing staged files", move |_| {
+            let live = || round::live_files(&files, &*target.catalog, &request.name);
+            collect::collect(&files, &target.warehouse, &request, &live)
+        })
+        .await
     }
 
     async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure> {
@@ -451,7 +470,7 @@ impl DataPlane for Engine {
 
     async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
         let (target, files) = (self.target(&connection)?, self.files.clone());
-        blocking("loading a table", move |_| round::head(&files, &*target.catalog, &name)).await
+        in_catalog("loading a table", move |_| round::head(&files, &*target.catalog, &name)).await
     }
 
     async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure> {
@@ -476,7 +495,7 @@ impl DataPlane for Engine {
 
     async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure> {
         let (target, files) = (self.target(&request.connection)?, self.files.clone());
-        unclear(blocking("committing a round", move |_| round::commit(&files, &*target.catalog, &request)).await)
+        unclear(in_catalog("committing a round", move |_| round::commit(&files, &*target.catalog, &request)).await)
     }
 
     async fn check_table(&self, request: CheckRequest) -> Result<Vec<RuleCheck>, Failure> {
@@ -486,7 +505,7 @@ impl DataPlane for Engine {
 
     async fn tag(&self, request: TagRequest) -> Result<(), Failure> {
         let (target, files) = (self.target(&request.connection)?, self.files.clone());
-        unclear(blocking("tagging a snapshot", move |_| round::tag(&files, &*target.catalog, &request)).await)
+        unclear(in_catalog("tagging a snapshot", move |_| round::tag(&files, &*target.catalog, &request)).await)
     }
 
     async fn change_entry(&self, request: EntryRequest) -> Result<SourceEntry, Failure> {

@@ -144,6 +144,7 @@ async fn a_table_goes_from_its_source_to_the_catalog_and_back() {
         run,
         up_to: epoch,
         keep: vec![files[0].location.clone()],
+        name: plan.target.name.clone(),
     };
     assert_eq!(engine.collect(collect).await.unwrap().files, 1);
     let metrics = engine.metrics();

@@ -22,6 +22,7 @@ mod connector;
 mod environment;
 mod folders;
 mod hdfs;
+mod memory;
 mod objects;
 mod opened;
 mod stat;
@@ -51,6 +52,8 @@ pub struct Files {
     folders: Arc<Folders>,
     objects: Arc<ObjectStores>,
     hdfs: Arc<Hdfs>,
+    /// Present if new files are kept in memory.
+    memory: Option<Arc<memory::MemoryFiles>>,
 }
 
 /// What lies in a folder of staged files.
@@ -81,13 +84,26 @@ impl Files {
     /// The same with object stores.
     #[must_use]
     pub fn with_objects(fsyncs: Arc<AtomicU64>, objects: Arc<ObjectStores>) -> Self {
-        Self { fsyncs, temporaries: Arc::default(), folders: Arc::default(), objects, hdfs: Arc::default() }
+        Self {
+            fsyncs,
+            temporaries: Arc::default(),
+            folders: Arc::default(),
+            objects,
+            hdfs: Arc::default(),
+            memory: None,
+        }
     }
 
     /// The same with HDFS.
     #[must_use]
     pub(crate) fn with_hdfs(self, hdfs: Hdfs) -> Self {
         Self { hdfs: Arc::new(hdfs), ..self }
+    }
+
+    /// The same files, except that those of [`Files::create_new`] exist only in memory, as long as the result does.
+    #[must_use]
+    pub(crate) fn writing_to_memory(&self) -> Self {
+        Self { memory: Some(Arc::default()), ..self.clone() }
     }
 
     /// How often a file or a folder was forced to the disk.
@@ -125,6 +141,9 @@ impl Files {
     /// When the name exists (even as a dangling link), or the file or a folder cannot be made. For an object it may be
     /// the writer that tells.
     pub fn create_new(&self, location: &str) -> io::Result<StagedWriter> {
+        if self.memory.is_some() {
+            return Ok(StagedWriter::memory(self.clone(), location));
+        }
         if is_hdfs(location) {
             return Ok(StagedWriter::hdfs(self.clone(), self.hdfs.create(location)?));
         }
@@ -142,6 +161,9 @@ impl Files {
     /// # Errors
     /// When it is not there or cannot be read.
     pub fn open(&self, location: &str) -> io::Result<Opened> {
+        if let Some(file) = self.memory.as_ref().and_then(|memory| memory.get(location)) {
+            return Ok(Opened::remote(file));
+        }
         if is_hdfs(location) {
             return Ok(Opened::remote(self.hdfs.open(location)?));
         }

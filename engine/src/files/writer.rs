@@ -34,6 +34,7 @@ enum To {
     File { path: PathBuf, file: Option<BufWriter<File>> },
     Object(Box<Upload>),
     Hdfs(Box<HdfsWriter>),
+    Memory { location: String, bytes: Vec<u8> },
 }
 
 struct Upload {
@@ -60,6 +61,11 @@ impl StagedWriter {
         Self { files, to: To::Hdfs(Box::new(writer)), hasher: Box::new(Xxh3::new()), bytes: 0 }
     }
 
+    pub(super) fn memory(files: Files, location: &str) -> Self {
+        let to = To::Memory { location: location.to_owned(), bytes: Vec::new() };
+        Self { files, to, hasher: Box::new(Xxh3::new()), bytes: 0 }
+    }
+
     /// Forces the file and its folder to the disk; its length and the XXH3-128 of its content.
     ///
     /// # Errors
@@ -84,6 +90,9 @@ impl StagedWriter {
             }
             To::Object(upload) => upload.finish()?,
             To::Hdfs(writer) => writer.finish()?,
+            To::Memory { location, bytes } => {
+                self.files.memory.iter().for_each(|memory| memory.put(location.clone(), std::mem::take(bytes)));
+            }
         }
         Ok((self.bytes, Sum128(self.hasher.digest128())))
     }
@@ -93,6 +102,7 @@ impl StagedWriter {
             To::File { path, .. } => path.display().to_string(),
             To::Object(upload) => upload.object.location.clone(),
             To::Hdfs(writer) => writer.path().to_owned(),
+            To::Memory { location, .. } => location.clone(),
         }
     }
 }
@@ -161,6 +171,7 @@ impl Write for StagedWriter {
             To::File { file: None, .. } => return Err(finished_before()),
             To::Object(upload) => upload.write(buffer)?,
             To::Hdfs(writer) => writer.append(buffer).map(|()| buffer.len())?,
+            To::Memory { bytes, .. } => bytes.write(buffer)?,
         };
         self.hasher.update(&buffer[..written]);
         self.bytes += written as u64;

@@ -22,7 +22,7 @@ mod schema;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use skein_model::connection::{HiveFiles, HiveMetastore, HiveVersion};
 use skein_model::data_plane::Failure;
@@ -45,9 +45,21 @@ use inspection::{avro_table, seen_files};
 use listing::{Coverage, Subfolders, described_partitions};
 use location::fingerprint::Identity;
 use location::places::{Places, is_below_its_table};
-use location::{Located, Roots, tables, unreadable};
+use location::tables::FolderLayout;
+use location::{Located, Roots, unreadable};
 pub(crate) use read::read_input_as;
 pub use read::{DEFAULT_BATCH_ROWS, InputReader, read_input};
+
+/// The locations that a metastore has for the tables that `include` selects.
+///
+/// # Errors
+/// When the metastore cannot be asked.
+pub fn table_locations(
+    config: HiveMetastore,
+    include: &[skein_model::glob::Glob],
+) -> Result<BTreeSet<String>, Failure> {
+    MetastoreTables { config }.locations(|name| include.iter().any(|pattern| pattern.matches(name)))
+}
 
 /// A connection of kind `hive-files` or `hive-metastore`.
 #[derive(Debug)]
@@ -56,6 +68,8 @@ pub struct HiveSource {
     origin: Origin,
     places: Places,
     progress: ReadProgress,
+    /// Detected once: it takes listings, and every table needs it.
+    layout: OnceLock<FolderLayout>,
 }
 
 /// Who knows of the tables.
@@ -73,7 +87,7 @@ impl HiveSource {
     #[must_use]
     pub fn new(connection: ConnectionName, config: HiveFiles, files: Files) -> Self {
         let origin = Origin::Files { config, cached: Mutex::new(None) };
-        Self { connection, origin, places: files.into(), progress: ReadProgress::default() }
+        Self { connection, origin, places: files.into(), progress: ReadProgress::default(), layout: OnceLock::new() }
     }
 
     /// From now on, inspections tell which files they read.
@@ -85,7 +99,7 @@ impl HiveSource {
     #[must_use]
     pub fn of_metastore(connection: ConnectionName, config: HiveMetastore, files: Files) -> Self {
         let origin = Origin::Metastore(MetastoreTables { config });
-        Self { connection, origin, places: files.into(), progress: ReadProgress::default() }
+        Self { connection, origin, places: files.into(), progress: ReadProgress::default(), layout: OnceLock::new() }
     }
 
     /// All tables: described ones, and those that have a folder; or those of the metastore. Sorted.
@@ -102,10 +116,13 @@ impl HiveSource {
             None => BTreeSet::new(),
         };
         let warehouse = Path::new(&config.warehouse);
-        match tables::found(&self.places, warehouse) {
-            Ok(found) => names.extend(found),
-            Err(error) => return Err(location::failure(unreadable(warehouse, &error))),
+        let failed = |error| location::failure(unreadable(warehouse, &error));
+        let layout = self.layout(config).map_err(failed)?;
+        if *layout != FolderLayout::Warehouse {
+            // A description may be of a whole warehouse, of which this folder is a part.
+            names.clear();
         }
+        names.extend(layout.tables(&self.places, warehouse).map_err(failed)?);
         Ok(names.into_iter().collect())
     }
 
@@ -135,7 +152,8 @@ impl HiveSource {
             coverage: Coverage { scope, finds_signs: false },
         };
         let seen = look.at_table(&mut findings);
-        let location = look.description.and_then(|description| description.tables.get(dataset)?.location.as_deref());
+        let described = look.description.and_then(|description| description.tables.get(dataset));
+        let location = described.and_then(|table| table.location.as_deref());
         if let Some(note) = location.and_then(|location| look.roots.note_on_move(location)) {
             findings.note(note);
         }
@@ -153,6 +171,7 @@ impl HiveSource {
             partitioning: Vec::new(),
             documentation: seen.documentation,
             absent_columns: seen.absent_columns,
+            view_reads: described.filter(|table| table.is_view()).map(|view| description::views::reads(dataset, view)),
             problems,
             notes,
             target,
@@ -287,6 +306,17 @@ impl HiveSource {
         }
     }
 
+    fn layout(&self, config: &HiveFiles) -> std::io::Result<&FolderLayout> {
+        if !config.detect_layout {
+            return Ok(&FolderLayout::Warehouse);
+        }
+        if let Some(known) = self.layout.get() {
+            return Ok(known);
+        }
+        let found = FolderLayout::detect(&self.places, Path::new(&config.warehouse))?;
+        Ok(self.layout.get_or_init(|| found))
+    }
+
     fn roots(&self) -> Roots {
         match &self.origin {
             Origin::Files { config, .. } => Roots::of(config, &self.places),
@@ -329,7 +359,8 @@ impl HiveSource {
             ));
         };
         let warehouse = Path::new(&config.warehouse);
-        match tables::folder_of(&self.places, warehouse, dataset).map_err(|error| unreadable(warehouse, &error))? {
+        let folder = self.layout(config).and_then(|layout| layout.folder_of(&self.places, warehouse, dataset));
+        match folder.map_err(|error| unreadable(warehouse, &error))? {
             Some(folder) => roots.resolve(&folder),
             None if described.is_some() => {
                 roots.resolve(&warehouse.join(format!("{}.db", dataset.database)).join(&dataset.table))

@@ -74,11 +74,18 @@ pub(crate) struct Waiting {
 type Page = Result<Markup, ErrorPage>;
 
 /// The console, for [`skein_node::Node::start_with`].
-pub const CONSOLE: Frontend = Frontend { pages: router, routes: bundle_routes };
+pub const CONSOLE: Frontend = Frontend { pages: router, routes: page_routes };
 
-/// Bundles are part of the API, and are made here because they hold pages.
-fn bundle_routes() -> Vec<Route> {
+/// Routes of the API that are made here because they hold pages.
+fn page_routes() -> Vec<Route> {
     vec![
+        Route::get(
+            "/v1/connections/{name}/assessment.html",
+            "The caller's last assessment as one HTML file",
+            Media::Text("text/html"),
+            get(pages::assessment::file),
+        )
+        .needs(Permission::Operate),
         Route::get(
             "/v1/migrations/{id}/bundle",
             "Download the evidence bundle of a migration",

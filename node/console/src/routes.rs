@@ -17,7 +17,7 @@ use super::pages::finish::{cutovers, tasks};
 use super::pages::fleet::{self, node};
 use super::pages::migrations::{self, filters};
 use super::pages::{
-    act, activity, approvals, audit, bulk, errors, migration, new, policies, quarantine, reports, tokens,
+    act, activity, approvals, assessment, audit, bulk, errors, migration, new, policies, quarantine, reports, tokens,
 };
 use super::parts::page::ErrorPage;
 use super::place::{Needs, Place};
@@ -100,6 +100,10 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         form("/console/quarantine", "replaying and discarding", &[Operate], post(quarantine::act)),
         form_page("/console/migrations/{id}/mapping", "a migration's mapping", &[Operate], get(new::mapping::show)),
         form("/console/migrations/{id}/mapping", "a change of the mapping", &[Operate], post(new::mapping::change)),
+        form_page("/console/assessments", "an assessment", &[Operate], get(assessment::list)),
+        form("/console/assessments", "an assessment", &[Operate], post(assessment::start)),
+        form_page("/console/assessments/{name}", "an assessment", &[Operate], get(assessment::show)),
+        form_page("/console/assessments/{name}/{file}", "an assessment", &[Operate], get(assessment::download)),
         form_page("/console/new", "a new migration", &[Operate], get(new::open)),
         form("/console/new", "a new migration", &[Operate], post(new::turn)),
         page("/console/nodes/{id}", "a node", get(node::show)),

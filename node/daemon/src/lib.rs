@@ -10,6 +10,7 @@ mod lines;
 mod otlp;
 mod programs;
 mod provider;
+mod recover;
 mod run;
 mod sample;
 mod worker;
@@ -61,6 +62,9 @@ struct RunArguments {
     /// Run as the machine of the provider `process` that has this folder.
     #[arg(long, hide = true)]
     machine_dir: Option<PathBuf>,
+    /// End at once when standard input ends: the node belongs to one command.
+    #[arg(long, hide = true)]
+    attached: bool,
 }
 
 #[derive(Debug, Subcommand)]
@@ -74,6 +78,26 @@ enum Command {
     /// Found a fleet: its certificate authority, the first node's identity and configuration, the first join token. Says what it
     /// made as one JSON document; starts nothing.
     Init(init::InitArguments),
+    /// Make this stopped node the only member of its fleet, after the quorum is lost for good (`skein docs backup`).
+    Recover {
+        /// The configuration, YAML.
+        #[arg(long, env = "SKEIN_CONFIG", value_name = "FILE", default_value = "skein-node.yaml")]
+        config: PathBuf,
+        /// Confirm that no other node of the fleet runs, or will start with its old data.
+        #[arg(long)]
+        others_are_gone: bool,
+        /// The reason, for the audit log.
+        #[arg(long, default_value = "the quorum was lost")]
+        reason: String,
+    },
+    /// Print the locations of a metastore's tables as JSON, for `skein copy`.
+    #[command(hide = true)]
+    Locations {
+        /// The metastore's addresses, comma-separated.
+        uris: String,
+        /// Patterns of the tables.
+        include: Vec<String>,
+    },
     /// Write a sample legacy warehouse in Hive's layout: playlists, the same for the same numbers.
     Sample {
         /// The folder; made if it does not exist.
@@ -116,6 +140,10 @@ pub fn main_with(plane: &MakePlane) -> ExitCode {
         Some(Command::Worker { log }) => return worker::work(&log).unwrap_or_else(failed),
         Some(Command::CheckConfig { config }) => configuration::check(&config),
         Some(Command::Init(arguments)) => init::init(&arguments),
+        Some(Command::Recover { config, others_are_gone, reason }) => {
+            recover::recover(&config, &reason, others_are_gone)
+        }
+        Some(Command::Locations { uris, include }) => locations(&uris, &include),
         Some(Command::Sample { dir, datasets, rows }) => sample::write(&dir, datasets, rows),
         Some(Command::ManPages { dir }) => man_pages(&dir),
         None => run::run(&arguments.run, plane),
@@ -124,6 +152,14 @@ pub fn main_with(plane: &MakePlane) -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => failed(error),
     }
+}
+
+fn locations(uris: &str, include: &[String]) -> anyhow::Result<()> {
+    let config =
+        serde_json::from_value(serde_json::json!({ "uris": uris.split(',').collect::<Vec<_>>(), "allowedRoots": [] }))?;
+    let include: Vec<_> = serde_json::from_value(include.into())?;
+    println!("{}", serde_json::json!(skein_engine::source::table_locations(config, &include)?));
+    Ok(())
 }
 
 /// Writes a page for the program and for each of its commands, in the section of daemons.

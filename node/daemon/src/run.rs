@@ -50,6 +50,12 @@ pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
             arguments.config.display()
         );
     }
+    if arguments.attached {
+        // Stopping at any moment is safe, and the next command must find the data folder free.
+        std::thread::spawn(|| {
+            std::process::exit(std::io::copy(&mut std::io::stdin(), &mut std::io::sink()).map_or(1, |_| 0))
+        });
+    }
     let traces = arguments.otlp.as_deref().map(Traces::start).transpose()?;
     let kept = Lines::default();
     start_log(&arguments.log, traces.as_ref(), Some(&kept))?;

@@ -82,6 +82,7 @@ pub struct Api {
     streams: Streams,
     /// What connections listed a moment ago.
     listings: connections::Listings,
+    assessments: handlers::assessments::Assessments,
     /// The OpenAPI document, once somebody asked for it.
     document: OnceLock<String>,
 }
@@ -107,6 +108,7 @@ pub(crate) async fn router(core: Arc<Core>, frontend: Frontend) -> std::io::Resu
         streams: Streams::default(),
         roster: MigrationIndex::default(),
         listings: connections::Listings::default(),
+        assessments: handlers::assessments::Assessments::default(),
         document: OnceLock::new(),
     });
     let mut all = Router::new();

@@ -21,6 +21,7 @@ mod opening;
 mod peers;
 mod proposals;
 mod raft;
+mod recovery;
 mod store;
 mod subscription;
 mod witness;
@@ -44,6 +45,7 @@ pub use proposals::proposer::MAX_IN_FLIGHT;
 use proposals::proposer::Proposer;
 #[cfg(any(test, feature = "defects"))]
 pub use raft::truncation;
+pub(crate) use recovery::make_only_voter;
 use skein_protocol::ledger::fold::Fold;
 use tokio::sync::watch;
 

@@ -1,7 +1,5 @@
 //! The text that Prometheus reads (exposition format 0.0.4).
 //!
-//! In: the counters of node and ledger, migrations by phase. Out: text. Every series begins with `skein_`.
-//!
 //! Written here because the released series include summaries, which the crate `prometheus-client` cannot encode.
 
 use std::fmt::{Display, Write as _};
@@ -78,56 +76,76 @@ pub fn render(scrape: &Scrape) -> String {
             .for_each(|(policy, values)| text.line(name, &format!("{{policy=\"{policy}\"}}"), values[at]));
     }
     for (name, help, value) in [
-        ("policies", "Policies.", scrape.policies),
-        ("slots", "Batches and final work that run at once.", scrape.slots),
+        ("policies", "Policies in the ledger.", scrape.policies),
+        ("slots", "Slots of this node: batches and other steps that it can run at once.", scrape.slots),
         ("slots_busy", "Slots in use.", node.slots_busy),
-        ("preparations", "Preparations that run.", node.preparations),
-        ("backlog_seconds", "Seconds of one slot of work that has not begun.", scrape.backlog_seconds),
-        ("open_batch_seconds", "Seconds of one slot of batches that wait.", scrape.open_seconds),
-        ("connections_resting", "Connections that are left alone after failures.", node.connections_resting),
-        ("fleet_nodes_active", "Members with a session.", scrape.nodes_active),
+        ("preparations", "Tables that this node is planning.", node.preparations),
+        (
+            "backlog_seconds",
+            "Estimated slot seconds of this node's migrations that have not begun.",
+            scrape.backlog_seconds,
+        ),
+        (
+            "open_batch_seconds",
+            "Estimated slot seconds of this node's batches that wait for a slot.",
+            scrape.open_seconds,
+        ),
+        (
+            "connections_resting",
+            "Connections that are in a back-off after repeated failures.",
+            node.connections_resting,
+        ),
+        ("fleet_nodes_active", "Nodes with a session.", scrape.nodes_active),
         ("fleet_voters", "Nodes that vote.", scrape.voters),
-        ("fleet_quorum", "Whether facts can be recorded.", u64::from(scrape.quorum)),
-        ("fleet_age_milliseconds", "Since this node knew that it is up to date.", scrape.age_millis),
-        ("messages_waiting", "Messages that their receivers have not taken yet.", scrape.messages_waiting),
+        ("fleet_quorum", "1 if the ledger can record entries.", u64::from(scrape.quorum)),
+        ("fleet_age_milliseconds", "Time since this node last knew that its ledger was current.", scrape.age_millis),
+        ("messages_waiting", "Messages that are not delivered yet.", scrape.messages_waiting),
         ("ledger_applied_index", "Index of the last applied entry.", scrape.applied_index),
-        ("ledger_leader", "Whether this node leads its ledger.", u64::from(scrape.leads)),
+        ("ledger_leader", "1 if this node is the leader.", u64::from(scrape.leads)),
     ] {
         text.one(name, "gauge", help, value);
     }
     for (name, help, value) in [
-        ("batches_started_total", "Batches handed out.", node.batches_started),
-        ("batches_ended_total", "Batches that came to their end.", node.batches_ended),
+        ("batches_started_total", "Attempts at batches.", node.batches_started),
+        ("batches_ended_total", "Batches that ran to their end, whatever their evidence showed.", node.batches_ended),
         ("batches_failed_total", "Batches that failed.", node.batches_failed),
-        ("batch_retries_total", "Hand-outs of batches that had failed before.", node.batch_retries),
-        ("work_started_total", "Other work that was begun.", node.work_started),
-        ("work_failed_total", "Other work that failed.", node.work_failed),
-        ("aborted_total", "Work that was ended from outside.", node.aborted),
-        ("differences_total", "Differences that were found.", node.differences),
-        ("effects_refused_total", "Effects that were not begun for lack of a session.", node.effects_refused),
+        ("batch_retries_total", "Attempts at batches that had failed before.", node.batch_retries),
+        (
+            "work_started_total",
+            "Steps other than batches that began: planning, validating, publishing, rolling back, cleaning up.",
+            node.work_started,
+        ),
+        ("work_failed_total", "Steps other than batches that failed.", node.work_failed),
+        ("aborted_total", "Batches and steps that a pause, a cancellation or a difference ended.", node.aborted),
+        ("differences_total", "Differences between a source and its target.", node.differences),
+        (
+            "effects_refused_total",
+            "Calls to sources and targets that were not made because this node had no session.",
+            node.effects_refused,
+        ),
         ("stale_entries_total", "Entries refused because another owner had taken over.", node.stale_entries),
-        ("elections_won_total", "Times that this node began to lead.", node.elections_won),
+        ("elections_won_total", "Elections that this node won.", node.elections_won),
         ("sessions_expired_total", "Sessions of silent nodes that this node ended.", node.sessions_expired),
         ("voter_changes_total", "Changes of the voters that this node made.", node.voter_changes),
-        ("steals_asked_total", "Times that this node asked for work.", node.steals_asked),
-        ("steals_won_total", "Requests for work that got some.", node.steals_won),
-        ("migrations_stolen_total", "Migrations that it got.", node.migrations_stolen),
-        ("migrations_given_total", "Migrations that it gave away.", node.migrations_given),
-        ("batches_lent_total", "Batches that other nodes ran for it.", node.batches_lent),
-        ("batches_borrowed_total", "Batches that it ran for other nodes.", node.batches_borrowed),
-        ("documents_fetched_total", "Documents copied to this voter afterwards.", node.documents_fetched),
+        ("steals_asked_total", "Requests for work that this node sent.", node.steals_asked),
+        ("steals_won_total", "Requests for work that returned some.", node.steals_won),
+        ("migrations_stolen_total", "Migrations that this node took from others.", node.migrations_stolen),
+        ("migrations_given_total", "Migrations that this node gave to others.", node.migrations_given),
+        ("batches_lent_total", "Batches that other nodes ran for this one.", node.batches_lent),
+        ("batches_borrowed_total", "Batches that this node ran for others.", node.batches_borrowed),
+        ("documents_fetched_total", "Plans and evidence that this voter lacked and fetched.", node.documents_fetched),
         ("documents_removed_total", "Documents of old rounds that were removed.", node.documents_removed),
         ("follow_polls_total", "Polls of followed tables.", node.polls),
-        ("follow_polls_failed_total", "Polls that failed.", node.polls_failed),
-        ("invariants_broken_total", "Invariants that did not hold.", scrape.invariants_broken),
+        ("follow_polls_failed_total", "Polls of followed tables that failed.", node.polls_failed),
+        ("invariants_broken_total", "Violations of invariants. Each is a bug.", scrape.invariants_broken),
         ("messages_dropped_total", "Messages that were dropped unsent.", scrape.messages_dropped),
         ("ledger_syncs_total", "fsync calls of the ledger's storage.", ledger.syncs),
         ("ledger_written_bytes_total", "Bytes written to the ledger's storage.", ledger.written_bytes),
-        ("ledger_commits_total", "Durable commits.", ledger.commits),
-        ("ledger_commit_writes_total", "Writes that these commits carried.", ledger.commit_writes),
-        ("ledger_proposals_total", "Proposals that were answered.", ledger.proposals),
-        ("ledger_retries_total", "Batches of proposals that were proposed again.", ledger.retries),
-        ("ledger_snapshots_total", "Snapshots written.", ledger.snapshots),
+        ("ledger_commits_total", "Durable commits of the ledger's storage.", ledger.commits),
+        ("ledger_commit_writes_total", "Writes in those commits.", ledger.commit_writes),
+        ("ledger_proposals_total", "Entries that this node proposed and got an answer for.", ledger.proposals),
+        ("ledger_retries_total", "Groups of entries that were proposed again.", ledger.retries),
+        ("ledger_snapshots_total", "Snapshots of the ledger that were written.", ledger.snapshots),
     ] {
         text.one(name, "counter", help, value);
     }
@@ -135,33 +153,37 @@ pub fn render(scrape: &Scrape) -> String {
         for (name, help, value) in [
             ("scaling_needed_nodes", "Nodes that the work needs now.", u64::from(demand.needed_nodes)),
             ("scaling_wanted_nodes", "Nodes that the leader decided on.", u64::from(demand.wanted_nodes)),
-            ("scaling_machines", "Replicas that an autoscaler shall run.", u64::from(demand.machines)),
-            ("scaling_runnable_seconds", "Seconds of one slot of work that could run.", demand.runnable_seconds),
-            ("scaling_blocked_seconds", "Seconds of one slot of work that must wait.", demand.blocked_seconds),
-            ("scaling_trouble", "Whether something keeps the fleet from scaling.", u64::from(demand.trouble.is_some())),
+            ("scaling_machines", "Replicas that an autoscaler should run.", u64::from(demand.machines)),
+            ("scaling_runnable_seconds", "Estimated slot seconds of work that can run now.", demand.runnable_seconds),
+            (
+                "scaling_blocked_seconds",
+                "Estimated slot seconds of work that waits for a person, a policy or a retry.",
+                demand.blocked_seconds,
+            ),
+            ("scaling_trouble", "1 if the fleet cannot scale.", u64::from(demand.trouble.is_some())),
         ] {
             text.one(name, "gauge", help, value);
         }
     }
     text.labelled(
         "actor_restarts_total",
-        "Actors that died and were built again.",
+        "Restarts of actors after an error, by kind.",
         "actor",
         &[("migration", node.migration_restarts), ("dispatcher", node.dispatcher_restarts)],
     );
     text.labelled(
         "requests_total",
-        "Calls of the API.",
+        "API requests by outcome: good, refused or failed.",
         "outcome",
         &[("good", node.requests_good), ("refused", node.requests_refused), ("failed", node.requests_failed)],
     );
     for (name, help, latency) in [
-        ("batch_seconds", "One batch.", &node.batch),
-        ("work_seconds", "One piece of other work.", &node.work),
-        ("request_seconds", "One call of the API.", &node.request),
-        ("ledger_sync_seconds", "One fsync.", &ledger.sync),
-        ("ledger_commit_seconds", "One durable commit.", &ledger.commit),
-        ("ledger_propose_seconds", "From proposing to the answer.", &ledger.propose),
+        ("batch_seconds", "Duration of batches.", &node.batch),
+        ("work_seconds", "Duration of steps other than batches.", &node.work),
+        ("request_seconds", "Duration of API requests.", &node.request),
+        ("ledger_sync_seconds", "Duration of the ledger's fsync calls.", &ledger.sync),
+        ("ledger_commit_seconds", "Duration of the ledger's durable commits.", &ledger.commit),
+        ("ledger_propose_seconds", "Time from proposing an entry to its answer.", &ledger.propose),
     ] {
         text.latency(name, help, latency);
     }
@@ -199,5 +221,23 @@ impl Text {
         self.line(name, "{quantile=\"0.99\"}", seconds(latency.p99_micros));
         self.line(name, "{quantile=\"1\"}", seconds(latency.max_micros));
         self.line(&format!("{name}_count"), "", latency.count);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_manual_lists_every_series_with_its_type_and_help() {
+        let text = render(&Scrape { demand: Some(FleetDemand::default()), ..Scrape::default() });
+        let words = |prefix| text.lines().filter_map(move |line| line.strip_prefix(prefix)?.split_once(' '));
+        let row = |((name, help), (_, kind))| format!("| `{name}` | {kind} | {help} |");
+        let mut rows: Vec<String> = words("# HELP ").zip(words("# TYPE ")).map(row).collect();
+        rows.sort();
+        let page = include_str!("../../../docs/monitoring/metrics.md");
+        let listed: Vec<&str> =
+            page.lines().filter(|line| line.starts_with("| `skein_") && line.matches(" | ").count() == 2).collect();
+        assert_eq!(listed, rows, "docs/monitoring/metrics.md should list:\n{}", rows.join("\n"));
     }
 }

@@ -347,6 +347,8 @@ pub enum Replaced {
 pub struct CollectRequest {
     /// Target connection.
     pub connection: ConnectionName,
+    /// The table's name. A file that the table of this name lists is never removed.
+    pub name: TableName,
     /// The table's location.
     pub table_location: String,
     /// The migration whose files may be removed.
@@ -377,6 +379,11 @@ pub trait DataPlane: Send + Sync + 'static {
     /// Looks at one dataset and at its target's name. Whatever prevents a migration is in
     /// [`Inspection::problems`]; a failure means that it could not even be looked at.
     async fn inspect(&self, request: InspectRequest) -> Result<Inspection, Failure>;
+
+    /// Inspects a table that has no target yet, for an assessment.
+    async fn inspect_alone(&self, _connection: ConnectionName, _dataset: TableName) -> Result<Inspection, Failure> {
+        Err(no_engine())
+    }
 
     /// Lists the source's files again, in the form of the plan's fingerprint (row counts may be absent).
     async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure>;
@@ -423,43 +430,43 @@ pub trait DataPlane: Send + Sync + 'static {
 
     /// Lists a source that may be changing. Anything that cannot be read fails the whole listing.
     async fn list_partitions(&self, _request: ListRequest) -> Result<SourceListing, Failure> {
-        Err(cannot_follow())
+        Err(no_engine())
     }
 
     /// The state of the table under a name; `None` when the name is free.
     async fn target_head(&self, _connection: ConnectionName, _name: TableName) -> Result<Option<TargetHead>, Failure> {
-        Err(cannot_follow())
+        Err(no_engine())
     }
 
     /// Compares a published table's live files, schema and partitioning with what is known of it.
     async fn survey(&self, _request: SurveyRequest) -> Result<Survey, Failure> {
-        Err(cannot_follow())
+        Err(no_engine())
     }
 
     /// Reads data files of a published table. Returns one sum for each.
     async fn sum_files(&self, _request: SumRequest) -> Result<Vec<RowSum>, Failure> {
-        Err(cannot_follow())
+        Err(no_engine())
     }
 
     /// Writes the manifests of a round's snapshot, durable when it returns. Nothing becomes visible.
     async fn stage_round(&self, _request: StageRoundRequest) -> Result<StagedRound, Failure> {
-        Err(cannot_follow())
+        Err(no_engine())
     }
 
     /// Reads a round's snapshot back. The reading's counts are of the files that it adds.
     async fn read_round(&self, _request: ReadRoundRequest) -> Result<TableReading, Failure> {
-        Err(cannot_follow())
+        Err(no_engine())
     }
 
     /// Sends a round's conditional commit. Whatever the answer, only the table's marker tells whether it was applied.
     /// Fails with `STAGED_FILE_CHANGED`, and sends nothing, if a file of the snapshot is gone.
     async fn commit_round(&self, _request: CommitRequest) -> Result<(), Failure> {
-        Err(cannot_follow())
+        Err(no_engine())
     }
 
     /// Runs a plan's SQL checks over a published table.
     async fn check_table(&self, _request: CheckRequest) -> Result<Vec<RuleCheck>, Failure> {
-        Err(cannot_follow())
+        Err(no_engine())
     }
 
     /// Tries a plan's rules, and writes nothing. A data plane without real rows answers nothing.
@@ -469,26 +476,26 @@ pub trait DataPlane: Send + Sync + 'static {
 
     /// Where a new table of this name would be stored, and whether the name is taken.
     async fn target_state(&self, _connection: ConnectionName, _name: TableName) -> Result<TargetState, Failure> {
-        Err(cannot_follow())
+        Err(no_engine())
     }
 
     /// The table that a change is about; `None` when the name is free.
     async fn existing_table(&self, _request: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
-        Err(cannot_follow())
+        Err(no_engine())
     }
 
     /// Tags a snapshot, and returns once the catalog shows the tag.
     async fn tag(&self, _request: TagRequest) -> Result<(), Failure> {
-        Err(cannot_follow())
+        Err(no_engine())
     }
 
     /// Changes a source's entry in its metastore.
     async fn change_entry(&self, _request: EntryRequest) -> Result<SourceEntry, Failure> {
-        Err(cannot_follow())
+        Err(no_engine())
     }
 }
 
-fn cannot_follow() -> Failure {
-    let what = "The table cannot be followed";
+fn no_engine() -> Failure {
+    let what = "The table cannot be read or changed";
     Failure::permanent(Problem::new(Code::ConnectionKind, what, "this node has no engine", "Ask a skein-node"))
 }

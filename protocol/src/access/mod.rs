@@ -22,7 +22,7 @@ use crate::problem::{Code, Problem};
 /// Most teams that one token names: more are a group that should have a name of its own.
 pub const MAX_TEAMS: usize = 100;
 
-/// What somebody is.
+/// A role of a token or a person.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
@@ -36,7 +36,7 @@ pub enum Role {
     Admin,
 }
 
-/// What a call needs.
+/// The permission that a request needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Permission {
@@ -117,7 +117,7 @@ impl Permission {
     }
 }
 
-/// What a caller may do, and on whose things.
+/// A caller's roles, and the teams for which they hold.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Rights {

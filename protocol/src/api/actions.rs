@@ -9,7 +9,7 @@ use crate::ids::MigrationId;
 use crate::ledger::entry::Request;
 use crate::problem::Problem;
 
-/// What to do with migrations.
+/// An action on migrations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Action {
@@ -46,7 +46,7 @@ impl From<Action> for Request {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ActionRequest {
-    /// What.
+    /// The action.
     pub action: Action,
     /// With which.
     #[serde(default)]
@@ -54,7 +54,7 @@ pub struct ActionRequest {
     /// With which, as a preview saw them: those that have moved on since are refused.
     #[serde(default)]
     pub seen: Vec<Seen>,
-    /// Why; goes into the history.
+    /// The reason, for the history.
     #[serde(default)]
     pub reason: String,
 }
@@ -75,13 +75,13 @@ pub struct PlanDecision {
 pub struct DecisionRequest {
     /// True to approve, false to reject.
     pub approve: bool,
-    /// Which.
+    /// The migrations, each with its plan.
     #[serde(default)]
     pub items: Vec<PlanDecision>,
-    /// Which, as a preview saw them: those that have moved on since are refused.
+    /// The migrations as a preview saw them. Those that have changed since are refused.
     #[serde(default)]
     pub seen: Vec<Seen>,
-    /// Why; goes into the history.
+    /// The reason, for the history.
     #[serde(default)]
     pub reason: String,
 }
@@ -94,7 +94,7 @@ pub struct ActionAnswer {
     pub done: u32,
     /// For which it was refused, and why.
     pub refused: Vec<RefusedAction>,
-    /// Until when readers may find an empty table where a target is taken back, milliseconds since 1970.
+    /// The time until which readers may find an empty table in the place of a rolled-back one, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub empty_until: Option<u64>,
     /// Rollbacks and cancellations that had not ended when `skein` stopped waiting. A node does not wait, and counts them as done.
@@ -122,6 +122,6 @@ impl ActionAnswer {
 pub struct RefusedAction {
     /// The migration.
     pub migration: MigrationId,
-    /// Why.
+    /// The reason.
     pub problem: Problem,
 }

@@ -8,7 +8,7 @@ use crate::hash::Hash256;
 use crate::ids::PolicyName;
 use crate::problem::Problem;
 
-/// Which waiting plans are meant. All given conditions must hold.
+/// A filter of waiting plans. All given conditions must hold.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct ApprovalFilter {
@@ -22,7 +22,7 @@ pub struct ApprovalFilter {
     pub mine: Option<bool>,
     /// Items on a page.
     pub limit: Option<u32>,
-    /// From the previous page.
+    /// The cursor of the previous page.
     pub cursor: Option<String>,
 }
 
@@ -30,15 +30,15 @@ pub struct ApprovalFilter {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ApprovalRow {
-    /// As in lists; `plan` is what waits.
+    /// The migration's row; `plan` is the waiting plan.
     pub row: MigrationRow,
     /// The team that the policy belongs to.
     pub team: String,
-    /// Who applied the policy.
+    /// The caller that applied the policy.
     pub submitted_by: String,
     /// How many people must approve it.
     pub wanted: u8,
-    /// Who has so far.
+    /// The approvals so far.
     pub given: Vec<GivenApproval>,
     /// Why the caller may not approve it; absent where it waits for the caller.
     pub refused: Option<Problem>,

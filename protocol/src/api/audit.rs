@@ -5,11 +5,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::audit::Record;
 
-/// Which records of the audit log a list shows. All given conditions must hold.
+/// A filter of the audit log. All given conditions must hold.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct AuditFilter {
-    /// Who made the change: the whole name.
+    /// The whole name of the caller that made the change.
     pub actor: Option<String>,
     /// Comma-separated actions, as records have them.
     pub action: Option<String>,
@@ -23,7 +23,7 @@ pub struct AuditFilter {
     pub oldest_first: Option<bool>,
     /// Records on a page.
     pub limit: Option<u32>,
-    /// From the previous page.
+    /// The cursor of the previous page.
     pub cursor: Option<String>,
 }
 
@@ -37,7 +37,7 @@ pub struct AuditPage {
     pub next: Option<String>,
 }
 
-/// Which head of the audit log is wanted.
+/// The query for a head of the audit log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct AuditHeadQuery {

@@ -106,7 +106,7 @@ impl From<Action> for BulkAction {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PreviewRequest {
-    /// What.
+    /// The action.
     pub action: BulkAction,
     /// With which, by id.
     #[serde(default)]
@@ -116,7 +116,7 @@ pub struct PreviewRequest {
     pub filter: Option<Filter>,
 }
 
-/// A migration as it was when somebody looked: an action on it is refused once it has moved on.
+/// A migration as a preview saw it. An action on it is refused once it has changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Seen {
@@ -165,26 +165,26 @@ impl Seen {
     }
 }
 
-/// What an action would do.
+/// The effect that an action would have.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Preview {
-    /// What.
+    /// The action.
     pub action: BulkAction,
     /// The phases in which a migration can allow the action. Empty from a node that does not tell them.
     #[serde(default)]
     pub allowed_phases: Vec<Phase>,
-    /// What would be touched; sent back as `seen`, exactly that is done.
+    /// The affected migrations. Send them back as `seen` to act on exactly these.
     pub seen: Vec<Seen>,
-    /// Those by phase.
+    /// Their number by phase.
     pub phases: BTreeMap<Phase, u64>,
-    /// Those by policy.
+    /// Their number by policy.
     pub policies: BTreeMap<PolicyName, u64>,
     /// Bytes of their sources.
     pub bytes: u64,
     /// The first of them by name.
     pub datasets: Vec<TableName>,
-    /// What would not be touched.
+    /// The migrations that would be left alone.
     pub refused: Vec<Refusals>,
 }
 

@@ -13,7 +13,7 @@ pub struct ConnectionRow {
     pub name: ConnectionName,
     /// `hive-files`, `hive-metastore` or `iceberg`.
     pub kind: String,
-    /// What it is and where, in a few words.
+    /// Its kind and location, in a few words.
     pub about: String,
     /// Whether datasets can come from it.
     pub source: bool,
@@ -29,9 +29,21 @@ pub struct SourceTable {
     pub name: TableName,
     /// Policies that migrate it or have done so, of those that the caller sees.
     pub policies: Vec<PolicyName>,
+    /// Present if the caller's last assessment has the table.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assessed: Option<TableSize>,
 }
 
-/// Which tables of a connection a list shows.
+/// The size and the status of an assessed table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct TableSize {
+    /// Bytes of its data files.
+    pub bytes: u64,
+    /// Whether it can be migrated.
+    pub status: crate::assess::TableStatus,
+}
+
+/// A filter of a connection's tables.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct TableFilter {
@@ -41,6 +53,6 @@ pub struct TableFilter {
     pub free: Option<bool>,
     /// Items on a page.
     pub limit: Option<u32>,
-    /// From the previous page.
+    /// The cursor of the previous page.
     pub cursor: Option<String>,
 }

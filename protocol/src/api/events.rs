@@ -134,7 +134,7 @@ pub struct Transfer {
     pub from: NodeId,
     /// The new one.
     pub to: NodeId,
-    /// Why.
+    /// The cause.
     pub cause: TransferCause,
 }
 
@@ -146,7 +146,7 @@ pub struct EventMigration {
     pub id: MigrationId,
     /// Its source table.
     pub dataset: TableName,
-    /// Where it was right after the event.
+    /// Its phase right after the event.
     pub phase: Phase,
 }
 
@@ -158,11 +158,11 @@ pub struct Event {
     pub index: u64,
     /// When, milliseconds since 1970, by the clock of the node that recorded it.
     pub at_millis: u64,
-    /// Who: a token's name, or `node`.
+    /// A token's name, or `node`.
     pub actor: String,
-    /// What kind of event it is.
+    /// The kind of event.
     pub kind: EventKind,
-    /// What happened, in a sentence.
+    /// The event, in a sentence.
     pub what: String,
     /// The policy that all of it is about; absent where there are several, or none.
     pub policy: Option<PolicyName>,
@@ -172,7 +172,7 @@ pub struct Event {
     pub migrations_count: u64,
     /// The nodes that it is about.
     pub nodes: Vec<NodeId>,
-    /// From where to where migrations went, for `transferred`.
+    /// The old and new owners, for `transferred`.
     pub transfer: Option<Transfer>,
 }
 
@@ -196,11 +196,11 @@ pub struct EventFilter {
     pub before: Option<u64>,
     /// Most events of an answer that is no stream.
     pub limit: Option<u32>,
-    /// Of this policy.
+    /// Only events of this policy.
     pub policy: Option<PolicyName>,
-    /// Of this migration: its id, or its dataset or target if that names one alone.
+    /// Only events of this migration: its id, or its source or target table if that is unambiguous.
     pub migration: Option<String>,
-    /// Of these kinds, separated by commas.
+    /// Only events of these kinds, comma-separated.
     pub kind: Option<String>,
 }
 
@@ -210,9 +210,9 @@ pub struct EventFilter {
 pub struct EventPage {
     /// The events.
     pub events: Vec<Event>,
-    /// Everything up to this index was looked at: `after` of the next call.
+    /// The last index that was read. Pass it as `after` in the next request.
     pub next: u64,
-    /// What was asked for and cannot be told any more.
+    /// The range of requested events that the node no longer has.
     pub gap: Option<Gap>,
 }
 

@@ -13,8 +13,8 @@ pub const MAX_WORDS: usize = 8;
 /// Values of one facet in an answer, those with the most migrations first.
 pub const MAX_FACET_VALUES: usize = 200;
 
-/// Which migrations a list shows or an action concerns. All given conditions must hold; of several values in one of them
-/// (comma-separated, a comma within a value as `\,`), one must.
+/// A filter of migrations. All given conditions must hold. A condition may list alternatives, comma-separated; write a comma within a
+/// value as `\,`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Filter {
@@ -40,12 +40,12 @@ pub struct Filter {
     pub text: Option<String>,
     /// Also migrations that a newer generation of their policy superseded.
     pub superseded: Option<bool>,
-    /// What the list is sorted by: `dataset`, `target`, `policy`, `team`, `phase`, `code`, `strategy`, `progress`, `rows`,
-    /// `size`, `owner` or `changed`; with `-` before it the greatest comes first.
+    /// The sort key: `dataset`, `target`, `policy`, `team`, `phase`, `code`, `strategy`, `progress`, `rows`, `size`, `owner` or
+    /// `changed`. A leading `-` reverses the order.
     pub sort: Option<String>,
     /// Items on a page.
     pub limit: Option<u32>,
-    /// From the previous page.
+    /// The cursor of the previous page.
     pub cursor: Option<String>,
 }
 
@@ -156,13 +156,13 @@ pub fn join_values(values: &[String]) -> String {
     escaped.collect::<Vec<_>>().join(",")
 }
 
-/// Who has to do something about a migration.
+/// Whether a migration is running, needs a person, or has ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum ListState {
     /// Nodes work on it, or will without being asked.
     Active,
-    /// It waits for a person.
+    /// The migration waits for a person.
     Attention,
     /// Nothing is left to do.
     Completed,

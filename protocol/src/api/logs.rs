@@ -32,7 +32,7 @@ pub struct SilentNode {
     pub why: String,
 }
 
-/// What the nodes of the fleet wrote into their logs about one migration.
+/// The log lines of one migration, from all nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MigrationLog {

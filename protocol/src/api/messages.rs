@@ -12,7 +12,7 @@ pub struct MessageTest {
     pub receiver: Option<String>,
 }
 
-/// What became of the test messages.
+/// The results of the test messages.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MessageTests {
@@ -20,7 +20,7 @@ pub struct MessageTests {
     pub receivers: Vec<ReceiverTest>,
 }
 
-/// What became of one test message.
+/// The result of one test message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ReceiverTest {

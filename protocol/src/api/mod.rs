@@ -37,7 +37,7 @@ pub use actions::{Action, ActionAnswer, ActionRequest, DecisionRequest, PlanDeci
 pub use approvals::{ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApproval};
 pub use audit::{AuditFilter, AuditHeadQuery, AuditPage};
 pub use bulk::{BulkAction, MAX_REFUSALS, Preview, PreviewRequest, Refusals, SHOWN_DATASETS, Seen};
-pub use connections::{ConnectionRow, SourceTable, TableFilter};
+pub use connections::{ConnectionRow, SourceTable, TableFilter, TableSize};
 pub use events::{
     EVENT_STREAM, Event, EventFilter, EventKind, EventMigration, EventPage, GAP_EVENT, Gap, LAST_EVENT_ID,
     SHOWN_MIGRATIONS, Transfer, TransferCause,
@@ -97,15 +97,15 @@ pub struct ProblemDocument {
     /// Names the page that explains the code.
     #[serde(rename = "type")]
     pub kind: String,
-    /// What failed.
+    /// The thing that failed.
     pub title: String,
     /// HTTP status.
     pub status: u16,
     /// Stable code.
     pub code: Code,
-    /// Why.
+    /// The reason.
     pub detail: String,
-    /// What to do next.
+    /// The next step.
     pub next: String,
     /// The dataset that it concerns.
     pub dataset: Option<String>,
@@ -140,7 +140,7 @@ pub struct Status {
     pub applied_index: u64,
     /// Batches and final work that it runs at once.
     pub slots: u32,
-    /// Those in use.
+    /// Slots in use.
     pub slots_busy: u32,
     /// Policies.
     pub policies: u32,
@@ -168,7 +168,7 @@ pub struct Status {
     /// Estimated seconds until all that waits for nobody is through; absent when nothing is left or nobody works.
     #[serde(default)]
     pub ends_in_seconds: Option<u64>,
-    /// What is wrong with the fleet, or keeps batches from their end, and what helps; absent when all is well.
+    /// A problem of the fleet or of its batches, with the cure; absent if there is none.
     #[serde(default)]
     pub trouble: Option<String>,
 }

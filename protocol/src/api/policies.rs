@@ -20,7 +20,7 @@ pub struct LintAnswer {
     pub policy: Option<PolicyName>,
     /// Every error, in the order of the document.
     pub errors: Vec<PolicyError>,
-    /// What a valid document says and probably does not mean.
+    /// Likely mistakes in a valid document.
     #[serde(default)]
     pub warnings: Vec<String>,
 }
@@ -184,7 +184,7 @@ pub struct PlanTotals {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct ApplyQuery {
-    /// Why; goes into the audit log.
+    /// The reason, for the audit log.
     pub reason: String,
 }
 
@@ -211,17 +211,17 @@ pub struct ApplyAnswer {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PolicyRow {
-    /// Name.
+    /// The policy's name.
     pub name: PolicyName,
     /// Generation.
     pub generation: Generation,
-    /// Who is responsible.
+    /// The responsible team.
     pub owner: String,
     /// Labels.
     pub labels: BTreeMap<String, String>,
     /// 0 to 100; greater goes first.
     pub priority: u8,
-    /// Who applied it last.
+    /// The caller that applied it last.
     pub applied_by: String,
     /// When, milliseconds since 1970.
     pub applied_at: u64,
@@ -233,7 +233,7 @@ pub struct PolicyRow {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PolicyDetail {
-    /// As in lists.
+    /// The policy's row.
     pub row: PolicyRow,
     /// Its generations that made migrations, and the present one; the newest first.
     #[serde(default)]
@@ -246,9 +246,9 @@ pub struct PolicyDetail {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct GenerationRow {
-    /// Which.
+    /// The generation.
     pub generation: Generation,
-    /// Who applied it; absent where the histories of its migrations have lost it.
+    /// The caller that applied it; absent if the histories no longer say.
     pub applied_by: Option<String>,
     /// When, milliseconds since 1970.
     pub applied_at: u64,
@@ -256,7 +256,7 @@ pub struct GenerationRow {
     pub created: u32,
 }
 
-/// Which policies a list shows. All given conditions must hold.
+/// A filter of policies. All given conditions must hold.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct PolicyFilter {
@@ -266,6 +266,6 @@ pub struct PolicyFilter {
     pub text: Option<String>,
     /// Items on a page.
     pub limit: Option<u32>,
-    /// From the previous page.
+    /// The cursor of the previous page.
     pub cursor: Option<String>,
 }

@@ -16,7 +16,7 @@ pub const SHOWN_HISTORY: usize = 20;
 /// Failed batches that a row shows.
 pub const SHOWN_BATCHES: usize = 50;
 
-/// Which quarantined migrations are meant. All given conditions must hold.
+/// A filter of quarantined migrations. All given conditions must hold.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct QuarantineFilter {
@@ -32,7 +32,7 @@ pub struct QuarantineFilter {
     pub text: Option<String>,
     /// Items on a page.
     pub limit: Option<u32>,
-    /// From the previous page.
+    /// The cursor of the previous page.
     pub cursor: Option<String>,
 }
 
@@ -40,7 +40,7 @@ pub struct QuarantineFilter {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct QuarantineRow {
-    /// As in lists; `from` is the phase that it failed in.
+    /// The migration's row; `from` is the phase in which it failed.
     pub row: MigrationRow,
     /// Why it is here.
     pub problem: Problem,
@@ -110,10 +110,10 @@ pub struct EvidenceBlob {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct QuarantineRequest {
-    /// Which, by id.
+    /// The migrations, by id.
     pub migrations: Vec<MigrationId>,
-    /// Which, by a filter; an empty one means all of them.
+    /// The migrations, by a filter. An empty filter selects all.
     pub filter: Option<QuarantineFilter>,
-    /// Why; goes into the history.
+    /// The reason, for the history.
     pub reason: String,
 }

@@ -12,7 +12,7 @@ use crate::ids::{Generation, MigrationId, PolicyName, TableName};
 use crate::ledger::Phase;
 use crate::problem::Code;
 
-/// What a report is about; the query of `GET /v1/reports`.
+/// The query of `GET /v1/reports`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct ReportQuery {
@@ -28,7 +28,7 @@ pub struct ReportQuery {
     pub details: Option<bool>,
 }
 
-/// What became of migrations in a period. All but `proofs` is in the ledger's state; those need the documents.
+/// The outcomes of migrations in a period. Only `proofs` needs the evidence documents.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Summary {
@@ -38,23 +38,23 @@ pub struct Summary {
     pub team: Option<String>,
     /// The period begins at this time, milliseconds since 1970; absent: with the first migration.
     pub from: Option<u64>,
-    /// It ends before this time.
+    /// The end of the period, exclusive.
     pub to: u64,
     /// Everything together.
     pub totals: Totals,
     /// Policy by policy.
     pub policies: Vec<PolicyTotals>,
-    /// What made migrations fail in the period, the most frequent first.
+    /// The causes of failures in the period, the most frequent first.
     pub failures: Vec<Failures>,
     /// Ends of migrations over time.
     pub over_time: OverTime,
-    /// What the documents of the published tables prove; absent where they were not read.
+    /// A summary of the published tables' evidence; absent if that was not read.
     pub proofs: Option<Proofs>,
     /// One line for each migration that ended in the period, or was under way at its end.
     pub datasets: Vec<DatasetLine>,
     /// Further migrations: they are counted, and have no line.
     pub left_out: u64,
-    /// How far all tables had come at the end of the period, whenever they got there.
+    /// The progress of all tables at the end of the period.
     #[serde(default)]
     pub programme: Programme,
 }
@@ -133,7 +133,7 @@ pub struct Totals {
     pub differences: u64,
     /// Batches that failed and were done again.
     pub repeated: u64,
-    /// From the first batch to the publication.
+    /// Durations from the first batch to the publication.
     pub durations: Durations,
 }
 
@@ -195,7 +195,7 @@ pub struct Ends {
     pub failed: u64,
 }
 
-/// What the evidence of published tables says, added up.
+/// A summary of the evidence of published tables.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Proofs {
@@ -232,7 +232,7 @@ pub struct RemovedRows {
     pub generation: Generation,
     /// The rule, as plans name it (`filter`, `clean[0]`).
     pub rule: String,
-    /// What it removes, where the policy still has this generation.
+    /// The rule in words, if the policy still has this generation.
     pub what: Option<String>,
     /// Tables that it was applied to.
     pub tables: u64,
@@ -244,7 +244,7 @@ pub struct RemovedRows {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CheckedTables {
-    /// What was compared.
+    /// The check.
     pub check: String,
     /// Tables.
     pub tables: u64,
@@ -266,19 +266,19 @@ pub struct DatasetLine {
     pub generation: Generation,
     /// The team.
     pub team: String,
-    /// Where it stood at the end of the period.
+    /// Its phase at the end of the period.
     pub phase: Phase,
     /// Since when, milliseconds since 1970.
     pub since: u64,
     /// Seconds from the first batch to the publication.
     pub seconds: Option<u64>,
-    /// What was moved.
+    /// Its rows, bytes and files.
     pub moved: Option<Moved>,
     /// Differences that were found in the period.
     pub differences: u64,
     /// The code of its problem.
     pub problem: Option<Code>,
-    /// Who approved its plan.
+    /// The approver of its plan.
     pub approved_by: Option<String>,
     /// The plan's hash.
     pub plan: Option<Hash256>,
@@ -289,7 +289,7 @@ pub struct DatasetLine {
     pub verified: Option<super::VerificationStatus>,
 }
 
-/// What a run moved.
+/// The rows, bytes and files of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Moved {

@@ -18,7 +18,7 @@ pub struct ViewRequest {
     pub name: String,
     /// Filter and order, as in the query of `GET /v1/migrations`.
     pub query: String,
-    /// Who finds it.
+    /// The callers that see it.
     pub audience: Audience,
 }
 
@@ -32,9 +32,9 @@ pub struct ViewRow {
     pub name: String,
     /// Filter and order, as in the query of `GET /v1/migrations`.
     pub query: String,
-    /// Who finds it.
+    /// The callers that see it.
     pub audience: Audience,
-    /// Who saved it.
+    /// The caller that saved it.
     pub saved_by: String,
     /// When, milliseconds since 1970.
     pub saved_at: u64,

@@ -72,7 +72,7 @@ pub struct Record {
     pub at_millis: u64,
     /// The name of the token that was used; `node` for what a node did by itself.
     pub actor: String,
-    /// What was done.
+    /// The action.
     pub action: Action,
     /// With what, in words.
     pub subject: String,

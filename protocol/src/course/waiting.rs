@@ -16,7 +16,7 @@ pub fn waits_for(state: &State, migration: &Migration, now: u64) -> Option<Strin
         Phase::Ready => Some(match schedule::waits_for(state, migration) {
             Some(policies) => {
                 let names: Vec<&str> = policies.iter().map(|policy| policy.0.as_str()).collect();
-                format!("all migrations of {} to be committed", names.join(", "))
+                format!("all migrations of {} to be published", names.join(", "))
             }
             None => again(migration, now).unwrap_or_else(|| "a free slot".to_owned()),
         }),
@@ -103,7 +103,7 @@ mod tests {
         scenario.plan(first, 1, 1);
         scenario.plan(second, 1, 1);
         assert_eq!(said(&scenario, first, 0), "an approval of its plan");
-        assert_eq!(said(&scenario, second, 0), "all migrations of first to be committed");
+        assert_eq!(said(&scenario, second, 0), "all migrations of first to be published");
         let plan = scenario.migration(first).plan.as_ref().map(|plan| plan.hash).unwrap_or_default();
         scenario.fact(Entry::Approved { items: vec![(first, plan)], reason: String::new() });
         assert_eq!(said(&scenario, first, 0), "a free slot");

@@ -16,7 +16,7 @@ use crate::problem::Problem;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum CutoverStep {
-    /// It waits for its approvals.
+    /// The cut-over waits for its approvals.
     Approval,
     /// Every table is verified while its writers go on.
     Verify,
@@ -102,11 +102,11 @@ impl CutoverSettings {
     }
 }
 
-/// What a person decides about a cut-over.
+/// A person's decision about a cut-over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum CutoverDecision {
-    /// It may begin.
+    /// The cut-over may begin.
     Approve,
     /// The writers are stopped. In a step in which the command fails: they were started by hand.
     Confirm,

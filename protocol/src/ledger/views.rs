@@ -9,11 +9,11 @@ use crate::problem::{Code, Problem};
 /// A view's number: the index of the entry that made it.
 pub type ViewId = u64;
 
-/// Who finds a view beside the list.
+/// The callers that see a saved view.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Audience {
-    /// Whoever saved it.
+    /// Only the caller that saved it.
     Own,
     /// Everybody whose token holds for this team.
     Team(String),

@@ -39,7 +39,7 @@ pub struct KeepOne {
     /// The order in which the first row is the one to keep. Ties break by the row's checksum, then by file and row: the same row each time.
     /// An empty list leaves the choice to the checksum.
     pub order_by: Vec<OrderBy>,
-    /// What to do when a dataset lacks one of the columns.
+    /// The behaviour if a table lacks one of the columns.
     #[serde(default)]
     pub if_missing: IfMissing,
 }

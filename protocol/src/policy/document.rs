@@ -30,9 +30,9 @@ pub struct Policy {
     pub api_version: ApiVersion,
     /// Kind of the document.
     pub kind: Kind,
-    /// What the policy is called, and whose it is.
+    /// The policy's name and owner.
     pub metadata: Metadata,
-    /// What the policy says.
+    /// The policy's source, target, rules and checks.
     pub spec: Spec,
 }
 
@@ -52,7 +52,7 @@ choice! {
     } default MigrationPolicy
 }
 
-/// What the policy is called, and whose it is.
+/// The policy's name and owner.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Metadata {
@@ -62,26 +62,27 @@ pub struct Metadata {
     /// The team or person whose datasets these are; they approve its plans.
     #[schemars(regex(pattern = r"^[A-Za-z0-9][A-Za-z0-9_.:/@+-]{0,127}$"))]
     pub owner: String,
-    /// Labels to find it by; values are texts.
+    /// Labels to find it by. Their values are strings.
     #[serde(default)]
     pub labels: BTreeMap<String, String>,
-    /// What it is for, in a sentence or two.
+    /// Its purpose, in a sentence or two.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
 }
 
-/// What the policy says. Rows go this way: read, `filter`, `clean` (rule by rule), `schema`, written, `validate`.
+/// The policy's source, target, rules and checks. Rows are read, pass `filter`, `clean` and `schema`, are written, and pass
+/// `validate`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Spec {
     /// Where the data comes from, and which datasets.
     pub source: Source,
-    /// Where it goes.
+    /// The target tables.
     pub target: Target,
     /// How it is moved.
     #[serde(default)]
     pub strategy: Strategy,
-    /// What happens to columns.
+    /// Rules about columns.
     #[serde(default)]
     pub schema: SchemaRules,
     /// Datasets whose columns have rules of their own; the first that a dataset matches goes for it.
@@ -94,7 +95,7 @@ pub struct Spec {
     /// those for which it is false or null are not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub filter: Option<Expression>,
-    /// What must hold before a table is published.
+    /// Checks that must hold before a table is published.
     #[serde(default)]
     pub validate: Validate,
     /// Where rows go that break a rule. Without it, such a row stops its table.
@@ -112,7 +113,7 @@ pub struct Spec {
     /// How tables are handed over to their writers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cutover: Option<super::CutoverRules>,
-    /// Who approves plans.
+    /// The approvals that a plan needs.
     #[serde(default)]
     pub approval: Approval,
     /// How much may be used, and in which order.

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum PolicyCode {
-    /// The text is not YAML, or has YAML forms that policies do not use. Nothing else is looked at.
+    /// The document is not YAML, or uses YAML features that policies do not allow. Nothing else is checked.
     PolicySyntax,
     /// The document exceeds a bound: bytes, depth, values.
     PolicyTooLarge,
@@ -21,11 +21,11 @@ pub enum PolicyCode {
     PolicyUnknownKey,
     /// A key that must be there is not, or has no value.
     PolicyMissingKey,
-    /// Text, number, truth value, list or mapping: another one is expected.
+    /// A value has the wrong type: string, number, boolean, list or mapping.
     PolicyWrongType,
     /// The value is none of those to choose from.
     PolicyUnknownValue,
-    /// A number, a size, a text's length or a list lies outside of what is allowed.
+    /// A number, a size, or the length of a string or list is out of range.
     PolicyOutOfRange,
     /// A name has the wrong form.
     PolicyBadName,
@@ -83,7 +83,7 @@ impl fmt::Display for PolicyCode {
 pub struct PolicyError {
     /// Its kind.
     pub code: PolicyCode,
-    /// What is wrong.
+    /// The error, in words.
     pub message: String,
     /// The place in the document's structure (`spec.schema.add[0].type`); empty for the document itself.
     pub path: String,
@@ -91,7 +91,7 @@ pub struct PolicyError {
     pub line: u32,
     /// Column in characters, from 1.
     pub column: u32,
-    /// What to write instead, where that is known.
+    /// A suggested correction, if there is one.
     pub hint: Option<String>,
 }
 

@@ -35,13 +35,13 @@ pub struct Witness {
     #[serde(default = "partitions_at_a_time")]
     #[schemars(range(min = 1, max = MAX_PARTITIONS))]
     pub partitions_at_a_time: u32,
-    /// Of a partitioned table with more data than this, a sample of partitions is asked about that has about so much.
+    /// A larger partitioned table is sampled down to about this size, by whole partitions.
     #[serde(default = "sample")]
     pub sample: DataSize,
     /// How long the engine may take for the queries of a table, and how long nobody may reach it.
     #[serde(default = "time_limit")]
     pub time_limit: TimeLimit,
-    /// What to do when it does not answer within that time, or refuses to.
+    /// The behaviour if the engine refuses, or does not answer in time.
     #[serde(default)]
     pub if_unavailable: IfUnavailable,
 }

@@ -54,7 +54,7 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
             let (table, rounds) = (one.table?, one.rounds);
             let at = shown::time(table.at_millis);
             Some(format!(
-                " It had {} rows at {at}, after {rounds} rounds whose evidence `skein rounds` lists.",
+                " It had {} rows at {at}, after round {rounds}, whose evidence `skein rounds` lists.",
                 table.rows
             ))
         });

@@ -81,11 +81,11 @@ pub enum BatchAnswer {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum LogLevel {
-    /// Somebody has to look.
+    /// An error that needs attention.
     Error,
     /// Something went wrong, and it goes on.
     Warn,
-    /// What is done.
+    /// Normal progress.
     Info,
 }
 
@@ -109,7 +109,7 @@ pub struct LogLine {
     pub at_millis: u64,
     /// How much it matters.
     pub level: LogLevel,
-    /// What was written.
+    /// The message.
     pub text: String,
 }
 

@@ -207,6 +207,7 @@ impl Lake {
     pub(crate) fn collect(&self, keep: Vec<String>) -> Collected {
         let request = CollectRequest {
             connection: "lake".into(),
+            name: self.plan.target.name.clone(),
             table_location: self.plan.target.location.clone(),
             migration: self.plan.migration,
             run: Run(1),

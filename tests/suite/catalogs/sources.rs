@@ -103,3 +103,21 @@ fn tables_of_a_rest_catalog_on_s3_move_to_another_catalog_on_a_disk() {
     assert_eq!(report["music.plays"]["rows"], json!([198, 198]));
     assert!(!node.log().contains(store().secret()), "a secret is in the log");
 }
+
+#[test]
+fn one_command_copies_a_table_from_a_store_into_a_store() {
+    let (world, location) = (World::empty(), store().plain("copied"));
+    store().put(&world.readers, &fixture(), &format!("{location}/old"));
+    let (source, target) = (format!("{location}/old/warehouse/radio.db/airings"), format!("{location}/new"));
+    let options: Vec<String> =
+        store().options(None).iter().map(|(key, value)| format!("--storage={key}={value}")).collect();
+    let state = world.root().join("state");
+    let mut arguments = vec!["copy", &source, &target, "--state", state.to_str().expect("a string"), "-o", "json"];
+    arguments.extend(options.iter().map(String::as_str));
+    let answer = skein_tests::Cli::alone().run(&arguments).ended_with(0).json();
+    let published = answer["tables"][0]["migration"]["metadataLocation"].as_str().expect("it is published");
+    assert!(
+        published.starts_with(&format!("{target}/radio/airings/")) && state.join("catalog.db").exists(),
+        "{answer:#}"
+    );
+}

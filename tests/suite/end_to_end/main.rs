@@ -11,6 +11,7 @@ mod daily;
 mod damage;
 mod damaged_files;
 mod demonstration;
+mod first_hour;
 mod iceberg_source;
 mod killed;
 mod legacy;

@@ -8,6 +8,7 @@ mod following;
 mod joins_and_leaves;
 mod kills;
 mod partition;
+mod recovery;
 mod scaling;
 mod skew;
 mod support;

@@ -103,3 +103,17 @@ fn a_table_that_is_meant_for_hive_is_registered_with_its_storage_handler() {
     let handler = metastore.try_run("!handler handled outlying");
     assert_eq!(handler, "org.apache.iceberg.mr.hive.HiveIcebergStorageHandler");
 }
+
+#[test]
+fn one_command_copies_the_tables_that_it_selects_from_a_metastore() {
+    let (metastore, world) = (Metastore::shared(), World::empty());
+    metastore.run("CREATE DATABASE copied LOCATION 'file:{folder}/warehouse/copied.db'");
+    metastore.run("CREATE TABLE copied.near STORED AS ORC AS SELECT id FROM range(3)");
+    metastore.run("CREATE TABLE copied.far STORED AS TEXTFILE LOCATION 'file:{folder}/elsewhere/copied' AS SELECT id FROM range(5)");
+    let lake = world.lake().display().to_string();
+    let answer = skein_tests::Cli::alone()
+        .run(&["copy", metastore.uri(), &lake, "--include", "copied.*", "-o", "json"])
+        .ended_with(0)
+        .json();
+    assert_eq!([0, 1].map(|table| answer["tables"][table]["table"]["found"]["rows"].clone()), [5, 3]);
+}

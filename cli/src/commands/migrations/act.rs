@@ -19,7 +19,7 @@ use crate::input::confirm;
 use crate::output::{self, note};
 
 /// Migrations in one request: keeps an entry of the ledger under a megabyte.
-pub(super) const MIGRATIONS_PER_REQUEST: usize = 5_000;
+pub(crate) const MIGRATIONS_PER_REQUEST: usize = 5_000;
 
 pub(crate) fn run(client: &Client, action: Action, arguments: &ActionArgs, format: Format) -> Result<Exit> {
     carry_out(client, action, &chosen(client, action, arguments)?, arguments, format)

@@ -20,15 +20,9 @@ pub(super) const INTERVAL: Duration = Duration::from_millis(100);
 const READ_SINGLY: usize = 10;
 
 pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format) -> Result<Exit> {
-    let mut chosen = published(client, choice)?;
-    let mut answer = ActionAnswer::default();
-    for part in chosen.chunks(MIGRATIONS_PER_REQUEST) {
-        answer.add(client.post("/v1/sync", &SyncRequest { migrations: part.iter().map(|row| row.id).collect() })?);
-    }
+    let (rows, answer) = request(client, published(client, choice)?, wait)?;
     eprint!("{}", refusals(&answer.refused));
-    let refused: BTreeSet<MigrationId> = answer.refused.iter().map(|one| one.migration).collect();
-    let accepted = if refused.is_empty() { Exit::Success } else { Exit::Failure };
-    chosen.retain(|row| !refused.contains(&row.id));
+    let accepted = if answer.refused.is_empty() { Exit::Success } else { Exit::Failure };
     if !wait {
         if !output::document(format, &answer)? && answer.done > 0 {
             note!("sync: requested for {}", output::counted(answer.done.into(), "table", "tables"));
@@ -36,7 +30,6 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format)
         }
         return Ok(accepted);
     }
-    let rows = await_rounds(client, chosen)?;
     if !output::document(format, &serde_json::json!({ "tables": rows, "refused": answer.refused }))? {
         output::print(&outcomes(&rows))?;
     }
@@ -49,6 +42,21 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format)
         output::next("see what it waits for", &["show", &behind.id.to_string()]);
     }
     Ok(Exit::NotCommitted)
+}
+
+/// Asks for a round of each table. Returns those that accepted, after their rounds if `wait`.
+pub(crate) fn request(
+    client: &Client,
+    mut chosen: Vec<MigrationRow>,
+    wait: bool,
+) -> Result<(Vec<MigrationRow>, ActionAnswer)> {
+    let mut answer = ActionAnswer::default();
+    for part in chosen.chunks(MIGRATIONS_PER_REQUEST) {
+        answer.add(client.post("/v1/sync", &SyncRequest { migrations: part.iter().map(|row| row.id).collect() })?);
+    }
+    let refused: BTreeSet<MigrationId> = answer.refused.iter().map(|one| one.migration).collect();
+    chosen.retain(|row| !refused.contains(&row.id));
+    Ok((if wait { await_rounds(client, chosen)? } else { chosen }, answer))
 }
 
 /// The tables that are named, and the published ones that the filters select.

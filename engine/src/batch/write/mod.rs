@@ -24,7 +24,7 @@ use skein_model::plan::Rule;
 
 use super::dedup::duplicate_rows::DuplicateRows;
 use super::input::Readings;
-use super::work::Work;
+use super::work::{Counters, Work};
 use crate::failure::{internal, of_io};
 use crate::files::Unsynced;
 use expected::{Expected, Expecting};
@@ -47,7 +47,8 @@ pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
         return rewrite(work);
     }
     let Written { files, unsynced, passed, expected, partitions, rejects } = write_files(work)?;
-    let (evidence, synced) = unsynced.sync_during(|| prove(work, &files, passed, expected));
+    let verify = || unsynced.sync_during(|| prove(work, &files, passed, expected));
+    let (evidence, synced) = Counters::time(&work.counters.verify_micros, verify);
     if let Err(error) = synced {
         return Err(of_io("writing data files", &work.path(0)?, &error));
     }
@@ -105,14 +106,14 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
             partitions.resize(sink.close_all()?, ended.clone());
         }
         expecting.add(work, kept)?;
-        sink.write(kept.target)
+        Counters::time(&work.counters.write_micros, || sink.write(kept.target))
     };
     let mut passed =
         pass.run_with_rejects(take, |rows| rejects.iter_mut().try_for_each(|writer| writer.write(rows)))?;
     let rejected = passed.removed.last().map_or(0, |removed| removed.rows.rows);
     let (rejects, check) = rejects.map(|writer| writer.finish(rejected)).transpose()?.unzip();
     passed.checks.extend(check);
-    let (files, unsynced) = sink.finish()?;
+    let (files, unsynced) = Counters::time(&work.counters.write_micros, || sink.finish())?;
     open.into_iter().for_each(|last| partitions.resize(files.len(), last.clone()));
     Ok(Written {
         files,

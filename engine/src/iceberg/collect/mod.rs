@@ -7,10 +7,8 @@
 //! followed, neither to the folder nor in it.
 
 use std::collections::HashSet;
-use std::ffi::OsStr;
 use std::io;
 use std::os::fd::OwnedFd;
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Component, Path};
 
 use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags, openat, statat, unlinkat};
@@ -21,7 +19,7 @@ use skein_model::problem::{Code, Problem};
 
 use super::names::{DATA_FOLDER, parse_staged_name, run_folder, table_place};
 use crate::failure;
-use crate::files::{Files, unfinished_name};
+use crate::files::{Files, Listed, unfinished_name};
 
 #[cfg(test)]
 mod tests;
@@ -30,7 +28,12 @@ mod tests;
 ///
 /// # Errors
 /// When the table lies elsewhere, or a file or folder cannot be looked at or removed.
-pub fn collect(files: &Files, warehouse: &str, request: &CollectRequest) -> Result<Collected, Failure> {
+pub fn collect(
+    files: &Files,
+    warehouse: &str,
+    request: &CollectRequest,
+    live: &dyn Fn() -> Result<Vec<String>, Failure>,
+) -> Result<Collected, Failure> {
     let place = table_place(&request.table_location)?;
     let table = Path::new(&place);
     let apart = is_object(&place) != is_object(warehouse);
@@ -52,13 +55,35 @@ pub fn collect(files: &Files, warehouse: &str, request: &CollectRequest) -> Resu
         .filter(|(above, _)| *above == folder)
         .map(|(_, name)| name)
         .collect();
-    if is_object(&folder) {
-        return remove_objects(files, &folder, request, &keep)
-            .map_err(|error| failure::of_io("removing staged files", &folder, &error));
-    }
     let (migration, run) = (request.migration.to_string(), request.run.to_string());
-    remove(table, &[DATA_FOLDER, &migration, &run], request, &keep)
-        .map_err(|errno| failure::of_io("removing staged files", &folder, &io::Error::from(errno)))
+    let failed = |error: io::Error| failure::of_io("removing staged files", &folder, &error);
+    let opened = if is_object(&folder) {
+        None
+    } else {
+        open_folder(table, &[DATA_FOLDER, &migration, &run]).map_err(|errno| failed(errno.into()))?
+    };
+    let mut unused = match &opened {
+        Some(opened) => {
+            regular_files(opened, |name| may_go(name, request, &keep)).map_err(|errno| failed(errno.into()))?
+        }
+        None if is_object(&folder) => files.list_objects(&folder).map_err(failed)?,
+        None => Vec::new(),
+    };
+    unused.retain(|file| may_go(&file.name, request, &keep));
+    // A ledger that was recovered may have forgotten a publication, so the table has the last word.
+    let (live, of_run) = (if unused.is_empty() { Vec::new() } else { live()? }, format!("/{migration}/{run}/"));
+    let live: HashSet<&str> = live.iter().filter_map(|location| Some(location.rsplit_once(&of_run)?.1)).collect();
+    let mut collected = Collected::default();
+    for file in unused.iter().filter(|file| !live.contains(file.name.as_str())) {
+        match opened.as_ref().map(|opened| unlinkat(opened, file.name.as_str(), AtFlags::empty())) {
+            None => files.remove_object(&format!("{folder}/{}", file.name)).map_err(failed)?,
+            Some(Err(Errno::NOENT)) => continue,
+            Some(removed) => removed.map_err(|errno| failed(errno.into()))?,
+        }
+        collected.files += 1;
+        collected.bytes += file.bytes;
+    }
+    Ok(collected)
 }
 
 fn lies_under(table: &Path, warehouse: &Path) -> bool {
@@ -66,56 +91,27 @@ fn lies_under(table: &Path, warehouse: &Path) -> bool {
     plain(table) && table.starts_with(warehouse) && table != warehouse
 }
 
-fn remove(table: &Path, below: &[&str], request: &CollectRequest, keep: &HashSet<&str>) -> Result<Collected, Errno> {
-    let mut collected = Collected::default();
-    let Some(folder) = open_folder(table, below)? else { return Ok(collected) };
-    for entry in Dir::read_from(&folder)? {
+/// The regular files of a folder that are `wanted`. Links are not followed.
+fn regular_files(folder: &OwnedFd, wanted: impl Fn(&str) -> bool) -> Result<Vec<Listed>, Errno> {
+    let mut all = Vec::new();
+    for entry in Dir::read_from(folder)? {
         let entry = entry?;
-        let name = OsStr::from_bytes(entry.file_name().to_bytes());
-        if !name.to_str().is_some_and(|name| may_go(name, request, keep)) {
-            continue;
-        }
-        let found = match statat(&folder, name, AtFlags::SYMLINK_NOFOLLOW) {
-            // Somebody was faster.
-            Err(Errno::NOENT) => continue,
-            other => other?,
-        };
-        if FileType::from_raw_mode(found.st_mode) != FileType::RegularFile {
-            continue;
-        }
-        match unlinkat(&folder, name, AtFlags::empty()) {
-            Ok(()) => {
-                collected.files += 1;
-                collected.bytes += u64::try_from(found.st_size).unwrap_or(0);
+        let Some(name) = entry.file_name().to_str().ok().filter(|name| wanted(name)) else { continue };
+        match statat(folder, name, AtFlags::SYMLINK_NOFOLLOW) {
+            Ok(found) if FileType::from_raw_mode(found.st_mode) == FileType::RegularFile => {
+                all.push(Listed { name: name.to_owned(), bytes: u64::try_from(found.st_size).unwrap_or(0) });
             }
-            Err(Errno::NOENT) => {}
+            Ok(_) | Err(Errno::NOENT) => {}
             Err(errno) => return Err(errno),
         }
     }
-    Ok(collected)
+    Ok(all)
 }
 
 /// Whether a file of this name may be removed.
 fn may_go(name: &str, request: &CollectRequest, keep: &HashSet<&str>) -> bool {
     let staged = parse_staged_name(unfinished_name(name).unwrap_or(name));
     !keep.contains(name) && staged.is_some_and(|(handout, _)| handout.epoch <= request.up_to)
-}
-
-fn remove_objects(
-    files: &Files,
-    folder: &str,
-    request: &CollectRequest,
-    keep: &HashSet<&str>,
-) -> io::Result<Collected> {
-    let mut collected = Collected::default();
-    for listed in files.list_objects(folder)? {
-        if may_go(&listed.name, request, keep) {
-            files.remove_object(&format!("{folder}/{}", listed.name))?;
-            collected.files += 1;
-            collected.bytes += listed.bytes;
-        }
-    }
-    Ok(collected)
 }
 
 /// Opens the folder `below` `table`, none of whose steps may be a link; none if it does not exist.

@@ -7,7 +7,12 @@ use uuid::Uuid;
 use super::*;
 
 fn collect(warehouse: &Path, request: &CollectRequest) -> Result<Collected, Failure> {
-    super::collect(&Files::new(std::sync::Arc::default()), &warehouse.display().to_string(), request)
+    super::collect(
+        &Files::new(std::sync::Arc::default()),
+        &warehouse.display().to_string(),
+        request,
+        &|| Ok(Vec::new()),
+    )
 }
 use crate::iceberg::names::{Handout, staged_path};
 
@@ -16,6 +21,7 @@ const MIGRATION: MigrationId = MigrationId(Uuid::from_u128(7));
 fn request(table: &Path, up_to: u64, keep: Vec<String>) -> CollectRequest {
     CollectRequest {
         connection: ConnectionName::from("lake"),
+        name: skein_model::ids::TableName::new("db", "t"),
         table_location: table.display().to_string(),
         migration: MIGRATION,
         run: Run(1),
@@ -35,6 +41,20 @@ fn staged(table: &Path, epoch: u64, attempt: u32) -> std::path::PathBuf {
     fs::create_dir_all(path.parent().unwrap()).unwrap();
     fs::write(&path, b"12345").unwrap();
     path
+}
+
+#[test]
+fn a_file_of_the_published_table_stays_even_if_the_ledger_has_forgotten_it() {
+    let warehouse = tempfile::tempdir().unwrap();
+    let table = warehouse.path().join("db/t");
+    let (unused, published) = (staged(&table, 1, 1), staged(&table, 1, 2));
+    let (files, root) = (Files::new(std::sync::Arc::default()), warehouse.path().display().to_string());
+    let collect = |live: &dyn Fn() -> _| super::collect(&files, &root, &request(&table, 2, Vec::new()), live);
+    assert!(
+        collect(&|| Err(failure::internal("loading the table", "the catalog is away"))).is_err() && unused.exists()
+    );
+    assert_eq!(collect(&|| Ok(vec![format!("file://{}", published.display())])).unwrap().files, 1);
+    assert!(published.exists() && !unused.exists());
 }
 
 #[test]

@@ -6,6 +6,7 @@ use iceberg::spec::{
     DataFileFormat, ManifestContentType, NestedField, PrimitiveType, TableMetadata, Transform as IcebergTransform, Type,
 };
 use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::change::{ExistingRequest, ExistingTable, TableDefinition, TableLayout, marker_property};
 
@@ -63,6 +64,21 @@ pub fn existing_table(
         }
     }
     Ok(Some(table))
+}
+
+/// The locations of the files in the current snapshot of the table called `name`.
+///
+/// # Errors
+/// When the catalog or the table's metadata cannot be read.
+pub fn live_files(files: &Files, catalog: &dyn Catalog, name: &TableName) -> Result<Vec<String>, Failure> {
+    let Some(table) = catalog.load(name)?.filter(|table| !table.tombstone) else { return Ok(Vec::new()) };
+    let metadata: TableMetadata = parse(&table.metadata_location, &read(files, &table.metadata_location)?)?;
+    let mut live = Vec::new();
+    for manifest in manifests_of(files, &metadata, metadata.current_snapshot_id())? {
+        let entries = entries_of(files, &manifest)?;
+        live.extend(entries.iter().filter(|entry| entry.is_alive()).map(|entry| entry.file_path().to_owned()));
+    }
+    Ok(live)
 }
 
 fn layout(files: &Files, metadata: &TableMetadata, warehouse: &str) -> Result<TableLayout, String> {

@@ -3,7 +3,7 @@
 mod commit;
 mod existing;
 mod stage;
-pub use existing::existing_table;
+pub use existing::{existing_table, live_files};
 mod survey;
 
 use std::collections::BTreeMap;

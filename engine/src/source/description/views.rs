@@ -31,7 +31,7 @@ pub(crate) fn refuse(dataset: &TableName, view: &TableDescription, findings: &mu
             "Leave it out",
         );
     }
-    let read = view.view_text.as_deref().and_then(|query| tables(dataset, view, query)).unwrap_or_default();
+    let read = reads(dataset, view);
     let mut why = "it has no files of its own".to_owned();
     let mut next = "Migrate the tables that it reads, and create it again over their targets".to_owned();
     if !read.is_empty() {
@@ -43,6 +43,11 @@ pub(crate) fn refuse(dataset: &TableName, view: &TableDescription, findings: &mu
         why.push_str(&format!("; its query is: {query}"));
     }
     findings.problem(Code::NotATable, format!("It is a {kind}"), why, next);
+}
+
+/// The tables and views that a view reads. Empty if its query cannot be parsed.
+pub(crate) fn reads(dataset: &TableName, view: &TableDescription) -> Vec<TableName> {
+    view.view_text.as_deref().and_then(|query| tables(dataset, view, query)).into_iter().flatten().collect()
 }
 
 /// The tables and views that a query names; none if it cannot be read.

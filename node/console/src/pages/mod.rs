@@ -3,6 +3,7 @@
 pub(crate) mod act;
 pub(crate) mod activity;
 pub(crate) mod approvals;
+pub(crate) mod assessment;
 pub(crate) mod audit;
 pub(crate) mod bulk;
 pub(crate) mod errors;

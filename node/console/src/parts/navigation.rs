@@ -21,7 +21,15 @@ const fn section(address: &'static str, name: &'static str, needs: Permission, i
 
 /// What begins something, what goes on now, and what is kept.
 const GROUPS: [&[Section]; 3] = [
-    &[section("/console/new", "New migration", Operate, "M8 3v10M3 8h10")],
+    &[
+        section("/console/new", "New migration", Operate, "M8 3v10M3 8h10"),
+        section(
+            "/console/assessments",
+            "Assessment",
+            Operate,
+            "M7 2.5a4.5 4.5 0 100 9 4.5 4.5 0 000-9zM10.5 10.5L14 14",
+        ),
+    ],
     &[
         section("/console", "Fleet", Read, "M2 2h5v5H2zM9 2h5v5H9zM2 9h5v5H2zM9 9h5v5H9z"),
         section("/console/migrations", "Migrations", Read, "M2 4h12M2 8h12M2 12h12"),

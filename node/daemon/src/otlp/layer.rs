@@ -1,11 +1,8 @@
-//! From the node's spans to those of OpenTelemetry.
-//!
-//! In: spans as they open, change and close. Out: finished spans with trace ids. Holds: the fields of open spans. Spans that
-//! name no migration are nobody's trace and go nowhere.
+//! Turns the node's spans into those of OpenTelemetry. A span belongs to a trace if it names a migration, or its parent does.
 
 use std::borrow::Cow;
 use std::fmt::Debug;
-use std::time::{Instant, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use opentelemetry::trace::{SpanContext, SpanId, SpanKind, Status, TraceFlags, TraceId, TraceState};
 use opentelemetry::{InstrumentationScope, KeyValue};
@@ -34,6 +31,11 @@ pub(super) struct Spans {
 /// A span that is not over.
 #[derive(Debug)]
 struct Open {
+    trace: TraceId,
+    own: SpanId,
+    parent: SpanId,
+    /// The length of its summed children so far. They are laid end to end.
+    summed: Duration,
     at: SystemTime,
     since: Instant,
     fields: Fields,
@@ -51,6 +53,10 @@ struct Fields {
     end: Option<String>,
     /// Whether another node asked for it.
     borrowed: bool,
+    /// Present in the root span: the start of the run, in milliseconds since 1970.
+    began: Option<u64>,
+    /// Present if it sums up many short stretches: their length.
+    micros: Option<u64>,
 }
 
 impl Spans {
@@ -63,9 +69,36 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for Spans {
     fn on_new_span(&self, attributes: &Attributes<'_>, id: &Id, context: Context<'_, S>) {
         let mut fields = Fields::default();
         attributes.record(&mut fields);
-        if let (Some(span), Some(_)) = (context.span(id), fields.migration) {
-            span.extensions_mut().insert(Open { at: SystemTime::now(), since: Instant::now(), fields });
-        }
+        let Some(span) = context.span(id) else { return };
+        let (mut at, random) = (SystemTime::now(), RandomIdGenerator::default().new_span_id());
+        let (trace, own, parent) = if let Some(migration) = fields.migration {
+            let trace = trace_id(migration, fields.run);
+            let root = batch_span_id(trace, "migration", 0);
+            match fields.batch.as_ref().map(|batch| batch_span_id(trace, batch, fields.attempt)) {
+                None if fields.began.is_some() => (trace, root, SpanId::INVALID),
+                // A node that runs a batch for another knows the id that the owner gives it.
+                Some(owners) if fields.borrowed => (trace, random, owners),
+                own => (trace, own.unwrap_or(random), root),
+            }
+        } else {
+            let Some(parent) = span.parent() else { return };
+            let mut extensions = parent.extensions_mut();
+            let Some(parent) = extensions.get_mut::<Open>() else { return };
+            if let Some(micros) = fields.micros {
+                at = parent.at + parent.summed;
+                parent.summed += Duration::from_micros(micros);
+            }
+            (parent.trace, random, parent.own)
+        };
+        span.extensions_mut().insert(Open {
+            trace,
+            own,
+            parent,
+            at,
+            since: Instant::now(),
+            summed: Duration::ZERO,
+            fields,
+        });
     }
 
     fn on_record(&self, id: &Id, values: &Record<'_>, context: Context<'_, S>) {
@@ -80,34 +113,24 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for Spans {
         let Some(span) = context.span(&id) else { return };
         // Not held while the span is handed on.
         let open = span.extensions_mut().remove::<Open>();
-        if let Some(open) = open
-            && let Some(migration) = open.fields.migration
-        {
-            self.to.take(open.finish(span.name(), migration, self.scope.clone()));
+        if let Some(open) = open {
+            self.to.take(open.finish(span.name(), self.scope.clone()));
         }
     }
 }
 
 impl Open {
-    fn finish(self, name: &'static str, migration: MigrationId, scope: InstrumentationScope) -> SpanData {
-        let Self { at, since, fields } = self;
-        let trace = trace_id(migration, fields.run);
-        let batch = fields.batch.as_ref().map(|batch| batch_span_id(trace, batch, fields.attempt));
-        // Who runs a batch for another node knows under which id that node has it.
-        let (own, parent) = match batch {
-            Some(owners) if fields.borrowed => (None, Some(owners)),
-            own => (own, None),
-        };
-        let own = own.unwrap_or_else(|| RandomIdGenerator::default().new_span_id());
+    fn finish(self, name: &'static str, scope: InstrumentationScope) -> SpanData {
+        let Self { trace, own, parent, at, since, fields, .. } = self;
         SpanData {
             span_context: SpanContext::new(trace, own, TraceFlags::SAMPLED, false, TraceState::default()),
-            parent_span_id: parent.unwrap_or(SpanId::INVALID),
-            parent_span_is_remote: parent.is_some(),
+            parent_span_id: parent,
+            parent_span_is_remote: fields.borrowed,
             span_kind: if fields.borrowed { SpanKind::Server } else { SpanKind::Internal },
             name: fields.job.map_or(Cow::Borrowed(name), Cow::Owned),
-            start_time: at,
+            start_time: fields.began.map_or(at, |millis| SystemTime::UNIX_EPOCH + Duration::from_millis(millis)),
             // The clock may have been set meanwhile.
-            end_time: at + since.elapsed(),
+            end_time: at + fields.micros.map_or_else(|| since.elapsed(), Duration::from_micros),
             attributes: fields.all,
             dropped_attributes_count: 0,
             events: SpanEvents::default(),
@@ -150,6 +173,8 @@ impl Visit for Fields {
         match field.name() {
             "run" => self.run = value,
             "attempt" => self.attempt = value,
+            "began" => self.began = Some(value),
+            "micros" => self.micros = Some(value),
             "owner" => self.borrowed = true,
             _ => {}
         }

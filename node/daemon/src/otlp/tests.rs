@@ -88,6 +88,23 @@ fn a_batch_and_the_node_that_runs_it_for_another_share_a_trace() {
 }
 
 #[test]
+fn a_batch_hangs_below_its_run_and_its_steps_below_it() {
+    let (migration, hex) = (migration(), |id: opentelemetry::trace::SpanId| id.to_bytes());
+    let (_, body) = sent("node-one", || {
+        tracing::info_span!("batch", %migration, run = 1_u32, batch = %"0.1", attempt = 1_u32).in_scope(|| {
+            tracing::info_span!("read", micros = 5_u64);
+            tracing::info_span!("catalog", call = "loading a table");
+        });
+        tracing::info_span!("migration", %migration, run = 1_u32, began = 1_000_u64);
+    });
+    let count = |part: &[u8]| body.windows(part.len()).filter(|window| *window == part).count();
+    let id = |name, attempt| hex(batch_span_id(trace_id(migration, 1), name, attempt));
+    // Each id is there once for its own span, and once for each child.
+    assert_eq!([count(&id("migration", 0)), count(&id("0.1", 1))], [2, 3]);
+    assert_eq!(count(&1_000_000_000_u64.to_le_bytes()), 1, "the root begins with the run");
+}
+
+#[test]
 fn work_goes_by_its_name_and_other_spans_go_nowhere() {
     let migration = migration();
     let (_, body) = sent("node-one", || {

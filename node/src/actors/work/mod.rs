@@ -26,6 +26,7 @@ use skein_protocol::data_plane::{BatchResult, Failure, LoadedTable};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{Attempt, BatchId, NodeId, StageNo};
 use skein_protocol::ledger::Entry;
+use skein_protocol::ledger::Phase;
 use skein_protocol::ledger::entry::{Fence, Work};
 use skein_protocol::machine::outcome;
 use skein_protocol::plan::Plan;
@@ -70,7 +71,24 @@ impl Worker {
                 Err(_) => "error",
             },
         );
+        if matches!(end, Ok(End::Done)) && job != Job::Collect {
+            self.trace_run();
+        }
         end
+    }
+
+    /// Emits the root span of a run that has just been published or has failed for good.
+    fn trace_run(&self) {
+        let Fence { migration, run, .. } = self.context.fence;
+        let ended = self.core.ledger.read(|state| {
+            let now =
+                state.migration(migration).filter(|now| matches!(now.phase, Phase::Committed | Phase::Quarantined))?;
+            let began = now.history.iter().find(|item| item.run == run).map_or(self.core.now(), |item| item.at_millis);
+            Some((now.phase, began))
+        });
+        if let Some((phase, began)) = ended {
+            tracing::info_span!("migration", %migration, dataset = %self.context.dataset, run = run.0, began, %phase);
+        }
     }
 
     /// What a trace knows of the work. All spans of one run have its migration and its number, on whatever node they are.

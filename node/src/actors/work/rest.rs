@@ -63,11 +63,12 @@ impl Worker {
         let runs = migration.earlier.as_ref().map_or(fence.run, |earlier| earlier.first_run).0..=fence.run.0;
         let tables = [Some(&plan.target), plan.rejects.as_ref().map(|rejects| &rejects.target)];
         let folders: Vec<_> =
-            runs.flat_map(|run| tables.into_iter().flatten().map(move |table| (run, &table.location))).collect();
-        for (run, location) in folders {
+            runs.flat_map(|run| tables.into_iter().flatten().map(move |table| (run, table))).collect();
+        for (run, table) in folders {
             let request = CollectRequest {
                 connection: self.context.target_connection.clone(),
-                table_location: location.clone(),
+                name: table.name.clone(),
+                table_location: table.location.clone(),
                 migration: fence.migration,
                 run: Run(run),
                 up_to: fence.epoch,

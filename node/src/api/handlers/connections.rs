@@ -10,7 +10,7 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use skein_protocol::access::Rights;
-use skein_protocol::api::{ConnectionRow, Page, SourceTable, TableFilter};
+use skein_protocol::api::{ConnectionRow, Page, SourceTable, TableFilter, TableSize};
 use skein_protocol::connection::{CheckOptions, CheckStep, Connection, IcebergCatalog};
 use skein_protocol::data_plane::SelectRequest;
 use skein_protocol::ids::{ConnectionName, PolicyName, TableName};
@@ -56,6 +56,12 @@ pub(crate) async fn tables(
     let text = paging::text(filter.text).unwrap_or_default();
     let free = filter.free.unwrap_or(false);
     let wanted = listing.iter().filter(|name| Looked(&text).finds(name) && !(free && migrated.contains_key(name)));
+    let assessment = super::assessments::last(&api, &caller, &connection).and_then(|(_, result)| result);
+    let assessed = |name: &TableName| {
+        let tables = &assessment.as_ref()?.tables;
+        let table = &tables[tables.binary_search_by(|table| table.name.cmp(name)).ok()?];
+        Some(TableSize { bytes: table.bytes, status: table.status })
+    };
     let mut page = Page { items: Vec::new(), total: 0, next: None };
     for name in wanted {
         page.total += 1;
@@ -63,8 +69,11 @@ pub(crate) async fn tables(
             continue;
         }
         if page.items.len() < limit {
-            page.items
-                .push(SourceTable { name: name.clone(), policies: migrated.get(name).cloned().unwrap_or_default() });
+            page.items.push(SourceTable {
+                name: name.clone(),
+                policies: migrated.get(name).cloned().unwrap_or_default(),
+                assessed: assessed(name),
+            });
         } else if page.next.is_none() {
             page.next = page.items.last().map(|last: &SourceTable| paging::cursor(&last.name.to_string()));
         }

@@ -1,5 +1,6 @@
 //! The handlers of the API's routes, one module for each resource.
 
+pub mod assessments;
 pub mod audit;
 pub mod connections;
 pub mod events;

@@ -151,11 +151,18 @@ const COLUMNS: [&str; 23] = [
 
 /// One line for each dataset (RFC 4180).
 pub fn csv(lines: &[DatasetLine]) -> Result<String, ApiError> {
+    write_csv(COLUMNS.into_iter(), lines.iter().map(cells))
+}
+
+pub(super) fn write_csv<const N: usize>(
+    columns: impl Iterator<Item = &'static str>,
+    lines: impl Iterator<Item = [String; N]>,
+) -> Result<String, ApiError> {
     let failed = |why: String| ApiError::from(Problem::new(Code::Internal, "the table", why, "report this bug"));
     let mut writer = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::new());
-    writer.write_record(COLUMNS).map_err(|error| failed(error.to_string()))?;
+    writer.write_record(columns).map_err(|error| failed(error.to_string()))?;
     for line in lines {
-        writer.write_record(cells(line)).map_err(|error| failed(error.to_string()))?;
+        writer.write_record(line).map_err(|error| failed(error.to_string()))?;
     }
     let bytes = writer.into_inner().map_err(|error| failed(error.to_string()))?;
     String::from_utf8(bytes).map_err(|error| failed(error.to_string()))
@@ -194,7 +201,7 @@ fn cells(line: &DatasetLine) -> [String; 23] {
 }
 
 /// A text that no spreadsheet takes for a formula.
-fn harmless(text: &str) -> String {
+pub(super) fn harmless(text: &str) -> String {
     let formula = text.starts_with(['=', '+', '-', '@', '\t', '\r', '\n']);
     if formula { format!("'{text}") } else { text.to_owned() }
 }

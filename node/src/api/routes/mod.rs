@@ -1,6 +1,7 @@
 //! The one table of routes: the router and the OpenAPI document are both made of it.
 
 mod access;
+mod connections;
 mod finishing;
 
 use std::sync::Arc;
@@ -11,22 +12,20 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{
     ActionAnswer, ActionRequest, ApplyAnswer, ApplyQuery, ApprovalFilter, ApprovalRow, AuditFilter, AuditHeadQuery,
-    AuditPage, CauseRow, ConnectionRow, DecisionRequest, DifferenceQuery, Digest, DrainRequest, EventFilter, EventPage,
-    Facets, Filter, FleetDemand, FleetHistory, FleetView, HistoryQuery, JoinToken, LintAnswer, LogQuery, MessageTest,
+    AuditPage, CauseRow, DecisionRequest, DifferenceQuery, Digest, DrainRequest, EventFilter, EventPage, Facets,
+    Filter, FleetDemand, FleetHistory, FleetView, HistoryQuery, JoinToken, LintAnswer, LogQuery, MessageTest,
     MessageTests, MigrationDetail, MigrationLog, MigrationRow, NodeDetail, NodeRow, Page, PlanLine, PlanQuery,
     PlannedDataset, PolicyDetail, PolicyFilter, PolicyRow, Preview, PreviewQuery, PreviewRequest, QuarantineFilter,
     QuarantineRequest, QuarantineRow, RemoveQuery, Report, ReportQuery, RevokeQuery, RevokedToken, RoundRow,
-    RoundsQuery, RowsPreview, SourceTable, Status, Summary, SyncRequest, TableFilter, TokenRequest, TokenRow,
-    ViewRequest, ViewRow,
+    RoundsQuery, RowsPreview, Status, Summary, SyncRequest, TokenRequest, TokenRow, ViewRequest, ViewRow,
 };
 use skein_protocol::audit::{Head, Record};
-use skein_protocol::connection::{CheckOptions, CheckStep};
 use skein_protocol::plan::difference::PlanDifference;
 use skein_protocol::policy::Policy;
 
 use super::handlers::migrations::{self, actions, approvals, bulk, logs, quarantine};
 use super::handlers::overview::{self, StatusQuery};
-use super::handlers::{audit, connections, events, fleet, messages, plans, policies, preview, reports, views};
+use super::handlers::{audit, events, fleet, messages, plans, policies, preview, reports, views};
 use super::{Api, openapi};
 
 type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
@@ -96,7 +95,9 @@ impl Route {
         Self { needs: None, ..self }
     }
 
-    fn needs(self, permission: Permission) -> Self {
+    /// The same route for callers with `permission`.
+    #[must_use]
+    pub fn needs(self, permission: Permission) -> Self {
         Self { needs: Some(permission), ..self }
     }
 }
@@ -113,7 +114,7 @@ fn json<T: JsonSchema>() -> Media {
 pub(super) fn all() -> Vec<Route> {
     [
         of_policies(),
-        of_connections(),
+        connections::of_connections(),
         of_migrations(),
         finishing::of_finishing(),
         of_views(),
@@ -128,33 +129,6 @@ pub(super) fn all() -> Vec<Route> {
     .into_iter()
     .flatten()
     .collect()
-}
-
-fn of_connections() -> Vec<Route> {
-    vec![
-        Route::get(
-            "/v1/connections",
-            "Connections that policies can name, without their secrets",
-            json::<Vec<ConnectionRow>>(),
-            get(connections::list),
-        )
-        .needs(Permission::Operate),
-        Route::get(
-            "/v1/connections/{name}/tables",
-            "Tables that a connection listed within the last half minute, and the policies that migrate them",
-            json::<Page<SourceTable>>(),
-            get(connections::tables),
-        )
-        .query(of::<TableFilter>)
-        .needs(Permission::Operate),
-        Route::post(
-            "/v1/connections/{name}/check",
-            "Tries each step that a migration needs of a connection, from this node; writes and removes one file in the lake",
-            (json::<CheckOptions>(), json::<Vec<CheckStep>>()),
-            post(connections::check),
-        )
-        .needs(Permission::Administer),
-    ]
 }
 
 fn of_policies() -> Vec<Route> {
@@ -229,21 +203,21 @@ fn of_migrations() -> Vec<Route> {
         ),
         Route::get(
             "/v1/migrations/{id}/logs",
-            "What all nodes wrote into their logs about a migration",
+            "A migration's log lines from all nodes",
             json::<MigrationLog>(),
             get(logs::show),
         )
         .query(of::<LogQuery>),
         Route::get(
             "/v1/migrations/{id}/difference",
-            "What changed from an earlier plan to the present one",
+            "The differences between an earlier plan and the current one",
             json::<PlanDifference>(),
             get(approvals::compare),
         )
         .query(of::<DifferenceQuery>),
         Route::get(
             "/v1/migrations/{id}/approval",
-            "Who must approve a migration's plan, and whether the caller may; null unless the plan waits",
+            "The approvals that a migration's plan needs, and whether the caller may; null unless the plan waits",
             json::<Option<ApprovalRow>>(),
             get(approvals::show),
         ),
@@ -275,7 +249,7 @@ fn of_migrations() -> Vec<Route> {
         .query(of::<RoundsQuery>),
         Route::post(
             "/v1/actions/preview",
-            "What an action or decision would do with many migrations, and what it would leave alone",
+            "Preview an action or a decision on many migrations",
             (json::<PreviewRequest>(), json::<Preview>()),
             post(bulk::preview),
         )
@@ -289,7 +263,7 @@ fn of_migrations() -> Vec<Route> {
         .needs(Permission::Decide),
         Route::get(
             "/v1/events",
-            "What happened: a page of events, or, with `Accept: text/event-stream`, a stream that goes on",
+            "A page of events, or a stream with `Accept: text/event-stream`",
             json::<EventPage>(),
             get(events::list),
         )
@@ -301,14 +275,14 @@ fn of_reports() -> Vec<Route> {
     vec![
         Route::get(
             "/v1/reports",
-            "What became of migrations in a period, by policy and dataset",
+            "The outcomes of migrations in a period, by policy and table",
             json::<Summary>(),
             get(reports::show),
         )
         .query(of::<ReportQuery>),
         Route::get(
             "/v1/reports.csv",
-            "The same as a table with a line for each dataset",
+            "The report as CSV, with a line for each table",
             Media::Text(reports::CSV),
             get(reports::table),
         )
@@ -375,13 +349,8 @@ fn of_quarantine() -> Vec<Route> {
 
 fn of_audit() -> Vec<Route> {
     vec![
-        Route::get(
-            "/v1/audit",
-            "Who changed what, when and why, the newest first",
-            json::<AuditPage>(),
-            get(audit::list),
-        )
-        .query(of::<AuditFilter>),
+        Route::get("/v1/audit", "The audit log, the newest record first", json::<AuditPage>(), get(audit::list))
+            .query(of::<AuditFilter>),
         Route::get(
             "/v1/audit/export",
             "Export the audit log as JSON lines, the oldest record first",
@@ -451,7 +420,7 @@ fn of_fleet() -> Vec<Route> {
             post(fleet::drain),
         )
         .needs(Permission::Administer),
-        Route::get("/v1/debug/digest", "The state of this replica in one number", json::<Digest>(), get(fleet::digest)),
+        Route::get("/v1/debug/digest", "A digest of this node's ledger state", json::<Digest>(), get(fleet::digest)),
     ]
 }
 
@@ -475,8 +444,9 @@ fn of_node() -> Vec<Route> {
             post(messages::test),
         )
         .needs(Permission::Administer),
-        Route::get("/healthz", "The process lives", text, get(overview::alive)).open(),
-        Route::get("/readyz", "The node can record facts", text, get(overview::ready)).open(),
+        Route::get("/healthz", "Liveness probe", text, get(overview::alive)).open(),
+        Route::get("/readyz", "Readiness probe: the node has a session and a quorum", text, get(overview::ready))
+            .open(),
         Route::get("/metrics", "Prometheus metrics", text, get(overview::metrics)),
     ]
 }

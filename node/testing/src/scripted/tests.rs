@@ -292,6 +292,7 @@ fn files_are_written_once_and_stay_while_a_name_leads_to_them() {
             run: Run(1),
             up_to: Epoch(1),
             keep,
+            name: "a.b".parse().unwrap(),
         };
         assert_eq!(hand.plane.collect(collect(keep.clone())).await.unwrap().files, spare.len() as u64);
         hand.assert_says_nothing();

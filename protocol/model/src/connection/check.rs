@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::ids::{ConnectionName, TableName};
 use crate::problem::Problem;
 
-/// What a check tries besides the connection itself.
+/// Options of a connection check.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct CheckOptions {
@@ -22,11 +22,11 @@ pub struct CheckOptions {
 pub struct CheckStep {
     /// `name`, `port`, `ticket`, `hdfs`, `metastore`, `tables`, `engine`, `catalog`, `table`, `file` or `write`.
     pub step: String,
-    /// What was tried.
+    /// The address, path or table that was tried.
     pub subject: String,
     /// How it ended.
     pub result: CheckResult,
-    /// What was found.
+    /// The result, in words.
     pub found: String,
     /// Why it failed, and what to do.
     pub problem: Option<Problem>,
@@ -36,12 +36,12 @@ pub struct CheckStep {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum CheckResult {
-    /// It works.
+    /// The step works.
     Ok,
-    /// It failed, and migrations may work all the same.
+    /// The step failed, but migrations may still work.
     Warning,
     /// It was not tried.
     Skipped,
-    /// It does not work.
+    /// The step failed.
     Failed,
 }

@@ -26,7 +26,7 @@ pub struct Hadoop {
     pub hive_conf_dir: Option<String>,
     /// Properties by Hadoop's names. They override those of the files.
     pub properties: BTreeMap<String, String>,
-    /// Who logs in where Kerberos is required.
+    /// The Kerberos login.
     pub kerberos: Kerberos,
     /// The user on HDFS. With Kerberos the principal must be allowed to impersonate this user.
     pub user: Option<String>,

@@ -21,7 +21,7 @@ const ANONYMOUS: &str = "anonymous";
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct HiveServer2 {
-    /// Where it listens, `host:port`.
+    /// The server's address, `host:port`.
     pub address: String,
     /// How messages travel (`hive.server2.transport.mode`).
     #[serde(default)]
@@ -38,10 +38,10 @@ pub struct HiveServer2 {
     /// The weakest protection that is accepted with Kerberos.
     #[serde(default)]
     pub qop: Qop,
-    /// Who logs in with Kerberos.
+    /// The Kerberos login.
     #[serde(default)]
     pub hadoop: Hadoop,
-    /// Who asks. Without a check of passwords it still decides what may be read.
+    /// The user. It decides the read permissions even if no password is checked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// The password of `plain`.
@@ -53,7 +53,7 @@ pub struct HiveServer2 {
     /// PEM file of authorities that are trusted besides the system's, absolute.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_file: Option<String>,
-    /// Which engine answers; asked if it is not said.
+    /// The kind of engine; detected by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub engine: Option<LegacyEngine>,
 }

@@ -11,7 +11,7 @@ use super::metastore::Wrong;
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Kerberos {
-    /// Who logs in: `skein@EXAMPLE.COM`.
+    /// The principal, such as `skein@EXAMPLE.COM`.
     pub principal: Option<String>,
     /// The file with the principal's keys, absolute.
     pub keytab: Option<String>,

@@ -37,7 +37,7 @@ pub struct HiveMetastore {
     /// Folders under which every location of tables and partitions must lie after links are resolved: absolute, or in object
     /// stores (`s3://bucket/prefix`).
     pub allowed_roots: Vec<String>,
-    /// How the object stores are reached that roots lie in.
+    /// Options of the object stores that hold the roots.
     #[serde(default, skip_serializing_if = "StorageOptions::is_empty")]
     pub storage: StorageOptions,
     /// How HDFS is reached, and who logs in with Kerberos.

@@ -65,7 +65,7 @@ pub struct HiveFiles {
     /// Folders under which every table's location must lie after links are resolved; by default the warehouse alone.
     #[serde(default)]
     pub allowed_roots: Vec<String>,
-    /// How the object stores are reached that the warehouse, the description or the roots lie in.
+    /// Options of the object stores that hold the warehouse, the description or the roots.
     #[serde(default, skip_serializing_if = "StorageOptions::is_empty")]
     pub storage: StorageOptions,
     /// How HDFS is reached, and who logs in with Kerberos.
@@ -88,6 +88,9 @@ pub struct HiveFiles {
     /// `mapred.input.dir.recursive`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub subfolders: Vec<Glob>,
+    /// Whether `warehouse` may also be the folder of one database or of one table.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub detect_layout: bool,
 }
 
 impl HiveFiles {
@@ -105,6 +108,7 @@ impl HiveFiles {
             writer_time_zones: Vec::new(),
             hive_version: HiveVersion::Any,
             subfolders: Vec::new(),
+            detect_layout: false,
         }
     }
 
@@ -155,7 +159,7 @@ pub type StorageOptions = BTreeMap<String, Secret>;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RestCatalog {
-    /// Where it listens, without `/v1`.
+    /// The catalog's URL, without `/v1`.
     pub uri: String,
     /// The warehouse that the catalog is asked for; what that is, is the catalog's matter.
     #[serde(default, skip_serializing_if = "Option::is_none")]

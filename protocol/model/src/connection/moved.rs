@@ -11,7 +11,7 @@ use super::location::rest_below;
 pub struct MovedLocation {
     /// A folder as the tables name it.
     pub from: String,
-    /// Where its files are read.
+    /// The new location.
     pub to: String,
 }
 

@@ -154,7 +154,7 @@ pub struct Removed {
     pub rows: RowSum,
 }
 
-/// What is known of one target column of a batch or table.
+/// Evidence of one target column of a batch or table.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ColumnEvidence {
@@ -183,11 +183,11 @@ pub struct ColumnEvidence {
 pub struct RuleCheck {
     /// The rule or check, as the plan names it.
     pub rule: String,
-    /// What was checked, in words.
+    /// The condition that was checked, in words.
     pub checked: String,
     /// Whether it holds.
     pub holds: bool,
-    /// What was found, where it does not hold.
+    /// The finding, if the condition does not hold.
     pub found: String,
 }
 
@@ -199,7 +199,7 @@ pub struct BatchEvidence {
     pub footer_rows: Option<u64>,
     /// All rows as read, over the source's columns.
     pub source: RowSum,
-    /// What each rule removed, over the source's columns.
+    /// Rows that each rule removed, summed over the source's columns.
     pub removed: Vec<Removed>,
     /// The rows that were kept, over the source's columns.
     pub kept: RowSum,
@@ -221,7 +221,7 @@ pub struct BatchEvidence {
     pub first_difference: Option<Difference>,
     /// Whether row sums were computed at all (false: counts only).
     pub summed: bool,
-    /// What the legacy engine must come to, where the plan has a witness.
+    /// The figures that the witness must confirm, if the plan has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witness: Option<Facts>,
     /// Each table's share, in a merge.
@@ -237,7 +237,7 @@ pub struct SourceEvidence {
     pub dataset: crate::ids::TableName,
     /// Its rows as read.
     pub read: RowSum,
-    /// Those that no rule removed.
+    /// Rows that no rule removed.
     pub kept: RowSum,
 }
 
@@ -272,11 +272,11 @@ pub struct Difference {
     pub batch: Option<BatchId>,
     /// The column, where it is known.
     pub column: Option<String>,
-    /// What was compared.
+    /// The subject of the comparison.
     pub compared: String,
-    /// What must be.
+    /// The expected value.
     pub expected: String,
-    /// What is.
+    /// The value that was found.
     pub found: String,
 }
 
@@ -293,7 +293,7 @@ impl fmt::Display for Difference {
     }
 }
 
-/// What the read-back of the whole staged table, through its metadata file, found.
+/// Evidence of a whole staged table, read back through its metadata file.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TableEvidence {
@@ -329,7 +329,7 @@ pub struct TableEvidence {
     pub partition_read: Option<RuleCheck>,
     /// The rules' own checks and the policy's SQL checks over the whole table.
     pub checks: Vec<RuleCheck>,
-    /// What the legacy engine computed itself, where the policy wants a witness.
+    /// The witness's own figures, if the policy asks for one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witness: Option<Testimony>,
     /// Each table's share, in a merge.

@@ -105,9 +105,9 @@ impl PlannedRound {
 pub struct PartitionChanges {
     /// New ones.
     pub added: Vec<String>,
-    /// Those with other files.
+    /// Partitions whose files have changed.
     pub changed: Vec<String>,
-    /// Those that are gone.
+    /// Partitions that were dropped.
     pub dropped: Vec<String>,
 }
 

@@ -31,7 +31,7 @@ pub struct TargetHead {
     pub uuid: TableUuid,
     /// The metadata file.
     pub metadata_location: String,
-    /// What readers see.
+    /// The version that readers see.
     pub version: TargetVersion,
     /// The last sequence number, of any branch.
     pub sequence: i64,

@@ -106,8 +106,8 @@ pub struct SparkCsvOptions {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SparkTimePatterns {
-    /// Of dates.
+    /// The pattern of dates.
     pub date: Option<TimePattern>,
-    /// Of timestamps.
+    /// The pattern of timestamps.
     pub timestamp: Option<TimePattern>,
 }

@@ -167,7 +167,7 @@ pub struct OtherFormat {
     pub files: Vec<u32>,
 }
 
-/// What a table's own schema adds to Avro files, which have theirs.
+/// Settings for reading Avro files, from the table's own schema.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AvroFormat {
@@ -187,7 +187,7 @@ pub struct AvroFormat {
     pub hive_version: Option<HiveVersion>,
 }
 
-/// What an Iceberg table's metadata adds to its Parquet files.
+/// Settings for reading the Parquet files of an Iceberg table, from its metadata.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct IcebergFormat {
@@ -279,15 +279,15 @@ pub struct SourceColumn {
     pub partition: bool,
 }
 
-/// What people wrote about a table.
+/// A table's owner, comments and properties.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Documentation {
     /// To whom it belongs.
     pub owner: Option<String>,
-    /// What it is.
+    /// The table's comment.
     pub comment: Option<String>,
-    /// What its columns are, by their names as described.
+    /// The columns' comments, by column name.
     pub columns: BTreeMap<String, String>,
     /// The properties that its team gave it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -312,7 +312,7 @@ pub struct SourceFile {
     pub bytes: u64,
     /// Time of last modification, nanoseconds since 1970.
     pub modified_nanos: u64,
-    /// What else identifies this very file: on a local disk its inode and time of last change.
+    /// A further identity of the file: on a local disk its inode and change time.
     pub version: String,
     /// Values of the partition columns, decoded once, in the columns' order; `null` for Hive's null folder.
     pub partition: Vec<Option<String>>,
@@ -322,7 +322,7 @@ pub struct SourceFile {
     pub row_groups: Vec<u64>,
 }
 
-/// What stands under the target's name at the moment.
+/// The current state of the target's name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TargetState {
@@ -356,19 +356,22 @@ pub struct Inspection {
     /// Partition fields that the source has over its columns, where its partitions are no columns of their own.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub partitioning: Vec<PartitionField>,
-    /// What people wrote about it.
+    /// Its owner, comments and properties.
     #[serde(default, skip_serializing_if = "Documentation::is_empty")]
     pub documentation: Documentation,
     /// For a column, the positions of the files that certainly have no value of it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub absent_columns: BTreeMap<String, Vec<u32>>,
-    /// What prevents a migration.
+    /// Present if it is a view: the tables that its query names, as far as it can be parsed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub view_reads: Option<Vec<TableName>>,
+    /// Problems that prevent a migration.
     pub problems: Vec<Problem>,
-    /// What people should know: assumptions, oddities that do no harm.
+    /// Assumptions and harmless oddities.
     pub notes: Vec<String>,
     /// The target's state.
     pub target: TargetState,
-    /// What the node adds for the planner.
+    /// Further inputs of the planner, which the node adds.
     #[serde(skip)]
     pub inputs: PlanInputs,
 }

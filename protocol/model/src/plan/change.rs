@@ -107,7 +107,7 @@ pub struct TableLayout {
     pub definition: TableDefinition,
 }
 
-/// What a change does to its table, beside adding the source's rows.
+/// The files that a change replaces, and the rows that it carries over.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ChangeEvidence {

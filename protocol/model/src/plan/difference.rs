@@ -16,7 +16,7 @@ use crate::partitioning::PartitionField;
 /// Equal lines that are shown before and after changed ones.
 const CONTEXT_LINES: usize = 3;
 
-/// What differs between two plans.
+/// The differences between two plans.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PlanDifference {
@@ -49,13 +49,13 @@ impl PlanDifference {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PlanChange {
-    /// What it is a part of.
+    /// The part of the plan.
     pub part: PlanPart,
     /// Its name.
     pub name: String,
-    /// What it was; absent if it is new.
+    /// The old value; absent if the line is new.
     pub before: Option<String>,
-    /// What it is; absent if it is gone.
+    /// The new value; absent if the line is gone.
     pub after: Option<String>,
 }
 
@@ -71,7 +71,7 @@ pub enum PlanPart {
     TargetColumn,
     /// A rule that removes rows.
     Rule,
-    /// What is compared afterwards.
+    /// A check of the result.
     Check,
     /// A loss, widening or assumption.
     Note,
@@ -110,7 +110,7 @@ pub struct PlanSize {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ScriptLine {
-    /// What became of it.
+    /// The kind of change.
     pub fate: Fate,
     /// Its number in the earlier script, from 1.
     pub before: Option<u32>,
@@ -120,7 +120,7 @@ pub struct ScriptLine {
     pub text: String,
 }
 
-/// What became of a line.
+/// The kind of change of a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Fate {

@@ -40,9 +40,9 @@ pub struct Plan {
     pub policy: PolicyName,
     /// The policy's generation.
     pub generation: Generation,
-    /// What is read.
+    /// The source table.
     pub source: PlanSource,
-    /// What is written.
+    /// The target table.
     pub target: PlanTarget,
     /// How, and why so.
     pub strategy: Strategy,
@@ -50,9 +50,9 @@ pub struct Plan {
     pub rules: Vec<PlannedRule>,
     /// The work, stage after stage; batches of one stage run beside each other.
     pub stages: Vec<Stage>,
-    /// What is compared.
+    /// The checks.
     pub checks: PlannedChecks,
-    /// What the expressions of its rules and checks mean.
+    /// The SQL dialect of its rules and checks.
     #[serde(default, skip_serializing_if = "Dialect::is_data_fusion")]
     pub dialect: Dialect,
     /// Every loss, widening and assumption, as sentences.
@@ -108,14 +108,14 @@ impl Masking {
     }
 }
 
-/// What SQL expressions of a plan mean. Plans without any have the first, which was the only one once.
+/// The SQL dialect of a plan. A plan without expressions has the first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Dialect {
     /// Their meaning in release 0.1. A plan with such expressions is [outdated](Plan::outdated).
     #[default]
     DataFusion,
-    /// What they mean in Hive and Spark.
+    /// The meaning that Hive and Spark give.
     Hive,
 }
 
@@ -138,7 +138,7 @@ pub struct PlanSource {
     pub location: String,
     /// Encoding of its files.
     pub format: SourceFormat,
-    /// Where its columns were learnt from.
+    /// The origin of its schema.
     pub described_by: DescribedBy,
     /// Columns, partition columns last.
     pub columns: Vec<SourceColumn>,
@@ -233,9 +233,9 @@ pub struct TargetColumn {
     pub data_type: DataType,
     /// Its documentation.
     pub doc: Option<String>,
-    /// Where its values come from.
+    /// The origin of its values.
     pub origin: Origin,
-    /// What happens to them on the way.
+    /// The conversion of its values.
     pub conversion: Conversion,
 }
 
@@ -277,7 +277,7 @@ impl Origin {
     }
 }
 
-/// What happens to a column's values.
+/// The conversion of a column's values.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", tag = "kind")]
 pub enum Conversion {
@@ -287,7 +287,7 @@ pub enum Conversion {
     Widen,
     /// A cast that loses nothing that this data has, or fails: values that do not fit stop the batch. Its `row128` changes.
     Cast {
-        /// What may be lost or refused.
+        /// The values that may be lost or refused.
         why: String,
     },
     /// char values without their padding.
@@ -308,7 +308,7 @@ impl Conversion {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Strategy {
-    /// Which.
+    /// The strategy.
     pub kind: StrategyKind,
     /// Why this one.
     pub reason: String,
@@ -344,11 +344,11 @@ impl StrategyKind {
 pub struct PlannedRule {
     /// Its name in reports: `filter`, `clean[0]`.
     pub id: String,
-    /// What it does.
+    /// The rule.
     pub rule: Rule,
 }
 
-/// What a rule that removes rows does. Columns are the source's.
+/// A rule that removes rows. Its columns are the source's.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", tag = "kind")]
 pub enum Rule {
@@ -392,13 +392,13 @@ pub struct OrderBy {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Stage {
-    /// What its batches do.
+    /// The kind of its batches.
     pub kind: StageKind,
     /// Its batches.
     pub batches: Vec<Batch>,
 }
 
-/// What the batches of a stage do.
+/// The kind of a stage's batches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", tag = "kind")]
 pub enum StageKind {
@@ -423,7 +423,7 @@ pub enum StageKind {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Batch {
-    /// What is read (empty for `Resolve`).
+    /// The files and row groups to read; empty for `Resolve`.
     pub inputs: Vec<BatchInput>,
     /// The range of the key's hash (for `Resolve`).
     pub range: Option<u32>,
@@ -443,7 +443,7 @@ pub struct BatchInput {
     pub row_groups: Option<(u32, u32)>,
 }
 
-/// What is compared.
+/// The checks of a plan.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PlannedChecks {
@@ -499,9 +499,9 @@ pub struct Refusal {
     pub dataset: TableName,
     /// The target that it would have had.
     pub target: Option<TableName>,
-    /// Why; never empty.
+    /// The reasons; never empty.
     pub problems: Vec<Problem>,
-    /// What else was seen.
+    /// Further observations.
     pub notes: Vec<String>,
 }
 

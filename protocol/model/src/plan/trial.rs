@@ -22,6 +22,8 @@ pub enum Trial {
     Examples(Vec<ExampleRow>),
     /// How much of the existing target does the change touch?
     Touched,
+    /// How long does the first batch take, and how much does it write? Its files stay in memory.
+    Measure,
 }
 
 /// An example of a policy, with columns as the plan names them. Values are strings, as a cast reads them.
@@ -48,6 +50,19 @@ pub struct TrialResult {
     pub examples: Vec<Option<String>>,
     /// The counts of a change.
     pub touched: Option<Touched>,
+    /// The cost of a batch.
+    pub measured: Option<MeasuredBatch>,
+}
+
+/// The cost of a batch, read-back included.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct MeasuredBatch {
+    /// Bytes of the source.
+    pub bytes_in: u64,
+    /// Bytes of the data files.
+    pub bytes_out: u64,
+    /// Elapsed time in microseconds.
+    pub micros: u64,
 }
 
 /// How much of an existing table a change touches.
@@ -75,7 +90,7 @@ pub struct TrialRow {
     pub before: Vec<Option<String>>,
     /// Its value in each target column. Empty unless it is written.
     pub after: Vec<SampleCell>,
-    /// What becomes of it.
+    /// Its outcome.
     pub fate: RowFate,
     /// The rule that it breaks.
     pub reason: Option<String>,
@@ -91,7 +106,7 @@ pub struct SampleCell {
     pub changed: bool,
 }
 
-/// What becomes of a row.
+/// The outcome of a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum RowFate {

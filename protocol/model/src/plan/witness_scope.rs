@@ -14,13 +14,13 @@ use super::{Conversion, Origin, Plan};
 use crate::ids::ConnectionName;
 use crate::types::DataType;
 
-/// What a plan says of its witness.
+/// The witness of a plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Witnessed {
     /// The connection to the legacy engine.
     pub connection: ConnectionName,
-    /// Which rows are compared.
+    /// The rows that are compared.
     pub rows: Rows,
     /// The policy's filter as legacy engines write it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -36,11 +36,11 @@ pub struct Witnessed {
     pub hides_dropped: bool,
 }
 
-/// Which rows are compared.
+/// The rows that a witness compares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Rows {
-    /// Those that the new table holds.
+    /// The rows of the new table.
     Kept,
     /// All rows of the source, before any rule.
     Read,

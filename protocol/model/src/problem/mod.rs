@@ -126,13 +126,13 @@ impl fmt::Display for Code {
 pub struct Problem {
     /// Stable code.
     pub code: Code,
-    /// What failed.
+    /// The thing that failed.
     pub what: String,
     /// The dataset that it concerns.
     pub dataset: Option<String>,
     /// Why it failed.
     pub why: String,
-    /// What to do next.
+    /// The next step.
     pub next: String,
 }
 

@@ -18,7 +18,7 @@ use crate::inspection::SourceFile;
 pub use choice::{Choice, Uncertain, choose};
 pub use names::{BucketFile, Folder, FolderKind};
 
-/// Which transactions, or which writes of one table, were committed at one moment.
+/// The transactions, or the writes of one table, that were committed at one moment.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ValidIds {
@@ -66,7 +66,7 @@ impl ValidIds {
     }
 }
 
-/// What decides which folders and rows of a transactional table count.
+/// The state that decides which folders and rows of a transactional table are visible.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AcidState {
@@ -82,7 +82,7 @@ pub struct AcidState {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AcidSnapshot {
-    /// What was committed. Transactions are limited to those that folders name, so that other tables do not change the plan.
+    /// The committed writes. Only transactions that its folders name are included, so other tables do not change the plan.
     pub state: AcidState,
     /// The files of delete events, sorted by path: part of the fingerprint.
     pub delete_files: Vec<SourceFile>,
@@ -107,7 +107,7 @@ pub struct Deletions {
 pub struct RowId {
     /// The write that inserted it.
     pub write: u64,
-    /// Its bucket and statement, packed: three bits of version, then twelve bits each from bit 16 and from bit 0.
+    /// Its encoded bucket and statement: three bits of version, then twelve bits each from bit 16 and from bit 0.
     pub bucket: u32,
     /// Its number among the rows of these.
     pub row: u64,

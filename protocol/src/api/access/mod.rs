@@ -14,7 +14,7 @@ use crate::hash::Hash256;
 /// Longest life of an access token that expires: five years.
 pub const MAX_ACCESS_TOKEN_SECONDS: u64 = 5 * 366 * 24 * 60 * 60;
 
-/// Who calls, and what its token allows.
+/// The caller, and its rights.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WhoAmI {
@@ -37,7 +37,7 @@ pub struct WhoAmI {
 pub struct PortalRow {
     /// The issuer in its assertions.
     pub name: String,
-    /// What the members of its groups may do. The first rule that matches a group applies to it.
+    /// The rights of its groups' members. The first rule that matches a group applies.
     pub groups: Vec<GroupRule>,
 }
 
@@ -45,9 +45,9 @@ pub struct PortalRow {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct AccessTokenRequest {
-    /// The person or program that it is for; stands in histories.
+    /// The person or program that it is for, as histories show it.
     pub name: String,
-    /// What it allows.
+    /// Its roles.
     pub roles: BTreeSet<Role>,
     /// The teams (`metadata.owner` of policies) that it holds for; absent: all, and what belongs to none.
     #[serde(default)]
@@ -55,7 +55,7 @@ pub struct AccessTokenRequest {
     /// How long it is valid, seconds; absent: until it is revoked.
     #[serde(default)]
     pub valid_seconds: Option<u64>,
-    /// Why; goes into the audit log.
+    /// The reason, for the audit log.
     #[serde(default)]
     pub reason: String,
 }
@@ -68,9 +68,9 @@ pub struct IssuedAccessToken {
     pub token: String,
     /// SHA-256 of it, by which the fleet knows it.
     pub sha256: Hash256,
-    /// Whom it is for.
+    /// The person or program that it is for.
     pub name: String,
-    /// What it allows.
+    /// Its roles.
     pub roles: BTreeSet<Role>,
     /// The teams that it holds for; absent: all.
     pub teams: Option<BTreeSet<String>>,
@@ -92,9 +92,9 @@ impl std::fmt::Debug for IssuedAccessToken {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum AccessTokenState {
-    /// It does.
+    /// The token works.
     Valid,
-    /// It does; it stands in the answering node's configuration, and other nodes may not know it.
+    /// The token works. It is set in the answering node's configuration, and other nodes may not know it.
     Configured,
     /// Its time is over.
     Expired,
@@ -108,15 +108,15 @@ pub enum AccessTokenState {
 pub struct AccessTokenRow {
     /// SHA-256 of the token.
     pub sha256: Hash256,
-    /// Whom it is for.
+    /// The person or program that it is for.
     pub name: String,
-    /// What it allows.
+    /// Its roles.
     pub roles: BTreeSet<Role>,
     /// The teams that it holds for; absent: all.
     pub teams: Option<BTreeSet<String>>,
     /// Whether it opens anything.
     pub state: AccessTokenState,
-    /// Who made it.
+    /// Its creator.
     pub issued_by: Option<String>,
     /// When, milliseconds since 1970.
     pub issued_at: Option<u64>,
@@ -124,16 +124,16 @@ pub struct AccessTokenRow {
     pub expires_at: Option<u64>,
     /// When it was used last, to the hour, milliseconds since 1970.
     pub last_used: Option<u64>,
-    /// Who took it back.
+    /// The caller that revoked it.
     pub revoked_by: Option<String>,
-    /// Why it was taken back.
+    /// The reason for revoking it.
     pub reason: Option<String>,
 }
 
-/// Why a token is taken back; the query of `DELETE /v1/tokens/{name}` and `DELETE /v1/fleet/tokens/{hash}`.
+/// The query of `DELETE /v1/tokens/{name}` and `DELETE /v1/fleet/tokens/{hash}`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct RevokeQuery {
-    /// Why; goes into the audit log.
+    /// The reason, for the audit log.
     pub reason: String,
 }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub struct DeviceStart {
     /// The secret with which the caller polls.
     pub device_code: String,
-    /// What the person types at the provider.
+    /// The code that the person enters at the provider.
     pub user_code: String,
     /// Where they type it.
     pub verification_uri: String,
@@ -27,11 +27,11 @@ pub struct DeviceStart {
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct DevicePoll {
-    /// From the start of the sign-in.
+    /// The code that the start of the sign-in returned.
     pub device_code: String,
 }
 
-/// How far a sign-in is.
+/// The state of a sign-in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DeviceState {
@@ -47,7 +47,7 @@ pub enum DeviceState {
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DeviceAnswer {
-    /// How far the sign-in is.
+    /// The state of the sign-in.
     pub state: DeviceState,
     /// The session's bearer token: shown once and kept nowhere.
     pub token: Option<String>,
@@ -57,7 +57,7 @@ pub struct DeviceAnswer {
     pub expires_at: Option<u64>,
 }
 
-/// Whose session or sessions were ended.
+/// The sessions that were ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SignedOut {

@@ -16,7 +16,7 @@ pub struct FleetDemand {
     pub nodes: u32,
     /// Nodes that the work needs at this moment.
     pub needed_nodes: u32,
-    /// That number and its reasons, in words.
+    /// The reasons for that number, in words.
     pub reason: String,
     /// Nodes that the leader has decided on. It follows `neededNodes` with hysteresis.
     pub wanted_nodes: u32,
@@ -28,7 +28,7 @@ pub struct FleetDemand {
     pub blocked_seconds: u64,
     /// Nodes of the pool that neither work nor vote at this moment.
     pub idle: Vec<NodeId>,
-    /// What keeps the fleet from scaling, and what to do.
+    /// The reason why the fleet cannot scale, and the cure.
     pub trouble: Option<String>,
     /// The last changes of the fleet's size, the oldest first. The last point is the present.
     pub curve: Vec<SizePoint>,

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::NodeId;
 
-/// How far back one looks.
+/// The length of a history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum HistorySpan {
@@ -45,7 +45,7 @@ impl HistorySpan {
     }
 }
 
-/// How far back an answer goes; the query of `GET /v1/fleet/history`.
+/// The query of `GET /v1/fleet/history`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct HistoryQuery {
@@ -59,7 +59,7 @@ pub struct HistoryQuery {
 pub struct FleetHistory {
     /// The node that answers.
     pub answered_by: NodeId,
-    /// How far back it goes.
+    /// Its length.
     pub span: HistorySpan,
     /// Seconds of a step.
     pub step_seconds: u64,

@@ -110,7 +110,7 @@ pub struct NodeRow {
     pub name: Option<String>,
     /// Where other nodes reach it: address and port.
     pub address: String,
-    /// Where its API listens: address and port.
+    /// The address and port of its API.
     pub api: String,
     /// Nodes of one zone tend to fail together.
     pub zone: String,
@@ -124,15 +124,15 @@ pub struct NodeRow {
     pub format: u8,
     /// Batches and final work that it runs at once.
     pub slots: u32,
-    /// Those in use, as heard last; absent when nothing was heard.
+    /// Slots in use, as last reported; absent without a report.
     pub slots_busy: Option<u32>,
     /// Estimated seconds of the work that waits for it, as heard last; absent when nothing was heard.
     pub backlog_seconds: Option<u64>,
-    /// Where it stands.
+    /// Its membership.
     pub standing: Standing,
     /// A person wants it to own nothing.
     pub draining: bool,
-    /// What it is to the ledger.
+    /// Its role in the ledger.
     pub role: NodeRole,
     /// Its last session: grows with each start and each return.
     pub session: SessionNo,
@@ -140,9 +140,9 @@ pub struct NodeRow {
     pub last_heard_millis: Option<u64>,
     /// Migrations that it owns and that have not come to their end.
     pub owned: u32,
-    /// Those of them that no batch was started of: other nodes may take them.
+    /// Migrations without a started batch, which other nodes may take.
     pub unstarted: u32,
-    /// Who admitted, drained or removed it, and why.
+    /// The last admission, drain or removal, with caller and reason.
     pub note: String,
 }
 
@@ -168,11 +168,11 @@ impl NodeRow {
     }
 }
 
-/// What a node is to the ledger.
+/// A node's role in the ledger.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum NodeRole {
-    /// It orders the entries.
+    /// The leader, which orders the entries.
     Leader,
     /// Its copy counts for the majority.
     Voter,
@@ -200,7 +200,7 @@ impl NodeRole {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeDetail {
-    /// As in lists.
+    /// The node's row.
     pub row: NodeRow,
     /// Migrations that it owns by phase, ended ones left out.
     pub phases: BTreeMap<Phase, u32>,
@@ -214,7 +214,7 @@ pub struct NodeDetail {
 pub struct DrainRequest {
     /// True to end the draining.
     pub cancel: bool,
-    /// Why; goes into the log of the fleet.
+    /// The reason, for the fleet's log.
     pub reason: String,
 }
 
@@ -222,7 +222,7 @@ pub struct DrainRequest {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct RemoveQuery {
-    /// Why; goes into the log of the fleet.
+    /// The reason, for the fleet's log.
     pub reason: String,
 }
 
@@ -235,7 +235,7 @@ pub struct TokenRequest {
     /// With these bounds the token admits many nodes into the pool; without them, one fixed node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pool: Option<PoolLimits>,
-    /// Why; goes into the audit log.
+    /// The reason, for the audit log.
     pub reason: String,
 }
 
@@ -264,7 +264,7 @@ pub struct TokenRow {
     pub token: Hash256,
     /// Valid until then, milliseconds since 1970.
     pub expires_at: u64,
-    /// Who made it.
+    /// Its creator.
     pub issued_by: String,
     /// The node that it let in.
     pub used_by: Option<NodeId>,
@@ -275,7 +275,7 @@ pub struct TokenRow {
     pub pool: Option<PoolLimits>,
 }
 
-/// A join token that is of no use any more.
+/// A revoked join token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RevokedToken {

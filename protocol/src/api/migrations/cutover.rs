@@ -25,7 +25,7 @@ pub struct CutoverRequest {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct CutoverDecisionRequest {
-    /// What.
+    /// The decision.
     pub decision: CutoverDecision,
     /// Why, for the history.
     #[serde(default)]
@@ -52,9 +52,9 @@ pub struct CutoverView {
     pub policy: PolicyName,
     /// The policy's team.
     pub team: String,
-    /// Where it is.
+    /// Its current step.
     pub step: CutoverStep,
-    /// Where it is, in a sentence.
+    /// Its state, in a sentence.
     pub summary: String,
     /// All of its steps.
     pub steps: Vec<CutoverStepView>,
@@ -62,9 +62,9 @@ pub struct CutoverView {
     pub tables: Vec<CutoverTable>,
     /// Its rules.
     pub settings: CutoverSettings,
-    /// Who asked for it.
+    /// The caller that requested it.
     pub requested_by: String,
-    /// Who approved it.
+    /// Its approvers.
     pub approved_by: Vec<String>,
     /// How long the writers have waited, or did in all.
     pub waited_millis: Option<u64>,
@@ -80,11 +80,11 @@ pub struct CutoverView {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CutoverStepView {
-    /// Which.
+    /// The step.
     pub step: CutoverStep,
     /// Its name for people.
     pub name: String,
-    /// What happens in it.
+    /// Its description.
     pub what: String,
     /// When it last began.
     pub began_at: Option<u64>,
@@ -102,7 +102,7 @@ pub struct CutoverTable {
     pub target: TableName,
     /// How it stands to its source.
     pub summary: String,
-    /// What is in its way.
+    /// The problem that blocks it.
     pub problem: Option<Problem>,
 }
 
@@ -208,7 +208,7 @@ fn what(step: CutoverStep, settings: &CutoverSettings) -> String {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct HandoverStatus {
-    /// When.
+    /// The time, in milliseconds since 1970.
     pub at_millis: u64,
     /// The table's name now.
     pub name: TableName,
@@ -220,7 +220,7 @@ pub struct HandoverStatus {
     pub retired_at: Option<u64>,
 }
 
-/// What can be freed of a source, and how.
+/// The space that a source takes, and the statements that free it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Retirement {

@@ -42,9 +42,9 @@ pub struct MigrationRow {
     pub owner: NodeId,
     /// The run.
     pub run: Run,
-    /// Where it is.
+    /// Its phase.
     pub phase: Phase,
-    /// Where it was before it was paused or quarantined.
+    /// Its phase before it was paused or quarantined.
     pub from: Option<Phase>,
     /// The code of its problem.
     pub problem: Option<Code>,
@@ -111,16 +111,16 @@ pub struct BatchRow {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MigrationDetail {
-    /// As in lists.
+    /// The migration's row.
     pub row: MigrationRow,
     /// The owner.
     pub owner: NodeId,
     /// The owner's epoch.
     pub epoch: Epoch,
-    /// What it waits for, to be read after "waits for"; absent where it is at work or at its end.
+    /// The end of the sentence "It waits for …"; absent while it runs and after its end.
     #[serde(default)]
     pub waits_for: Option<String>,
-    /// What its phase allows. Whether the caller may is another question.
+    /// The actions that its phase allows, whatever the caller's rights.
     #[serde(default)]
     pub allowed: Vec<Action>,
     /// How fast its batches are done, once one is: an estimate.
@@ -140,11 +140,11 @@ pub struct MigrationDetail {
     pub batches: Vec<BatchRow>,
     /// The published table's metadata file, where it is visible.
     pub metadata_location: Option<String>,
-    /// Until when readers find an empty table under the target's name, milliseconds since 1970: it was taken back, and the name is kept
-    /// from registrations that are still under way.
+    /// The time until which readers find an empty table under the target's name, in milliseconds since 1970. After a rollback, that table
+    /// blocks late registrations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub empty_until: Option<u64>,
-    /// What happened.
+    /// Its history.
     pub history: Vec<HistoryItem>,
     /// All source tables, if it is a merge.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -180,7 +180,7 @@ pub struct Report {
     pub undo: String,
 }
 
-/// What an outsider runs to check the source's sum.
+/// A query that checks the source's checksum without Skein.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct OutsiderProof {
@@ -198,6 +198,6 @@ pub struct OutsiderProof {
 pub struct ReaderHint {
     /// The program.
     pub reader: String,
-    /// What to type.
+    /// The code to run.
     pub command: String,
 }

@@ -146,7 +146,7 @@ pub struct SyncRequest {
     pub migrations: Vec<MigrationId>,
 }
 
-/// Which rounds to list.
+/// The query for a list of rounds.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct RoundsQuery {
@@ -166,7 +166,7 @@ pub struct RoundRow {
     pub opened_at: u64,
     /// When it was validated.
     pub validated_at: u64,
-    /// Who asked for it, if it was a sync.
+    /// The caller that requested it, if it was a sync.
     pub requested_by: Option<String>,
     /// The first hundred partitions of each kind that it took.
     pub partitions: PartitionChanges,

@@ -63,7 +63,7 @@ pub struct VerificationReport {
     pub more: u64,
     /// The policy's checks.
     pub checks: Vec<RuleCheck>,
-    /// What the legacy engine computed.
+    /// The witness's figures.
     pub witness: Option<Testimony>,
 }
 
@@ -71,11 +71,11 @@ pub struct VerificationReport {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Finding {
-    /// What it means for the table.
+    /// Its consequence for the table.
     pub result: Comparison,
     /// The partition, unless it is about the whole table.
     pub partition: Option<String>,
-    /// What was found.
+    /// The finding, in a sentence.
     pub what: String,
     /// The columns whose values differ, where both sides have the same number of rows.
     pub columns: Vec<String>,
@@ -111,7 +111,7 @@ pub struct RollbackRequest {
     pub reason: String,
 }
 
-/// What a partial rollback does.
+/// The effect of a partial rollback.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RollbackPreview {
@@ -121,7 +121,7 @@ pub struct RollbackPreview {
     pub partitions: Vec<RestoredPartition>,
 }
 
-/// What a rollback does with one partition.
+/// The effect of a rollback on one partition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RestoredPartition {

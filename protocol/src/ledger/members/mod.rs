@@ -18,16 +18,16 @@ pub const NAMES_FORMAT: Format = Format(5);
 /// Between the version of a program and the newest format that it reads.
 const READS: &str = "+format.";
 
-/// What a node offers; it says so when it opens a session.
+/// A node's addresses and capacity, which it states when it opens a session.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Seat {
-    /// Where its node-to-node endpoint is, `ip:port`; empty for a node without one.
+    /// Its node-to-node address, `ip:port`; empty if it has none.
     pub address: String,
-    /// Where its API is, `ip:port`.
+    /// The address of its API, `ip:port`.
     pub api: String,
     /// Batches and final work at once.
     pub slots: u32,
-    /// What it shares with the nodes that fail together with it.
+    /// Its failure zone.
     pub zone: String,
     /// The version of its program, and the newest format that it reads: `0.2.0+format.3`. Version 0.1.0 did not say it.
     pub version: String,
@@ -62,13 +62,13 @@ impl Seat {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Standing {
-    /// It may open a session and has not done so yet.
+    /// The node may open a session, and has not yet.
     Admitted,
     /// It has a session.
     Active,
     /// It was silent for too long.
     Expired,
-    /// It said goodbye.
+    /// The node has shut down cleanly.
     Left,
     /// It is no member any more.
     Removed,

@@ -40,9 +40,9 @@ pub enum Phase {
     Commit,
     /// The target is visible.
     Committed,
-    /// The target is being taken back.
+    /// The target is being rolled back.
     RollingBack,
-    /// The target was taken back.
+    /// The target was rolled back.
     RolledBack,
     /// Stopped by a difference or by a person; goes on or ends on request.
     Paused,
@@ -199,13 +199,13 @@ pub struct HistoryItem {
     pub index: u64,
     /// When, milliseconds since 1970.
     pub at_millis: u64,
-    /// Who.
+    /// A token's name, or `node`.
     pub actor: String,
     /// The run.
     pub run: Run,
     /// The phase after it.
     pub phase: Phase,
-    /// What happened.
+    /// The event, in a sentence.
     pub what: String,
 }
 

@@ -32,7 +32,7 @@ pub const MAX_ATTEMPTS: u32 = 100;
 /// Most policies that a policy waits for: more than a person keeps in mind.
 pub const MAX_AFTER: usize = 100;
 
-/// What is compared, and when. Any difference pauses the migration, and nothing is published.
+/// The checks. Any difference pauses the migration, and nothing is published.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Validate {
@@ -51,7 +51,7 @@ pub struct Validate {
     /// How many rows rules may remove, and which columns may lose all values.
     #[serde(default)]
     pub tolerances: Tolerances,
-    /// What to do when something differs.
+    /// The reaction to a difference.
     #[serde(default)]
     pub on_difference: OnDifference,
     /// The legacy engine that must come to the same; nobody by default.
@@ -116,7 +116,7 @@ pub struct Check {
     pub name: Option<String>,
     /// A boolean expression over aggregates of the target's columns. It must be true; false and null pause the migration.
     pub sql: Expression,
-    /// What to do when a target lacks one of the columns.
+    /// The behaviour if a target lacks one of the columns.
     #[serde(default)]
     pub if_missing: IfMissing,
 }
@@ -129,7 +129,7 @@ impl Check {
     }
 }
 
-/// What may be lost on the way. More pauses the migration.
+/// Limits on removed rows. Exceeding one pauses the migration.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Tolerances {
@@ -155,14 +155,14 @@ choice! {
     } default Pause
 }
 
-/// Who approves plans.
+/// The approvals that a plan needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Approval {
     /// Whether a person must approve each plan. If not, plans are approved as they are made, in the policy's name.
     #[serde(default = "required")]
     pub required: bool,
-    /// Who may approve.
+    /// The people who may approve.
     #[serde(default)]
     pub by: Approver,
     /// How many people must approve a plan.

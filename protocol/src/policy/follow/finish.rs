@@ -45,7 +45,7 @@ impl Decode for Verify {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "camelCase", deny_unknown_fields)]
 pub struct CutoverRules {
-    /// Who stops the writers.
+    /// The way in which the writers are stopped.
     pub stop: StopWriters,
     /// How long the source must stay unchanged after the writers were stopped.
     pub quiet: TimeLimit,

@@ -27,7 +27,7 @@ pub struct Follow {
     pub max_lag: Option<TimeLimit>,
     /// How long the snapshots of rounds are kept.
     pub keep: TimeLimit,
-    /// What happens when the source gets a column.
+    /// The behaviour when the source gets a new column.
     pub new_columns: NewColumns,
     /// A round that drops several partitions, and more than this share of all, needs an approval.
     pub max_drop_percent: Percent,

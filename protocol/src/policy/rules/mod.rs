@@ -224,7 +224,7 @@ pub struct Exception {
     /// The datasets: those that match at least one of these patterns.
     #[schemars(length(min = 1))]
     pub datasets: Vec<Glob>,
-    /// What happens to their columns, in the place of `spec.schema` as a whole.
+    /// Their rules about columns, which replace all of `spec.schema`.
     #[serde(default)]
     pub schema: SchemaRules,
 }

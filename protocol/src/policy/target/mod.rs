@@ -66,7 +66,7 @@ pub struct Target {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = properties::MAX_PROPERTIES))]
     pub table_properties: BTreeMap<String, String>,
-    /// What to do when the table exists; `refuse` unless given.
+    /// The behaviour if the table exists; by default `refuse`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub if_exists: Option<IfTableExists>,
     /// For `ifExists: upsert`: which rows are the same, and which of them stays.

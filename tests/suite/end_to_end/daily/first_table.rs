@@ -10,7 +10,7 @@ const PAGE: &str = include_str!("../../../../docs/first-table.md");
 
 #[test]
 fn the_commands_of_the_page_migrate_a_table_and_take_it_back() {
-    let blocks: Vec<&str> = PAGE.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
+    let blocks: Vec<&str> = skein_tests::commands(PAGE);
     let (own, pasted) = blocks.split_first().expect("the page has commands");
     assert!(own.starts_with("WAREHOUSE=") && own.contains("\nTABLE=") && own.lines().count() == 2, "{own}");
     // The port is the one thing that tests cannot share.
@@ -28,5 +28,8 @@ fn the_commands_of_the_page_migrate_a_table_and_take_it_back() {
     }
     assert!(screen.contains("rollback: done for 1 migration") && !screen.contains("error"), "{screen}");
     assert_fits(&screen);
+    let catalog = folder.path().join("skein-first/lake/catalog.db");
+    let left = skein_tests::Readers::default().document("lake.py", &["--catalog", catalog.to_str().unwrap(), "list"]);
+    assert_eq!(left, serde_json::json!({}), "no empty table stays in the catalog");
     assert_eq!(std::fs::read_dir(folder.path()).expect("it can be listed").count(), 1, "all lies in one folder");
 }

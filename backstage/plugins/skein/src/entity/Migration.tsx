@@ -3,6 +3,7 @@ import { useEntity } from '@backstage/plugin-catalog-react';
 import { Link } from '@backstage/ui';
 import { MIGRATION_ANNOTATION, type MigrationDetail } from '@skein/backstage-plugin-common';
 import { type Loaded, useRead } from '../api/hooks';
+import { Actions } from '../migration/Actions';
 import { MigrationView } from '../migration/MigrationView';
 import { Status } from '../migration/Status';
 import { Section, Stack } from '../parts/layout';
@@ -30,7 +31,8 @@ export function MigrationCard(): JSX.Element {
         {detail => (
           <>
             <Status detail={detail} />
-            <Link href={`${root}/${detail.row.id}`}>Plan, evidence and actions</Link>
+            <Actions detail={detail} />
+            <Link href={`${root}/${detail.row.id}`}>Plan and evidence</Link>
           </>
         )}
       </Await>

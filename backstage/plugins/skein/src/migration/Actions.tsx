@@ -11,7 +11,7 @@ import { useState } from 'react';
 import { useRead, useWrite } from '../api/hooks';
 import { useRights } from '../api/rights';
 import { ActionDialog, type ActionRequest, ACTIONS } from '../parts/ActionDialog';
-import { sentence } from '../parts/format';
+import { sentence, withNames } from '../parts/format';
 import { Rows } from '../parts/layout';
 import { Await, ProblemAlert, RequestAlert } from '../parts/problems';
 import styles from '../parts/styles.module.css';
@@ -80,11 +80,13 @@ function Turn({
       icon
       status={mine ? 'warning' : 'info'}
       title={mine ? 'This plan waits for you' : 'This plan waits for an approver'}
-      description={[
-        `${submittedBy} submitted it. It has ${given.length} of ${counted(wanted, 'approval')}.`,
-        ...given.map(({ by }) => `${by} has approved it.`),
-        refused ? `Skein would refuse yours: ${sentence(refused.why)}` : '',
-      ].join(' ')}
+      description={withNames(
+        [
+          `${submittedBy} submitted it. It has ${given.length} of ${counted(wanted, 'approval')}.`,
+          ...given.map(({ by }) => `${by} has approved it.`),
+          refused ? `Skein would refuse yours: ${sentence(refused.why)}` : '',
+        ].join(' '),
+      )}
     />
   );
 }

@@ -4,7 +4,7 @@ import { useRights } from '../api/rights';
 import { CutoverTab } from '../finish/CutoverTab';
 import { PartialRollback } from '../finish/PartialRollback';
 import { Verification } from '../finish/Verification';
-import { number, time } from '../parts/format';
+import { number, time, withNames } from '../parts/format';
 import { Rows, Section, Stack } from '../parts/layout';
 import { PhaseLabel } from '../parts/phases';
 import { SampleRows } from '../parts/SampleRows';
@@ -53,7 +53,12 @@ export function MigrationView({ detail }: { detail: MigrationDetail }): JSX.Elem
         title="History"
         heads={['When', 'Who', 'Phase', 'What']}
         rows={history
-          .map(item => [time(item.at_millis), item.actor, <PhaseLabel phase={item.phase} />, item.what])
+          .map(item => [
+            time(item.at_millis),
+            withNames(item.actor),
+            <PhaseLabel phase={item.phase} />,
+            withNames(item.what),
+          ])
           .reverse()}
       />
     ),

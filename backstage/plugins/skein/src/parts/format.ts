@@ -23,3 +23,8 @@ export function time(millis: number): string {
 export function sentence(text: string): string {
   return text.endsWith('.') ? text : `${text}.`;
 }
+
+/** Shortens references to users of the default namespace to their names. */
+export function withNames(text: string): string {
+  return text.replace(/\buser:default\//g, '');
+}

@@ -107,6 +107,16 @@ impl MetastoreTables {
         self.read_names(self.session()?).map_err(MetastoreError::into_failure)
     }
 
+    /// The locations of the `wanted` tables.
+    pub(crate) fn locations(&self, wanted: impl Fn(&TableName) -> bool) -> Result<BTreeSet<String>, Failure> {
+        let (names, mut session, mut locations) = (self.names()?, self.session()?, BTreeSet::new());
+        for name in names.iter().filter(|name| wanted(name)) {
+            let table = session.table_of(self.config.catalog.as_deref(), name).map_err(MetastoreError::into_failure)?;
+            locations.extend(table.and_then(|table| description(table, Vec::new()).location));
+        }
+        Ok(locations)
+    }
+
     /// A session with a metastore that has the configured catalog: Hive 2 would ignore its name, and later ones show it as empty.
     fn session(&self) -> Result<Session, Failure> {
         let mut session = Session::open(self.config.service()).map_err(MetastoreError::into_failure)?;

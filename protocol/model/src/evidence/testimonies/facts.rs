@@ -22,7 +22,7 @@ pub struct Facts {
     pub columns: Vec<ColumnFacts>,
 }
 
-/// What is known of one column of the source. What its type has not is absent.
+/// Figures of one source column. Those that do not apply to its type are absent.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ColumnFacts {

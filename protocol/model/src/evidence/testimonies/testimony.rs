@@ -20,17 +20,17 @@ pub const COMPARED: &str = "what the legacy engine computes, against";
 pub struct Testimony {
     /// The connection to the legacy engine.
     pub connection: ConnectionName,
-    /// Which engine answered, with its version; empty if none did.
+    /// The engine and its version; empty if none answered.
     pub engine: String,
-    /// Which rows are compared.
+    /// The rows that are compared.
     pub rows: Rows,
     /// The first query.
     pub query: String,
     /// How many queries there were: each about some partitions or some columns.
     pub queries: u32,
-    /// What the engine computed over the source.
+    /// The engine's figures for the source.
     pub expected: Facts,
-    /// What this side found: in the new table, or in the rows as they were read.
+    /// Skein's figures for the new table, or for the rows as read.
     pub found: Facts,
     /// Why the engine did not answer, where the policy lets the table be published all the same.
     #[serde(default, skip_serializing_if = "Option::is_none")]

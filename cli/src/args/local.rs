@@ -1,0 +1,99 @@
+//! Arguments of the commands that need no running node: `copy`, `init` and `assess`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use skein_protocol::policy::Glob;
+
+pub(super) const COPY_EXAMPLES: &str = "Examples:
+  skein copy /data/warehouse/music.db/plays lake
+  skein copy /data/warehouse lake --include 'music.*' --dry-run
+  skein copy thrift://metastore:9083 s3://lake/warehouse --include 'crm.*' --policy rules.yaml";
+
+/// How a source is read.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct SourceArgs {
+    /// Only these tables: patterns over database.table, comma-separated or repeated.
+    #[arg(long, value_delimiter = ',', value_name = "PATTERN")]
+    pub(crate) include: Vec<Glob>,
+    /// A file that describes the tables of a folder; text formats need one (`skein docs table-description`).
+    #[arg(long, value_name = "FILE")]
+    pub(crate) description: Option<String>,
+    /// A further folder in which tables or partitions may be stored; may be repeated.
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) root: Vec<String>,
+    /// An option of the object stores, such as aws_endpoint=URL; may be repeated. Keys come from the environment.
+    #[arg(long, value_name = "KEY=VALUE", value_parser = pair)]
+    pub(crate) storage: Vec<(String, String)>,
+}
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct CopyArgs {
+    /// The folder of a table, a database or a warehouse, on disk or in an object store; or thrift://HOST:PORT.
+    pub(crate) source: String,
+    /// The folder of the Iceberg warehouse, on disk or in an object store.
+    pub(crate) target: String,
+    #[command(flatten)]
+    pub(crate) reading: SourceArgs,
+    /// Rules and checks: a policy, or only keys of its `spec`.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) policy: Option<PathBuf>,
+    /// A REST catalog (https://…) or a Hive Metastore (thrift://…); by default the SQLite file catalog.db.
+    #[arg(long, value_name = "URL")]
+    pub(crate) catalog: Option<String>,
+    /// The folder for progress and evidence; by default TARGET/.skein, or ./skein-state for an object store.
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) state: Option<PathBuf>,
+    /// Show the plans and write nothing.
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+}
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct InitArgs {
+    /// The legacy tables: a folder, a location in an object store, or thrift://HOST:PORT.
+    #[arg(long)]
+    pub(crate) source: Option<String>,
+    /// The folder of the Iceberg warehouse, on disk or in an object store.
+    #[arg(long)]
+    pub(crate) target: Option<String>,
+    #[command(flatten)]
+    pub(crate) reading: SourceArgs,
+    /// A REST catalog (https://…) or a Hive Metastore (thrift://…); by default the SQLite file catalog.db.
+    #[arg(long, value_name = "URL")]
+    pub(crate) catalog: Option<String>,
+    /// The team that owns the first policy.
+    #[arg(long)]
+    pub(crate) team: Option<String>,
+    /// The address of the node's API and console.
+    #[arg(long, default_value = "127.0.0.1:7400")]
+    pub(crate) listen: std::net::SocketAddr,
+    /// The folder for the two files and the node's data.
+    #[arg(long, default_value = ".")]
+    pub(crate) dir: PathBuf,
+}
+
+#[derive(Debug, Clone, Args)]
+pub(crate) struct AssessArgs {
+    /// A connection of the node; or, without a node, a path with a slash, a location in an object store, or thrift://HOST:PORT.
+    pub(crate) source: String,
+    #[command(flatten)]
+    pub(crate) reading: SourceArgs,
+    /// Also write one HTML file with charts.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) html: Option<PathBuf>,
+    /// Also write the policies of the waves into this folder, which must be new or empty.
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) waves: Option<PathBuf>,
+    /// The team that owns those policies. Only tables that it may read are assessed.
+    #[arg(long)]
+    pub(crate) team: Option<String>,
+    /// Their target connection; by default the node's only one, or `lake`.
+    #[arg(long, value_name = "CONNECTION")]
+    pub(crate) target: Option<String>,
+}
+
+fn pair(text: &str) -> Result<(String, String), String> {
+    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE")?;
+    Ok((key.to_owned(), value.to_owned()))
+}

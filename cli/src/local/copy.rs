@@ -1,0 +1,233 @@
+//! `copy`: migrates tables with nothing else set up.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail};
+use serde_json::{Map, Value, json};
+use skein_protocol::api::{Action, ActionAnswer, ActionRequest, ApplyAnswer, MigrationDetail, MigrationRow, Report};
+use skein_protocol::connection::is_object;
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::Generation;
+use skein_protocol::ledger::Phase;
+use skein_protocol::policy::{self, Policy};
+
+use super::connections::{absolute, is_metastore, lake, legacy};
+use super::{OwnNode, scratch, write};
+use crate::args::{CopyArgs, Format};
+use crate::client::Client;
+use crate::commands::migrations::{act, rounds};
+use crate::commands::{plan, wait};
+use crate::exit::Exit;
+use crate::input::read_policy;
+use crate::output::{self, Table, note};
+
+const POLICY: &str = "copy";
+/// Tables that are listed one by one. `-o json` has all.
+const LISTED: usize = 20;
+
+pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
+    let (source, target) = (absolute(&arguments.source)?, absolute(&arguments.target)?);
+    let (document, policy) = policy_of(arguments)?;
+    let mut reading = arguments.reading.clone();
+    reading.include.clone_from(&policy.spec.source.include);
+    let state = match &arguments.state {
+        Some(state) => PathBuf::from(absolute(&state.to_string_lossy())?),
+        None if is_object(&target) => PathBuf::from(absolute("skein-state")?),
+        None => Path::new(&target).join(".skein"),
+    };
+    for (what, written) in [("target", Path::new(&target)), ("folder for progress", &state)] {
+        if written.starts_with(&source) {
+            bail!(
+                "the {what} {} is inside the source, which is never written to\nnext: name a folder beside it",
+                written.display()
+            );
+        }
+    }
+    let connections = json!({ "legacy": legacy(&source, &reading)?, "lake": lake(&target, arguments.catalog.as_deref(), &state, &reading)? });
+    if arguments.dry_run {
+        // A node on the real state would go on with what it had begun.
+        let folder = scratch()?;
+        return dry_run(&OwnNode::start(folder.path(), &connections)?.client, &document, format);
+    }
+    let pair = format!("{source}\n{target}\n{}", arguments.catalog.as_deref().unwrap_or_default());
+    let folder = state.join(Hash256::of(pair.as_bytes()).short());
+    let node = OwnNode::start(&folder, &connections)?;
+    let exit = copy(&node.client, &folder, (&document, &policy), format)?;
+    node.stop().map(|()| exit)
+}
+
+/// The policy of the command: the file's rules, with the command's source and target, and without an approval.
+fn policy_of(arguments: &CopyArgs) -> Result<(String, Policy)> {
+    let name = arguments.policy.as_ref().map_or_else(|| "the policy".to_owned(), |file| file.display().to_string());
+    let text = arguments.policy.as_deref().map(read_policy).transpose()?.unwrap_or_default();
+    // This reader refuses a key that is there twice.
+    let given: serde_yaml_ng::Value = serde_yaml_ng::from_str(&text).with_context(|| format!("{name} is not YAML"))?;
+    let given: Option<Map<String, Value>> = serde_json::to_value(given)
+        .and_then(serde_json::from_value)
+        .with_context(|| format!("{name} is not a mapping"))?;
+    let given = given.unwrap_or_default();
+    let mut spec = given.get("spec").cloned().unwrap_or(Value::Object(given));
+    if !spec.is_object() || ["source", "target"].iter().any(|key| spec.get(key).is_some_and(|value| !value.is_object()))
+    {
+        bail!("{name}: spec, source and target must be mappings\nnext: `skein docs policy` has examples");
+    }
+    if let Some(key) = ["follow", "cutover"].into_iter().find(|key| spec.get(key).is_some()) {
+        bail!(
+            "{name} has `{key}`, which needs a node that keeps running\nnext: set one up with `skein init`, or run `skein copy` again to catch up"
+        );
+    }
+    if !arguments.reading.include.is_empty() {
+        spec["source"]["include"] = json!(arguments.reading.include);
+    } else if spec["source"]["include"].is_null() {
+        if is_metastore(&arguments.source) {
+            bail!(
+                "a metastore needs --include\nnext: add --include 'DATABASE.*', or --include '*.*' for all its tables"
+            );
+        }
+        spec["source"]["include"] = json!(["*.*"]);
+    }
+    (spec["source"]["connection"], spec["target"]["connection"]) = ("legacy".into(), "lake".into());
+    spec["approval"] = json!({ "required": false });
+    let metadata = json!({ "name": POLICY, "owner": POLICY });
+    let document =
+        json!({ "apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": metadata, "spec": spec }).to_string();
+    match policy::parse(&document) {
+        Ok(policy) => Ok((document, policy)),
+        Err(errors) => {
+            let hint = |hint: &Option<String>| hint.as_ref().map(|hint| format!(" ({hint})")).unwrap_or_default();
+            let errors: String = errors
+                .iter()
+                .map(|error| format!("\n  {}: {}{}", error.path, error.message, hint(&error.hint)))
+                .collect();
+            bail!("{name} is not valid:{errors}\nnext: correct it; `skein docs policy` has every key")
+        }
+    }
+}
+
+fn dry_run(client: &Client, document: &str, format: Format) -> Result<Exit> {
+    let (planned, totals, _) = plan::planned(client, document)?;
+    if !output::document(format, &json!({ "datasets": planned, "totals": totals }))? {
+        output::print(&if let [one] = planned.as_slice() { plan::whole(one) } else { plan::table(&planned) })?;
+        output::say(&plan::summary(&totals))?;
+    }
+    Ok(if totals.refused == 0 { Exit::Success } else { Exit::NotCommitted })
+}
+
+fn copy(client: &Client, folder: &Path, (document, policy): (&str, &Policy), format: Format) -> Result<Exit> {
+    let selected = || -> Result<Vec<MigrationRow>> {
+        let all = client.migrations(&[], u32::MAX)?.items.into_iter();
+        Ok(all.filter(|row| policy.spec.source.selects(&row.dataset) && row.phase != Phase::Cancelled).collect())
+    };
+    let before = selected()?;
+    let rules = check_rules(folder, policy, &before)?;
+    let applied: ApplyAnswer = client.post_policy("/v1/policies", &[("reason", "skein copy")], document, None)?;
+    write(&rules_file(folder, applied.generation), &rules)?;
+    if !before.is_empty() {
+        let done: u64 = before.iter().map(|row| u64::from(row.batches_done)).sum();
+        note!("resuming: {} done already", output::counted(done, "batch is", "batches are"));
+    }
+    let was_stopped = |row: &&MigrationRow| matches!(row.phase, Phase::Paused | Phase::Quarantined);
+    let stopped: Vec<_> = before.iter().filter(was_stopped).map(|row| row.id).collect();
+    for migrations in stopped.chunks(act::MIGRATIONS_PER_REQUEST).map(<[_]>::to_vec) {
+        // One that cannot be retried keeps its problem, which is shown at the end.
+        let request =
+            ActionRequest { action: Action::Retry, migrations, seen: Vec::new(), reason: "skein copy".to_owned() };
+        let _: ActionAnswer = client.post("/v1/actions", &request)?;
+    }
+    wait::until(client, POLICY, wait::at_rest)?;
+    let (_, answer) = rounds::request(client, before.into_iter().filter(is_published).collect(), true)?;
+    for one in answer.refused {
+        note!("published earlier, and not compared with its source now: {}", one.problem);
+    }
+    conclude(client, folder, &selected()?, format)
+}
+
+/// A published table keeps the rules that it was made with, so other rules would be passed over in silence.
+fn check_rules(folder: &Path, policy: &Policy, before: &[MigrationRow]) -> Result<String> {
+    let mut rules = serde_json::to_value(&policy.spec)?;
+    (rules["source"], rules["run"]) = (Value::Null, Value::Null);
+    let rules = rules.to_string();
+    let generations: BTreeMap<_, _> =
+        before.iter().filter(|row| is_published(row)).map(|row| (row.generation, row)).collect();
+    for (generation, row) in generations {
+        // A command that is killed just after it has applied the policy leaves no file.
+        if std::fs::read_to_string(rules_file(folder, generation)).is_ok_and(|earlier| earlier != rules) {
+            bail!(
+                "{} was published with other rules\nnext: pass the same --policy as then, or name another TARGET",
+                row.target
+            );
+        }
+    }
+    Ok(rules)
+}
+
+fn rules_file(folder: &Path, generation: Generation) -> PathBuf {
+    folder.join(format!("rules-{generation}.json"))
+}
+
+fn is_published(row: &MigrationRow) -> bool {
+    row.phase == Phase::Committed || row.follow.is_some()
+}
+
+fn conclude(client: &Client, folder: &Path, rows: &[MigrationRow], format: Format) -> Result<Exit> {
+    let is_done = |row: &&MigrationRow| {
+        row.phase == Phase::Committed
+            && row.problem.is_none()
+            && row.follow.as_ref().is_none_or(|follow| follow.behind == 0)
+    };
+    let (done, others): (Vec<_>, Vec<_>) = rows.iter().partition(is_done);
+    let exit = if others.is_empty() { Exit::Success } else { Exit::NotCommitted };
+    let report = |row: &MigrationRow| client.get::<Report>(&format!("/v1/migrations/{}/report", row.id), &[]);
+    if format != Format::Table {
+        let reports: Vec<Report> = rows.iter().map(report).collect::<Result<_>>()?;
+        return output::document(format, &json!({ "tables": reports })).map(|_| exit);
+    }
+    let reports: Vec<Report> = done.iter().take(LISTED).map(|row| report(row)).collect::<Result<_>>()?;
+    let mut table = Table::new(&["TABLE", ">ROWS", "?CHECKSUM EXPECTED", "READ BACK"]);
+    for report in &reports {
+        let row = &report.migration.row;
+        let sums = match (&report.table, row.follow.as_ref().filter(|follow| follow.rounds > 0)) {
+            (Some(evidence), None) if evidence.expected == evidence.found => {
+                [evidence.expected.sum.to_string(), "equal".to_owned()]
+            }
+            _ => [String::new(), "equal in each round".to_owned()],
+        };
+        let rows = output::number(row.follow.as_ref().map_or(row.rows_out, |follow| follow.rows));
+        table.row([row.target.to_string(), rows].into_iter().chain(sums).map(Into::into).collect());
+    }
+    output::print(&table.render())?;
+    if let Some(first) = reports.first() {
+        let all = format!(
+            "{} tables are published. Each was read back and equals its source under the rules.",
+            output::number(done.len() as u64)
+        );
+        output::say(&format!("\n{}\n", if done.len() == 1 { &first.verdict } else { &all }))?;
+        for hint in &first.readers {
+            output::print(&format!(
+                "\n{}\n{}\n",
+                output::bold(&format!("to read {} with {}", first.migration.row.target, hint.reader)),
+                hint.command
+            ))?;
+        }
+    }
+    let mut problems = Vec::new();
+    for row in others {
+        match client.get::<MigrationDetail>(&format!("/v1/migrations/{}", row.id), &[])?.problem {
+            Some(problem) => problems.push((row.dataset.to_string(), problem)),
+            None => note!(
+                "{} is behind its source: {}",
+                row.dataset,
+                row.follow.as_ref().map_or("", |one| one.question.as_ref().unwrap_or(&one.summary))
+            ),
+        }
+    }
+    if exit != Exit::Success {
+        eprint!("\n{}", output::by_cause("stopped", problems.iter().map(|(name, problem)| (name.clone(), problem))));
+        note!(
+            "next: mend that and run the same command again. The node's log is {}",
+            folder.join("node.log").display()
+        );
+    }
+    Ok(exit)
+}

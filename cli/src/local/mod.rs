@@ -1,0 +1,98 @@
+//! Commands that start a node of their own, for as long as they run.
+
+pub(crate) mod assess;
+mod connections;
+pub(crate) mod copy;
+pub(crate) mod init;
+
+use std::fs::{DirBuilder, File};
+use std::io::{BufRead, BufReader};
+use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+use anyhow::{Context, Result, bail};
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::{Value, json};
+
+use crate::args::Connection;
+use crate::client::Client;
+use crate::node_program;
+
+/// A node that listens on loopback, for the holder of its token alone. It ends with this process, however that ends.
+#[derive(Debug)]
+struct OwnNode {
+    client: Client,
+    child: Child,
+}
+
+impl OwnNode {
+    /// Starts a node whose configuration, data and log are in `folder`.
+    fn start(folder: &Path, connections: &Value) -> Result<Self> {
+        let made = DirBuilder::new().recursive(true).mode(0o700).create(folder);
+        made.with_context(|| format!("{} cannot be made", folder.display()))?;
+        let (file, data, log) = (folder.join("node.yaml"), folder.join("data"), folder.join("node.log"));
+        let config =
+            json!({ "node": { "listen": "127.0.0.1:0", "tls": "off", "dataDir": data }, "connections": connections });
+        write(&file, &yaml(&config)?)?;
+        let mut child = Command::new(node_program::find()?)
+            .args(["--attached", "--config"])
+            .arg(&file)
+            .env_remove("SKEIN_JOIN")
+            // Ctrl-C must not reach the node, which would take its time to drain.
+            .process_group(0)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(File::create(&log).with_context(|| format!("{} cannot be written", log.display()))?)
+            .spawn()
+            .context("skein-node cannot be started")?;
+        let mut line = String::new();
+        BufReader::new(child.stdout.as_mut().context("skein-node has no output")?).read_line(&mut line)?;
+        let Some(server) = line.split([' ', ';']).find(|word| word.starts_with("http://")) else {
+            child.wait()?;
+            let said = std::fs::read_to_string(&log)?;
+            bail!("{}", said.rsplit_once("error: ").map_or(said.as_str(), |(_, error)| error).trim_end());
+        };
+        let connection = Connection {
+            server: vec![server.to_owned()],
+            token_file: Some(data.join("token")),
+            ..Connection::default()
+        };
+        Ok(Self { client: Client::of_own_node(&connection)?, child })
+    }
+
+    /// Lets the node finish its work and close its ledger.
+    fn stop(mut self) -> Result<()> {
+        // Waiting closes the node's input, which would end it at once.
+        let _input = self.child.stdin.take();
+        kill_process(Pid::from_child(&self.child), Signal::TERM).context("the node cannot be stopped")?;
+        self.child.wait().map(drop).context("the node cannot be waited for")
+    }
+}
+
+impl Drop for OwnNode {
+    fn drop(&mut self) {
+        // Its folder may be removed next. There is nothing to do about a failure to wait.
+        let _ = self.child.wait();
+    }
+}
+
+/// A node would take `${…}` for a reference to a secret.
+fn yaml(config: &Value) -> Result<String> {
+    let text = serde_yaml_ng::to_string(config)?;
+    match text.lines().find(|line| line.contains("${")) {
+        Some(line) => {
+            bail!("`${{` cannot be part of a path or an option: {}\nnext: use a link with another name", line.trim())
+        }
+        None => Ok(text),
+    }
+}
+
+fn write(file: &Path, text: &str) -> Result<()> {
+    std::fs::write(file, text).with_context(|| format!("{} cannot be written", file.display()))
+}
+
+fn scratch() -> Result<tempfile::TempDir> {
+    tempfile::Builder::new().prefix("skein-").tempdir().context("a temporary folder cannot be made")
+}

@@ -1,0 +1,215 @@
+//! The assessment of a connection: its form, its progress, and the result as a page and as files.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, REFRESH};
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::{assessments, connections};
+use skein_node::api::request::auth::Caller;
+use skein_protocol::assess::{AssessRequest, AssessedTable, Assessment, TableGroup, TableStatus};
+use skein_protocol::ids::TableName;
+use skein_protocol::shown::{bytes, number, time};
+
+use crate::parts::chart::{self, Part};
+use crate::parts::form::{Fields, invalid};
+use crate::parts::page::{ErrorPage, counted, encoded, inside, progress};
+use crate::session::check_form;
+use crate::{Page, Visitor, assets};
+
+const AT: &str = "/console/assessments";
+/// Rows of each list. The CSV file has all tables.
+const LISTED: usize = 50;
+const BARS: usize = 8;
+
+pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>) -> Page {
+    let mut sources = connections::rows(&api.core.config);
+    sources.retain(|row| row.source);
+    sources.sort_by_key(|row| row.target);
+    let content = html! {
+        p.about { "An assessment reads the metadata of every table and a few samples. It writes nothing to source or target." }
+        form.filter method="post" action=(AT) {
+            input type="hidden" name="csrf" value=(visitor.csrf);
+            div { label for="connection" { "Connection" } select #connection name="connection" { @for row in &sources { option { (row.name) } } } }
+            div { label for="include" { "Only these tables" } input #include name="include" placeholder="sales.*, crm.*"; }
+            button.primary type="submit" { "Assess" }
+        }
+        @for row in &sources { @if let Some((_, result)) = assessments::last(&api, &visitor.caller, &row.name) {
+            p { a href={ (AT) "/" (encoded(&row.name.0)) } { "Your last assessment of " (row.name) } @if result.is_none() { " is running" } }
+        } }
+    };
+    Ok(inside(&visitor, AT, "Assessment", content))
+}
+
+pub(crate) async fn start(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    body: Bytes,
+) -> Result<Redirect, ErrorPage> {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    fields.only(&["csrf", "connection", "include"]).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    let include = fields.one("include").split([',', ' ']).filter(|pattern| !pattern.is_empty()).map(str::parse);
+    let include = include.collect::<Result<_, _>>().map_err(|error| oops(invalid(format!("{error}"))))?;
+    let (connection, request) = (fields.one("connection"), AssessRequest { include, ..AssessRequest::default() });
+    assessments::start(&api, &visitor.caller, connection.into(), request).await.map_err(oops)?;
+    Ok(Redirect::to(&format!("{AT}/{}", encoded(connection))))
+}
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Result<Response, ErrorPage> {
+    let (title, own) = (format!("Assessment of {name}"), format!("{AT}/{}", encoded(&name)));
+    if let Some((seen, None)) = assessments::last(&api, &visitor.caller, &name.as_str().into()) {
+        let content = html! { p.card {
+            (progress(seen.inspected, seen.tables, "Tables")) " tables are inspected."
+            @if seen.inspected == seen.tables { " Samples are being measured." }
+        } };
+        return Ok(([(REFRESH, "1")], inside(&visitor, AT, &title, content)).into_response());
+    }
+    let assessment =
+        assessments::result(&api, &visitor.caller, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
+    let content = html! {
+        p.screen-only { @for (file, label) in [("html", "As one HTML file"), ("csv", "All tables (CSV)"), ("json", "As JSON")] {
+            a.button href={ (own) "/assessment." (file) } { (label) } " "
+        } }
+        (whole(&assessment, Some(&own)))
+    };
+    Ok(inside(&visitor, AT, &title, content).into_response())
+}
+
+pub(crate) async fn download(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path((name, file)): Path<(String, String)>,
+) -> Result<Response, ErrorPage> {
+    let oops = |error| ErrorPage::new(&visitor, error);
+    let assessment = assessments::result(&api, &visitor.caller, &name).map_err(oops)?;
+    let mut policies = assessment.waves.iter().flat_map(|wave| &wave.policies);
+    let body = match (file.as_str(), policies.find(|policy| file.strip_suffix(".yaml") == Some(&policy.name))) {
+        ("assessment.html", _) => filed(&assessment).into_response(),
+        ("assessment.csv", _) => {
+            ([(CONTENT_TYPE, "text/csv; charset=utf-8")], assessments::csv(&assessment).map_err(oops)?).into_response()
+        }
+        ("assessment.json", _) => axum::Json(&*assessment).into_response(),
+        (_, Some(policy)) => policy.document.clone().into_response(),
+        _ => return Err(oops(ApiError::not_found(format!("the file {file}"), "choose one on the assessment's page"))),
+    };
+    Ok(([(CONTENT_DISPOSITION, format!("attachment; filename=\"{file}\""))], body).into_response())
+}
+
+/// The API's route for the HTML file.
+pub(crate) async fn file(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Markup, ApiError> {
+    Ok(filed(&*assessments::result(&api, &caller, &name)?))
+}
+
+/// One file that loads nothing and leads nowhere.
+fn filed(assessment: &Assessment) -> Markup {
+    let title = format!("Assessment of {}", assessment.connection);
+    html! { (DOCTYPE) html lang="en" {
+        head {
+            meta charset="utf-8";
+            meta name="viewport" content="width=device-width, initial-scale=1";
+            title { (title) }
+            style { (PreEscaped(assets::STYLE.content)) }
+        }
+        body { main { h1 { (title) } (whole(assessment, None)) } }
+    } }
+}
+
+fn whole(assessment: &Assessment, own: Option<&str>) -> Markup {
+    let totals = &assessment.totals;
+    let colours = ["good", "asks", "bad", "over", "runs"];
+    let statuses = TableStatus::ALL.into_iter().zip(colours);
+    let statuses: Vec<Part> = statuses
+        .map(|(status, kind)| Part { name: status.label().to_owned(), value: totals.count(status), kind })
+        .collect();
+    let sizes = |groups: &[TableGroup]| {
+        let parts =
+            groups.iter().take(BARS).map(|group| Part { name: group.name.clone(), value: group.bytes, kind: "runs" });
+        chart::bars(&parts.collect::<Vec<_>>(), bytes)
+    };
+    html! {
+        p.about { "As of " (time(assessment.at_millis)) "." }
+        p.verdict { (number(totals.count(TableStatus::Ready))) " of " (counted(totals.tables - totals.count(TableStatus::View), "table", "tables")) " can be copied as they are." }
+        dl.tiles {
+            div { dt { "Data" } dd { (bytes(totals.bytes)) small { "in " (counted(totals.partitions, "partition", "partitions")) } } }
+            div { dt { "Files" } dd { (number(totals.files)) small { (number(totals.small_files)) " below 8 MiB" } } }
+            div { dt { "Still written" } dd { (number(totals.active)) small { "tables" } } }
+        }
+        div.columns {
+            section.card { h2 { "Readiness" } (chart::stacked("Tables", &statuses)) (chart::legend(&statuses)) }
+            section.card { h2 { "Estimate" } @match &assessment.estimate {
+                Some(estimate) => { (crate::parts::page::facts(estimate.lines().map(|(name, value)| (name, html! { (value) })).into())) p.hint { (estimate.basis()) } }
+                None => p { "There is none: no sample could be measured." },
+            } }
+            section.card { h2 { "Largest databases" } (sizes(&assessment.databases)) }
+            section.card { h2 { "Formats" } (sizes(&assessment.formats)) }
+        }
+        (listed("Waves", &["Wave", "Tables that are", "#Tables", "#Size", "Views after it", "Policies"], &assessment.waves, |wave| vec![
+            html! { (wave.number) }, html! { (wave.title) }, html! { (number(wave.tables)) }, html! { (bytes(wave.bytes)) }, names(&wave.views, wave.views.len() as u64),
+            html! { @for policy in &wave.policies { @match own { Some(own) => a href={ (own) "/" (policy.name) ".yaml" } { (policy.name) }, None => (policy.name) } " " } },
+        ]))
+        (listed("Decisions and refusals", &["Cause", "#Tables", "For example", "Cure"], &assessment.causes, |cause| vec![
+            html! { code { (cause.example.code) } br; small { (cause.status.label()) } }, html! { (number(cause.count)) },
+            html! { (names(&cause.tables, cause.count)) br; small { (cause.example.what) ": " (cause.example.why) } }, html! { (cause.example.next) },
+        ]))
+        (groups("By database", "Database", &assessment.databases))
+        (groups("By owner", "Owner", &assessment.owners))
+        (listed("Still written", &["Table", "How often", "Last write", "#Size"], &assessment.active(), |table| vec![
+            html! { (table.name) }, html! { (table.frequency()) }, html! { (table.last_write_millis.map(time).unwrap_or_default()) }, html! { (bytes(table.bytes)) },
+        ]))
+        (listed("Small files", &["Table", "#Small files", "#Partitions", "#Mean file"], &assessment.fragmented(), |table| vec![
+            html! { (table.name) }, html! { (number(table.small_files)) }, html! { (number(table.partitions)) }, html! { (bytes(table.bytes / table.files)) },
+        ]))
+        (listed("Views", &["View", "Reads", "After wave"], &assessment.views(), |view: &&AssessedTable| vec![
+            html! { (view.name) }, names(&view.reads, view.reads.len() as u64), html! { (view.wave.map_or_else(|| "–".to_owned(), |wave| wave.to_string())) },
+        ]))
+    }
+}
+
+fn names(names: &[TableName], count: u64) -> Markup {
+    let shown: Vec<String> = names.iter().take(5).map(ToString::to_string).collect();
+    html! { (shown.join(", ")) @if count > shown.len() as u64 { " and " (number(count - shown.len() as u64)) " more" } }
+}
+
+fn groups(title: &str, name: &str, groups: &[TableGroup]) -> Markup {
+    let heads =
+        [name, "#Tables", "#Ready", "#Decision", "#Refused", "#Still written", "#Partitions", "#Files", "#Size"];
+    listed(title, &heads, groups, |group| {
+        let [ready, decision, refused, ..] = TableStatus::ALL.map(|status| group.count(status));
+        let counts = [group.tables, ready, decision, refused, group.active, group.partitions, group.files].map(number);
+        [group.name.clone()]
+            .into_iter()
+            .chain(counts)
+            .chain([bytes(group.bytes)])
+            .map(|text| html! { (text) })
+            .collect()
+    })
+}
+
+/// A table with a title, or nothing without rows. A head that begins with `#` is that of numbers.
+fn listed<T>(title: &str, heads: &[&str], rows: &[T], cells: impl Fn(&T) -> Vec<Markup>) -> Markup {
+    html! { @if !rows.is_empty() {
+        h2 { (title) }
+        div.scrolls tabindex="0" role="region" aria-label=(title) { table.dense {
+            thead { tr { @for head in heads { th.number[head.starts_with('#')] scope="col" { (head.trim_start_matches('#')) } } } }
+            tbody { @for row in rows.iter().take(LISTED) { tr { @for (at, (head, cell)) in heads.iter().zip(cells(row)).enumerate() {
+                @if at == 0 { th scope="row" { (cell) } } @else { td.number[head.starts_with('#')] data-label=(head.trim_start_matches('#')) { (cell) } }
+            } } } }
+        } }
+        @if rows.len() > LISTED { p.hint { (number((rows.len() - LISTED) as u64)) " more are in the CSV file." } }
+    } }
+}

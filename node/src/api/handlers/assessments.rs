@@ -1,0 +1,318 @@
+//! Runs assessments in the background and keeps their results. They read metadata and samples, and record nothing.
+//!
+//! A result stays in the memory of the node that made it, for its caller alone: it holds what that caller may see.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
+use futures::{StreamExt, stream};
+use skein_protocol::access::tables::EVERY_TEAM;
+use skein_protocol::access::{Permission, Rights};
+use skein_protocol::assess::estimate::{self, Estimate, NodeCosts};
+use skein_protocol::assess::{self, AssessProgress, AssessRequest, AssessedTable, Assessment, TableStatus};
+use skein_protocol::data_plane::Failure;
+use skein_protocol::follow::BACKUP_SUFFIX;
+use skein_protocol::ids::{ConnectionName, TableName};
+use skein_protocol::plan::trial::{MeasuredBatch, Trial};
+use skein_protocol::problem::{Code, Problem};
+use skein_protocol::{policy, shown};
+use tokio::sync::watch;
+
+use super::{connections, reports};
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::request::auth::Caller;
+use crate::api::request::extract;
+use crate::core::Core;
+use crate::task::Task;
+
+/// Assessments that a node keeps. One of 15,000 tables takes about 10 MB.
+const KEPT: usize = 8;
+/// The owner of the waves' policies if nothing names one.
+const DEFAULT_TEAM: &str = "migration";
+
+/// The caller's name and rights, and the connection.
+type Key = (String, Rights, ConnectionName);
+
+#[derive(Debug, Clone, Default)]
+struct Outcome {
+    progress: AssessProgress,
+    result: Option<Arc<Assessment>>,
+}
+
+/// The assessments of a node, the newest last. Dropping one ends its work.
+#[derive(Debug, Default)]
+pub(crate) struct Assessments(Mutex<VecDeque<(Key, watch::Receiver<Outcome>, Task)>>);
+
+fn key(caller: &Caller, connection: &ConnectionName) -> Key {
+    (caller.name.clone(), caller.rights.clone(), connection.clone())
+}
+
+/// Starts an assessment, in the place of the caller's last one of this connection.
+///
+/// # Errors
+/// When the connection cannot be listed, nothing is selected, or the team is not the caller's.
+pub async fn start(
+    api: &Api,
+    caller: &Caller,
+    connection: ConnectionName,
+    request: AssessRequest,
+) -> Result<AssessProgress, ApiError> {
+    let core = api.core.clone();
+    if let Some(team) = &request.team {
+        caller.rights_in(team, Permission::Operate, "an assessment")?;
+    }
+    let mut targets =
+        core.config.connections.iter().filter(|(name, one)| one.kind() == "iceberg" && **name != connection);
+    let only = targets.next().filter(|_| targets.next().is_none()).map(|(name, _)| name.clone());
+    let target = request.target.clone().or(only).unwrap_or_else(|| "lake".into());
+    check_names(request.team.as_deref().unwrap_or(DEFAULT_TEAM), &target)?;
+    let (listing, rules) = (connections::listing(api, caller, &connection).await?, core.config.rules_of(&connection));
+    let is_wanted = |name: &&TableName| {
+        (request.include.is_empty() || request.include.iter().any(|pattern| pattern.matches(name)))
+            && request.team.as_ref().is_none_or(|team| rules.allow(team, name))
+            && !name.table.ends_with(BACKUP_SUFFIX)
+    };
+    let names: Vec<TableName> = listing.iter().filter(is_wanted).cloned().collect();
+    if names.is_empty() {
+        let (what, why) =
+            (format!("the assessment of {connection}"), format!("none of its {} tables is selected", listing.len()));
+        return Err(Problem::new(
+            Code::NothingSelected,
+            what,
+            why,
+            "check the source and the patterns, which are over database.table",
+        )
+        .into());
+    }
+    let progress = AssessProgress { tables: names.len() as u64, ..AssessProgress::default() };
+    let (outcome, seen) = watch::channel(Outcome { progress: progress.clone(), result: None });
+    let teams =
+        request.team.map(|team| vec![team]).or_else(|| Some(caller.rights.teams.clone()?.into_iter().collect()));
+    let key = key(caller, &connection);
+    let job = Job { core, connection, target, rights: caller.rights.clone(), teams, outcome };
+    let mut kept = api.assessments.0.lock().unwrap_or_else(PoisonError::into_inner);
+    kept.retain(|(other, ..)| *other != key);
+    if kept.len() >= KEPT {
+        let done = kept.iter().position(|(_, seen, _)| seen.borrow().progress.is_done);
+        let busy = || {
+            Problem::new(
+                Code::NodeBusy,
+                "the assessment",
+                format!("{KEPT} others are running on this node"),
+                "try again later, or ask another node",
+            )
+        };
+        kept.remove(done.ok_or_else(busy)?);
+    }
+    kept.push_back((key, seen, Task::start(job.run(names))));
+    Ok(progress)
+}
+
+/// Refuses a team or a target that no policy could name.
+fn check_names(team: &str, target: &ConnectionName) -> Result<(), ApiError> {
+    let spec =
+        serde_json::json!({ "source": { "connection": "a", "include": ["a.a"] }, "target": { "connection": target } });
+    let document = serde_json::json!({ "apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": { "name": "a", "owner": team }, "spec": spec });
+    let first = policy::parse(&document.to_string()).err().into_iter().flatten().next();
+    first.map_or(Ok(()), |error| Err(ApiError::invalid("the team or the target", error.message, "correct the name")))
+}
+
+/// The progress of the caller's last assessment, and its result once there is one.
+#[must_use]
+pub fn last(
+    api: &Api,
+    caller: &Caller,
+    connection: &ConnectionName,
+) -> Option<(AssessProgress, Option<Arc<Assessment>>)> {
+    let (key, kept) = (key(caller, connection), api.assessments.0.lock().unwrap_or_else(PoisonError::into_inner));
+    let Outcome { progress, result } = kept.iter().find(|(other, ..)| *other == key)?.1.borrow().clone();
+    Some((progress, result))
+}
+
+fn missing(connection: &str) -> ApiError {
+    ApiError::not_found(
+        format!("a finished assessment of {connection} on this node"),
+        "start one, and wait until it is done",
+    )
+}
+
+/// The result of the caller's last assessment.
+///
+/// # Errors
+/// When this node has none.
+pub fn result(api: &Api, caller: &Caller, connection: &str) -> Result<Arc<Assessment>, ApiError> {
+    last(api, caller, &connection.into()).and_then(|(_, result)| result).ok_or_else(|| missing(connection))
+}
+
+struct Job {
+    core: Arc<Core>,
+    connection: ConnectionName,
+    target: ConnectionName,
+    rights: Rights,
+    /// The teams that may own the policies; none if any may.
+    teams: Option<Vec<String>>,
+    outcome: watch::Sender<Outcome>,
+}
+
+impl Job {
+    async fn run(self, names: Vec<TableName>) {
+        let (core, at_millis) = (&self.core, self.core.now());
+        let selected = core.ledger.read(|state| connections::migrated(state, &self.rights, &self.connection));
+        let inspections = stream::iter(names).map(|name| self.inspect(name, at_millis)).buffered(core.config.slots);
+        let counted = inspections.inspect(|_| self.outcome.send_modify(|outcome| outcome.progress.inspected += 1));
+        let (mut tables, mut micros): (Vec<AssessedTable>, Vec<u64>) = counted.unzip().await;
+        for table in
+            tables.iter_mut().filter(|table| table.status != TableStatus::View && selected.contains_key(&table.name))
+        {
+            (table.status, table.problem, table.batches) = (TableStatus::Selected, None, 0);
+        }
+        micros.sort_unstable();
+        let node = NodeCosts {
+            slots: core.config.slots as u64,
+            commit_micros: core.ledger.metrics().stats().commit.p50_micros,
+            inspection_micros: micros[micros.len() / 2],
+        };
+        let estimate = Estimate::of(&tables, &self.measure(&tables).await, node);
+        let result = Assessment::of((self.connection.clone(), &self.target), at_millis, tables, estimate, &|name| {
+            self.team_of(name)
+        });
+        self.outcome.send_modify(|outcome| (outcome.progress.is_done, outcome.result) = (true, Some(Arc::new(result))));
+    }
+
+    /// A team that may read the table, and for which the caller may apply a policy.
+    fn team_of(&self, name: &TableName) -> String {
+        let rules = self.core.config.rules_of(&self.connection);
+        let named = rules.access.iter().flatten().flat_map(|rule| &rule.teams).filter(|team| *team != EVERY_TEAM);
+        let teams: Vec<&String> = self.teams.as_ref().map_or_else(|| named.collect(), |teams| teams.iter().collect());
+        teams.into_iter().find(|team| rules.allow(team, name)).map_or_else(|| DEFAULT_TEAM.to_owned(), String::clone)
+    }
+
+    /// A table's row, and the microseconds that it took.
+    async fn inspect(&self, name: TableName, now: u64) -> (AssessedTable, u64) {
+        let (core, began) = (&self.core, self.core.env.clock.monotonic());
+        let assessed = match core.act(|plane| plane.inspect_alone(self.connection.clone(), name.clone())).await {
+            Ok(inspection) => core
+                .compute(move || AssessedTable::of(&inspection, now))
+                .await
+                .map_err(|error| ApiError::from(error).into_problem()),
+            Err(failure) => Err(failure.problem),
+        };
+        let mut table = assessed.unwrap_or_else(|problem| AssessedTable::unreadable(name, problem));
+        if let Some(problem) = table.problem.as_mut().filter(|_| self.teams.is_some()) {
+            let (rules, team) = (core.config.rules_of(&self.connection), self.team_of(&table.name));
+            for text in [&mut problem.why, &mut problem.next] {
+                *text = rules.without_foreign_names(&team, &table.name, text);
+            }
+        }
+        (table, u64::try_from(core.env.clock.monotonic().saturating_sub(began).as_micros()).unwrap_or(u64::MAX))
+    }
+
+    /// Copies samples in memory, as many at once as batches would run. One that fails is logged and left out.
+    async fn measure(&self, tables: &[AssessedTable]) -> Vec<MeasuredBatch> {
+        let core = &self.core;
+        let samples_of = async |(name, positions): (TableName, Vec<u64>)| -> Vec<Result<_, Failure>> {
+            let inspection = core.act(|plane| plane.inspect_alone(self.connection.clone(), name)).await;
+            match inspection.and_then(|inspection| assess::plain_copy(&inspection).map_err(Failure::permanent)) {
+                Ok(plan) => {
+                    positions.into_iter().filter_map(|position| estimate::sample(&plan, position)).map(Ok).collect()
+                }
+                Err(failure) => vec![Err(failure)],
+            }
+        };
+        let (mut samples, mut measured) = (Vec::new(), Vec::new());
+        for drawn in estimate::draw(tables) {
+            samples.extend(samples_of(drawn).await);
+        }
+        let run = |sample: Result<_, Failure>| async move {
+            let plan = Arc::new(sample?);
+            core.act(|plane| plane.try_plan(plan, Trial::Measure, core.config.batch_memory_bytes)).await
+        };
+        let mut results = stream::iter(samples).map(run).buffer_unordered(core.config.slots);
+        while let Some(result) = results.next().await {
+            match result {
+                Ok(result) => measured.extend(result.measured),
+                Err(failure) => {
+                    tracing::warn!(connection = %self.connection, %failure, "a sample of an assessment failed")
+                }
+            }
+        }
+        measured
+    }
+}
+
+/// One line for each table.
+///
+/// # Errors
+/// None that is expected: it is written in memory.
+pub fn csv(assessment: &Assessment) -> Result<String, ApiError> {
+    let columns = "database,table,owner,status,wave,format,bytes,files,small_files,partitions,rows,last_write,written_every_seconds,\
+                   active,shares_folder_with,reads,location,problem,why,cure";
+    let line = |table: &AssessedTable| {
+        let number = |number: Option<u64>| number.map(|number| number.to_string()).unwrap_or_default();
+        let problem = |part: fn(&Problem) -> String| table.problem.as_ref().map(part).unwrap_or_default();
+        [
+            table.name.database.clone(),
+            table.name.table.clone(),
+            table.owner.clone().unwrap_or_default(),
+            table.status.label().to_owned(),
+            number(table.wave.map(u64::from)),
+            table.format.clone().unwrap_or_default(),
+            table.bytes.to_string(),
+            table.files.to_string(),
+            table.small_files.to_string(),
+            table.partitions.to_string(),
+            number(table.rows),
+            table.last_write_millis.map(|at| shown::time(at).replace(' ', "T")).unwrap_or_default(),
+            number(table.written_every_seconds),
+            if table.is_active { "yes" } else { "no" }.to_owned(),
+            table.shares_folder_with.as_ref().map(ToString::to_string).unwrap_or_default(),
+            table.reads.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "),
+            table.location.clone(),
+            problem(|problem| problem.code.to_string()),
+            problem(|problem| format!("{}: {}", problem.what, problem.why)),
+            problem(|problem| problem.next.clone()),
+        ]
+        .map(|cell| reports::harmless(&cell))
+    };
+    reports::write_csv(columns.split(','), assessment.tables.iter().map(line))
+}
+
+pub(crate) async fn post(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<AssessProgress>, ApiError> {
+    start(&api, &caller, ConnectionName(name), extract::json(body).await?).await.map(Json)
+}
+
+pub(crate) async fn progress(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<AssessProgress>, ApiError> {
+    last(&api, &caller, &name.as_str().into()).map(|(progress, _)| Json(progress)).ok_or_else(|| missing(&name))
+}
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Response, ApiError> {
+    Ok(Json(&*result(&api, &caller, &name)?).into_response())
+}
+
+pub(crate) async fn table(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Response, ApiError> {
+    Ok(([(header::CONTENT_TYPE, "text/csv; charset=utf-8; header=present")], csv(&*result(&api, &caller, &name)?)?)
+        .into_response())
+}

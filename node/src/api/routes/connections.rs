@@ -1,0 +1,49 @@
+//! The routes of connections: their tables, checks and assessments.
+
+use axum::routing::{get, post};
+use skein_protocol::access::Permission;
+use skein_protocol::api::{ConnectionRow, Page, SourceTable, TableFilter};
+use skein_protocol::assess::{AssessProgress, AssessRequest, Assessment};
+use skein_protocol::connection::{CheckOptions, CheckStep};
+
+use super::{Media, Route, json, of};
+use crate::api::handlers::{assessments, connections, reports};
+
+pub(super) fn of_connections() -> Vec<Route> {
+    vec![
+        Route::get(
+            "/v1/connections",
+            "Connections that policies can name, without their secrets",
+            json::<Vec<ConnectionRow>>(),
+            get(connections::list),
+        )
+        .needs(Permission::Operate),
+        Route::get(
+            "/v1/connections/{name}/tables",
+            "Tables that a connection listed within the last half minute, and the policies that migrate them",
+            json::<Page<SourceTable>>(),
+            get(connections::tables),
+        )
+        .query(of::<TableFilter>)
+        .needs(Permission::Operate),
+        Route::post(
+            "/v1/connections/{name}/check",
+            "Tries each step that a migration needs of a connection, from this node; writes and removes one file in the lake",
+            (json::<CheckOptions>(), json::<Vec<CheckStep>>()),
+            post(connections::check),
+        )
+        .needs(Permission::Administer),
+        Route::post(
+            "/v1/connections/{name}/assessment",
+            "Start an assessment of the tables that the caller may see; this node keeps the result in memory",
+            (json::<AssessRequest>(), json::<AssessProgress>()),
+            post(assessments::post),
+        ),
+        Route::get("/v1/connections/{name}/assessment", "The progress of the caller's last assessment", json::<AssessProgress>(), get(assessments::progress))
+            .needs(Permission::Operate),
+        Route::get("/v1/connections/{name}/assessment.json", "The result of the caller's last assessment", json::<Assessment>(), get(assessments::show))
+            .needs(Permission::Operate),
+        Route::get("/v1/connections/{name}/assessment.csv", "The tables of the caller's last assessment, as CSV", Media::Text(reports::CSV), get(assessments::table))
+            .needs(Permission::Operate),
+    ]
+}

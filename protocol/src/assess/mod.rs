@@ -1,0 +1,233 @@
+//! Assesses a warehouse from the inspections of its tables: totals, obstacles, an estimate, and waves of policies.
+
+pub mod estimate;
+mod table;
+#[cfg(test)]
+mod tests;
+mod waves;
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::ids::{ConnectionName, TableName};
+use crate::problem::{Code, Problem};
+use estimate::Estimate;
+pub use table::{AssessedTable, SMALL_FILE_BYTES, TableStatus, plain_copy};
+pub use waves::{Wave, WavePolicy};
+
+/// Tables that a cause names. The others are in the list of tables.
+const NAMED_TABLES: usize = 5;
+
+/// The request for an assessment.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct AssessRequest {
+    /// Patterns of the tables to assess; by default all that the caller may see.
+    pub include: Vec<crate::policy::Glob>,
+    /// The owner of the waves' policies. Only tables that this team may read are assessed.
+    pub team: Option<String>,
+    /// The target connection of the waves' policies; by default the only one, or `lake`.
+    pub target: Option<ConnectionName>,
+}
+
+/// The progress of the caller's last assessment of a connection.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct AssessProgress {
+    /// Tables that are inspected. Samples are measured after the last.
+    pub inspected: u64,
+    /// Tables that are selected.
+    pub tables: u64,
+    /// Whether the result can be fetched.
+    pub is_done: bool,
+}
+
+/// An assessment of the tables of a connection.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Assessment {
+    /// The source connection.
+    pub connection: ConnectionName,
+    /// When it began, in milliseconds since 1970.
+    pub at_millis: u64,
+    /// Totals over all tables.
+    pub totals: TableGroup,
+    /// Totals by database, the largest first.
+    pub databases: Vec<TableGroup>,
+    /// Totals by the tables' owners, the largest first.
+    pub owners: Vec<TableGroup>,
+    /// Totals by file format, the largest first.
+    pub formats: Vec<TableGroup>,
+    /// The causes of decisions and refusals, the most frequent first.
+    pub causes: Vec<AssessedCause>,
+    /// The cost of copying the waves; null if no sample could be measured.
+    pub estimate: Option<Estimate>,
+    /// A proposed order. Each table that can be copied as it is and has no migration is in one wave.
+    pub waves: Vec<Wave>,
+    /// Every table and view, by name.
+    pub tables: Vec<AssessedTable>,
+}
+
+/// Totals over some tables.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct TableGroup {
+    /// The database, owner or format that they share.
+    pub name: String,
+    /// Tables and views.
+    pub tables: u64,
+    /// The same by status.
+    pub statuses: BTreeMap<TableStatus, u64>,
+    /// Tables that are still written.
+    pub active: u64,
+    /// Bytes of data files.
+    pub bytes: u64,
+    /// Data files.
+    pub files: u64,
+    /// Small data files.
+    pub small_files: u64,
+    /// Partitions that have files.
+    pub partitions: u64,
+}
+
+/// Tables that one cause holds up.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct AssessedCause {
+    /// `decision` or `refused`.
+    pub status: TableStatus,
+    /// The number of tables.
+    pub count: u64,
+    /// The first few of them.
+    pub tables: Vec<TableName>,
+    /// The problem of the first, with the cure.
+    pub example: Problem,
+}
+
+impl TableGroup {
+    /// The number of tables with `status`.
+    #[must_use]
+    pub fn count(&self, status: TableStatus) -> u64 {
+        self.statuses.get(&status).copied().unwrap_or(0)
+    }
+
+    fn add(&mut self, table: &AssessedTable) {
+        self.tables += 1;
+        *self.statuses.entry(table.status).or_default() += 1;
+        self.active += u64::from(table.is_active);
+        self.bytes += table.bytes;
+        self.files += table.files;
+        self.small_files += table.small_files;
+        self.partitions += table.partitions;
+    }
+}
+
+impl Assessment {
+    /// Sums up `tables`, which are sorted by name. `team_of` names the owner of a table's policy.
+    #[must_use]
+    pub fn of(
+        (connection, target): (ConnectionName, &ConnectionName),
+        at_millis: u64,
+        mut tables: Vec<AssessedTable>,
+        estimate: Option<Estimate>,
+        team_of: &dyn Fn(&TableName) -> String,
+    ) -> Self {
+        mark_shared_folders(&mut tables);
+        let waves = waves::assign(&mut tables, (&connection, target), team_of);
+        let mut totals = TableGroup::default();
+        tables.iter().for_each(|table| totals.add(table));
+        Self {
+            connection,
+            at_millis,
+            totals,
+            databases: groups(&tables, |table| Some(&table.name.database)),
+            owners: groups(&tables, |table| Some(table.owner.as_deref().unwrap_or("(unknown)"))),
+            formats: groups(&tables, |table| table.format.as_deref()),
+            causes: causes(&tables),
+            estimate,
+            waves,
+            tables,
+        }
+    }
+
+    /// The tables that are still written, the most often written first.
+    #[must_use]
+    pub fn active(&self) -> Vec<&AssessedTable> {
+        let mut active: Vec<_> = self.tables.iter().filter(|table| table.is_active).collect();
+        active.sort_by_key(|table| table.written_every_seconds.unwrap_or(u64::MAX));
+        active
+    }
+
+    /// The tables with small files, those with the most first.
+    #[must_use]
+    pub fn fragmented(&self) -> Vec<&AssessedTable> {
+        let mut fragmented: Vec<_> = self.tables.iter().filter(|table| table.small_files > 0).collect();
+        fragmented.sort_by_key(|table| std::cmp::Reverse(table.small_files));
+        fragmented
+    }
+
+    /// The views.
+    #[must_use]
+    pub fn views(&self) -> Vec<&AssessedTable> {
+        self.tables.iter().filter(|table| table.status == TableStatus::View).collect()
+    }
+}
+
+fn groups(tables: &[AssessedTable], name: impl Fn(&AssessedTable) -> Option<&str>) -> Vec<TableGroup> {
+    let mut groups: BTreeMap<&str, TableGroup> = BTreeMap::new();
+    for (name, table) in tables.iter().filter_map(|table| Some((name(table)?, table))) {
+        groups.entry(name).or_insert_with(|| TableGroup { name: name.to_owned(), ..TableGroup::default() }).add(table);
+    }
+    let mut groups: Vec<_> = groups.into_values().collect();
+    groups.sort_by_key(|group| std::cmp::Reverse(group.bytes));
+    groups
+}
+
+fn causes(tables: &[AssessedTable]) -> Vec<AssessedCause> {
+    let mut causes = BTreeMap::new();
+    for (table, problem) in tables.iter().filter_map(|table| Some((table, table.problem.as_ref()?))) {
+        let first = || AssessedCause { status: table.status, count: 0, tables: Vec::new(), example: problem.clone() };
+        let key = if table.shares_folder_with.is_some() && table.wave.is_some() { None } else { Some(problem.cause()) };
+        let cause = causes.entry(key).or_insert_with(first);
+        cause.count += 1;
+        cause.tables.extend((cause.tables.len() < NAMED_TABLES).then(|| table.name.clone()));
+    }
+    let mut causes: Vec<_> = causes.into_values().collect();
+    causes.sort_by_key(|cause| std::cmp::Reverse(cause.count));
+    causes
+}
+
+/// Marks the tables whose folder is that of another table, or is inside it or around it.
+fn mark_shared_folders(tables: &mut [AssessedTable]) {
+    let folder = |table: &AssessedTable| format!("{}/", table.location.trim_end_matches('/'));
+    let mut folders: Vec<(String, usize)> = tables
+        .iter()
+        .zip(0..)
+        .filter(|(table, _)| !table.location.is_empty())
+        .map(|(table, at)| (folder(table), at))
+        .collect();
+    folders.sort();
+    let mut outer: Option<&(String, usize)> = None;
+    for entry @ (folder, inner) in &folders {
+        let Some((_, outer)) = outer.filter(|(outer, _)| folder.starts_with(outer)) else {
+            outer = Some(entry);
+            continue;
+        };
+        for (one, other) in [(*inner, *outer), (*outer, *inner)] {
+            let other = tables[other].name.clone();
+            let table = &mut tables[one];
+            if table.status == TableStatus::Ready {
+                let why = format!("{other} has the same folder, or one inside or around it");
+                let next =
+                    "Each would get its own copy of the rows. Remove from the last wave the tables that nobody needs";
+                table.problem = Some(
+                    Problem::new(Code::LayoutUnsupported, "The table shares its folder", why, next).of(&table.name),
+                );
+                table.status = TableStatus::Decision;
+            }
+            table.shares_folder_with.get_or_insert(other);
+        }
+    }
+}

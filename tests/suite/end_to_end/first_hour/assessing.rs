@@ -1,0 +1,100 @@
+//! `skein assess`.
+
+use serde_json::{Value, json};
+use skein_tests::{Cli, Options, World, contents, policy};
+
+use super::shell;
+
+const FEW: &str = "SELECT i AS id FROM range(300) t(i)";
+
+fn warehouse() -> World {
+    let tables = [
+        "sales.db/old/x",
+        "sales.db/live/k=1/x",
+        "sales.db/live/k=2/x",
+        "sales.db/broken/x",
+        "sales.db/=cmd()<b>/x",
+        "hr.db/pay/x",
+    ];
+    let world = World::with(&tables.map(|path| (path, FEW)));
+    std::fs::write(world.warehouse().join("sales.db/broken/y"), b"PAR1 cut off").expect("it can be written");
+    shell(&world.warehouse(), "touch -d 2020-01-01 sales.db/old/x hr.db/pay/x").ended_with(0);
+    let columns = json!([{ "name": "id", "type": "bigint" }]);
+    world.describe(&json!({ "tables": {
+        "sales.old": { "columns": columns, "owner": "@anna" },
+        "sales.both": { "type": "VIRTUAL_VIEW", "columns": columns, "sql": "SELECT id FROM old UNION ALL SELECT id FROM live" },
+        "sales.paid": { "type": "VIRTUAL_VIEW", "columns": columns, "sql": "SELECT id FROM hr.pay" },
+    } }));
+    world
+}
+
+fn rows(assessment: &Value) -> Vec<String> {
+    let row = |table: &Value| format!("{} {} {}", table["name"], table["status"], table["wave"]).replace('"', "");
+    assessment["tables"].as_array().expect("a list").iter().map(row).collect()
+}
+
+#[test]
+fn every_table_is_a_row_nothing_is_written_and_the_waves_migrate_each_ready_table_once() {
+    let world = warehouse();
+    let before = contents(world.root());
+    let assess = |more: &str| {
+        shell(world.root(), &format!("skein assess legacy/warehouse --description legacy/metastore.json {more}"))
+            .ended_with(0)
+    };
+    let assessment = assess("-o json").json();
+    assert_eq!(contents(world.root()), before);
+    let expected = [
+        "hr.pay ready 1",
+        "sales.=cmd()<b> decision null",
+        "sales.both view 2",
+        "sales.broken refused null",
+        "sales.live ready 2",
+        "sales.old ready 1",
+        "sales.paid view 1",
+    ];
+    assert_eq!(rows(&assessment), expected);
+    assert!(assessment["estimate"]["targetBytes"]["low"].as_f64().unwrap() > 0.0, "{assessment:#}");
+
+    let csv = assess("-o csv --html page.html --waves waves").stdout;
+    assert!(csv.contains("sales,'=cmd()<b>,") && csv.contains(",'@anna,"), "{csv}");
+    let page = std::fs::read_to_string(world.root().join("page.html")).unwrap();
+    let page = page.split_once("</style>").unwrap().1;
+    assert!(page.contains("=cmd()&lt;b&gt;") && !page.contains("href=") && !page.contains("src="), "{page}");
+    let node = world.start();
+    for document in contents(&world.root().join("waves")).into_values() {
+        node.cli.migrate(&String::from_utf8(document).unwrap().replace("every: 1h", "every: 1h, settle: 1s"));
+    }
+    world.agrees(&["hr.pay", "sales.live", "sales.old"], &[]);
+    assert_eq!(node.cli.document(&["list"])["total"], 3);
+}
+
+#[test]
+fn a_team_assesses_only_its_own_tables_and_cannot_fetch_the_result_of_another() {
+    let world = warehouse();
+    let legacy = json!({
+        "kind": "hive-files", "warehouse": world.warehouse(), "description": world.root().join("legacy/metastore.json"),
+        "access": [{ "teams": ["team-music"], "tables": ["sales.*"] }, { "teams": ["hr"], "tables": ["hr.*"] }],
+    });
+    let node = world.start_with(&Options { legacy: Some(format!("    {legacy}\n")), ..Options::default() });
+    node.cli.apply(&policy("old", "sales.old", ""));
+    let cli = |role: &str| {
+        let token = node.cli.document(&["token", "create", role, "--role", role, "--team", "team-music"]);
+        std::fs::write(world.root().join(role), token["token"].as_str().unwrap()).unwrap();
+        Cli { token_file: Some(world.root().join(role)), ..node.cli.clone() }
+    };
+    let (operator, viewer) = (cli("operator"), cli("viewer"));
+    let whole = node.cli.document(&["assess", "legacy"]);
+    assert!(whole["waves"][0]["policies"][0]["document"].as_str().unwrap().contains("owner: \"hr\""), "{whole:#}");
+    let token = std::fs::read_to_string(world.root().join("operator")).unwrap();
+    let fetched = ureq::get(format!("{}/v1/connections/legacy/assessment.json", node.cli.server))
+        .header("authorization", format!("Bearer {token}"))
+        .call();
+    assert!(matches!(fetched, Err(ureq::Error::StatusCode(404))), "{fetched:?}");
+
+    let own = operator.document(&["assess", "legacy"]);
+    assert!(!own.to_string().contains("hr.") && rows(&own).contains(&"sales.old selected null".to_owned()), "{own:#}");
+    let listed = operator.document(&["connections", "legacy", "--text", "live"]);
+    assert_eq!(listed["items"][0]["assessed"]["status"], "ready");
+    operator.run(&["assess", "legacy", "--team", "hr"]).ended_with(1);
+    viewer.run(&["assess", "legacy"]).ended_with(1);
+}

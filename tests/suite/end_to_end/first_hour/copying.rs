@@ -1,0 +1,148 @@
+//! `skein copy` and `skein init`.
+
+use std::collections::BTreeSet;
+use std::process::Stdio;
+
+use serde_json::Value;
+use skein_tests::{Cli, World, contents, python, until};
+
+use super::shell;
+
+const FEW: &str = "SELECT i AS id FROM range(3) t(i)";
+
+fn published(answer: &Value) -> Vec<String> {
+    let rows = answer["tables"].as_array().expect("a list").iter().map(|report| &report["migration"]["row"]);
+    rows.filter(|row| row["phase"] == "committed")
+        .map(|row| row["target"].as_str().expect("a name").to_owned())
+        .collect()
+}
+
+#[test]
+fn the_printed_lines_read_the_table_and_a_second_run_catches_up() {
+    let world = World::with(&[("music.db/plays/dt=1/a", FEW), ("music.db/other/a", FEW)]);
+    let copy = "skein copy legacy/warehouse/music.db/plays/ 'my lake'";
+    let rows_by = |screen: &str| {
+        let lines = |reader: &str| {
+            screen
+                .split(&format!("with {reader}\n"))
+                .nth(1)
+                .expect("it is printed")
+                .split("\n\n")
+                .next()
+                .unwrap_or_default()
+        };
+        // The extension is installed from a package.
+        let sql = lines("DuckDB").replace("INSTALL iceberg; LOAD iceberg; ", "");
+        let script = format!(
+            "{}\nimport iceberg_target\nprint('count', iceberg_target.connect().sql({sql:?}).fetchone()[0])",
+            lines("pyiceberg")
+        );
+        let mut command = std::process::Command::new(python());
+        command.args(["-B", "-c", &script]).env("PYTHONPATH", concat!(env!("CARGO_MANIFEST_DIR"), "/python"));
+        skein_tests::run(command, "").ended_with(0).stdout
+    };
+    let source = contents(&world.warehouse());
+    let read = rows_by(&shell(world.root(), copy).ended_with(0).stdout);
+    assert!(read.contains("id: [[0,1,2]]") && read.contains("count 3"), "{read}");
+    assert_eq!(contents(&world.warehouse()), source);
+
+    world.write(&[("music.db/plays/dt=2/a", FEW)]);
+    assert!(rows_by(&shell(world.root(), copy).ended_with(0).stdout).contains("count 6"));
+    let other_rules =
+        shell(world.root(), &format!("echo 'filter: id > 0' >rules.yaml; {copy} --policy rules.yaml")).ended_with(1);
+    assert!(other_rules.stderr.contains("was published with other rules"), "{}", other_rules.stderr);
+}
+
+#[test]
+fn a_folder_is_taken_for_a_table_a_database_or_a_warehouse_by_what_it_holds() {
+    let world = World::with(&[
+        ("a.db/one/x", FEW),
+        ("a.db/two/k=1/x", FEW),
+        ("plain/b/three/x", FEW),
+        ("Spark out.parquet/part-0", FEW),
+    ]);
+    for (number, (folder, tables)) in [
+        ("a.db/two", &["a.two"][..]),
+        ("a.db", &["a.one", "a.two"]),
+        ("plain/b", &["b.three"]),
+        ("plain", &["b.three"]),
+        ("Spark out.parquet", &["default.spark_out_parquet"]),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let answer =
+            shell(world.root(), &format!("skein copy 'legacy/warehouse/{folder}' lake{number} -o json")).ended_with(0);
+        assert_eq!(published(&answer.json()), tables, "{folder}");
+    }
+}
+
+#[test]
+fn a_table_that_stops_costs_only_itself_and_is_retried_by_the_next_run() {
+    let world = World::with(&[("a.db/good/x", FEW), ("a.db/bad/x", FEW)]);
+    std::fs::write(world.warehouse().join("a.db/bad/y"), b"PAR1 cut off").unwrap();
+    shell(world.root(), "skein copy legacy/warehouse new --dry-run").ended_with(3);
+    assert!(!world.root().join("new").exists(), "a dry run writes nothing");
+    let first = shell(world.root(), "skein copy legacy/warehouse new").ended_with(3);
+    assert!(
+        first.stdout.contains("a.good") && first.stderr.contains("stopped with FILE_DAMAGED: a.bad"),
+        "{}",
+        first.stderr
+    );
+    std::fs::remove_file(world.warehouse().join("a.db/bad/y")).unwrap();
+    assert_eq!(
+        published(&shell(world.root(), "skein copy legacy/warehouse new -o json").ended_with(0).json()),
+        ["a.bad", "a.good"]
+    );
+}
+
+#[test]
+fn wrong_places_and_rules_are_refused_by_name_and_leave_nothing() {
+    let world = World::with(&[("a.db/t/x", FEW)]);
+    for (command, why) in [
+        ("copy nowhere new", "does not exist"),
+        ("copy legacy/warehouse/a.db/t/x new", "is a file"),
+        ("copy legacy/warehouse legacy/warehouse/a.db/../new", "is inside the source"),
+        ("copy ftp://host/a new", "is not a path"),
+        ("copy thrift://127.0.0.1:1 new", "needs --include"),
+        ("copy legacy/warehouse new --policy - <<<'fliter: id > 0'", "spec.fliter"),
+        ("copy legacy/warehouse new --policy - <<<'source: [a]'", "must be mappings"),
+        ("copy legacy/warehouse new --policy - <<<'follow: {}'", "needs a node that keeps running"),
+        ("init --target new", "--source is missing"),
+        ("init --source legacy/warehouse --target new --dir new --team ''\"'\"$'\\t\\a'", "owner"),
+    ] {
+        let answer = shell(world.root(), &format!("skein {command}")).ended_with(1);
+        assert!(answer.stderr.contains(why) && !world.root().join("new").exists(), "{command}: {}", answer.stderr);
+    }
+}
+
+#[test]
+fn a_killed_copy_takes_its_node_along_and_the_next_run_repeats_no_finished_batch() {
+    let rows =
+        "SELECT CAST(hash(i) >> 1 AS BIGINT) AS id, CAST(hash(-i) >> 1 AS BIGINT) AS other FROM range(2200000) t(i)";
+    let files: Vec<String> = (0..5).map(|day| format!("a.db/large/day={day}/x")).collect();
+    let world = World::with(&files.iter().map(|file| (file.as_str(), rows)).collect::<Vec<_>>());
+    let (source, lake) = (world.warehouse().display().to_string(), world.lake().display().to_string());
+    let arguments = ["copy", &source, &lake, "-o", "json"];
+    let mut child = Cli::alone().start(&arguments, Stdio::null());
+    let cli = until("the node has started", || {
+        let folder = std::fs::read_dir(world.lake().join(".skein")).ok()?.next()?.ok()?.path();
+        let log = std::fs::read_to_string(folder.join("node.log")).ok()?;
+        let address = log.split_whitespace().find_map(|word| word.strip_prefix("address="))?;
+        assert!(address.starts_with("127.0.0.1:"), "{address}");
+        Some(Cli { server: format!("http://{address}"), token_file: Some(folder.join("data/token")) })
+    });
+    let done = |detail: &Value| -> BTreeSet<String> {
+        let batches = detail["batches"].as_array().expect("a list").iter().filter(|batch| batch["state"] == "done");
+        batches.map(|batch| format!("{} {}", batch["id"], batch["endedAt"])).collect()
+    };
+    until("a batch is done", || (cli.status()["batchesDone"] != 0).then_some(()));
+    let before = done(&cli.show("a.large"));
+    child.kill().unwrap();
+    child.wait().unwrap();
+    until("the node has ended", || (cli.run(&["status"]).code == 1).then_some(()));
+
+    let answer = Cli::alone().run(&arguments).ended_with(0).json();
+    assert!(before.is_subset(&done(&answer["tables"][0]["migration"])), "{before:?}: {answer:#}");
+    assert_eq!(answer["tables"][0]["table"]["found"]["rows"], 11_000_000);
+}

@@ -1,0 +1,48 @@
+//! The first hour of a new user: `copy`, `init`, `assess`, pipelines, and the pages that describe them.
+
+mod assessing;
+mod copying;
+mod pipelines;
+
+use std::path::Path;
+
+use skein_tests::{Answer, Cli, commands, run};
+
+/// Runs a script in `folder`, and stops at its first failure.
+fn shell(folder: &Path, script: &str) -> Answer {
+    let mut shell = Cli::alone().shell(&format!("set -eu\n{script}"));
+    shell.current_dir(folder).env("COLUMNS", "10000");
+    run(shell, "")
+}
+
+#[test]
+fn the_commands_of_the_readme_print_what_it_shows() {
+    const README: &str = include_str!("../../../../README.md");
+    let [build, used] = commands(README)[..] else { panic!("a block of commands is not run by any test") };
+    assert!(build.starts_with("cargo demo") && build.contains("tests/run"), "{build}");
+    let folder = tempfile::tempdir().unwrap();
+    let screen = shell(folder.path(), used).ended_with(0).stdout;
+    let shown = README.split("```text\n").nth(1).unwrap().split("```").next().unwrap();
+    // Times, paths and estimates differ from run to run; the README cuts its lines before them.
+    for line in shown.lines().filter_map(|line| line.split('…').next()) {
+        assert!(screen.contains(line.trim_end()), "{line}\n{screen}");
+    }
+}
+
+#[test]
+fn the_commands_of_the_pages_about_copying_and_assessing_succeed() {
+    let pages = [
+        (
+            include_str!("../../../../docs/start/copy.md"),
+            "skein lint first/policy.yaml; skein-node check-config --config first/skein-node.yaml; ls cleaned/clean",
+        ),
+        (
+            include_str!("../../../../docs/start/assess.md"),
+            "grep -c '<svg' assessment.html; test $(wc -l <tables.csv) = 4",
+        ),
+    ];
+    for (page, check) in pages {
+        let folder = tempfile::tempdir().unwrap();
+        shell(folder.path(), &(commands(page).concat() + check)).ended_with(0);
+    }
+}
