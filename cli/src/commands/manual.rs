@@ -27,6 +27,7 @@ const PAGES: &[(&str, &str)] = &[
     ("concepts", include_str!("../../../docs/concepts.md")),
     ("configuration", include_str!("../../../docs/configuration.md")),
     ("console", include_str!("../../../docs/console.md")),
+    ("console-design", include_str!("../../../docs/internals/console-design.md")),
     ("copy", include_str!("../../../docs/start/copy.md")),
     ("cutover", include_str!("../../../docs/finish/cutover.md")),
     ("errors", include_str!("../../../docs/errors/README.md")),

@@ -5,6 +5,7 @@
 
 pub mod change;
 pub mod difference;
+mod masking;
 pub mod merge;
 pub mod rejects;
 pub mod source_changes;
@@ -23,6 +24,7 @@ use crate::inspection::{DescribedBy, OtherFormat, SourceColumn, SourceFile, Sour
 use crate::partitioning::PartitionField;
 use crate::problem::{Code, Problem};
 use crate::types::DataType;
+pub use masking::Masking;
 use witness_scope::Witnessed;
 
 /// Version of the plan's document form.
@@ -76,36 +78,6 @@ pub struct Plan {
     /// Present if the target exists, and the plan changes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<Box<change::PlannedChange>>,
-}
-
-/// The part of a plan that keeps values secret.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct Masking {
-    /// Source columns whose values no message, sample or reject may show.
-    pub hidden: Vec<String>,
-    /// The fingerprint of each key of a keyed hash. A node with another key under that name refuses the work.
-    pub keys: BTreeMap<String, String>,
-}
-
-impl Masking {
-    /// Whether nothing is masked.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.hidden.is_empty() && self.keys.is_empty()
-    }
-
-    /// Whether a source column is masked.
-    #[must_use]
-    pub fn hides(&self, column: &str) -> bool {
-        self.hidden.iter().any(|hidden| hidden == column)
-    }
-
-    /// The fingerprint of a key.
-    #[must_use]
-    pub fn fingerprint(key: &crate::secret::Secret) -> String {
-        Hash256::of(format!("skein masking key\n{}", key.expose()).as_bytes()).short()
-    }
 }
 
 /// The SQL dialect of a plan. A plan without expressions has the first.
