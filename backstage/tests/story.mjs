@@ -285,6 +285,19 @@ step('a task is shown only to its creator and to those who see all teams', async
   }
 });
 
+step('the owner asks the agent for a change, reads it and accepts it', async () => {
+  const olga = await visit('olga', '/migrations');
+  await olga.press('Proposals', 'link');
+  await olga.choose('Policy', 'ratings');
+  await olga.type('What should change?', 'upper-case the name');
+  await olga.press('Ask');
+  await olga.inspect('proposal', () => olga.sees('Sample rows of podcasts.sponsors'));
+  await olga.press('Accept');
+  await olga.page.getByRole('dialog').getByRole('button', { name: 'Accept' }).click();
+  await olga.sees('accepted by user:default/olga');
+  await until('the new plan waits', async () => (await site.phases('ratings')).approval === 1);
+});
+
 step('the death of a node is not noticed; without Skein the page says so and the catalog stays', async () => {
   const vera = await visit('vera', `/migrations/${await idOf('podcasts.sponsors')}`);
   await vera.seesPhase('Needs approval');

@@ -111,7 +111,7 @@ pub(crate) fn run(arguments: &Rounds) -> Result<()> {
     let Ok(parsed) = policy::parse(POLICY) else { bail!("the policy is not valid") };
     let names = (0..arguments.tables).map(|table| TableName::new("bench", format!("t{table:04}")));
     let policy = AppliedPolicy::of(&parsed, 1 << 28, names.map(|name| (name.clone(), name)).collect())?;
-    ledger.record(Entry::PolicyApplied { policy, owner: NODE, key: None, reason: String::new() })?;
+    ledger.record(Entry::PolicyApplied { policy, owner: NODE, key: None, reason: String::new(), accepts: None })?;
     let ids: Vec<MigrationId> = ledger.state.migrations().keys().copied().collect();
     for id in &ids {
         ledger.copy(*id)?;

@@ -3,6 +3,7 @@
 //! In: arguments, policy files. Out: requests to a node's HTTP API, tables or documents on standard output, progress and
 //! errors on standard error. Not here: decisions about data; any other protocol.
 
+mod agent;
 mod args;
 mod client;
 mod commands;

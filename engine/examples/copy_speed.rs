@@ -103,6 +103,7 @@ async fn plan(engine: &Engine, rules: &str) -> Result<Plan> {
         target_connection: "lake".into(),
         target: dataset.clone(),
         scope: Default::default(),
+        reading: Default::default(),
     };
     let inspection = engine.inspect(request).await?;
     let migration = MigrationId::derive(&policy.metadata.name, Generation(1), &dataset);

@@ -5,6 +5,7 @@
 //! bytes (`skein-engine`), the process (`skein-node`).
 
 mod actors;
+mod agent;
 pub mod alert;
 pub mod api;
 pub mod checks;

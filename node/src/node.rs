@@ -176,8 +176,12 @@ impl Node {
             }
         };
         let mut state = core.fleet.session.watch();
-        let tasks: Vec<Task> =
-            fleet::start(&core).into_iter().chain(certificate).chain(crate::follow::start(&core)).collect();
+        let tasks: Vec<Task> = fleet::start(&core)
+            .into_iter()
+            .chain(certificate)
+            .chain(crate::follow::start(&core))
+            .chain(crate::agent::start(&core))
+            .collect();
         if core.fleet.peers.fabric().is_none() {
             // What the last start had begun is over; its migrations get a higher epoch. Whoever is alone need not wait for
             // others, and does not start without.

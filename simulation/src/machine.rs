@@ -83,6 +83,8 @@ impl Machine {
         if let Net::Messages(fabric) = &net {
             host.fabric = fabric.clone();
         }
+        // By the seed itself: a draw would change every plan that is pinned.
+        let agent = skein_node::config::AgentConfig { background: seed % 4 == 3, model: None };
         let fleet = FleetConfig {
             listen: at,
             voters,
@@ -95,7 +97,7 @@ impl Machine {
             at,
             host,
             clock: Arc::new(MachineClock::new(tape.moment(Duration::ZERO))),
-            config: Config { connections: connections(), fleet: Some(fleet), ..Config::for_tests() },
+            config: Config { connections: connections(), fleet: Some(fleet), agent, ..Config::for_tests() },
             net,
             world,
             tape,

@@ -5,7 +5,7 @@ import { FULL } from './size.js';
 /** The phases whose migrations the small size visits: those with the most to show and to do. */
 const MAIN_PHASES = ['approval', 'committed', 'paused', 'quarantined'];
 /** Parts of addresses that are names: pages that differ in them alone are of one kind. */
-const NAMES = [/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, /(?<=\/policies\/)[^/]+/, /(?<=\/(nodes|errors)\/)[^/]+/];
+const NAMES = [/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g, /(?<=\/policies\/)[^/]+/, /(?<=\/(nodes|errors|proposals)\/)[^/]+/];
 
 /** What the last walk of each person found: tests that need only the addresses do not walk again. */
 const walked = new Map();

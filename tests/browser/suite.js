@@ -13,6 +13,7 @@ import { rights } from './rights.js';
 import { payloads } from './payloads.js';
 import { everyDay } from './stories/every_day.js';
 import { glance } from './stories/glance.js';
+import { proposals } from './stories/proposals.js';
 import { roundTrip } from './stories/round_trip.js';
 
 /** Runs the tests of one fleet. `parts` each declare some of them. */
@@ -36,5 +37,5 @@ function on(name, fleet, parts) {
 
 console.log(`screenshots: ${process.env.SKEIN_TEST_SCREENSHOTS}`);
 // The owner of `everyDay` must have no policy yet, and `failover` leaves a node missing.
-on('the console in a browser', new Site(), [everyDay, glance, roundTrip, rights, payloads, returnKey, pages, failover]);
+on('the console in a browser', new Site(), [everyDay, glance, roundTrip, rights, payloads, returnKey, pages, proposals, failover]);
 on("Skein with a company's services", new Company(), [signIn, messages]);

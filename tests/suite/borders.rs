@@ -79,6 +79,13 @@ fn the_protocol_knows_neither_runtime_nor_engine() {
 }
 
 #[test]
+fn the_agent_has_no_way_out_but_those_that_it_is_given() {
+    let needed = needs(&metadata(), "skein-agent");
+    forbid(&needed, "skein-agent", &CONTROL_PLANE);
+    forbid(&needed, "skein-agent", &["tokio", "reqwest", "ureq", "hyper", "skein-engine"]);
+}
+
+#[test]
 fn the_engine_knows_the_model_and_no_cluster_policy_or_api() {
     let needed = needs(&metadata(), "skein-engine");
     forbid(&needed, "skein-engine", &CONTROL_PLANE);

@@ -1,5 +1,6 @@
 //! Arguments of the command line.
 
+mod agent;
 mod audit;
 mod connections;
 mod events;
@@ -17,6 +18,7 @@ use clap::parser::ValueSource;
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
 use crate::exit;
+pub(crate) use agent::{AgentArgs, ProposalsArgs, ProposalsCommand};
 pub(crate) use audit::{AuditCommand, AuditFilterArgs};
 pub(crate) use connections::ConnectionsArgs;
 pub(crate) use events::EventsArgs;
@@ -154,6 +156,17 @@ pub(crate) enum Command {
         /// How many rows.
         #[arg(long, default_value_t = 3)]
         rows: u32,
+    },
+    /// Ask the agent for a verified change of a policy, in plain words, or for suggestions from the data.
+    #[command(after_help = agent::EXAMPLES)]
+    Agent(AgentArgs),
+    /// List, show, accept or dismiss the agent's proposals.
+    Proposals(ProposalsArgs),
+    /// Serve the Model Context Protocol on standard input and output, for your own coding agent.
+    Mcp {
+        /// Also offer the tool that applies policies.
+        #[arg(long)]
+        allow_apply: bool,
     },
     /// Submit a policy: create a migration for each dataset that it selects.
     Apply {

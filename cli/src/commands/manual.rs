@@ -12,8 +12,9 @@ use crate::exit::Exit;
 use crate::output::{self, Table};
 
 /// The manual's pages by topic. They are in the program because an installed one has no checkout beside it.
-const PAGES: &[(&str, &str)] = &[
+pub(crate) const PAGES: &[(&str, &str)] = &[
     ("access", include_str!("../../../docs/access/README.md")),
+    ("agent", include_str!("../../../docs/agent/README.md")),
     ("alternatives", include_str!("../../../docs/start/alternatives.md")),
     ("assess", include_str!("../../../docs/start/assess.md")),
     ("audit", include_str!("../../../docs/monitoring/audit.md")),
@@ -42,10 +43,12 @@ const PAGES: &[(&str, &str)] = &[
     ("layouts", include_str!("../../../docs/sources/layouts.md")),
     ("lists", include_str!("../../../docs/monitoring/lists.md")),
     ("mask", include_str!("../../../docs/rules/mask.md")),
+    ("mcp", include_str!("../../../docs/agent/mcp.md")),
     ("merge", include_str!("../../../docs/rules/merge.md")),
     ("messages", include_str!("../../../docs/monitoring/messages.md")),
     ("metastore", include_str!("../../../docs/sources/metastore.md")),
     ("metrics", include_str!("../../../docs/monitoring/metrics.md")),
+    ("models", include_str!("../../../docs/agent/models.md")),
     ("pipelines", include_str!("../../../docs/operations/pipelines.md")),
     ("playbook", include_str!("../../../docs/finish/playbook.md")),
     ("policy", include_str!("../../../docs/policy.md")),
@@ -87,7 +90,7 @@ pub(crate) fn docs(topic: Option<&str>) -> Result<Exit> {
 }
 
 /// The page of a topic, or the page that a link in another page names.
-fn page(topic: &str) -> Result<&'static str> {
+pub(crate) fn page(topic: &str) -> Result<&'static str> {
     let path = Path::new(topic);
     // The first page of a folder has the folder's name.
     let named = if path.ends_with("README.md") { path.parent().unwrap_or(path) } else { path };

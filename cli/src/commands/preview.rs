@@ -31,7 +31,7 @@ fn show(preview: &RowsPreview, format: Format) -> Result<Exit> {
     Ok(if preview.rows.iter().any(|row| row.fate == RowFate::Stops) { Exit::Failure } else { Exit::Success })
 }
 
-fn render(preview: &RowsPreview) -> String {
+pub(crate) fn render(preview: &RowsPreview) -> String {
     let mut text = format!("{} -> {}\n", output::bold(&preview.dataset.to_string()), preview.target);
     let value = |value: &Option<String>| value.as_ref().map_or_else(|| "null".to_owned(), |text| format!("\"{text}\""));
     let columns = preview.columns();

@@ -64,6 +64,11 @@ impl Layout {
         self.root.join("legacy")
     }
 
+    /// A second warehouse, of text files.
+    pub(super) fn exports(&self) -> PathBuf {
+        self.root.join("exports")
+    }
+
     /// Where the files of a node lie; nodes count from 1.
     pub(super) fn node(&self, number: u32) -> PathBuf {
         self.root.join("nodes").join(number.to_string())
@@ -117,6 +122,10 @@ fleet:
     kind: hive-files
     warehouse: {warehouse}
     description: {description}
+  exports:
+    kind: hive-files
+    warehouse: {exports}
+    description: {exports_description}
   lake:
     kind: iceberg
     catalogFile: {catalog}
@@ -126,6 +135,8 @@ fleet:
             data = quoted(self.data(number))?,
             warehouse = quoted(self.warehouse().join("warehouse"))?,
             description = quoted(self.warehouse().join("metastore.json"))?,
+            exports = quoted(self.exports())?,
+            exports_description = quoted(self.exports().join("metastore.json"))?,
             catalog = quoted(self.root.join("lake").join("catalog.db"))?,
             lake = quoted(self.root.join("lake"))?,
         );

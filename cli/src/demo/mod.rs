@@ -8,6 +8,7 @@ mod files;
 mod fleet;
 mod live;
 mod node;
+mod stuck;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -42,6 +43,7 @@ pub(crate) fn run(arguments: &DemoArgs) -> Result<Exit> {
     let binary = node_program::find()?;
     step("A legacy warehouse in Hive's layout");
     node::sample(&binary, &layout, arguments)?;
+    stuck::write(&layout)?;
     let title = if arguments.nodes == 1 { "A fleet of one node" } else { "A fleet: nodes as processes of their own" };
     step(title);
     let mut fleet = Fleet::start(&binary, &layout, arguments)?;
@@ -104,6 +106,14 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
     if elastic {
         step("The fleet shrinks again");
         elastic::show_curve(client)?;
+    }
+    // The nodes of a folder that an earlier release has made lack the connection.
+    if client
+        .get::<Vec<skein_protocol::api::ConnectionRow>>("/v1/connections", &[])?
+        .iter()
+        .any(|row| row.name.0 == "exports")
+    {
+        stuck::mend(client)?;
     }
     if arguments.live && committed == all {
         live::write(client, layout)?;

@@ -33,8 +33,7 @@ impl OwnNode {
         let made = DirBuilder::new().recursive(true).mode(0o700).create(folder);
         made.with_context(|| format!("{} cannot be made", folder.display()))?;
         let (file, data, log) = (folder.join("node.yaml"), folder.join("data"), folder.join("node.log"));
-        let config =
-            json!({ "node": { "listen": "127.0.0.1:0", "tls": "off", "dataDir": data }, "connections": connections });
+        let config = json!({ "node": { "listen": "127.0.0.1:0", "tls": "off", "dataDir": data }, "connections": connections, "agent": { "background": false } });
         write(&file, &yaml(&config)?)?;
         let mut child = Command::new(node_program::find()?)
             .args(["--attached", "--config"])

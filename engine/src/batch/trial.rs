@@ -9,7 +9,7 @@ use arrow::error::ArrowError;
 use serde_json::Value;
 use skein_model::data_plane::Failure;
 use skein_model::plan::trial::{
-    ExampleRow, MASKED, MeasuredBatch, RowFate, SampleCell, Touched, Trial, TrialResult, TrialRow,
+    ExampleRow, MASKED, MeasuredBatch, RowFate, SampleCell, Scan, Touched, Trial, TrialResult, TrialRow,
 };
 use skein_model::plan::{BatchInput, Plan, Rule};
 
@@ -29,11 +29,15 @@ const SAMPLE_ROWS: usize = 1_000;
 /// Files that are sampled: the first, the last, and some between them. A merge has more, since its tables differ.
 const SAMPLE_FILES: usize = 3;
 const SAMPLE_FILES_OF_MERGE: usize = 12;
+/// A scan ends after so many broken rows, which are slow to find, or files.
+const MAX_BROKEN: u64 = 5_000;
+const MAX_FILES: usize = 200;
 
 pub(crate) fn try_plan(work: &Work<'_>, trial: &Trial) -> Result<TrialResult, Failure> {
     let mut transform = work.transform()?;
     match trial {
-        Trial::Sample { shown } => sample(work, &mut transform, *shown),
+        Trial::Sample { shown } => sample(work, &mut transform, &Scan { shown: *shown, ..Scan::default() }),
+        Trial::Scan(scan) => sample(work, &mut transform, scan),
         Trial::Touched => Ok(TrialResult { touched: touched(work, &mut transform)?, ..TrialResult::default() }),
         Trial::Measure => Ok(TrialResult { measured: Some(measure(work)?), ..TrialResult::default() }),
         Trial::Examples(examples) => {
@@ -89,46 +93,68 @@ fn apply(transform: &mut Transform, batch: &RecordBatch) -> Result<Tried, Transf
     Ok(Tried { kept, target, broken })
 }
 
-fn sample(work: &Work<'_>, transform: &mut Transform, shown: usize) -> Result<TrialResult, Failure> {
-    let (plan, work) = (work.plan(), &Work { batch_rows: SAMPLE_ROWS, ..*work });
-    let filled: Vec<usize> = (0..)
-        .zip(&plan.source.files)
-        .filter(|(_, file)| file.bytes > 0 && file.rows != Some(0))
-        .map(|(at, _)| at)
-        .collect();
+/// The files of a sample in the order in which they are read, and how many of them must be.
+fn sampled_files(plan: &Plan, scan: &Scan) -> (Vec<usize>, usize) {
+    let files = &plan.source.files;
+    let filled: Vec<usize> = (0..files.len()).filter(|at| files[*at].bytes > 0 && files[*at].rows != Some(0)).collect();
     let count = if plan.merged.is_empty() { SAMPLE_FILES } else { SAMPLE_FILES_OF_MERGE }.min(filled.len());
-    let (mut result, mut rows) = (TrialResult::default(), Vec::new());
-    for file in (0..count).map(|number| filled[number * (filled.len() - 1) / (count - 1).max(1)]) {
+    let named = scan.whole.iter().chain(scan.wanted.iter().map(|(file, _)| file));
+    let named = named.flat_map(|path| filled.iter().copied().filter(move |at| files[*at].path == *path));
+    let spread = (0..count).map(|number| filled[number * (filled.len() - 1) / (count - 1).max(1)]);
+    let mut seen = BTreeSet::new();
+    let mut all: Vec<usize> = named.chain(spread).filter(|at| seen.insert(*at)).collect();
+    let needed = all.len();
+    all.extend(filled.iter().filter(|at| !seen.contains(at)));
+    (all, needed)
+}
+
+fn sample(work: &Work<'_>, transform: &mut Transform, scan: &Scan) -> Result<TrialResult, Failure> {
+    let (plan, work, shown) = (work.plan(), &Work { batch_rows: SAMPLE_ROWS, ..*work }, scan.shown);
+    let (files, needed) = sampled_files(plan, scan);
+    let (mut result, mut rows) = (TrialResult { is_whole: true, ..TrialResult::default() }, Vec::new());
+    for (number, file) in files.into_iter().enumerate() {
+        if number >= needed && (result.read >= scan.rows || result.broken >= MAX_BROKEN || number >= MAX_FILES) {
+            result.is_whole = false;
+            break;
+        }
+        let path = &plan.source.files[file].path;
+        let wanted: Vec<u64> = scan.wanted.iter().filter(|(of, _)| of == path).map(|(_, row)| *row).collect();
+        let mut faults = 0;
         read(work, file, |batch, place| {
             transform.begin_file(plan, place.file);
             let mut tried = apply(transform, batch).map_err(|error| placed(work, error, place, None))?;
             result.read += batch.num_rows() as u64;
             result.broken += tried.broken.len() as u64;
-            let (mut kept, mut written, mut faults) = (0.., 0.., 0);
-            for row in 0..batch.num_rows() {
+            let (mut kept, mut written) = (0.., 0..);
+            for (row, at) in (0..batch.num_rows()).zip(place.row..) {
                 let position = tried.kept.value(row).then(|| kept.next()).flatten();
                 let error = position.and_then(|position| tried.broken.get(&position));
                 let after = position.filter(|_| error.is_none()).and_then(|_| written.next());
                 faults += usize::from(error.is_some());
-                if row < shown || error.is_some() && faults <= shown {
+                let (is_first, is_wanted) = (number < needed && at < shown as u64, wanted.contains(&(at + 1)));
+                if is_first || is_wanted || error.is_some() && faults <= shown {
                     let after = after.map(|after| tried.target.slice(after, 1));
-                    rows.push(
-                        sample_row(plan, (&batch.slice(row, 1), after), (file, place.row + row as u64), error)
-                            .map_err(broken)?,
-                    );
+                    rows.push((
+                        is_wanted,
+                        sample_row(plan, (&batch.slice(row, 1), after), (file, at), error).map_err(broken)?,
+                    ));
                 }
             }
             if let Some((_, error)) = tried.broken.pop_first().filter(|_| result.problem.is_none()) {
                 result.problem = Some(placed(work, error, place, Some(tried.kept.values())).problem);
             }
-            Ok(false)
+            let has_room = result.broken < MAX_BROKEN && (result.read < scan.rows || scan.whole.as_ref() == Some(path));
+            let goes_on = has_room || wanted.iter().any(|row| *row > place.row + batch.num_rows() as u64);
+            result.is_whole &= goes_on;
+            Ok(goes_on)
         })?;
     }
-    // Up to half of the rows are ones that break a rule. The others are the first of each file.
+    // After the wanted rows, up to half are ones that break a rule. The others are the first of each file.
     let mut faults = 0..shown.div_ceil(2);
-    let mut ranked: Vec<_> =
-        rows.into_iter().map(|row| (row.reason.is_none() || faults.next().is_none(), row)).collect();
-    ranked.sort_by_key(|(is_ordinary, row)| (*is_ordinary, row.row));
+    let rank =
+        |(is_wanted, row): (bool, TrialRow)| ((!is_wanted, row.reason.is_none() || faults.next().is_none()), row);
+    let mut ranked: Vec<_> = rows.into_iter().map(rank).collect();
+    ranked.sort_by_key(|(rank, row)| (*rank, row.row));
     result.rows = ranked.into_iter().take(shown).map(|(_, row)| row).collect();
     result.rows.sort_by(|one, other| (&one.file, one.row).cmp(&(&other.file, other.row)));
     Ok(result)

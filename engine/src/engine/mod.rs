@@ -157,10 +157,10 @@ impl Engine {
         connection: &ConnectionName,
         dataset: TableName,
         target: TargetState,
-        scope: PartitionScope,
+        part: (PartitionScope, skein_model::inspection::ReadOptions),
     ) -> Result<Inspection, Failure> {
         let source = self.source(connection)?;
-        blocking("inspecting a table", move |_| source.inspect(&dataset, target, &scope)).await
+        blocking("inspecting a table", move |_| source.inspect(&dataset, target, (&part.0, &part.1))).await
     }
 
     /// Inspects a table in a worker, if the engine has workers.
@@ -169,12 +169,12 @@ impl Engine {
         connection: ConnectionName,
         dataset: TableName,
         target: TargetState,
-        scope: PartitionScope,
+        part: (PartitionScope, skein_model::inspection::ReadOptions),
     ) -> Result<Inspection, Failure> {
         let Some(workers) = &self.workers else {
-            return self.inspect_source(&connection, dataset, target, scope).await;
+            return self.inspect_source(&connection, dataset, target, part).await;
         };
-        let (inspection, moved) = workers.inspect(connection, dataset, target, scope).await;
+        let (inspection, moved) = workers.inspect(connection, dataset, target, part).await;
         self.count(moved);
         inspection
     }
@@ -319,12 +319,12 @@ impl DataPlane for Engine {
     async fn inspect(&self, request: InspectRequest) -> Result<Inspection, Failure> {
         self.source(&request.connection)?;
         let target = self.target_state(request.target_connection, request.target).await?;
-        self.inspect_isolated(request.connection, request.dataset, target, request.scope).await
+        self.inspect_isolated(request.connection, request.dataset, target, (request.scope, request.reading)).await
     }
 
     async fn inspect_alone(&self, connection: ConnectionName, dataset: TableName) -> Result<Inspection, Failure> {
         let target = TargetState { location: "/none".to_owned(), occupied_by: None };
-        self.inspect_isolated(connection, dataset, target, PartitionScope::All).await
+        self.inspect_isolated(connection, dataset, target, (PartitionScope::All, Default::default())).await
     }
 
     async fn target_state(&self, connection: ConnectionName, name: TableName) -> Result<TargetState, Failure> {

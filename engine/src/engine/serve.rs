@@ -142,8 +142,8 @@ impl Worker {
         let untold = |what: &str| internal("working for another process", format!("{what} was never told"));
         let engine = self.engine.as_ref().ok_or_else(|| untold("what connections there are"))?;
         match order {
-            Order::Inspect { connection, dataset, target, scope, .. } => {
-                let inspection = engine.inspect_source(&connection, dataset, target, scope).await?;
+            Order::Inspect { connection, dataset, target, part, .. } => {
+                let inspection = engine.inspect_source(&connection, dataset, target, part).await?;
                 Ok(Answer::Inspection(Box::new(inspection)))
             }
             Order::RunBatch(order) => {

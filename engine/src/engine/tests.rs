@@ -62,6 +62,7 @@ fn inspection(source: &str, target: &str) -> InspectRequest {
         target_connection: target.into(),
         target: name,
         scope: Default::default(),
+        reading: Default::default(),
     }
 }
 

@@ -107,6 +107,7 @@ pub(crate) fn plan(mut target: PlanTarget, warehouse: &Path) -> Plan {
             columns: Vec::new(),
             files: Vec::new(),
             other_formats: Vec::new(),
+            reading: Default::default(),
         },
         target,
         strategy: Strategy { kind: StrategyKind::Copy, reason: String::new() },

@@ -49,10 +49,10 @@ impl Source {
         &self,
         dataset: &TableName,
         target: TargetState,
-        scope: &PartitionScope,
+        (scope, reading): (&PartitionScope, &skein_model::inspection::ReadOptions),
     ) -> Result<Inspection, Failure> {
         match self {
-            Self::Hive(source) => source.inspect_part(dataset, target, scope),
+            Self::Hive(source) => source.inspect_part(dataset, target, (scope, reading)),
             Self::Iceberg(source) => source.inspect(dataset, target),
         }
     }

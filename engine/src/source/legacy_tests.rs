@@ -54,6 +54,7 @@ fn plan(seen: Inspection) -> Plan {
         columns: seen.columns,
         files: seen.files,
         other_formats: seen.other_formats,
+        reading: Default::default(),
     })
 }
 

@@ -28,7 +28,9 @@ use skein_model::connection::{HiveFiles, HiveMetastore, HiveVersion};
 use skein_model::data_plane::Failure;
 use skein_model::follow::PartitionScope;
 use skein_model::ids::{ConnectionName, TableName};
-use skein_model::inspection::{AvroFormat, DescribedBy, Inspection, SourceFile, SourceFormat, TargetState};
+use skein_model::inspection::{
+    AvroFormat, DescribedBy, Inspection, ReadOptions, SourceFile, SourceFormat, TargetState,
+};
 use skein_model::plan::Plan;
 use skein_model::plan::source_changes;
 use skein_model::problem::{Code, Problem};
@@ -131,7 +133,7 @@ impl HiveSource {
     /// # Errors
     /// When it cannot even be looked at: the description file is missing or damaged, the metastore or a store does not answer.
     pub fn inspect(&self, dataset: &TableName, target: TargetState) -> Result<Inspection, Failure> {
-        self.inspect_part(dataset, target, &PartitionScope::All)
+        self.inspect_part(dataset, target, (&PartitionScope::All, &ReadOptions::default()))
     }
 
     /// Inspects the partitions in `scope`.
@@ -139,9 +141,15 @@ impl HiveSource {
         &self,
         dataset: &TableName,
         target: TargetState,
-        scope: &PartitionScope,
+        (scope, reading): (&PartitionScope, &ReadOptions),
     ) -> Result<Inspection, Failure> {
-        let (description, described_by) = self.told(dataset, true, scope)?;
+        let (mut description, described_by) = self.told(dataset, true, scope)?;
+        if let Some(encoding) = &reading.encoding
+            && let Some(mut table) = description.as_ref().and_then(|all| all.tables.get(dataset)).cloned()
+        {
+            table.properties.insert("serialization.encoding".to_owned(), encoding.clone());
+            description = Some(Arc::new(Description { tables: [(dataset.clone(), table)].into() }));
+        }
         let mut findings = Findings::new(dataset).with_telling(self.progress.clone());
         let look = inspection::Inspector {
             source: self,
@@ -150,6 +158,7 @@ impl HiveSource {
             described_by,
             roots: self.roots(),
             coverage: Coverage { scope, finds_signs: false },
+            reading,
         };
         let seen = look.at_table(&mut findings);
         let described = look.description.and_then(|description| description.tables.get(dataset));
@@ -229,7 +238,7 @@ impl HiveSource {
             &located,
             &roots,
             (&partitions, Coverage::ALL),
-            &self.subfolders(dataset, described),
+            &self.subfolders(dataset, described, &source.reading),
             acid,
             &mut findings,
         );
@@ -290,14 +299,19 @@ impl HiveSource {
     }
 
     /// Which folders of a table hold data although they are no partitions.
-    fn subfolders(&self, dataset: &TableName, described: Option<&TableDescription>) -> Subfolders {
+    fn subfolders(
+        &self,
+        dataset: &TableName,
+        described: Option<&TableDescription>,
+        reading: &ReadOptions,
+    ) -> Subfolders {
         let patterns = match &self.origin {
             Origin::Files { config, .. } => &config.subfolders,
             Origin::Metastore(metastore) => &metastore.config.subfolders,
         };
         let is_told = described.is_some_and(|table| table.is_skewed || table_reading::is_recursive(&table.properties));
         Subfolders {
-            all: is_told || patterns.iter().any(|pattern| pattern.matches(dataset)),
+            all: is_told || reading.subfolders || patterns.iter().any(|pattern| pattern.matches(dataset)),
             columns: described
                 .iter()
                 .flat_map(|table| &table.columns.columns)

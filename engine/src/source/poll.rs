@@ -42,7 +42,7 @@ impl HiveSource {
         }
         let acid = described.and_then(|table| table.acid.as_ref());
         let coverage = Coverage { scope: &request.scope, finds_signs: true };
-        let subfolders = self.subfolders(dataset, described);
+        let subfolders = self.subfolders(dataset, described, &request.reading);
         let found = listing::list(&located, &roots, (&partitions, coverage), &subfolders, acid, &mut findings);
         if let Some(problem) = findings.finish().0.into_iter().next() {
             return Err(failed(problem));

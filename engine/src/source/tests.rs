@@ -261,6 +261,7 @@ fn listing_again_gives_the_fingerprint_and_shows_every_change() {
         columns: inspection.columns,
         files: inspection.files,
         other_formats: inspection.other_formats,
+        reading: Default::default(),
     });
     let source = warehouse.source();
     let fingerprint = |files: &[SourceFile]| -> Vec<_> {
@@ -349,6 +350,7 @@ fn columns_are_taken_in_their_order_where_the_tables_properties_say_so() {
         columns: inspection.columns,
         files: inspection.files,
         other_formats: Vec::new(),
+        reading: Default::default(),
     });
     let whole = skein_model::plan::BatchInput { file: 0, row_groups: None };
     let batch = read_input(&disk(), &plan, &whole, 10).unwrap().next().unwrap().unwrap();

@@ -33,7 +33,7 @@ pub(crate) enum Order<'a> {
         connection: ConnectionName,
         dataset: TableName,
         target: TargetState,
-        scope: skein_model::follow::PartitionScope,
+        part: (skein_model::follow::PartitionScope, skein_model::inspection::ReadOptions),
         limit_bytes: u64,
     },
     /// Run a batch. Answered.

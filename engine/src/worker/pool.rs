@@ -62,10 +62,10 @@ impl Workers {
         connection: ConnectionName,
         dataset: TableName,
         target: TargetState,
-        scope: skein_model::follow::PartitionScope,
+        part: (skein_model::follow::PartitionScope, skein_model::inspection::ReadOptions),
     ) -> (Result<Inspection, Failure>, EngineMetrics) {
         let order =
-            Order::Inspect { connection, dataset: dataset.clone(), target, scope, limit_bytes: LIMIT_OF_INSPECTION };
+            Order::Inspect { connection, dataset: dataset.clone(), target, part, limit_bytes: LIMIT_OF_INSPECTION };
         let (outcome, moved) = self.work(&dataset, &order, None, LIMIT_OF_INSPECTION).await;
         let inspection = outcome.and_then(|answer| match answer {
             Answer::Inspection(inspection) => Ok(*inspection),

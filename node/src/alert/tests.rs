@@ -145,7 +145,7 @@ struct Recorder(std::sync::Mutex<Vec<OutboundCall>>);
 impl Outbound for Recorder {
     async fn call(&self, call: OutboundCall) -> Result<OutboundAnswer, OutboundError> {
         self.0.lock().unwrap().push(call);
-        Ok(OutboundAnswer { status: 200, body: Vec::new() })
+        Ok(OutboundAnswer { status: 200, retry_after: None, body: Vec::new() })
     }
 
     async fn mail(&self, _: &MailServer, _: Mail) -> Result<(), OutboundError> {

@@ -83,6 +83,7 @@ pub struct Api {
     /// What connections listed a moment ago.
     listings: connections::Listings,
     assessments: handlers::assessments::Assessments,
+    wishes: handlers::proposals::Wishes,
     /// The OpenAPI document, once somebody asked for it.
     document: OnceLock<String>,
 }
@@ -109,6 +110,7 @@ pub(crate) async fn router(core: Arc<Core>, frontend: Frontend) -> std::io::Resu
         roster: MigrationIndex::default(),
         listings: connections::Listings::default(),
         assessments: handlers::assessments::Assessments::default(),
+        wishes: handlers::proposals::Wishes::default(),
         document: OnceLock::new(),
     });
     let mut all = Router::new();

@@ -186,6 +186,7 @@ fn decode(
         fleet,
         scaling: None,
         alerts,
+        agent: super::outside::agent::agent(sections.agent, lookup, &mut errors),
         checks,
         engine,
         ledger: LedgerConfig::default(),
@@ -210,6 +211,7 @@ struct Sections {
     fleet: Option<Value>,
     scaling: Option<Value>,
     alerts: Option<Value>,
+    agent: Option<Value>,
     checks: Option<Value>,
     engine: Option<Value>,
 }
@@ -230,6 +232,7 @@ impl Sections {
                 Some("fleet") => sections.fleet = Some(value),
                 Some("scaling") => sections.scaling = Some(value),
                 Some("alerts") => sections.alerts = Some(value),
+                Some("agent") => sections.agent = Some(value),
                 Some("checks") => sections.checks = Some(value),
                 Some("engine") => sections.engine = Some(value),
                 _ => {
@@ -237,7 +240,7 @@ impl Sections {
                     errors.push(ConfigError::new(
                         key,
                         "there is no such section",
-                        "write node, fleet, scaling, connections, limits, tokens, signIn, portals, maskingKeys, messages, alerts, checks or engine",
+                        "write node, fleet, scaling, connections, limits, tokens, signIn, portals, maskingKeys, messages, alerts, agent, checks or engine",
                     ));
                 }
             }

@@ -40,6 +40,7 @@ pub use engine::{EngineConfig, Isolation};
 pub use fleet::{DEFAULT_FLEET_LISTEN, FleetConfig, is_machine_name};
 pub use listening::{ApiCertificate, Listening, TlsConfig};
 pub use masking::MaskingKey;
+pub use outside::agent::AgentConfig;
 pub use outside::alerts::{AlertConfig, Secret};
 pub use outside::messages::MessagesConfig;
 pub(crate) use outside::service_host;
@@ -102,6 +103,8 @@ pub struct Config {
     pub scaling: Option<ScalingConfig>,
     /// Whom the node tells when something needs a person.
     pub alerts: Option<AlertConfig>,
+    /// How the agent works.
+    pub agent: AgentConfig,
     /// Which invariants it checks.
     pub checks: Checks,
     /// How the data plane works.
@@ -168,6 +171,7 @@ impl Config {
             fleet: None,
             scaling: None,
             alerts: None,
+            agent: AgentConfig::default(),
             checks: Checks::default(),
             engine: EngineConfig::default(),
             ledger: LedgerConfig::default(),

@@ -55,7 +55,8 @@ fn what_is_not_written_has_its_default() {
     let config = parse("node: { dataDir: /d }", 5, &lookup).unwrap();
     let api = Listening { tls: Some(TlsConfig::default()), ..Listening::default() };
     let listen = DEFAULT_LISTEN.parse().unwrap();
-    assert_eq!(config, Config { listen, api, data_dir: "/d".to_owned(), slots: 5, ..Config::for_tests() });
+    let agent = super::AgentConfig { background: true, model: None };
+    assert_eq!(config, Config { listen, api, agent, data_dir: "/d".to_owned(), slots: 5, ..Config::for_tests() });
     assert_eq!(config.warnings().len(), 1, "no connections");
 }
 

@@ -74,6 +74,8 @@ pub struct Core {
     pub(crate) first_peers: Vec<SocketAddr>,
     /// What is taken out of what the data plane says.
     pub(crate) secrets: Secrets,
+    /// The model that the agent may ask.
+    pub(crate) model: Option<skein_agent::Model>,
     supervisor: OnceLock<SupervisorHandle>,
     /// Monotonic time of the start.
     pub(crate) started: Duration,
@@ -122,6 +124,7 @@ impl Core {
         Self {
             node: ledger.boot().node,
             started: env.clock.monotonic(),
+            model: config.agent.model.clone().map(skein_agent::Model::new),
             env,
             config,
             ledger,

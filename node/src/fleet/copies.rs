@@ -71,5 +71,11 @@ pub(super) async fn fetch_all(core: &Core, keeper: &mut BlobReplicator) -> Resul
 /// Every document that the state names.
 fn named(state: &State) -> Vec<Hash256> {
     let audited = state.audit().sealed().iter().map(|sealed| sealed.blob);
-    state.migrations().values().flat_map(Migration::documents).chain(audited).collect()
+    state
+        .migrations()
+        .values()
+        .flat_map(Migration::documents)
+        .chain(audited)
+        .chain(state.proposals().values().filter_map(|record| record.made.body))
+        .collect()
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use skein_protocol::data_plane::Class;
+use skein_protocol::follow::ListRequest;
 use skein_protocol::follow::first::{self, Readiness};
-use skein_protocol::follow::{ListRequest, PartitionScope};
 use skein_protocol::ids::Generation;
 use skein_protocol::ledger::entry::RulesApproval;
 use skein_protocol::machine::change;
@@ -34,8 +34,7 @@ pub(crate) async fn plan(
 ) -> Result<FirstPlan, FollowError> {
     let (team, id, target) = (policy.metadata.owner.clone(), subject.id, subject.target.clone());
     let (connection, dataset) = (policy.spec.source.connection.clone(), subject.dataset.clone());
-    let list =
-        ListRequest { connection, dataset, scope: PartitionScope::All, known_version: None, may_be_missing: true };
+    let list = ListRequest::all(connection, dataset, policy.spec.source.reading_of(&subject.dataset));
     let listed = match policy.spec.follow {
         None => None,
         Some(follow) => match super::list(core, &team, list.clone()).await {

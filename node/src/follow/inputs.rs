@@ -42,6 +42,7 @@ impl Subject {
             target_connection: policy.spec.target.connection.clone(),
             target: self.target.clone(),
             scope,
+            reading: policy.spec.source.reading_of(dataset),
         }
     }
 
@@ -121,9 +122,11 @@ impl Subject {
 
 /// The first, the middle and the last partition of a table. If it cannot be listed, its inspection says why.
 async fn few_partitions(core: &Core, policy: &Policy, dataset: &TableName) -> PartitionScope {
-    let (connection, dataset) = (policy.spec.source.connection.clone(), dataset.clone());
-    let request =
-        ListRequest { connection, dataset, scope: PartitionScope::All, known_version: None, may_be_missing: true };
+    let request = ListRequest::all(
+        policy.spec.source.connection.clone(),
+        dataset.clone(),
+        policy.spec.source.reading_of(dataset),
+    );
     let Ok(listing) = super::list(core, &policy.metadata.owner, request).await else { return PartitionScope::All };
     let all: Vec<_> = listing.partitions().into_keys().collect();
     match all.len() {
@@ -144,6 +147,7 @@ pub(crate) async fn inspect_target(
         target_connection: connection.clone(),
         target: name.clone(),
         scope: PartitionScope::All,
+        reading: Default::default(),
     };
     core.act(|plane| plane.inspect(request)).await
 }

@@ -83,7 +83,7 @@ async fn until_followed(core: &Core) {
 }
 
 /// Waits until the ledger's state has work for a task.
-async fn until(core: &Core, has_work: impl Fn(&State) -> bool) {
+pub(crate) async fn until(core: &Core, has_work: impl Fn(&State) -> bool) {
     /// A busy ledger changes thousands of times in this time.
     const PAUSE: Duration = Duration::from_millis(250);
     let mut changes = core.ledger.watch();

@@ -134,7 +134,9 @@ impl Poll {
         }
         let (scope, known_version) = memory.watch.scope(&self.follow, began);
         let (connection, dataset) = (self.policy.spec.source.connection.clone(), self.dataset.clone());
-        let request = ListRequest { connection, dataset, scope, known_version, may_be_missing: memory.is_empty };
+        let reading = self.policy.spec.source.reading_of(&dataset);
+        let request =
+            ListRequest { connection, dataset, scope, known_version, may_be_missing: memory.is_empty, reading };
         let listing = super::list(core, &self.policy.metadata.owner, request).await?;
         let is_target_known = self.published.head(core).await?.is_some_and(|head| self.published.is_as_recorded(&head));
         let rules = (&self.follow, Revision::key(&self.policy, &self.dataset));

@@ -173,8 +173,12 @@ pub(crate) async fn sum_files(
 
 /// The request to list the source of an index.
 pub(crate) fn list_request(index: &TableIndex, connection: ConnectionName, scope: PartitionScope) -> ListRequest {
-    let dataset = index.rules.source.dataset.clone();
-    ListRequest { connection, dataset, scope, known_version: None, may_be_missing: index.groups.is_empty() }
+    let source = &index.rules.source;
+    ListRequest {
+        scope,
+        may_be_missing: index.groups.is_empty(),
+        ..ListRequest::all(connection, source.dataset.clone(), source.reading.clone())
+    }
 }
 
 /// Reads several documents, in order.

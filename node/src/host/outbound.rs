@@ -51,6 +51,8 @@ impl fmt::Debug for OutboundCall {
 pub struct OutboundAnswer {
     /// HTTP status; a redirect is an answer like others.
     pub status: u16,
+    /// The header `Retry-After`, if it is a number of seconds.
+    pub retry_after: Option<Duration>,
     /// The beginning of the body.
     pub body: Vec<u8>,
 }

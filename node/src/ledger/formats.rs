@@ -17,6 +17,7 @@ use skein_protocol::ledger::entry::{Request, TransferReason, Work};
 use skein_protocol::ledger::fold::{Folded, Folding, Proposal};
 use skein_protocol::ledger::migration::WithdrawReason;
 use skein_protocol::ledger::outbox::Topic;
+use skein_protocol::ledger::proposals::{ProposalEffect, ProposalKind};
 use skein_protocol::ledger::tasks::{Comparison, Depth, Task, TaskEnd};
 use skein_protocol::ledger::views::Audience;
 use skein_protocol::ledger::{Answer, Entry, Phase, Standing, State};
@@ -51,7 +52,7 @@ fn traced() -> String {
         .default_borrowed_bytes_value(&[0; 16]);
     let (mut tracer, samples) = (Tracer::new(config), Samples::new());
     enums!(tracer, samples, Code, Class, Phase, Standing, Action, Role, Permission, LogLevel);
-    enums!(tracer, samples, SessionKind, Topic);
+    enums!(tracer, samples, SessionKind, Topic, ProposalEffect, ProposalKind);
     enums!(tracer, samples, Comparison, Depth, CutoverDecision, CutoverStep, Task, TaskEnd);
     enums!(tracer, samples, Request, TransferReason, Work, WithdrawReason, Audience, Answer, Entry);
     enums!(tracer, samples, Folding<Answer>, openraft::EntryPayload<Types<State>>);

@@ -106,6 +106,8 @@ pub struct InspectRequest {
     pub target: TableName,
     /// The partitions to inspect.
     pub scope: PartitionScope,
+    /// How its files are read.
+    pub reading: crate::inspection::ReadOptions,
 }
 
 /// What one hand-out of a batch is about.

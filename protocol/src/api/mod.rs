@@ -15,6 +15,7 @@ mod logs;
 mod messages;
 mod migrations;
 mod policies;
+mod proposals;
 mod quarantine;
 mod reports;
 mod views;
@@ -67,6 +68,10 @@ pub use migrations::{BatchRow, MigrationDetail, MigrationRow, OutsiderProof, Rea
 pub use policies::{
     ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, PlanLine, PlanTotals, PlannedDataset, PolicyDetail,
     PolicyFilter, PolicyRow, PreviewColumn, PreviewQuery, RowsPreview,
+};
+pub use proposals::{
+    AgentRequest, MAX_WISH_CHARS, ModelExchange, ProposalBody, ProposalDecision, ProposalDetail, ProposalFilter,
+    ProposalRow,
 };
 pub use quarantine::{
     CauseRow, EvidenceBlob, FailedBatch, QuarantineFilter, QuarantineRequest, QuarantineRow, SHOWN_BATCHES,

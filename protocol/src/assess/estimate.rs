@@ -24,10 +24,10 @@ const SAMPLE_BYTES: u64 = 4 << 20;
 /// A larger file that cannot be split is not sampled: its copy would not fit into memory.
 const MAX_INPUT_BYTES: u64 = 256 << 20;
 /// Durable writes that a table's slot waits for, and those of each batch.
-const SYNCS_PER_TABLE: f64 = 16.0;
+const SYNCS_PER_TABLE: f64 = 23.0;
 const SYNCS_PER_BATCH: f64 = 4.0;
 /// Planning, staging, validating and publishing a table take about as long as this many inspections.
-const INSPECTIONS_PER_TABLE: f64 = 8.0;
+const INSPECTIONS_PER_TABLE: f64 = 16.0;
 /// The range is at least this factor to each side, however well the samples agree.
 const LEAST_SPREAD: f64 = 1.3;
 

@@ -58,6 +58,7 @@ actions! {
     /** A cut-over was given up. */ CutoverAborted = "cutover_aborted",
     /** Hand-overs were to be undone. */ Reverted = "reverted",
     /** Sources were to be retired. */ Retired = "retired",
+    /** A proposal of the agent was dismissed. */ ProposalDismissed = "proposal_dismissed",
 }
 
 /// One change, and who made it.

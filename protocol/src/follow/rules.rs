@@ -38,6 +38,7 @@ pub(super) fn of(plan: &Plan) -> Plan {
             columns: source.columns.clone(),
             files: Vec::new(),
             other_formats: Vec::new(),
+            reading: source.reading.clone(),
         },
         checks,
         follow: plan.follow.as_ref().map(|follow| PlanFollow {

@@ -155,6 +155,8 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::MessagesQueued { .. }
         | Entry::MessageSent { .. }
         | Entry::ViewSaved { .. }
+        | Entry::ProposalMade { .. }
+        | Entry::ProposalDismissed { .. }
         | Entry::ViewDeleted { .. }
         | Entry::AuditSealed { .. }
         | Entry::Scaled(_)

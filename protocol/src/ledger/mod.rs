@@ -14,6 +14,7 @@ pub mod migration;
 pub mod outbox;
 pub mod placement;
 pub mod policies;
+pub mod proposals;
 pub mod state;
 pub mod views;
 

@@ -80,7 +80,7 @@ impl Scenario {
         let hash = policy.hash;
         let datasets: Vec<TableName> = policy.datasets.iter().map(|(dataset, _)| dataset.clone()).collect();
         let generation = self.state.generation_of(&policy.name, hash, &policy.datasets);
-        self.fact(Entry::PolicyApplied { policy, owner: NODE, key: None, reason: String::new() });
+        self.fact(Entry::PolicyApplied { policy, owner: NODE, key: None, reason: String::new(), accepts: None });
         datasets.iter().map(|dataset| MigrationId::derive(&name.into(), generation, dataset)).collect()
     }
 

@@ -56,6 +56,8 @@ pub struct State {
     pub(super) outbox: Outbox,
     /// Cut-overs by number.
     pub(super) cutovers: BTreeMap<u64, Cutover>,
+    /// The agent's proposals by number.
+    pub(super) proposals: BTreeMap<u64, super::proposals::ProposalRecord>,
     /// Running batches and what is through, policy by policy. It follows from the migrations and has no stored form.
     #[serde(skip)]
     pub(super) tally: Tally,
@@ -80,6 +82,7 @@ struct Stored {
     pool: Pool,
     outbox: Outbox,
     cutovers: BTreeMap<u64, Cutover>,
+    proposals: BTreeMap<u64, super::proposals::ProposalRecord>,
 }
 
 impl From<Stored> for State {
@@ -102,6 +105,7 @@ impl From<Stored> for State {
             pool: stored.pool,
             outbox: stored.outbox,
             cutovers: stored.cutovers,
+            proposals: stored.proposals,
             tally,
         }
     }

@@ -137,6 +137,7 @@ pub fn plan(
                 .to_owned(),
         );
     }
+    notes.extend(inspection.inputs.reading.notes());
     notes.extend(columns.notes.iter().chain(&rules.notes).cloned());
     if let Some((witness, told)) = witness::witness(policy, inspection, &rules.rules) {
         checks.0.witness = Some(witness);

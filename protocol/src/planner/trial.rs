@@ -78,7 +78,7 @@ pub fn conclude(
     let mut notes = Vec::new();
     for (trial, answer) in answers {
         match (trial, answer) {
-            (Trial::Measure, _) => {}
+            (Trial::Measure | Trial::Scan(_), _) => {}
             (Trial::Sample { .. }, Ok(TrialResult { problem: Some(problem), read, broken, .. })) => {
                 let removes = plan.rules.iter().any(|planned| matches!(planned.rule, Rule::KeepOne { .. }));
                 let harm = match (&plan.rejects, removes) {

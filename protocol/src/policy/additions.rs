@@ -38,6 +38,12 @@ impl Policy {
             ("follow", spec.follow.is_some()),
             ("verify", spec.verify.is_some()),
             ("cutover", spec.cutover.is_some()),
+            ("agent", spec.agent.is_some()),
+            ("source.read", !spec.source.read.is_empty()),
+            (
+                "schema.cast.format",
+                spec.schemas().flat_map(|(_, schema)| &schema.cast).any(|cast| cast.format.is_some()),
+            ),
             ("rejects", spec.rejects.is_some()),
             ("examples", !spec.examples.is_empty()),
             ("strategy: merge", spec.strategy == super::Strategy::Merge),

@@ -113,6 +113,9 @@ pub struct Spec {
     /// How tables are handed over to their writers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cutover: Option<super::CutoverRules>,
+    /// What the agent may do without a person.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub agent: Option<AgentRules>,
     /// The approvals that a plan needs.
     #[serde(default)]
     pub approval: Approval,
@@ -162,6 +165,26 @@ choice! {
         /** All selected tables with the same target name become one table. */
         Merge = "merge",
     } default Auto
+}
+
+super::yaml::keys::keys! {
+    /// What the agent may do without a person.
+    AgentRules {
+        defaults {
+            /// The proposals that are accepted at once.
+            "accept" as "Accept at once" => accept: AutoAccept,
+        }
+    }
+}
+
+choice! {
+    /** The proposals that are accepted at once. */
+    AutoAccept {
+        /** None: each waits for a person. */
+        Never = "never",
+        /** Those for stuck tables that lose no row and no value, rest on no guess, and come from rules and not from a model. */
+        Lossless = "lossless",
+    } default Never
 }
 
 impl Decode for Policy {
@@ -221,6 +244,7 @@ impl Decode for Spec {
             follow: fields.optional("follow"),
             verify: fields.optional("verify"),
             cutover: fields.optional("cutover"),
+            agent: fields.optional("agent"),
             approval: fields.or("approval", Approval::default()),
             run: fields.or("run", Run::default()),
         })
@@ -241,6 +265,7 @@ impl Decode for Spec {
             follow: None,
             verify: None,
             cutover: None,
+            agent: None,
             approval: Approval::default(),
             run: Run::default(),
         }

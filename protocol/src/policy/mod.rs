@@ -30,8 +30,9 @@ pub use criteria::{
     MAX_PRIORITY, OnDifference, Run, Tolerances, Validate,
 };
 pub use criteria::{ColumnGlob, Example, Rejects, RowCheck};
-pub use document::{ApiVersion, Kind, Metadata, Policy, Spec, Strategy};
+pub use document::{AgentRules, ApiVersion, AutoAccept, Kind, Metadata, Policy, Spec, Strategy};
 pub use draft::{Addition, ColumnWish, Draft, Field, GENERAL_RULES, Looked, Moved, Selection, Shape, has_remarks};
+pub use draft::{ChangedPolicy, EditScope, PolicyChange, PolicyEdit, Tolerance};
 pub use error::{PolicyCode, PolicyError};
 pub use follow::finish::{CutoverRules, StopWriters, Verify};
 pub use follow::{Follow, NewColumns};
@@ -41,7 +42,7 @@ pub use quantity::{
 };
 pub use revision::Revision;
 pub use rules::*;
-pub use selection::Source;
+pub use selection::{ReadRule, RenameInFiles, Source};
 pub use skein_model::glob::{Glob, MAX_GLOB_CHARS};
 pub(crate) use target::properties::may_carry_over;
 pub use target::properties::{MAX_PROPERTIES, MAX_PROPERTY_CHARS};

@@ -35,8 +35,10 @@ impl Revision {
     /// Hash of what a policy says is done with `dataset`. It is the same with and without `follow`.
     #[must_use]
     pub fn key(policy: &Policy, dataset: &TableName) -> Hash256 {
-        let spec =
+        let mut spec =
             Spec { follow: None, examples: Vec::new(), approval: Default::default(), ..general(policy.clone()).spec };
+        let read = policy.spec.source.read.iter().filter(|rule| rule.datasets.iter().any(|glob| glob.matches(dataset)));
+        spec.source.read = read.map(|rule| super::ReadRule { datasets: Vec::new(), ..rule.clone() }).collect();
         let own = (policy.spec.schema_of(dataset), tolerated(&policy.spec, dataset).collect::<Vec<_>>());
         Hash256::of_document(&(spec, own)).expect("a policy always has a JSON form")
     }
@@ -46,6 +48,7 @@ impl Revision {
     pub fn leaves(&self, dataset: &TableName) -> bool {
         self.same_for_all
             && self.before.schema_of(dataset) == self.after.schema_of(dataset)
+            && self.before.source.reading_of(dataset) == self.after.source.reading_of(dataset)
             && tolerated(&self.before, dataset).eq(tolerated(&self.after, dataset))
     }
 }
@@ -62,6 +65,7 @@ fn general(mut policy: Policy) -> Policy {
     policy.metadata.description = None;
     let spec = &mut policy.spec;
     (spec.source.include, spec.source.exclude) = (Vec::new(), Vec::new());
+    (spec.source.read, spec.agent) = (Vec::new(), None);
     spec.target.name = NameTemplate::default();
     spec.validate.tolerances.only_nulls = Vec::new();
     (spec.schema, spec.exceptions) = (SchemaRules::default(), Vec::new());

@@ -6,8 +6,10 @@ use skein_model::glob::Glob;
 
 use super::error::PolicyCode;
 use super::yaml::decode::{Decode, Decoder};
+use super::yaml::keys::keys;
 use super::yaml::tree::Node;
 use crate::ids::{ConnectionName, TableName};
+use crate::inspection::ReadOptions;
 
 /// Where the data comes from, and which datasets.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -22,9 +24,54 @@ pub struct Source {
     /// Datasets to leave out, whatever `include` says.
     #[serde(default)]
     pub exclude: Vec<Glob>,
+    /// Tables whose files are read in another way than their description says.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub read: Vec<ReadRule>,
+}
+
+keys! {
+    /// How the files of some tables are read.
+    ReadRule {
+        required {
+            /// The tables: those that match at least one of these patterns.
+            "datasets" as "Tables" => datasets: Vec<Glob>,
+        }
+        optional {
+            /// True if files in folders that are no partitions belong to the table.
+            "subfolders" as "Read subfolders" => subfolders: bool,
+            /// The encoding of its text files, such as `windows-1252`.
+            "encoding" as "Encoding" => encoding: String,
+            /// Other names for columns of Parquet files that differ only in case.
+            "rename" as "Renamed in the files" => rename: Vec<RenameInFiles>,
+        }
+    }
+}
+
+keys! {
+    /// A column of Parquet files that is read under another name.
+    RenameInFiles {
+        required {
+            /// Its exact spelling in the files.
+            "from" as "Name in the files" => from: String,
+            /// The name by which rules know it.
+            "to" as "New name" => to: String,
+        }
+    }
 }
 
 impl Source {
+    /// How the files of `dataset` are read. Of several rules that set the same key, the first counts.
+    #[must_use]
+    pub fn reading_of(&self, dataset: &TableName) -> ReadOptions {
+        let rules = || self.read.iter().filter(|rule| rule.datasets.iter().any(|glob| glob.matches(dataset)));
+        let names = rules().rev().flat_map(|rule| rule.rename.iter().flatten());
+        ReadOptions {
+            subfolders: rules().find_map(|rule| rule.subfolders).unwrap_or_default(),
+            encoding: rules().find_map(|rule| rule.encoding.clone()),
+            names: names.map(|name| (name.from.clone(), name.to.clone())).collect(),
+        }
+    }
+
     /// True when `dataset` is selected.
     #[must_use]
     pub fn selects(&self, dataset: &TableName) -> bool {
@@ -49,11 +96,12 @@ impl Decode for Source {
             connection: fields.required("connection"),
             include: fields.some("include"),
             exclude: fields.set("exclude").unwrap_or_default(),
+            read: fields.or("read", Vec::new()),
         })
     }
 
     fn blank() -> Self {
-        Self { connection: ConnectionName::blank(), include: Vec::new(), exclude: Vec::new() }
+        Self { connection: ConnectionName::blank(), include: Vec::new(), exclude: Vec::new(), read: Vec::new() }
     }
 }
 
@@ -67,6 +115,7 @@ mod tests {
             connection: "legacy".into(),
             include: vec!["a.*".parse().unwrap(), "b.keep".parse().unwrap()],
             exclude: vec!["*.tmp_*".parse().unwrap()],
+            read: Default::default(),
         };
         let selected = |name: &str| source.selects(&name.parse().unwrap());
         assert!(selected("a.x") && selected("b.keep"));

@@ -152,7 +152,13 @@ mod tests {
         assert_eq!(with("b", &["a"]), Some(names(&["b", "a"])));
         let mut policy = state.policies()[&"a".into()].policy.clone();
         (policy.name, policy.after) = ("c".into(), names(&["a"]));
-        let answer = scenario.apply(Entry::PolicyApplied { policy, owner: NODE, key: None, reason: String::new() });
+        let answer = scenario.apply(Entry::PolicyApplied {
+            policy,
+            owner: NODE,
+            key: None,
+            reason: String::new(),
+            accepts: None,
+        });
         let Answer::Refused(problem) = answer else { panic!("{answer:?}") };
         assert!(problem.to_string().contains("c → a → b → c"), "{problem}");
     }

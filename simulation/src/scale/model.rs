@@ -182,7 +182,13 @@ impl<'a> Model<'a> {
         self.measured.rss_before = process::resident_bytes();
         for number in 0..self.setting.policies {
             let policy = self.warehouse.applied(number)?;
-            let entry = Entry::PolicyApplied { policy, owner: self.nodes[0].id, key: None, reason: String::new() };
+            let entry = Entry::PolicyApplied {
+                policy,
+                owner: self.nodes[0].id,
+                key: None,
+                reason: String::new(),
+                accepts: None,
+            };
             self.agenda.at(u64::from(number) * self.setting.wave_seconds * 1_000_000, Event::Submit(Box::new(entry)));
         }
         self.agenda.at(0, Event::Gossip);

@@ -73,6 +73,7 @@ impl Lake {
             target_connection: "lake".into(),
             target: name.clone(),
             scope: Default::default(),
+            reading: Default::default(),
         };
         let seen = done(runtime.block_on(engine.inspect(inspect)));
         let text = policy_of("contract", &format!("{}.*", name.database), "");

@@ -26,6 +26,8 @@ fn the_demonstration_commits_every_dataset_and_two_pairs_of_readers_agree_with_i
         "xxhash64",
         "iceberg_scan",
         "pyiceberg",
+        "read day as a date in the format d/M/yyyy",
+        "3 of 3 stuck tables are mended and published",
     ] {
         assert!(first.stdout.contains(part), "{part}: {}", first.stdout);
     }

@@ -6,6 +6,7 @@
 
 mod access;
 mod aged;
+mod agent;
 mod canary;
 mod daily;
 mod damage;

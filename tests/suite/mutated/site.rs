@@ -172,6 +172,7 @@ fn question(dataset: &TableName) -> InspectRequest {
         target_connection: "lake".into(),
         target: dataset.clone(),
         scope: Default::default(),
+        reading: Default::default(),
     }
 }
 

@@ -38,6 +38,7 @@ export type Depth = "quick" | "full" | "final";
 export type DescribedBy = "description" | "footers" | { metastore: { said: Hash256 } } | { iceberg: { snapshot?: string | null; said: Hash256 } } | { transactionalMetastore: { said: Hash256; snapshot: AcidSnapshot } };
 export type Dialect = "dataFusion" | "hive";
 export type Difference = { batch: BatchId | null; column: string | null; compared: string; expected: string; found: string };
+export type EditScope = "all" | "where" | { tables: Array<TableName> };
 export type Epoch = number;
 export type Event = { index: number; atMillis: number; actor: string; kind: EventKind; what: string; policy: PolicyName | null; migrations: Array<EventMigration>; migrationsCount: number; nodes: Array<NodeId>; transfer: Transfer | null };
 export type EventKind = "policy_applied" | "preparation_started" | "planned" | "refused" | "approved" | "rejected" | "batch_started" | "batch_returned" | "batch_done" | "batch_failed" | "work_failed" | "differs" | "publish_intent" | "committed" | "round" | "task" | "cutover" | "paused" | "resumed" | "cancelled" | "retried" | "rollback_requested" | "tombstone_staged" | "withdrawn" | "withdraw_refused" | "name_released" | "collected" | "transferred" | "node_joined" | "node_started" | "node_left" | "node_expired" | "node_drained" | "node_removed";
@@ -72,12 +73,14 @@ export type JsonLinesFormat = { skipHeaderLines: number; skipFooterLines?: numbe
 export type LineReader = RegexOptions | OpenXOptions | SparkCsvOptions | SparkTimePatterns;
 export type LinesFormat = { reader: LineReader; skipHeaderLines: number; skipFooterLines: number; encoding: TextEncoding; hiveVersion: HiveVersion; writerTimeZone: Zone | null };
 export type LogLevel = "error" | "warn" | "info";
+export type MaskWith = "hash" | "keyedHash" | "redact" | "keepLast";
 export type Masking = { hidden: Array<string>; keys: Record<string, string> };
 export type MigrationDetail = { row: MigrationRow; owner: NodeId; epoch: Epoch; waitsFor: string | null; allowed: Array<Action>; pace: Pace | null; spans: Array<Span>; problem: Problem | null; approved: [Hash256, string, number] | null; difference: Hash256 | null; batches: Array<BatchRow>; metadataLocation: string | null; emptyUntil?: number | null; history: Array<HistoryItem>; merged?: Array<TableName>; withoutRounds?: string | null };
 export type MigrationId = string;
 export type MigrationLog = { lines: Array<NodeLogLine>; silent: Array<SilentNode> };
 export type MigrationRow = { id: MigrationId; dataset: TableName; target: TableName; policy: PolicyName; team: string; sourceConnection: ConnectionName; targetConnection: ConnectionName; generation: Generation; owner: NodeId; run: Run; phase: Phase; from: Phase | null; problem: Code | null; strategy: string | null; isChange?: boolean; plan: Hash256 | null; batchesDone: number; batches: number; rowsPlanned: number | null; rowsIn: number; rowsOut: number; bytes: number; changedAt: number; follow?: FollowStatus | null };
 export type Milestones = { planned: Volume; copied: Volume; inStep: Volume; handedOver: Volume; retired: Volume };
+export type ModelExchange = { sent: string; reply: string; tokens: number; outcome: string };
 export type NodeId = number;
 export type NodeLogLine = { node: NodeId; atMillis: number; level: LogLevel; text: string };
 export type OpenCsvFormat = { separator: number; quote: number; escape: number; skipHeaderLines: number; skipFooterLines?: number; encoding?: TextEncoding };
@@ -98,7 +101,7 @@ export type PlanDifference = { before: Hash256; after: Hash256; changes: Array<P
 export type PlanFollow = { identity: string; definition: Hash256; policy: Hash256; contexts: Array<[Array<string | null>, number]>; round: PlannedRound | null };
 export type PlanPart = "setting" | "sourceColumn" | "targetColumn" | "rule" | "check" | "note";
 export type PlanSize = { files: number; rows: number | null; bytes: number; batches: number };
-export type PlanSource = { connection: ConnectionName; dataset: TableName; location: string; format: SourceFormat; describedBy: DescribedBy; columns: Array<SourceColumn>; files: Array<SourceFile>; otherFormats?: Array<OtherFormat> };
+export type PlanSource = { connection: ConnectionName; dataset: TableName; location: string; format: SourceFormat; describedBy: DescribedBy; columns: Array<SourceColumn>; files: Array<SourceFile>; otherFormats?: Array<OtherFormat>; reading?: ReadOptions };
 export type PlanTarget = { connection: ConnectionName; name: TableName; location: string; formatVersion: number; columns: Array<TargetColumn>; evolvedIds?: Array<FieldIds>; partitioning: Array<PartitionField>; sort?: Array<OrderBy>; zstdLevel: number; fileBytes: number; properties?: Record<string, string>; existing?: TableDefinition | null };
 export type PlanTotals = { ready: number; refused: number; settled: number; unchanged: number; rows: number; uncounted: number; bytes: number; seconds: number; millis: number };
 export type Planned = { ready: Plan } | { refused: Refusal };
@@ -109,12 +112,21 @@ export type PlannedRejects = { target: PlanTarget; maxPercent: number };
 export type PlannedRound = { number: number; base: TargetHead; regrouped: GroupChange; replaced: Array<GroupId>; partitions: PartitionChanges; postponed: number; changesSchema: boolean; held?: Array<Array<string | null>>; restored?: Array<FileGroup> | null; verification?: PlannedVerification | null };
 export type PlannedRule = { id: string; rule: Rule };
 export type PlannedVerification = { files: Array<Array<TargetFile>>; changed: Array<Array<string | null>>; readsChanged: boolean; foreign: Array<string>; probe: Probe | null };
+export type PolicyChange = { edits: Array<PolicyEdit>; scope: EditScope };
+export type PolicyEdit = { op: "compute"; column: string; sql: string; type: string } | { op: "cast"; column: string; type: string; format: string } | { op: "rename"; column: string; to: string } | { op: "drop"; column: string } | { op: "mask"; column: string; with: MaskWith; last: number } | { op: "filter"; sql: string } | { op: "keepOne"; key: Array<string>; orderBy: string; descending: boolean } | { op: "dropDuplicates" } | { op: "partitionBy"; column: string; transform: string } | { op: "sortBy"; column: string; descending: boolean } | { op: "checkRows"; sql: string } | { op: "checkKey"; column: string } | { op: "uncast"; column: string } | { op: "skip"; rule: string; column: string } | { op: "repoint"; rule: string; column: string; to: string } | { op: "skipCheck"; sql: string } | { op: "skipKeepOne" } | { op: "subfolders" } | { op: "encoding"; name: string } | { op: "renameInFiles"; column: string; to: string } | { op: "tolerate"; of: Tolerance; percent: string } | { op: "allowNulls"; column: string };
 export type PolicyName = string;
 export type PolicyRow = { name: PolicyName; generation: Generation; owner: string; labels: Record<string, string>; priority: number; appliedBy: string; appliedAt: number; phases: Record<string, number> };
 export type PortalRow = { name: string; groups: Array<GroupRule> };
 export type Preview = { action: BulkAction; allowedPhases: Array<Phase>; seen: Array<Seen>; phases: Record<string, number>; policies: Record<string, number>; bytes: number; datasets: Array<TableName>; refused: Array<Refusals> };
 export type Probe = { partitions: Array<string>; rows: Array<Sum128> };
 export type Problem = { code: Code; what: string; dataset: string | null; why: string; next: string };
+export type ProposalBody = { wish: string | null; problem: Problem | null; change: PolicyChange | null; diff: string; document: string | null; findings: Array<string>; doubts: Array<string>; next: string | null; verified: Array<string>; unverified: Array<string>; offenders: Array<[string, number]>; exchanges: Array<ModelExchange> };
+export type ProposalDetail = { row: ProposalRow; body: ProposalBody; generation: Generation | null; replanned: number; rows: RowsPreview | null; trouble: Problem | null };
+export type ProposalEffect = "lossless" | "changesValues" | "loses";
+export type ProposalKind = "stuck" | "wish" | "suggestion";
+export type ProposalRow = { number: number; policy: PolicyName; team: string; kind: ProposalKind; state: ProposalState; summary: string; effect: ProposalEffect | null; tables: Array<TableName>; model: string | null; atMillis: number; decidedBy: string | null; generation: Generation | null };
+export type ProposalState = "working" | "open" | "answered" | "accepted" | "dismissed" | "obsolete";
+export type ReadOptions = { subfolders: boolean; encoding: string | null; names: Record<string, string> };
 export type ReaderHint = { reader: string; command: string };
 export type RecordFormat = TextFormat | BinaryFormat | OpenCsvFormat | JsonLinesFormat | LinesFormat;
 export type Refusal = { dataset: TableName; target: TableName | null; problems: Array<Problem>; notes: Array<string> };
@@ -175,6 +187,7 @@ export type TextEncoding = "utf8" | "ascii" | "latin1" | "windows1252" | string;
 export type TextFormat = { separators: Array<number>; escape: number | null; nullText: string; skipHeaderLines: number; skipFooterLines?: number; lastColumnTakesRest: boolean; encoding?: TextEncoding; hiveVersion?: HiveVersion | null; timestamps?: TimestampFormats | null; delimiter?: string | null; unions?: boolean };
 export type TimePattern = string;
 export type TimestampFormats = { patterns: Array<TimePattern>; millis: boolean; zone: Zone | null };
+export type Tolerance = "removed" | "filtered" | "rejected" | "invalidUtf8";
 export type Transfer = { from: NodeId; to: NodeId; cause: TransferCause };
 export type TransferCause = "steal" | "drain";
 export type Transform = string;
@@ -191,7 +204,7 @@ type FieldForm = { key: string; title: string; kind: string; choices: string[]; 
 export const RULE_FORMS: { key: string; title: string; action: string; fields: FieldForm[] }[] = [
   {"key":"rename","title":"Renamed columns","action":"Rename a column","fields":[{"key":"from","title":"Name now","kind":"string","choices":[],"default":""},{"key":"to","title":"New name","kind":"string","choices":[],"default":""},{"key":"ifMissing","title":"If the column is missing","kind":"IfMissing","choices":["refuse","skip"],"default":"refuse"}]},
   {"key":"drop","title":"Dropped columns","action":"Drop a column","fields":[{"key":"column","title":"Column","kind":"string","choices":[],"default":""},{"key":"ifMissing","title":"If the column is missing","kind":"IfMissing","choices":["refuse","skip"],"default":"refuse"}]},
-  {"key":"cast","title":"Columns with a new type","action":"Change a type","fields":[{"key":"column","title":"Column","kind":"string","choices":[],"default":""},{"key":"type","title":"New type","kind":"DataType","choices":[],"default":""},{"key":"ifMissing","title":"If the column is missing","kind":"IfMissing","choices":["refuse","skip"],"default":"refuse"}]},
+  {"key":"cast","title":"Columns with a new type","action":"Change a type","fields":[{"key":"column","title":"Column","kind":"string","choices":[],"default":""},{"key":"type","title":"New type","kind":"DataType","choices":[],"default":""},{"key":"format","title":"Format of dates","kind":"string","choices":[],"default":""},{"key":"ifMissing","title":"If the column is missing","kind":"IfMissing","choices":["refuse","skip"],"default":"refuse"}]},
   {"key":"describe","title":"Described columns","action":"Describe a column","fields":[{"key":"column","title":"Column","kind":"string","choices":[],"default":""},{"key":"doc","title":"What it is","kind":"string","choices":[],"default":""},{"key":"ifMissing","title":"If the column is missing","kind":"IfMissing","choices":["refuse","skip"],"default":"refuse"}]},
   {"key":"compute","title":"Computed columns","action":"Compute a column","fields":[{"key":"name","title":"Name","kind":"string","choices":[],"default":""},{"key":"sql","title":"Expression","kind":"Expression","choices":[],"default":""},{"key":"type","title":"Type","kind":"DataType","choices":[],"default":""},{"key":"doc","title":"What it is","kind":"string","choices":[],"default":""},{"key":"ifMissing","title":"If a column is missing","kind":"IfMissing","choices":["refuse","skip"],"default":"refuse"}]},
   {"key":"mask","title":"Masked columns","action":"Mask a column","fields":[{"key":"column","title":"Column","kind":"string","choices":[],"default":""},{"key":"with","title":"With","kind":"MaskWith","choices":["hash","keyedHash","redact","keepLast"],"default":""},{"key":"key","title":"Key, for keyedHash","kind":"string","choices":[],"default":""},{"key":"last","title":"Characters, for keepLast","kind":"integer","choices":[],"default":""},{"key":"ifMissing","title":"If the column is missing","kind":"IfMissing","choices":["refuse","skip"],"default":"refuse"}]},

@@ -1,4 +1,5 @@
 import { Route, Routes } from 'react-router-dom';
+import { ProposalPage, ProposalsPage } from './agent/Proposals';
 import { MigrationsPage } from './list/MigrationsPage';
 import { MigrationPage } from './migration/MigrationPage';
 import { NewPolicyPage } from './policy/NewPolicyPage';
@@ -9,6 +10,8 @@ export function Router(): JSX.Element {
       <Routes>
         <Route index element={<MigrationsPage />} />
         <Route path="new" element={<NewPolicyPage />} />
+        <Route path="proposals" element={<ProposalsPage />} />
+        <Route path="proposals/:number" element={<ProposalPage />} />
         <Route path=":id" element={<MigrationPage />} />
       </Routes>
     </main>

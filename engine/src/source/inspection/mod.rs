@@ -19,8 +19,8 @@ use std::collections::BTreeMap;
 use skein_model::connection::HiveVersion;
 use skein_model::ids::TableName;
 use skein_model::inspection::{
-    AvroFormat, DescribedBy, Documentation, OrcFormat, OtherFormat, ParquetFormat, SourceColumn, SourceFile,
-    SourceFormat,
+    AvroFormat, DescribedBy, Documentation, OrcFormat, OtherFormat, ParquetFormat, ReadOptions, SourceColumn,
+    SourceFile, SourceFormat,
 };
 use skein_model::problem::{Code, Problem};
 use skein_model::time::zone::Zone;
@@ -78,6 +78,7 @@ pub(super) struct Inspector<'a> {
     pub(super) described_by: DescribedBy,
     pub(super) roots: Roots,
     pub(super) coverage: listing::Coverage<'a>,
+    pub(super) reading: &'a ReadOptions,
 }
 
 impl Inspector<'_> {
@@ -89,6 +90,17 @@ impl Inspector<'_> {
         match described {
             Some(table) => self.at_described(table, &mut seen, findings),
             None => self.at_folder(&mut seen, findings),
+        }
+        let is_renamed =
+            described.is_none() && matches!(&seen.format, Some(SourceFormat::Parquet(format)) if format.by_position);
+        if !self.reading.names.is_empty() && !is_renamed {
+            let why = "it needs a table without a description whose Parquet files all have the same columns, the named ones among them";
+            findings.problem(
+                Code::RuleInapplicable,
+                "source.read.rename",
+                why,
+                "Correct the names, or rewrite the files",
+            );
         }
         columns::report_ambiguous(&seen.columns, findings);
         seen.format = seen.format.map(SourceFormat::guarded);
@@ -164,7 +176,7 @@ impl Inspector<'_> {
             &located,
             &self.roots,
             (&partitions, self.coverage),
-            &self.source.subfolders(self.dataset, Some(table)),
+            &self.source.subfolders(self.dataset, Some(table), self.reading),
             acid,
             findings,
         );
@@ -426,7 +438,7 @@ impl Inspector<'_> {
             &located,
             &self.roots,
             (&Partitions::FromFolders, self.coverage),
-            &self.source.subfolders(self.dataset, None),
+            &self.source.subfolders(self.dataset, None, self.reading),
             None,
             findings,
         );
@@ -453,14 +465,17 @@ impl Inspector<'_> {
                 );
             }
         };
-        let tails = Tails::read(self.roots.places(), format, &listing, findings);
+        let mut tails = Tails::read(self.roots.places(), format, &listing, findings);
+        let by_position = format == SelfDescribing::Parquet && tails.rename(&self.reading.names, &listing.keys);
         let reading = Reading { writer_zone: self.source.writer_zone(self.dataset), ..Reading::default() };
         let paths = tails.paths(&listing);
         let columns = columns::from_tails(format, &listing.keys, &tails.known, &paths, reading, findings);
         let keys = listing.keys.iter().map(|key| (key.clone(), DataType::String)).collect();
         let writer_time_zone = self.writer_zone(&columns);
         seen.format = Some(match format {
-            SelfDescribing::Parquet => SourceFormat::Parquet(ParquetFormat { writer_time_zone, ..Default::default() }),
+            SelfDescribing::Parquet => {
+                SourceFormat::Parquet(ParquetFormat { by_position, writer_time_zone, ..Default::default() })
+            }
             SelfDescribing::Orc => SourceFormat::Orc(OrcFormat { writer_time_zone, ..Default::default() }),
             SelfDescribing::Avro => SourceFormat::Avro(AvroFormat { writer_time_zone, ..Default::default() }),
         });

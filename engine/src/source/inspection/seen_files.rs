@@ -41,6 +41,24 @@ pub(crate) struct Tails {
 }
 
 impl Tails {
+    /// Gives columns other names, by their exact spelling. They must then be read by position, so this is false, and does
+    /// nothing, unless all files have the same columns and none of these is a partition key.
+    pub(crate) fn rename(&mut self, names: &BTreeMap<String, String>, keys: &[String]) -> bool {
+        let Some(schema) = self.known.first().map(|tail| tail.schema.clone()).filter(|_| !names.is_empty()) else {
+            return false;
+        };
+        let own: Vec<&String> = schema.fields.iter().map(|field| field.name()).collect();
+        let fits =
+            self.known.iter().all(|tail| tail.schema.fields.iter().map(|field| field.name()).eq(own.iter().copied()))
+                && names.keys().all(|name| own.contains(&name))
+                && keys.iter().all(|key| schema.positions(key).is_empty());
+        if fits {
+            let renamed: Vec<&str> = own.into_iter().map(|name| names.get(name).unwrap_or(name).as_str()).collect();
+            self.find(&renamed, |_| Reading { positional_levels: 1, ..Reading::default() });
+        }
+        fits
+    }
+
     /// For each of these columns that some files lack, their positions.
     pub(crate) fn absent<'a>(&self, names: impl Iterator<Item = &'a str>) -> BTreeMap<String, Vec<u32>> {
         let lacking = |name: &str| -> Vec<u32> {

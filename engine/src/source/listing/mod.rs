@@ -319,7 +319,7 @@ impl Walk<'_> {
                     Code::PartitionLayout,
                     format!("{relative:?} does not fit the table's layout"),
                     "a folder within a table must be a partition, key=value; Hive's versions do not agree on the rows of others",
-                    "If its rows belong to the table, add the table to subfolders of the connection; if not, move the folder elsewhere",
+                    "If its rows belong to the table, set subfolders in source.read of the policy; if not, move the folder elsewhere",
                 );
             }
         };
@@ -333,7 +333,7 @@ impl Walk<'_> {
             }
             // The first path that is walked to its end names the columns; all others must agree.
             None if open => self.listing.keys.push(key.to_lowercase()),
-            None => return self.layout(relative, "the table has no partition column for this folder; if its rows belong to the table, add the table to subfolders of the connection"),
+            None => return self.layout(relative, "the table has no partition column for this folder; if its rows belong to the table, set subfolders in source.read of the policy"),
         }
         if let Partitions::Described { columns, .. } = self.partitions {
             let data_type = &columns[depth].1;

@@ -58,6 +58,7 @@ fn plan(folder: &TempDir, columns: &[(&str, &str)], format: SourceFormat, names:
             .collect(),
         files: names.iter().map(file).collect(),
         other_formats: Vec::new(),
+        reading: Default::default(),
     })
 }
 

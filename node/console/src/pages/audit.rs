@@ -65,7 +65,11 @@ fn badge(action: Action) -> Markup {
         | Action::RepairRequested
         | Action::CutoverRequested => ("runs", "▶"),
         Action::PlansApproved | Action::CutoverApproved | Action::CutoverConfirmed | Action::Retired => ("good", "✓"),
-        Action::PlansRejected | Action::Cancelled | Action::NodeRemoved | Action::CutoverAborted => ("bad", "✕"),
+        Action::PlansRejected
+        | Action::ProposalDismissed
+        | Action::Cancelled
+        | Action::NodeRemoved
+        | Action::CutoverAborted => ("bad", "✕"),
         Action::Paused | Action::NodeDrained => ("held", "‖"),
         Action::RolledBack | Action::PartlyRolledBack | Action::Reverted => ("back", "↶"),
         Action::TokenIssued | Action::JoinTokenIssued | Action::NodeAdmitted => ("asks", "+"),

@@ -150,7 +150,7 @@ fn opened(
     let may = visitor.may(Permission::Operate);
     let policies = cause.policies.iter().map(|(policy, count)| format!("{policy} ({count})")).collect::<Vec<_>>();
     html! {
-        p.next { strong { "What to do: " } (cause.example.next) ". " a href={ "/console/errors/" (cause.code) } { "About " (cause.code) } }
+        p.next { strong { "What to do: " } (cause.example.next) ". " a href={ "/console/errors/" (cause.code) } { "About " (cause.code) } ". " a href="/console/proposals" { "The agent's proposals" } }
         p.hint { "Policies: " (policies.join(", ")) }
         form.ticks method="post" action=(AT) {
             (return_key_sends_nothing())

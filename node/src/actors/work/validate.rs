@@ -10,7 +10,7 @@ use skein_protocol::defects::{self, Defect};
 use skein_protocol::evidence::BatchEvidence;
 use skein_protocol::evidence::SourceEvidence;
 use skein_protocol::evidence::TableEvidence;
-use skein_protocol::follow::{ListRequest, PartitionScope};
+use skein_protocol::follow::ListRequest;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::TableUuid;
 use skein_protocol::judge;
@@ -55,8 +55,7 @@ impl Worker {
             return Ok(false);
         };
         let (connection, dataset) = (plan.source.connection.clone(), plan.source.dataset.clone());
-        let request =
-            ListRequest { connection, dataset, scope: PartitionScope::All, known_version: None, may_be_missing: true };
+        let request = ListRequest::all(connection, dataset, plan.source.reading.clone());
         let listing = self.core.act(|plane| plane.list_partitions(request)).await?;
         let [now, planned] =
             [listing.partitions(), plan.partitions()].map(|all| all.into_iter().filter(|(one, _)| scope.includes(one)));

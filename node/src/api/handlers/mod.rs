@@ -11,6 +11,7 @@ pub mod overview;
 pub mod plans;
 pub mod policies;
 pub mod preview;
+pub mod proposals;
 pub mod reports;
 pub mod sign_in;
 pub mod tokens;

@@ -71,14 +71,19 @@ pub async fn apply_for(
         return Err(LedgerError::NotStorable { source: WireError::NotInFormat { format: format.0, what } }.into());
     }
     let policy = select(core, caller, policy).await?;
-    let entry = Entry::PolicyApplied { policy, owner: core.node, key, reason };
+    let entry = Entry::PolicyApplied { policy, owner: core.node, key, reason, accepts: None };
     if defects::is(Defect::AckBeforeLedger) {
         let (later, name_of_caller) = (api.clone(), caller.name.clone());
         tokio::spawn(async move { later.core.ledger.propose(entry, &name_of_caller).await });
         let (generation, changed) = (Default::default(), true);
         return Ok(ApplyAnswer { policy: name, generation, changed, created: 0, superseded: 0, kept: 0 });
     }
-    let (_, answer) = core.ledger.propose(entry, &caller.name).await?;
+    record(core, name, entry, &caller.name).await
+}
+
+/// Records a policy's new version.
+pub(crate) async fn record(core: &Core, name: PolicyName, entry: Entry, actor: &str) -> Result<ApplyAnswer, ApiError> {
+    let (_, answer) = core.ledger.propose(entry, actor).await?;
     let count = |ids: &[_]| u32::try_from(ids.len()).unwrap_or(u32::MAX);
     Ok(match answer {
         Answer::PolicyApplied { generation, created, superseded, kept } => ApplyAnswer {

@@ -111,7 +111,12 @@ async fn sample(core: &Core, plan: Plan, query: &PreviewQuery) -> Result<RowsPre
     if !(1..=MAX_ROWS).contains(&shown) {
         return Err(ApiError::invalid("rows", format!("it is {shown}"), "ask for 1 to 100 rows"));
     }
-    let (plan, trial) = (Arc::new(plan), Trial::Sample { shown: shown as usize });
+    rows_of(core, plan, Trial::Sample { shown: shown as usize }).await
+}
+
+/// The rows that a trial of a plan gives.
+pub(crate) async fn rows_of(core: &Core, plan: Plan, trial: Trial) -> Result<RowsPreview, ApiError> {
+    let plan = Arc::new(plan);
     let result = core
         .act(|plane| plane.try_plan(plan.clone(), trial, core.config.batch_memory_bytes))
         .await

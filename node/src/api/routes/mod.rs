@@ -3,6 +3,7 @@
 mod access;
 mod connections;
 mod finishing;
+mod proposals;
 
 use std::sync::Arc;
 
@@ -117,6 +118,7 @@ pub(super) fn all() -> Vec<Route> {
         connections::of_connections(),
         of_migrations(),
         finishing::of_finishing(),
+        proposals::of_proposals(),
         of_views(),
         of_reports(),
         of_quarantine(),

@@ -1,5 +1,6 @@
 //! The sections about services outside of the fleet, and the checks that they share.
 
+pub(super) mod agent;
 pub(super) mod alerts;
 pub(super) mod messages;
 pub(super) mod sign_in;

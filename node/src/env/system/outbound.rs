@@ -89,7 +89,8 @@ async fn request(call: OutboundCall) -> Result<OutboundAnswer> {
         }
     }
     body.truncate(limit);
-    Ok(OutboundAnswer { status: answer.status().as_u16(), body })
+    let seconds = answer.headers().get("retry-after").and_then(|value| value.to_str().ok()?.trim().parse().ok());
+    Ok(OutboundAnswer { status: answer.status().as_u16(), retry_after: seconds.map(Duration::from_secs), body })
 }
 
 /// Names lead only to addresses that a service may have, and without encryption to this machine alone.

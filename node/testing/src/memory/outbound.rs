@@ -73,7 +73,7 @@ impl Outbound for MemoryOutbound {
             .answers
             .pop_front()
             .unwrap_or(Ok(200))
-            .map(|status| OutboundAnswer { status, body })
+            .map(|status| OutboundAnswer { status, retry_after: None, body })
             .map_err(OutboundError)
     }
 

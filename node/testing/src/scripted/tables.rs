@@ -24,7 +24,7 @@ use super::plane::list;
 use super::store::{History, Metadata, Object};
 
 pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspection, Failure> {
-    let InspectRequest { connection, dataset, target_connection, target, scope } = request;
+    let InspectRequest { connection, dataset, target_connection, target, scope, .. } = request;
     let Some(source) = inner.sources.get(&dataset).filter(|source| source.files().is_some()) else {
         return Err(refuse(Code::SourceUnreadable, "the table", "there is none"));
     };

@@ -145,6 +145,7 @@ async fn plan(plane: &ScriptedPlane, recipe: &Recipe) -> Arc<Plan> {
         target_connection: lake(),
         target: name(),
         scope: Default::default(),
+        reading: Default::default(),
     };
     let inspection = plane.inspect(request).await.unwrap();
     let id = MigrationId::derive(&policy.metadata.name, Generation(1), &name());

@@ -65,6 +65,16 @@ pub struct ListRequest {
     pub known_version: Option<String>,
     /// Whether a table without its folder counts as empty. Once it has had files, that is a failure.
     pub may_be_missing: bool,
+    /// How its files are read.
+    pub reading: crate::inspection::ReadOptions,
+}
+
+impl ListRequest {
+    /// Asks for all partitions of a table, which may have no folder yet.
+    #[must_use]
+    pub fn all(connection: ConnectionName, dataset: TableName, reading: crate::inspection::ReadOptions) -> Self {
+        Self { connection, dataset, scope: PartitionScope::All, known_version: None, may_be_missing: true, reading }
+    }
 }
 
 /// A sign that a job is writing, such as its staging folder.

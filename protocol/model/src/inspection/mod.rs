@@ -3,6 +3,7 @@
 //! In: nothing (plain types). Out: [`Inspection`], the input of `planner`. Not here: how it is found (the engine).
 
 mod lines;
+mod reading;
 mod records;
 mod text;
 
@@ -20,6 +21,7 @@ use crate::time::zone::Zone;
 use crate::transactional::AcidSnapshot;
 use crate::types::DataType;
 pub use lines::{LineReader, LinesFormat, OpenXOptions, RegexOptions, SparkCsvOptions, SparkTimePatterns};
+pub use reading::ReadOptions;
 pub use records::{BinaryFormat, RecordFormat};
 pub use text::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat, TimestampFormats};
 
@@ -379,6 +381,8 @@ pub struct Inspection {
 /// What a plan depends on beside its source table and the name of its target.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PlanInputs {
+    /// How the policy has the files read.
+    pub reading: ReadOptions,
     /// The fingerprints of the masking keys that the policy's team may use, by name.
     pub masking_keys: BTreeMap<String, String>,
     /// The tables of a merge, of which the inspection is the union.
@@ -404,6 +408,7 @@ impl Inspection {
             columns: self.columns.clone(),
             files: self.files.clone(),
             other_formats: self.other_formats.clone(),
+            reading: self.inputs.reading.clone(),
         })
     }
 }

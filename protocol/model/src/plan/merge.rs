@@ -74,6 +74,7 @@ impl PlanSource {
             columns: self.columns.clone(),
             files: Vec::new(),
             other_formats: Vec::new(),
+            reading: self.reading.clone(),
         }
     }
 }

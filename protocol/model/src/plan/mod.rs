@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use crate::follow::{FieldIds, Partition, PartitionFiles, PlanFollow, PlannedRound, nested_fields};
 use crate::hash::Hash256;
 use crate::ids::{BatchId, ConnectionName, Generation, MigrationId, PolicyName, StageNo, TableName};
-use crate::inspection::{DescribedBy, OtherFormat, SourceColumn, SourceFile, SourceFormat};
+use crate::inspection::{DescribedBy, OtherFormat, ReadOptions, SourceColumn, SourceFile, SourceFormat};
 use crate::partitioning::PartitionField;
 use crate::problem::{Code, Problem};
 use crate::types::DataType;
@@ -119,6 +119,9 @@ pub struct PlanSource {
     /// Formats that some files have instead of the table's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_formats: Vec<OtherFormat>,
+    /// How the policy has its files read.
+    #[serde(default, skip_serializing_if = "ReadOptions::is_empty")]
+    pub reading: ReadOptions,
 }
 
 impl PlanSource {

@@ -24,6 +24,21 @@ pub enum Trial {
     Touched,
     /// How long does the first batch take, and how much does it write? Its files stay in memory.
     Measure,
+    /// Like `Sample`, on more rows.
+    Scan(Scan),
+}
+
+/// The rows that a trial reads, besides the first of a few files.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Scan {
+    /// Rows to return.
+    pub shown: usize,
+    /// Reading goes on until there are so many rows.
+    pub rows: u64,
+    /// A file that is read to its end.
+    pub whole: Option<String>,
+    /// Rows that are read and returned, by file and number.
+    pub wanted: Vec<(String, u64)>,
 }
 
 /// An example of a policy, with columns as the plan names them. Values are strings, as a cast reads them.
@@ -42,6 +57,8 @@ pub struct TrialResult {
     pub read: u64,
     /// How many of them break a rule.
     pub broken: u64,
+    /// Whether the sample is the whole table.
+    pub is_whole: bool,
     /// Why the first of these does.
     pub problem: Option<Problem>,
     /// The rows that are shown, in the order of files and rows.

@@ -72,6 +72,7 @@ fn is_change(entry: &Entry, answer: &Answer, new_generation: bool) -> bool {
         | Entry::PersonSignedIn { .. }
         | Entry::PersonSignedOut { .. }
         | Entry::SignedIn { .. }
+        | Entry::ProposalDismissed { .. }
         | Entry::SignedOut { .. } => *answer == Answer::Applied,
         _ => false,
     }
@@ -82,6 +83,7 @@ fn reason(entry: &Entry) -> &str {
         Entry::PolicyApplied { reason, .. }
         | Entry::PersonSignedOut { reason, .. }
         | Entry::Approved { reason, .. }
+        | Entry::ProposalDismissed { reason, .. }
         | Entry::Rejected { reason, .. }
         | Entry::Requested { reason, .. }
         | Entry::TaskRequested { reason, .. }

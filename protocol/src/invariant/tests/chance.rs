@@ -91,7 +91,7 @@ fn policy(chance: &mut Random) -> Entry {
         key: format!("key-{}", chance.below(5)),
         document: Hash256::of(format!("{name} {tables} {document} {targets}").as_bytes()),
     });
-    Entry::PolicyApplied { policy, owner: any_node(chance), key, reason: "chance".to_owned() }
+    Entry::PolicyApplied { policy, owner: any_node(chance), key, reason: "chance".to_owned(), accepts: None }
 }
 
 fn of_nodes(chance: &mut Random, state: &State) -> Entry {
@@ -342,8 +342,57 @@ fn of_finishing(chance: &mut Random, state: &State) -> Option<Entry> {
     Some(Entry::TaskRequested { migrations: vec![table.id], task, reason })
 }
 
+/// A proposal for stuck tables, or a decision about one, which may come too late.
+fn of_proposals(chance: &mut Random, state: &State) -> Option<Entry> {
+    use crate::ledger::proposals::{Acceptance, AgentProposal, ProposalEffect, ProposalKind};
+    let (numbers, reason) =
+        (state.proposals().keys().copied().rev().take(2).collect::<Vec<u64>>(), "chance".to_owned());
+    if numbers.is_empty() || chance.one_in(2) {
+        let ((policy, cause), stuck) = state.unhelped().pop_first()?;
+        let proposal = AgentProposal {
+            policy,
+            team: "team".to_owned(),
+            kind: ProposalKind::Stuck,
+            key: Hash256::default(),
+            cause,
+            runs: stuck.iter().map(|one| (one.id, one.run)).collect(),
+            tables: stuck.iter().map(|one| one.dataset.clone()).collect(),
+            summary: reason,
+            effect: Some(chance.pick(&[ProposalEffect::Lossless, ProposalEffect::Loses])),
+            has_doubt: false,
+            model: None,
+            wants_model: false,
+            is_of_file: false,
+            body: Some(Hash256::default()),
+        };
+        return Some(Entry::ProposalMade {
+            proposal: Box::new(proposal),
+            replaces: numbers.first().copied().filter(|_| chance.one_in(4)),
+        });
+    }
+    let proposal = chance.pick(&numbers);
+    if chance.one_in(4) {
+        return Some(Entry::ProposalDismissed { proposal, reason });
+    }
+    let record = state.policies().get(&state.proposals()[&proposal].made.policy)?;
+    let current = record
+        .migrations
+        .iter()
+        .filter_map(|id| state.migration(*id))
+        .filter(|one| one.stands_for == record.generation);
+    let datasets = current.map(|one| (one.dataset.clone(), one.target.clone())).collect();
+    let policy = AppliedPolicy { hash: Hash256::of(&proposal.to_le_bytes()), datasets, ..record.policy.clone() };
+    let accepts = Some(Acceptance { proposal, generation: record.generation, is_unattended: chance.one_in(2) });
+    Some(Entry::PolicyApplied { policy, owner: any_node(chance), key: None, reason, accepts })
+}
+
 /// Something that is proposed in this state.
 pub(crate) fn entry(chance: &mut Random, state: &State) -> Entry {
+    if chance.one_in(30)
+        && let Some(entry) = of_proposals(chance, state)
+    {
+        return entry;
+    }
     if chance.one_in(5)
         && let Some(entry) = of_finishing(chance, state)
     {

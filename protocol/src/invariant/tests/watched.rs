@@ -170,6 +170,7 @@ fn the_watch_remembers_the_answers_to_keys() {
         owner: NODE,
         key: key(document),
         reason: String::new(),
+        accepts: None,
     };
     let first = watched.at(2_000, entry(b"document"));
     assert_eq!(watched.at(3_000, entry(b"document")), first);

@@ -20,13 +20,17 @@ pub enum Kept {
     Unchanged,
 }
 
+fn revision(before: &AppliedPolicy, after: &AppliedPolicy) -> Option<Revision> {
+    let read = |policy: &AppliedPolicy| serde_json::from_str::<Policy>(&policy.document).ok();
+    Some(Revision::of(read(before)?, read(after)?))
+}
+
 impl State {
     /// The migrations of a policy that stay as they are when `policy` is applied as another version of it.
     #[must_use]
     pub fn kept_by(&self, policy: &AppliedPolicy) -> BTreeMap<MigrationId, Kept> {
         let Some(record) = self.policies.get(&policy.name) else { return BTreeMap::new() };
-        let read = |policy: &AppliedPolicy| serde_json::from_str::<Policy>(&policy.document).ok();
-        let revision = read(&record.policy).zip(read(policy)).map(|(before, after)| Revision::of(before, after));
+        let revision = revision(&record.policy, policy);
         let settled = record
             .migrations
             .iter()
@@ -46,6 +50,29 @@ impl State {
             _ => (goes_well(migration) && is_unchanged(migration)).then_some((migration.id, Kept::Unchanged)),
         });
         kept.collect()
+    }
+
+    /// The migrations that stay when `policy` is an accepted proposal. Unlike a person's new version, it retries no table that it
+    /// does not change, and revives none that was cancelled or rolled back.
+    #[must_use]
+    pub fn kept_by_proposal(&self, policy: &AppliedPolicy) -> BTreeMap<MigrationId, Kept> {
+        let (mut kept, Some(record)) = (self.kept_by(policy), self.policies.get(&policy.name)) else {
+            return BTreeMap::new();
+        };
+        let revision = revision(&record.policy, policy);
+        let current = record
+            .migrations
+            .iter()
+            .filter_map(|id| self.migrations.get(id))
+            .filter(|one| one.stands_for == record.generation);
+        for migration in current {
+            let is_left =
+                revision.as_ref().is_some_and(|revision| migration.datasets().all(|dataset| revision.leaves(dataset)));
+            if is_left || !migration.claims_target() {
+                kept.entry(migration.id).or_insert(Kept::Unchanged);
+            }
+        }
+        kept
     }
 }
 

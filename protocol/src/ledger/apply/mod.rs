@@ -9,6 +9,7 @@ mod members;
 mod ownership;
 mod policy;
 mod progress;
+mod proposals;
 mod publish;
 mod requests;
 mod rounds;
@@ -100,9 +101,12 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::AccessTokensUsed(tokens) => Ok(access::used(state, stamp, tokens)),
         Entry::Transferred { items, to, reason } => ownership::transferred(state, stamp, items, *to, *reason),
         Entry::AlertDelivered { incident, resolved } => Ok(alert_delivered(state, *incident, *resolved)),
-        Entry::PolicyApplied { policy, owner, key, reason: _ } => {
-            policy::applied(state, stamp, policy, *owner, key.as_ref())
+        Entry::PolicyApplied { policy, owner, accepts: Some(acceptance), .. } => {
+            policy::accepted(state, stamp, policy, *owner, *acceptance)
         }
+        Entry::ProposalMade { proposal, replaces } => proposals::made(state, stamp, proposal, *replaces),
+        Entry::ProposalDismissed { proposal, reason: _ } => proposals::dismissed(state, stamp, *proposal),
+        Entry::PolicyApplied { policy, owner, key, .. } => policy::applied(state, stamp, policy, *owner, key.as_ref()),
         Entry::PreparationStarted(fences) => Ok(progress::preparation_started(state, stamp, fences)),
         Entry::Planned { fence, plan, kept } => progress::planned(state, stamp, *fence, plan, kept),
         Entry::Refused { fence, refusal, problem } => progress::refused(state, stamp, *fence, *refusal, problem),

@@ -10,6 +10,7 @@ use crate::ledger::due::Place;
 use crate::ledger::entry::{Answer, AppliedPolicy, RequestKey};
 use crate::ledger::migration::{Migration, Phase, WorkState};
 use crate::ledger::policies::PolicyRecord;
+use crate::ledger::proposals::Acceptance;
 use crate::ledger::state::{Claim, State};
 use crate::problem::{Code, Problem};
 use crate::schedule::cycle_with;
@@ -24,7 +25,7 @@ pub(super) fn applied(
     owner: NodeId,
     key: Option<&RequestKey>,
 ) -> Result<Answer, Problem> {
-    let Some(key) = key else { return Ok(apply(state, stamp, policy, owner)) };
+    let Some(key) = key else { return Ok(apply(state, stamp, policy, owner, false)) };
     if let Some((document, answer)) = state.request(&key.key).filter(|_| !defects::is(Defect::KeyForgotten)) {
         if document == key.document {
             return Ok(answer.clone());
@@ -32,7 +33,7 @@ pub(super) fn applied(
         let why = "it was used for another document";
         return Err(Problem::new(Code::RequestInvalid, "Idempotency-Key", why, "send a new key"));
     }
-    let answer = apply(state, stamp, policy, owner);
+    let answer = apply(state, stamp, policy, owner, false);
     if matches!(answer, Answer::Refused(_)) {
         return Ok(answer);
     }
@@ -43,7 +44,32 @@ pub(super) fn applied(
     Ok(answer)
 }
 
-fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: NodeId) -> Answer {
+/// Applies the policy that a proposal has led to.
+pub(super) fn accepted(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    policy: &AppliedPolicy,
+    owner: NodeId,
+    acceptance: Acceptance,
+) -> Result<Answer, Problem> {
+    super::proposals::may_accept(state, &policy.name, acceptance)?;
+    let submitter = state.policies.get(&policy.name).map(|record| record.applied_by.clone());
+    let answer = apply(state, stamp, policy, owner, true);
+    if let Answer::PolicyApplied { generation, .. } = answer {
+        let decided = (Some(stamp.actor.to_owned()), Some(generation));
+        state
+            .proposals
+            .entry(acceptance.proposal)
+            .and_modify(|record| (record.decided_by, record.generation) = decided);
+        // Or else the agent would free a submitter from `notBySubmitter`.
+        if let Some(submitter) = submitter.filter(|_| acceptance.is_unattended) {
+            state.policies.entry(policy.name.clone()).and_modify(|record| record.applied_by = submitter);
+        }
+    }
+    Ok(answer)
+}
+
+fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: NodeId, is_proposal: bool) -> Answer {
     let known = state.policies.get(&policy.name);
     let generation = state.generation_of(&policy.name, policy.hash, &policy.datasets);
     if known.is_some_and(|record| record.generation == generation) {
@@ -53,7 +79,7 @@ fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: Nod
         return Answer::Refused(in_a_circle(policy, &circle));
     }
     let earlier = known.map(|record| record.migrations.clone()).unwrap_or_default();
-    let (superseded, kept) = supersede(state, stamp, &earlier, policy, generation);
+    let (superseded, kept) = supersede(state, stamp, &earlier, (policy, is_proposal), generation);
     let kept_datasets: BTreeSet<TableName> =
         kept.iter().filter_map(|id| state.migrations.get(id)).flat_map(Migration::datasets).cloned().collect();
     let mut migrations = earlier;
@@ -139,14 +165,14 @@ fn supersede(
     state: &mut State,
     stamp: Stamp<'_>,
     earlier: &[MigrationId],
-    policy: &AppliedPolicy,
+    (policy, is_proposal): (&AppliedPolicy, bool),
     generation: Generation,
 ) -> (Vec<MigrationId>, Vec<MigrationId>) {
-    let stays = state.kept_by(policy);
+    let stays = if is_proposal { state.kept_by_proposal(policy) } else { state.kept_by(policy) };
     let (mut superseded, mut kept) = (Vec::new(), Vec::new());
     for id in earlier {
         let Some(migration) = state.migrations.get(id) else { continue };
-        if matches!(migration.phase, Phase::Cancelled | Phase::RolledBack) {
+        if matches!(migration.phase, Phase::Cancelled | Phase::RolledBack) && !stays.contains_key(id) {
             continue;
         }
         if let Some(why) = stays.get(id) {
@@ -154,7 +180,7 @@ fn supersede(
             state.change(*id, stamp, |migration| {
                 migration.stands_for = generation;
                 // The new version may be meant as the cure for a round that needs a person.
-                let is_stuck = migration.is_published() && migration.phase != Phase::Committed;
+                let is_stuck = !is_proposal && migration.is_published() && migration.phase != Phase::Committed;
                 if is_stuck
                     && migration.round().is_some()
                     && migration.intent.is_none()

@@ -51,6 +51,8 @@ pub enum Entry {
         key: Option<RequestKey>,
         /// Why, in the person's words.
         reason: String,
+        /// The proposal that it accepts.
+        accepts: Option<super::proposals::Acceptance>,
     },
     /// Preparation begins, for many at once.
     PreparationStarted(Vec<Fence>),
@@ -523,6 +525,20 @@ pub enum Entry {
         to: CutoverStep,
         /// Why it does not go straight on.
         problem: Option<Problem>,
+    },
+    /// The agent has made a proposal, or begins to work on a wish.
+    ProposalMade {
+        /// The proposal.
+        proposal: Box<super::proposals::AgentProposal>,
+        /// The one whose place it takes.
+        replaces: Option<u64>,
+    },
+    /// A person does not want a proposal.
+    ProposalDismissed {
+        /// Its number.
+        proposal: u64,
+        /// Why, in the person's words.
+        reason: String,
     },
 }
 

@@ -10,7 +10,7 @@ use crate::policy::Glob;
 
 /// Where the rules stand that go for all datasets without an exception.
 pub const GENERAL_RULES: &str = "spec.schema";
-const EXCEPTIONS: &str = "spec.exceptions";
+pub(super) const EXCEPTIONS: &str = "spec.exceptions";
 
 /// What rules say of a column of the source. Empty where nothing is said.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -42,6 +42,15 @@ pub struct Addition {
 const RULES: [(&str, &str, &str); 3] =
     [("rename", "from", "to"), ("cast", "column", "type"), ("describe", "column", "doc")];
 
+/// The pattern of exactly this table.
+pub(super) fn pattern(dataset: &TableName) -> String {
+    choice::exactly(dataset).map_or_else(|| dataset.to_string(), |glob| glob.to_string())
+}
+
+pub(super) fn patterns<'a>(datasets: impl IntoIterator<Item = &'a TableName>) -> Part {
+    Part::List(datasets.into_iter().map(|dataset| Part::said(&pattern(dataset))).collect())
+}
+
 impl Draft {
     /// Where the rules for the columns of `dataset` stand.
     #[must_use]
@@ -53,24 +62,33 @@ impl Draft {
 
     /// Where the rules for the columns of `dataset` alone stand. If it has none, it gets those that go for it now.
     pub fn own_rules_of(&mut self, dataset: &TableName) -> String {
-        let place = self.rules_of(dataset);
+        self.own_rules_of_all(&[dataset])
+    }
+
+    /// The same for several tables that have the same rules now.
+    pub(super) fn own_rules_of_all(&mut self, datasets: &[&TableName]) -> String {
+        let place = self.rules_of(datasets[0]);
         let index = place
             .strip_prefix(EXCEPTIONS)
             .and_then(|rest| rest.trim_start_matches('[').split(']').next()?.parse().ok());
-        if index.is_some_and(|index| matches!(self.datasets_of(index).as_slice(), [glob] if glob.is_exact())) {
+        let is_named = |glob: &Glob| glob.is_exact() && datasets.iter().any(|dataset| glob.matches(dataset));
+        if index.is_some_and(|index| self.datasets_of(index).iter().all(is_named)) {
             return place;
         }
-        let name = choice::exactly(dataset).map_or_else(|| dataset.to_string(), |glob| glob.to_string());
         let rules = self.at(&place).cloned().unwrap_or(Part::Map(Vec::new()));
         let own =
-            Part::Map(vec![("datasets".to_owned(), Part::List(vec![Part::said(&name)])), ("schema".to_owned(), rules)]);
+            Part::Map(vec![("datasets".to_owned(), patterns(datasets.iter().copied())), ("schema".to_owned(), rules)]);
         // The first exception that matches goes, so the narrowest stands before the others.
-        let others = match self.at(EXCEPTIONS) {
+        self.prepend(EXCEPTIONS, own);
+        format!("{EXCEPTIONS}[0].schema")
+    }
+
+    pub(super) fn prepend(&mut self, list: &str, item: Part) {
+        let others = match self.at(list) {
             Some(Part::List(items)) => items.clone(),
             _ => Vec::new(),
         };
-        self.put(EXCEPTIONS, Some(Part::List(std::iter::once(own).chain(others).collect())));
-        format!("{EXCEPTIONS}[0].schema")
+        self.put(list, Some(Part::List(std::iter::once(item).chain(others).collect())));
     }
 
     /// What the rules at `place` are, to compare them with others.
@@ -79,7 +97,7 @@ impl Draft {
         Self { root: self.at(place).cloned().unwrap_or(Part::Map(Vec::new())) }
     }
 
-    fn datasets_of(&self, exception: usize) -> Vec<Glob> {
+    pub(super) fn datasets_of(&self, exception: usize) -> Vec<Glob> {
         let list = format!("{EXCEPTIONS}[{exception}].datasets");
         (0..self.len(&list)).filter_map(|index| self.text(&format!("{list}[{index}]"))?.parse().ok()).collect()
     }
@@ -173,7 +191,7 @@ impl Draft {
     }
 
     /// The position of the rule about a column, case ignored as everywhere with columns.
-    fn rule_about(&self, list: &str, key: &str, column: &str) -> Option<usize> {
+    pub(super) fn rule_about(&self, list: &str, key: &str, column: &str) -> Option<usize> {
         let named = |index: &usize| {
             let item = format!("{list}[{index}]");
             let name = self.text(&format!("{item}.{key}")).or_else(|| self.text(&item));

@@ -3,10 +3,15 @@
 //! In: a policy's text, or a policy. Out: the text with some of its parts changed. Holds: [`Draft`]. Not here: what is wrong with
 //! it ([`super::parse`] says so of its text), which parts a form shows (`fields`).
 
+mod change;
+#[cfg(test)]
+mod change_tests;
 mod choice;
+mod edit;
 mod fields;
 mod mapping;
 mod of_policy;
+mod patch;
 #[cfg(test)]
 mod tests;
 mod write;
@@ -16,7 +21,9 @@ use saphyr_parser::{Event, Parser};
 use super::error::{PathSegment, PolicyError};
 use super::yaml::scalar::Meaning;
 use super::yaml::tree::{self, Node, Value};
+pub use change::{ChangedPolicy, EditScope, PolicyChange};
 pub use choice::{Looked, Selection};
+pub use edit::{PolicyEdit, Tolerance};
 pub use fields::{Field, Moved, Shape};
 pub use mapping::{Addition, ColumnWish, GENERAL_RULES};
 
@@ -41,8 +48,8 @@ enum Part {
 /// Keys in the order in which documents have them; others go behind them.
 const ORDER: &str = "\
 apiVersion kind metadata spec connection name owner labels description source target strategy filter clean schema \
-exceptions validate rejects examples follow verify cutover approval run datasets include exclude partitioning sortBy formatVersion fileSize \
-zstdLevel tableProperties add rename drop cast describe compute types in out from to column transform direction nulls type \
+exceptions validate rejects examples follow verify cutover agent approval run datasets include exclude read partitioning sortBy formatVersion fileSize \
+zstdLevel tableProperties add rename drop cast describe compute types in out from to column transform direction nulls type format \
 default doc key orderBy eachBatch final checks rows sql tolerances onDifference ifExists upsert ifMissing required by count \
 notBySubmitter priority after maxParallel attempts memory every settle rescan maxLag keep newColumns maxDropPercent";
 

@@ -90,10 +90,10 @@ impl Part {
 
 /// Writes a text so that it is read as that text.
 fn quote(text: &mut String, value: &str) {
-    if is_plain(value) {
-        text.push_str(value);
-        return;
-    }
+    if is_plain(value) { text.push_str(value) } else { in_quotes(text, value) }
+}
+
+pub(super) fn in_quotes(text: &mut String, value: &str) {
     text.push('"');
     for c in value.chars() {
         match c {
@@ -120,7 +120,7 @@ fn quote(text: &mut String, value: &str) {
 }
 
 /// Whether a text can stand without quotes and is still a text.
-fn is_plain(value: &str) -> bool {
+pub(super) fn is_plain(value: &str) -> bool {
     let first = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '/' || c == '(';
     let inner = |c: char| c.is_alphanumeric() || c.is_ascii_graphic() || c == ' ';
     value.starts_with(first)

@@ -22,6 +22,7 @@ use crate::types::DataType;
 use crate::wire::Format;
 pub use default_value::{DefaultValue, MAX_DEFAULT_CHARS};
 pub use forms::{FieldForm, RuleForm, rule_forms};
+pub use mask::MaskWith;
 use projection::{NotLowered, Projection};
 pub use types::{CharRule, IntegerRule, TimestampRule, TypeRules};
 

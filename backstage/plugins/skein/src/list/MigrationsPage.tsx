@@ -50,7 +50,14 @@ export function MigrationsPage(): JSX.Element {
     <>
       <Header
         title="From Hive to Iceberg"
-        customActions={rights.mayApply && <ButtonLink href={`${root}/new`}>Migrate tables</ButtonLink>}
+        customActions={
+          <>
+            <ButtonLink variant="secondary" href={`${root}/proposals`}>
+              Proposals
+            </ButtonLink>
+            {rights.mayApply && <ButtonLink href={`${root}/new`}>Migrate tables</ButtonLink>}
+          </>
+        }
       />
       <Container>
         <Stack>

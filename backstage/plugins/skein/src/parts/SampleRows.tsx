@@ -27,46 +27,45 @@ function cell(row: TrialRow, before: number, after: number): ReactNode {
   );
 }
 
-/** Rows before and after the rules. Each row is a column of the table, since tables are wide and samples are short. */
 export function SampleRows({ path, body }: { path: string; body?: object }): JSX.Element {
+  return <Await loaded={useRead<RowsPreview>(path, { body })}>{preview => <RowsTable preview={preview} />}</Await>;
+}
+
+/** Rows before and after the rules. Each row is a column of the table, since tables are wide and samples are short. */
+export function RowsTable({ preview }: { preview: RowsPreview }): JSX.Element {
+  const { dataset, sourceColumns, targetColumns, rows, read, broken } = preview;
+  const kept = targetColumns.map(({ name, origin }, after) => {
+    const source = ('column' in origin && origin.column) || ('replaces' in origin && origin.replaces);
+    return {
+      label: source ? name : `${name} (new)`,
+      before: sourceColumns.findIndex(column => column.name === source),
+      after,
+    };
+  });
+  const dropped = sourceColumns
+    .map(({ name }, before) => ({ label: `${name} (dropped)`, before, after: -1 }))
+    .filter(({ before }) => kept.every(column => column.before !== before));
   return (
-    <Await loaded={useRead<RowsPreview>(path, { body })}>
-      {({ dataset, sourceColumns, targetColumns, rows, read, broken }) => {
-        const kept = targetColumns.map(({ name, origin }, after) => {
-          const source = ('column' in origin && origin.column) || ('replaces' in origin && origin.replaces);
-          return {
-            label: source ? name : `${name} (new)`,
-            before: sourceColumns.findIndex(column => column.name === source),
-            after,
-          };
-        });
-        const dropped = sourceColumns
-          .map(({ name }, before) => ({ label: `${name} (dropped)`, before, after: -1 }))
-          .filter(({ before }) => kept.every(column => column.before !== before));
-        return (
-          <>
-            <Rows
-              title={`Sample rows of ${dataset}`}
-              heads={['Column', ...rows.map(({ row, fate }) => `Row ${row}, ${fate}`)]}
-              rows={[...kept, ...dropped].map(({ label, before, after }) => [
-                label,
-                ...rows.map(row => cell(row, before, after)),
-              ])}
-            />
-            <Text as="p" color="secondary">
-              The rules were tried on {counted(read, 'row')}, of which {number(broken)} break one. Duplicates are not
-              removed here.
-            </Text>
-            {rows
-              .filter(({ reason }) => reason)
-              .map(({ file, row, reason }) => (
-                <Text as="p" key={`${file} ${row}`}>
-                  Row {row} of {file}: {reason}
-                </Text>
-              ))}
-          </>
-        );
-      }}
-    </Await>
+    <>
+      <Rows
+        title={`Sample rows of ${dataset}`}
+        heads={['Column', ...rows.map(({ row, fate }) => `Row ${row}, ${fate}`)]}
+        rows={[...kept, ...dropped].map(({ label, before, after }) => [
+          label,
+          ...rows.map(row => cell(row, before, after)),
+        ])}
+      />
+      <Text as="p" color="secondary">
+        The rules were tried on {counted(read, 'row')}, of which {number(broken)} break one. Duplicates are not removed
+        here.
+      </Text>
+      {rows
+        .filter(({ reason }) => reason)
+        .map(({ file, row, reason }) => (
+          <Text as="p" key={`${file} ${row}`}>
+            Row {row} of {file}: {reason}
+          </Text>
+        ))}
+    </>
   );
 }

@@ -68,6 +68,7 @@ impl Subject {
             target_connection: migration.target_connection.clone(),
             target: migration.target.clone(),
             scope: Default::default(),
+            reading: sheet.reading_of(&migration.dataset),
         };
         let inspection =
             api.core.inspect_for(&sheet.shown("metadata.owner"), request).await.map_err(|failure| failure.problem)?;

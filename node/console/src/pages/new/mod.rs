@@ -358,6 +358,7 @@ impl Turn<'_> {
             connection: ConnectionName(sheet.shown("spec.source.connection")),
             target_connection: ConnectionName(sheet.shown("spec.target.connection")),
             target: dataset.clone(),
+            reading: sheet.reading_of(&dataset),
             dataset,
             scope: Default::default(),
         };

@@ -92,6 +92,14 @@ impl Sheet {
         self.draft.as_ref().map(|draft| draft.shown(path)).unwrap_or_default()
     }
 
+    /// How a table's files are read; as they are described, while the document has errors.
+    pub(super) fn reading_of(
+        &self,
+        dataset: &skein_protocol::ids::TableName,
+    ) -> skein_protocol::inspection::ReadOptions {
+        self.policy.as_ref().map(|policy| policy.spec.source.reading_of(dataset)).unwrap_or_default()
+    }
+
     pub(super) fn len(&self, list: &str) -> usize {
         self.draft.as_ref().map_or(0, |draft| draft.len(list))
     }

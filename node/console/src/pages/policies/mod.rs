@@ -1,6 +1,7 @@
 //! Policies: the list with how far each is, and one with its generations and its document.
 
 mod next;
+pub(crate) mod proposals;
 
 use std::sync::Arc;
 
@@ -140,7 +141,9 @@ pub(crate) async fn show(
         @if visitor.may_in(&row.owner, Permission::Operate) { p { a.button href={ "/console/new?policy=" (encoded(&row.name.0)) } { "Change it" } } }
         pre.script tabindex="0" { code { (highlight::yaml(&document)) } }
     };
-    Ok(inside(&visitor, AT, &row.name.0, live(&visitor, About::Policy(&row.name), content)))
+    // Outside of the live part, so that an update does not clear a wish that is being typed.
+    let content = html! { (live(&visitor, About::Policy(&row.name), content)) (proposals::card(&api, &visitor, &row)) };
+    Ok(inside(&visitor, AT, &row.name.0, content))
 }
 
 fn summary(row: &PolicyRow) -> Markup {

@@ -125,6 +125,7 @@ impl Worker {
             target_connection: self.context.target_connection.clone(),
             target: self.context.target.clone(),
             scope,
+            reading: planner.policy.spec.source.reading_of(&self.context.dataset),
         }
     }
 

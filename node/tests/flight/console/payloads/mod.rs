@@ -87,7 +87,12 @@ fn requests(site: &Site) -> Vec<(&'static str, Value)> {
     vec![
         ("/v1/lint", policy.clone()),
         ("/v1/plan", policy.clone()),
+        ("/v1/preview", json!({ "apiVersion": "skein/v1" })),
         ("/v1/policies", policy),
+        ("/v1/connections/{name}/assessment", json!({ "include": ["db.*"], "team": "team", "target": "lake" })),
+        ("/v1/proposals", json!({ "wish": "x", "policy": "p", "dataset": "db.a" })),
+        ("/v1/proposals/{number}/accept", json!({ "reason": "x" })),
+        ("/v1/proposals/{number}/dismiss", json!({ "reason": "x" })),
         ("/v1/actions", json!({ "action": "pause", "migrations": [id], "reason": "x" })),
         ("/v1/actions", json!({ "action": "resume", "migrations": [id], "seen": seen, "reason": "x" })),
         ("/v1/sync", json!({ "migrations": [id] })),
@@ -155,6 +160,10 @@ fn in_every_text_field_of_the_api_whatever_is_written_is_refused_or_stays_text()
                     let answer = site.ask(&Method::POST, &path, document.to_string()).await;
                     assert_data(&answer, &format!("{path} with {payload:?} at {place}"));
                     taken += u32::from(answer.status.is_success());
+                    site.until("wishes are answered", |state| {
+                        state.proposals().values().all(|one| one.made.body.is_some())
+                    })
+                    .await;
                 }
             }
         }

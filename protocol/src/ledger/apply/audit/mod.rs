@@ -51,6 +51,7 @@ pub(super) fn has_room(state: &State, entry: &Entry) -> Result<(), Problem> {
             | Entry::Requested { .. }
             | Entry::TaskRequested { .. }
             | Entry::CutoverRequested { .. }
+            | Entry::ProposalDismissed { .. }
             | Entry::AccessTokenIssued { .. }
             | Entry::SignedIn { .. }
             | Entry::PersonSignedIn { .. }
@@ -171,7 +172,15 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
             (Change::of(Action::SignedIn, format!("{place} (groups {groups}), until {end}")), "")
         }
         Entry::PersonSignedOut { name, reason, .. } => (Change::of(Action::SignedOut, name), reason.as_str()),
+        Entry::ProposalDismissed { proposal, reason } => {
+            let policy = state.proposals.get(proposal).map(|record| record.made.policy.clone());
+            (
+                Change { policy, ..Change::of(Action::ProposalDismissed, format!("proposal {proposal}")) },
+                reason.as_str(),
+            )
+        }
         Entry::NodeNamed { .. }
+        | Entry::ProposalMade { .. }
         | Entry::MessagesQueued { .. }
         | Entry::MessageSent { .. }
         | Entry::SessionOpened { .. }

@@ -77,7 +77,10 @@ fn every_change_leaves_a_record_with_its_actor_and_its_reason() {
     let rights = Rights::of(Role::Operator).within("team");
     let session = token("session");
     let entries = [
-        (Action::PolicyApplied, Entry::PolicyApplied { policy, owner: NODE, key: None, reason: because() }),
+        (
+            Action::PolicyApplied,
+            Entry::PolicyApplied { policy, owner: NODE, key: None, reason: because(), accepts: None },
+        ),
         (Action::PlansApproved, Entry::Approved { items, reason: because() }),
         (Action::PlansRejected, Entry::Rejected { items: rejected, reason: because() }),
         (Action::Paused, request(Request::Pause, id)),
@@ -177,7 +180,7 @@ fn a_request_that_is_repeated_under_its_key_leaves_one_record() {
     let mut policy = scenario.state.policies()[&"p".into()].policy.clone();
     policy.name = "q".into();
     let key = Some(RequestKey { key: "k".to_owned(), document: token("q") });
-    let entry = Entry::PolicyApplied { policy, owner: NODE, key, reason: String::new() };
+    let entry = Entry::PolicyApplied { policy, owner: NODE, key, reason: String::new(), accepts: None };
     assert_eq!(left(&mut scenario, entry.clone()).len(), 1);
     assert_eq!(left(&mut scenario, entry).len(), 0);
 }

@@ -231,6 +231,7 @@ fn the_same_request_under_the_same_key_is_done_once() {
         owner: A,
         key: Some(RequestKey { key: "k".to_owned(), document: token(document) }),
         reason: String::new(),
+        accepts: None,
     };
     let first = scenario.apply(apply("one"));
     assert!(matches!(first, Answer::PolicyApplied { .. }), "{first:?}");

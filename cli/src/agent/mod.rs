@@ -1,0 +1,244 @@
+//! `agent` and `proposals`: asks for changes of a policy, shows them, and accepts them or writes them into a file.
+
+pub(crate) mod mcp;
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow, bail};
+use skein_protocol::api::{AgentRequest, ApplyAnswer, ProposalDecision, ProposalDetail, ProposalRow};
+use skein_protocol::ids::PolicyName;
+use skein_protocol::ledger::proposals::{ProposalEffect, ProposalState};
+
+use crate::args::{AgentArgs, Format, ProposalsArgs, ProposalsCommand};
+use crate::client::Client;
+use crate::commands::preview;
+use crate::exit::Exit;
+use crate::input::{confirm, read_policy};
+use crate::output::{self, Table, counted, one_line};
+use crate::progress::Progress;
+
+const INTERVAL: Duration = Duration::from_millis(100);
+/// Sample rows that a terminal shows of one proposal.
+const SHOWN_ROWS: usize = 2;
+
+fn get(client: &Client, number: u64) -> Result<ProposalDetail> {
+    client.get(&format!("/v1/proposals/{number}"), &[])
+}
+
+pub(crate) fn ask(client: &Client, arguments: &AgentArgs, format: Format) -> Result<Exit> {
+    let AgentArgs { wish, policy, dataset, write } = arguments;
+    let name = policy.to_string_lossy();
+    let is_file = policy.is_file() || name == "-" || name.contains(['/', '.']);
+    if *write && (!is_file || name == "-") {
+        bail!("--write needs a policy file, and {name} is none\nnext: leave it out, and accept the proposal instead");
+    }
+    let request = AgentRequest {
+        wish: wish.clone().unwrap_or_default(),
+        policy: (!is_file).then(|| PolicyName(name.to_string())),
+        document: is_file.then(|| read_policy(policy)).transpose()?,
+        dataset: dataset.clone(),
+    };
+    let rows: Vec<ProposalRow> = client.post("/v1/proposals", &request)?;
+    let Some(row) = rows.first().filter(|row| row.kind == skein_protocol::ledger::proposals::ProposalKind::Wish) else {
+        return list(&rows, format);
+    };
+    let (mut progress, mut detail) = (Progress::new(), get(client, row.number)?);
+    while detail.row.state == ProposalState::Working {
+        progress.show(&format!("the agent is working on proposal {}", row.number));
+        std::thread::sleep(INTERVAL);
+        detail = get(client, row.number)?;
+    }
+    progress.end("");
+    if !output::document(format, &detail)? {
+        output::print(&render(&detail))?;
+    }
+    match (&detail.body.change, write) {
+        (None, _) => return Ok(Exit::Failure),
+        (Some(_), true) => drop(patch(&detail, policy)?),
+        (Some(_), false) => suggest_next(&detail, &name),
+    }
+    Ok(Exit::Success)
+}
+
+fn suggest_next(detail: &ProposalDetail, file: &str) {
+    let number = detail.row.number.to_string();
+    match detail.row.state {
+        _ if detail.body.change.is_none() => {}
+        ProposalState::Open => output::next("accept it", &["proposals", "accept", &number]),
+        _ => output::next("write it into your policy file", &["proposals", "patch", &number, file]),
+    }
+}
+
+pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Format) -> Result<Exit> {
+    match &arguments.command {
+        None => {
+            let query: Vec<_> = arguments
+                .policy
+                .clone()
+                .map(|policy| ("policy", policy))
+                .into_iter()
+                .chain([("all", arguments.all.to_string())])
+                .collect();
+            return list(&client.get::<Vec<ProposalRow>>("/v1/proposals", &query)?, format);
+        }
+        Some(ProposalsCommand::Show { number, sent }) => {
+            let detail = get(client, *number)?;
+            if !output::document(format, &detail)? {
+                output::print(&if *sent { exchanges(&detail) } else { render(&detail) })?;
+                suggest_next(&detail, "FILE");
+            }
+        }
+        Some(ProposalsCommand::Accept { number, reason, yes }) => {
+            let mut decision = ProposalDecision { reason: reason.clone(), generation: None };
+            if !yes {
+                let detail = get(client, *number)?;
+                eprint!("{}", render(&detail));
+                if !confirm(
+                    &format!("Accept proposal {number} ({})?", ProposalEffect::label(detail.row.effect)),
+                    false,
+                )? {
+                    return Ok(Exit::Failure);
+                }
+                decision.generation = detail.generation;
+            }
+            let answer: ApplyAnswer = client.post(&format!("/v1/proposals/{number}/accept"), &decision)?;
+            if !output::document(format, &answer)? {
+                let planned = counted(answer.created.into(), "table is", "tables are");
+                output::say(&format!(
+                    "policy {} is at generation {}: {planned} planned again\n",
+                    answer.policy, answer.generation
+                ))?;
+                output::next(
+                    "if you keep the policy in a file, bring it up to date",
+                    &["proposals", "patch", &number.to_string(), "FILE"],
+                );
+            }
+        }
+        Some(ProposalsCommand::Dismiss { number, reason }) => {
+            let decision = ProposalDecision { reason: reason.clone(), generation: None };
+            let row: ProposalRow = client.post(&format!("/v1/proposals/{number}/dismiss"), &decision)?;
+            if !output::document(format, &row)? {
+                output::say(&format!("proposal {number} is dismissed\n"))?;
+            }
+        }
+        Some(ProposalsCommand::Patch { number, file }) => {
+            output::print(&printable(&patch(&get(client, *number)?, file)?))?
+        }
+    }
+    Ok(Exit::Success)
+}
+
+/// Writes a change into a file, and returns the diff.
+fn patch(detail: &ProposalDetail, file: &Path) -> Result<String> {
+    let (ProposalRow { number, policy, .. }, name) = (&detail.row, file.display());
+    let change = detail.body.change.as_ref().with_context(|| format!("proposal {number} has no change"))?;
+    let bytes = std::fs::read(file).with_context(|| format!("{name} cannot be read"))?;
+    let text = String::from_utf8(bytes)
+        .map_err(|_| anyhow!("{name} is not UTF-8\nnext: save it as UTF-8, or copy the diff by hand"))?;
+    let changed = change.apply(&text).map_err(|errors| {
+        anyhow!("with the change, {name} has an error: {}\nnext: copy the diff by hand", errors[0])
+    })?;
+    if changed.policy.metadata.name != *policy {
+        bail!("{name} is the policy {}, and proposal {number} is about {policy}", changed.policy.metadata.name);
+    }
+    if !changed.keeps_layout {
+        bail!("the change reaches a YAML anchor of {name}, whose comments would be lost\nnext: make it by hand");
+    }
+    std::fs::write(file, &changed.text).with_context(|| format!("{name} cannot be written"))?;
+    eprintln!("{name} is {}", if changed.diff.is_empty() { "up to date" } else { "changed" });
+    Ok(changed.diff)
+}
+
+pub(crate) fn table(rows: &[ProposalRow]) -> String {
+    let mut table = Table::new(&[">NUMBER", "?POLICY", "??STATE", ">TABLES", "EFFECT", "~PROPOSAL"]);
+    for row in rows {
+        let cells = [
+            row.number.to_string(),
+            row.policy.to_string(),
+            row.state.label().to_owned(),
+            row.tables.len().to_string(),
+        ];
+        let cells = cells.into_iter().chain([ProposalEffect::label(row.effect).to_owned(), one_line(&row.summary)]);
+        table.row(cells.map(Into::into).collect());
+    }
+    table.render()
+}
+
+fn list(rows: &[ProposalRow], format: Format) -> Result<Exit> {
+    match rows.first() {
+        _ if output::document(format, &rows)? => {}
+        None => output::none("proposals", false),
+        Some(first) => {
+            output::print(&table(rows))?;
+            output::next("read one", &["proposals", "show", &first.number.to_string()]);
+        }
+    }
+    Ok(Exit::Success)
+}
+
+/// Lines of other people's text, without what a terminal would obey.
+fn printable(text: &str) -> String {
+    text.lines().map(|line| one_line(line) + "\n").collect()
+}
+
+fn exchanges(detail: &ProposalDetail) -> String {
+    let all = detail.body.exchanges.iter().zip(1..).map(|(one, number)| {
+        format!(
+            "call {number}, sent:\n{}\nreply, after {} tokens:\n{}\noutcome: {}\n\n",
+            one.sent, one.tokens, one.reply, one.outcome
+        )
+    });
+    let none = if detail.row.model.is_some() {
+        "No call of this proposal is here that you may read."
+    } else {
+        "Nothing was sent to a model."
+    };
+    printable(&all.reduce(|all, one| all + &one).unwrap_or_else(|| none.to_owned()))
+}
+
+pub(crate) fn render(ProposalDetail { row, body, replanned, rows, trouble, .. }: &ProposalDetail) -> String {
+    let mut text =
+        output::fitted(&format!("{}: {}\n", output::bold(&format!("Proposal {}", row.number)), one_line(&row.summary)));
+    let author =
+        row.model.as_ref().map_or_else(|| "the agent's rules".to_owned(), |model| format!("the model {model}"));
+    let decided = row.decided_by.as_ref().map(|by| format!(" by {by}")).unwrap_or_default();
+    let others = (*replanned > 0)
+        .then(|| format!("{} planned again", counted((*replanned).into(), "other table is", "other tables are")));
+    let facts = [
+        ("policy", Some(format!("{}; {}{decided}", row.policy, row.state.label()))),
+        ("effect", Some(format!("{}, by {author}", ProposalEffect::label(row.effect)))),
+        ("tables", Some(output::some_of(&row.tables.iter().map(ToString::to_string).collect::<Vec<_>>()))),
+        ("also", others),
+        ("wish", body.wish.clone()),
+        (
+            "problem",
+            body.problem.as_ref().map(|problem| format!("{}: {}: {}", problem.code, problem.what, problem.why)),
+        ),
+        ("to do", body.next.clone()),
+        ("trouble", trouble.as_ref().map(|problem| format!("{}: {}", problem.what, problem.why))),
+    ];
+    text.extend(facts.into_iter().filter_map(|(name, value)| Some(output::field(name, 9, &one_line(&value?)))));
+    if !body.diff.is_empty() {
+        text += &format!("\n{}", printable(&body.diff));
+    }
+    if let Some(mut rows) = rows.clone() {
+        rows.rows.sort_by_key(|row| {
+            (!body.offenders.contains(&(row.file.clone(), row.row)), !row.after.iter().any(|cell| cell.changed))
+        });
+        rows.rows.truncate(SHOWN_ROWS);
+        text += &format!("\n{}", preview::render(&rows));
+    }
+    for (title, lines) in [
+        ("Found", &body.findings),
+        ("Please confirm", &body.doubts),
+        ("Verified", &body.verified),
+        ("Not verified", &body.unverified),
+    ] {
+        if !lines.is_empty() {
+            text += &format!("\n{}\n", output::bold(title));
+            text.extend(lines.iter().map(|line| output::hanging("  - ", &one_line(line))));
+        }
+    }
+    text
+}

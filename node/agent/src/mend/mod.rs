@@ -1,0 +1,169 @@
+//! Proposals for a table that is stuck. A fix may uncover the next problem, so fixes are added until the table passes.
+
+mod people;
+mod rules;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::ids::TableName;
+use skein_protocol::policy::{EditScope, PolicyChange, PolicyEdit};
+use skein_protocol::problem::{Code, Problem};
+
+use crate::model::{Question, without_values};
+use crate::verify::{self, Focus, Obstacle, Sample, Setback};
+use crate::{Advice, Model, PolicyText, Workbench};
+pub use people::advise;
+use rules::{Evidence, Fix};
+
+/// Most fixes that are tried for one table.
+const MAX_STEPS: usize = 12;
+/// Offending rows that a proposal remembers.
+const OFFENDERS: usize = 3;
+
+/// A migration that is stuck.
+#[derive(Debug, Clone)]
+pub struct Stuck {
+    /// Its table; all of them, for a merge.
+    pub tables: Vec<TableName>,
+    /// Its problem.
+    pub problem: Problem,
+}
+
+impl Stuck {
+    fn focus(&self) -> Focus {
+        Focus { hint: self.problem.why.clone(), ..Focus::on(&self.tables[0], true) }
+    }
+
+    fn change(&self, edits: Vec<PolicyEdit>) -> PolicyChange {
+        PolicyChange { edits, scope: EditScope::Tables(self.tables.clone()) }
+    }
+}
+
+/// Whether a change of the policy can help with a problem of this code.
+#[must_use]
+pub fn is_mendable(code: Code) -> bool {
+    is_about_rules(code)
+        || matches!(code, Code::CheckFailed | Code::ToleranceExceeded | Code::PartitionLayout | Code::ColumnAmbiguous)
+}
+
+/// Whether the edits that a model may make can help.
+fn is_about_rules(code: Code) -> bool {
+    matches!(
+        code,
+        Code::CastFailed | Code::ExpressionFailed | Code::ColumnMissing | Code::ColumnExists | Code::RuleInapplicable
+    )
+}
+
+fn remember(focus: &mut Focus, sample: Option<&Sample>) {
+    if focus.wanted.is_empty() {
+        focus.wanted.extend(
+            sample.into_iter().flat_map(Sample::offenders).take(OFFENDERS).map(|row| (row.file.clone(), row.row)),
+        );
+    }
+}
+
+fn finish(mut advice: Advice, stuck: &Stuck, focus: Focus) -> Advice {
+    if !focus.wanted.is_empty() {
+        advice.body.verified.push(format!("The sample has the rows of {} that broke a rule.", focus.table));
+    }
+    (advice.body.problem, advice.body.offenders) = (Some(stuck.problem.clone()), focus.wanted);
+    advice
+}
+
+/// Mends a table by rules alone.
+///
+/// # Errors
+/// When the table cannot be read now.
+pub async fn mend(bench: &dyn Workbench, policy: &PolicyText, stuck: &Stuck) -> Result<Advice, Failure> {
+    let (mut fixes, mut focus) = (BTreeMap::<String, Fix>::new(), stuck.focus());
+    let (mut evidence, mut problem) = (Evidence::new(bench, &policy.policy, focus.clone()), stuck.problem.clone());
+    for _ in 0..MAX_STEPS {
+        let change = stuck.change(fixes.values().map(|fix| fix.edit.clone()).collect());
+        let Ok(changed) = (!fixes.is_empty()).then(|| verify::lint(policy, &change)).transpose() else { break };
+        let mut tried = changed.as_ref().map_or(&*policy.policy, |changed| &changed.policy).clone();
+        tried.spec.validate.rows.extend(fixes.values().filter_map(|fix| fix.proof.clone()));
+        let fix = match (verify::check(bench, Arc::new(tried), &focus).await, changed) {
+            (Err(Setback::Away(failure)), _) => return Err(failure),
+            (Ok(sample), Some(changed)) => {
+                let Ok(mut advice) = verify::passed(&policy.policy, change, &changed, &[sample]) else { break };
+                for fix in fixes.into_values() {
+                    advice.effect = advice.effect.max(fix.least_effect);
+                    advice.wants_model |= matches!(fix.edit, PolicyEdit::Uncast { .. });
+                    advice.body.findings.insert(0, format!("{}: {}.", focus.table, fix.finding));
+                    advice.body.doubts.extend(fix.doubt.map(|doubt| sentence(&doubt)));
+                }
+                return Ok(finish(advice, stuck, focus));
+            }
+            // Only the whole table shows the problem, and its counts are in the message.
+            (Ok(sample), None) => evidence.fix_by_counts(&problem, &sample).await?,
+            (Err(Setback::Obstacle(obstacle)), _) => {
+                problem = obstacle.problem.clone();
+                remember(&mut focus, obstacle.sample.as_ref());
+                evidence.fix(&obstacle, &fixes).await?
+            }
+        };
+        let Some(fix) = fix.filter(|fix| fixes.get(&fix.subject).is_none_or(|earlier| earlier.edit != fix.edit)) else {
+            break;
+        };
+        remember(&mut focus, fix.sample.as_ref());
+        fixes.insert(fix.subject.clone(), fix);
+    }
+    // A problem that only a failed fix has caused is of no use to a person.
+    let problem = if is_mendable(problem.code) { &stuck.problem } else { &problem };
+    Ok(Advice { wants_model: is_about_rules(problem.code), ..advise(&policy.policy, problem) })
+}
+
+pub(crate) fn sentence(clause: &str) -> String {
+    let mut chars = clause.trim_end_matches('.').chars();
+    format!("{}{}.", chars.next().map(|first| first.to_uppercase().to_string()).unwrap_or_default(), chars.as_str())
+}
+
+async fn verified(
+    bench: &dyn Workbench,
+    policy: &PolicyText,
+    stuck: &Stuck,
+    focus: &Focus,
+    edits: Vec<PolicyEdit>,
+) -> Result<Advice, Setback> {
+    let change = stuck.change(edits);
+    let changed = verify::lint(policy, &change)?;
+    let sample = verify::check(bench, Arc::new(changed.policy.clone()), focus).await?;
+    Ok(finish(verify::passed(&policy.policy, change, &changed, &[sample])?, stuck, focus.clone()))
+}
+
+/// Tries edits that have helped another table with the same cause.
+///
+/// # Errors
+/// Why they do not help this one.
+pub async fn mend_with(
+    bench: &dyn Workbench,
+    policy: &PolicyText,
+    stuck: &Stuck,
+    edits: Vec<PolicyEdit>,
+) -> Result<Advice, Problem> {
+    crate::model::permitted(&edits, &policy.policy)?;
+    verified(bench, policy, stuck, &stuck.focus(), edits).await.map_err(Setback::into_problem)
+}
+
+/// Asks a model. The advice has no change if no reply passes.
+pub async fn mend_with_model(
+    bench: &dyn Workbench,
+    model: (&Model, &dyn crate::Endpoint),
+    policy: &PolicyText,
+    stuck: &Stuck,
+) -> Advice {
+    let mut focus = stuck.focus();
+    let Err(Setback::Obstacle(obstacle)) = verify::check(bench, policy.policy.clone(), &focus).await else {
+        return Advice::default();
+    };
+    let Obstacle { problem, columns, sample } = *obstacle;
+    remember(&mut focus, sample.as_ref());
+    let task = format!(
+        "A table is stuck: {}. Change as little as possible, and lose no value if you can.",
+        without_values(&problem, &columns)
+    );
+    let question = Question { task, policy: &policy.policy, columns, sample: sample.as_ref() };
+    crate::model::consult(model, &question, |edits| verified(bench, policy, stuck, &focus, edits)).await
+}

@@ -1,0 +1,223 @@
+//! The agent's proposals: their list, one with its diff and rows, and the field for wishes.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::header::REFRESH;
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::{Markup, html};
+use skein_node::api::Api;
+use skein_node::api::error::ApiError;
+use skein_node::api::handlers::proposals;
+use skein_node::api::request::extract::Params;
+use skein_protocol::access::Permission;
+use skein_protocol::api::{
+    AgentRequest, MAX_WISH_CHARS, PolicyRow, ProposalDecision, ProposalDetail, ProposalFilter, ProposalRow,
+};
+use skein_protocol::ids::{Generation, PolicyName};
+use skein_protocol::ledger::proposals::{ProposalEffect, ProposalState};
+
+use crate::pages::migration::sample_rows;
+use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
+use crate::parts::highlight;
+use crate::parts::page::{ErrorPage, counted, encoded, explained, facts, inside, time};
+use crate::session::check_form;
+use crate::{Page, Visitor};
+
+const AT: &str = "/console/proposals";
+const LISTED: usize = 200;
+const NAMED_TABLES: usize = 30;
+
+fn badge(effect: Option<ProposalEffect>) -> Markup {
+    let (kind, sign) = match effect {
+        Some(ProposalEffect::Lossless) => ("good", "✓"),
+        Some(ProposalEffect::ChangesValues) => ("asks", "≠"),
+        Some(ProposalEffect::Loses) => ("bad", "!"),
+        None => ("over", "–"),
+    };
+    html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (ProposalEffect::label(effect)) } }
+}
+
+fn author(row: &ProposalRow) -> String {
+    row.model.as_ref().map_or_else(|| "the agent's rules".to_owned(), |model| format!("the model {model}"))
+}
+
+pub(crate) async fn list(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Params(filter): Params<ProposalFilter>,
+) -> Page {
+    let rows = proposals::rows(&api.core, &visitor.caller, &filter);
+    let of_policy = filter.policy.as_ref().map(|policy| format!("&policy={}", encoded(&policy.0))).unwrap_or_default();
+    let content = html! {
+        p.about { "The agent proposes changes of policies for tables that are stuck. For a wish or for suggestions, open a " a href=(super::AT) { "policy" } "." }
+        p role="status" {
+            (counted(rows.len() as u64, "proposal", "proposals")) @if let Some(policy) = &filter.policy { " for " (policy) } ". "
+            a href={ (AT) "?all=" (!filter.all) (of_policy) } { @if filter.all { "Only the open ones" } @else { "Also the closed ones" } }
+        }
+        @if rows.is_empty() { p.card.empty { "No proposal waits for you." } } @else {
+            div.scrolls tabindex="0" role="region" aria-label="Proposals" { table {
+                thead { tr { @for head in ["Proposal", "Effect", "Tables", "Policy", "State"] { th scope="col" { (head) } } } }
+                tbody { @for row in rows.iter().take(LISTED) { tr {
+                    th.wrap scope="row" { a href={ (AT) "/" (row.number) } { (row.summary) } br; small { "by " (author(row)) } }
+                    td data-label="Effect" { (badge(row.effect)) }
+                    td data-label="Tables" { @if let [table] = row.tables.as_slice() { (table) } @else { (counted(row.tables.len() as u64, "table", "tables")) } }
+                    td data-label="Policy" { (row.policy) }
+                    td data-label="State" { (row.state.label()) br; small { (time(row.at_millis)) } }
+                } } }
+            } }
+        }
+        @if rows.len() > LISTED { p.hint { "The first " (LISTED) " are shown; " code { "skein proposals" } " lists all." } }
+    };
+    Ok(inside(&visitor, AT, "Proposals", content))
+}
+
+/// The part of a policy's page that leads to its proposals, and takes wishes.
+pub(super) fn card(api: &Api, visitor: &Visitor, policy: &PolicyRow) -> Markup {
+    let open =
+        proposals::rows(&api.core, &visitor.caller, &ProposalFilter { policy: Some(policy.name.clone()), all: false })
+            .len() as u64;
+    let may = visitor.may_in(&policy.owner, Permission::Operate);
+    html! { @if may || open > 0 { section.card aria-labelledby="agent" {
+        h2 #agent { "Agent" }
+        @if open > 0 { p { a href={ (AT) "?policy=" (encoded(&policy.name.0)) } { (counted(open, "proposal waits", "proposals wait")) } } }
+        @if may { form.row.decide method="post" action=(AT) {
+            input type="hidden" name="csrf" value=(visitor.csrf);
+            input type="hidden" name="policy" value=(policy.name);
+            div.grows { label for="wish" { "What should change? Leave it empty for suggestions from the data" }
+                input #wish name="wish" maxlength=(MAX_WISH_CHARS) placeholder="lower-case e-mails, hash ssn"; }
+            button type="submit" { "Ask the agent" }
+        } }
+    } } }
+}
+
+pub(crate) async fn ask(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    body: Bytes,
+) -> Result<Redirect, ErrorPage> {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    fields.only(&["csrf", "policy", "wish"]).map_err(oops)?;
+    let request = AgentRequest {
+        wish: fields.one("wish").to_owned(),
+        policy: Some(PolicyName(fields.one("policy").to_owned())),
+        ..AgentRequest::default()
+    };
+    Ok(Redirect::to(&match proposals::ask(&api, &visitor.caller, request).await.map_err(oops)?.as_slice() {
+        [row] => format!("{AT}/{}", row.number),
+        _ => format!("{AT}?policy={}", encoded(fields.one("policy"))),
+    }))
+}
+
+pub(crate) async fn decide(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(number): Path<String>,
+    body: Bytes,
+) -> Result<Redirect, ErrorPage> {
+    let oops = |error: ApiError| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    fields.only(&["csrf", "verb", "reason", "generation"]).map_err(oops)?;
+    let decision = ProposalDecision {
+        reason: fields.one("reason").to_owned(),
+        generation: fields.one("generation").parse().ok().map(Generation),
+    };
+    match fields.one("verb") {
+        "accept" => {
+            let answer = proposals::accept_as(&api, &visitor.caller, &number, decision).await.map_err(oops)?;
+            Ok(Redirect::to(&format!("{}/{}", super::AT, encoded(&answer.policy.0))))
+        }
+        "dismiss" => proposals::dismiss_as(&api, &visitor.caller, &number, decision)
+            .await
+            .map(|_| Redirect::to(AT))
+            .map_err(oops),
+        other => Err(oops(invalid(format!("{other:?} is not a known action")))),
+    }
+}
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(number): Path<String>,
+) -> Result<Response, ErrorPage> {
+    let detail = proposals::detail(&api.core, &visitor.caller, &number)
+        .await
+        .map_err(|error| ErrorPage::new(&visitor, error))?;
+    let title = format!("Proposal {}", detail.row.number);
+    if detail.row.state == ProposalState::Working {
+        let content = html! { p.card role="status" { "The agent is working on: " (detail.row.summary) } };
+        return Ok(([(REFRESH, "1")], inside(&visitor, AT, &title, content)).into_response());
+    }
+    Ok(inside(&visitor, AT, &title, whole(&visitor, detail)).into_response())
+}
+
+fn lines(title: &str, lines: &[String]) -> Markup {
+    html! { @if !lines.is_empty() { section.card { h2 { (title) } ul { @for line in lines { li { (line) } } } } } }
+}
+
+fn diff(text: &str) -> Markup {
+    html! { div.script.diff tabindex="0" role="region" aria-label="Changed lines of the policy" { table { tbody { @for line in text.lines().skip(1) {
+        @let (sign, rest) = line.split_at_checked(1).unwrap_or((" ", line));
+        tr.add[sign == "+"].del[sign == "-"] {
+            @if sign == "@" { td {} td.gap { "…" } } @else { td.sign { (sign) } td { code { (highlight::yaml(rest)) } } }
+        }
+    } } } } }
+}
+
+fn whole(
+    visitor: &Visitor,
+    ProposalDetail { row, body, generation, replanned, rows, trouble }: ProposalDetail,
+) -> Markup {
+    let tables: Vec<String> = row.tables.iter().take(NAMED_TABLES).map(ToString::to_string).collect();
+    let mut about = vec![
+        (
+            "Policy",
+            html! { @if body.document.is_some() { (row.policy) ", as a file" } @else { a href={ (super::AT) "/" (encoded(&row.policy.0)) } { (row.policy) } } },
+        ),
+        ("Made", html! { (time(row.at_millis)) " by " (author(&row)) }),
+        (
+            "State",
+            html! { (row.state.label()) @if let Some(by) = &row.decided_by { " by " (by) } @if let Some(generation) = row.generation { ", as generation " (generation) } },
+        ),
+        (
+            "Tables",
+            html! { (tables.join(", ")) @if row.tables.len() > NAMED_TABLES { " and " (row.tables.len() - NAMED_TABLES) " more" } },
+        ),
+    ];
+    about.extend(body.wish.as_ref().map(|wish| ("Wish", html! { (wish) })));
+    html! {
+        section.card { p.verdict { (badge(row.effect)) " " (row.summary) } (facts(about))
+            @if let Some(problem) = &body.problem { p { "The problem: " (crate::parts::page::code(problem.code)) " " (problem.what) ": " (problem.why) } }
+            @if let Some(next) = &body.next { p.next { strong { (next) } } }
+        }
+        @if let Some(problem) = &trouble { (explained(problem)) }
+        (lines("Please confirm", &body.doubts))
+        @if !body.diff.is_empty() { h2 { "Change of the policy" } (diff(&body.diff)) }
+        @if let Some(rows) = rows { (sample_rows(Ok(rows))) }
+        div.columns { (lines("Found", &body.findings)) (lines("Verified", &body.verified)) (lines("Not verified", &body.unverified)) }
+        @for (exchange, number) in body.exchanges.iter().zip(1..) { details.card {
+            summary { "Call " (number) " to the model: " (exchange.outcome) }
+            h2 { "Sent" } pre.script tabindex="0" { code { (exchange.sent) } }
+            h2 { "Reply" } pre.script tabindex="0" { code { (exchange.reply) } }
+        } }
+        @if row.state == ProposalState::Open && visitor.may_in(&row.team, Permission::Operate) { form.card method="post" action={ (AT) "/" (row.number) } {
+            (return_key_sends_nothing())
+            input type="hidden" name="csrf" value=(visitor.csrf);
+            input type="hidden" name="generation" value=[generation];
+            @if row.effect.is_some() { p.hint {
+                "Accepting makes a new generation of the policy, whose plans need approval as any others."
+                @if replanned > 0 { " " strong { (counted(replanned.into(), "other table is", "other tables are")) " planned again." } }
+            } }
+            div.row.decide {
+                div.grows { label for="reason" { "Reason, for the audit log" } input #reason name="reason" maxlength="1000"; }
+                @if generation.is_some() { button.primary[row.effect != Some(ProposalEffect::Loses)].danger[row.effect == Some(ProposalEffect::Loses)] type="submit" name="verb" value="accept" { "Accept" } }
+                button type="submit" name="verb" value="dismiss" { "Dismiss" }
+            }
+        } }
+    }
+}

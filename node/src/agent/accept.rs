@@ -1,0 +1,142 @@
+//! Makes a proposal the next generation of its policy.
+
+use std::sync::Arc;
+
+use skein_agent::{PolicyText, Tables, policy_problem};
+use skein_protocol::api::{ApplyAnswer, ProposalBody};
+use skein_protocol::ids::{Generation, PolicyName};
+use skein_protocol::ledger::entry::AppliedPolicy;
+use skein_protocol::ledger::proposals::{Acceptance, ProposalEffect, ProposalKind, ProposalRecord};
+use skein_protocol::ledger::{Entry, State};
+use skein_protocol::policy::{ChangedPolicy, PolicyChange};
+use skein_protocol::problem::{Code, Problem};
+
+use super::workbench::PolicyTables;
+use crate::api::error::ApiError;
+use crate::api::handlers::policies;
+use crate::core::Core;
+
+/// An applied policy as it is now.
+pub(crate) struct Present {
+    pub(crate) text: PolicyText,
+    pub(crate) generation: Generation,
+    /// With the tables that it has. A proposal never selects others.
+    pub(crate) applied: AppliedPolicy,
+}
+
+impl Present {
+    pub(crate) fn of(core: &Core, name: &PolicyName) -> Result<Self, Problem> {
+        let read = |state: &State| {
+            let record = state.policies().get(name)?;
+            let current = record
+                .migrations
+                .iter()
+                .filter_map(|id| state.migration(*id))
+                .filter(|one| one.stands_for == record.generation);
+            let mut datasets: Vec<_> =
+                current.flat_map(|one| one.datasets().map(|dataset| (dataset.clone(), one.target.clone()))).collect();
+            datasets.sort();
+            datasets.dedup_by(|one, other| one.0 == other.0);
+            Some((core.parsed_policy(record)?, record.generation, AppliedPolicy { datasets, ..record.policy.clone() }))
+        };
+        let missing = || {
+            Problem::new(Code::NotFound, format!("policy {name}"), "there is none of this name", "list the policies")
+        };
+        let (policy, generation, applied) = core.ledger.read(read).ok_or_else(missing)?;
+        Ok(Self { text: PolicyText::of(policy), generation, applied })
+    }
+
+    /// The policy after a change, as text and as the ledger would keep it.
+    pub(crate) fn changed(
+        &self,
+        core: &Core,
+        change: &PolicyChange,
+    ) -> Result<(ChangedPolicy, AppliedPolicy), Problem> {
+        let changed = change.apply(&self.text.text).map_err(|errors| policy_problem(&errors))?;
+        let applied = AppliedPolicy::of(&changed.policy, core.config.batch_memory_bytes, self.applied.datasets.clone());
+        Ok((
+            changed,
+            applied
+                .map_err(|error| Problem::new(Code::Internal, "the policy", error.to_string(), "report this bug"))?,
+        ))
+    }
+
+    /// How many tables besides a proposal's own the changed policy would plan again.
+    pub(crate) fn replanned(&self, core: &Core, record: &ProposalRecord, changed: &AppliedPolicy) -> u32 {
+        let count = core.ledger.read(|state| {
+            let (kept, all) =
+                (state.kept_by_proposal(changed), state.policies().get(&changed.name).map(|policy| &policy.migrations));
+            let current = all
+                .into_iter()
+                .flatten()
+                .filter_map(|id| state.migration(*id))
+                .filter(|one| one.stands_for == self.generation);
+            current
+                .filter(|one| !kept.contains_key(&one.id) && !record.made.runs.iter().any(|(id, _)| *id == one.id))
+                .count()
+        });
+        u32::try_from(count).unwrap_or(u32::MAX)
+    }
+}
+
+/// The blob of a proposal; an empty one while the agent works.
+pub(crate) async fn body(core: &Core, record: &ProposalRecord) -> Result<ProposalBody, ApiError> {
+    let Some(hash) = record.made.body else { return Ok(ProposalBody::default()) };
+    Ok(core.document("the proposal", hash).await?)
+}
+
+/// Who accepts a proposal.
+pub(crate) enum Acceptor<'a> {
+    /// A person, with their reason and the generation whose diff they have seen.
+    Person { name: &'a str, reason: String, seen: Option<Generation> },
+    /// The policy's `agent.accept`.
+    Policy,
+}
+
+/// Accepts a proposal. The ledger refuses it if the proposal or the policy has changed meanwhile.
+pub(crate) async fn accept(
+    core: &Arc<Core>,
+    (number, record): (u64, &ProposalRecord),
+    by: Acceptor<'_>,
+) -> Result<ApplyAnswer, ApiError> {
+    let (made, present) = (&record.made, Present::of(core, &record.made.policy)?);
+    let refused = |why: &str, next: &str| Problem::new(Code::WrongPhase, format!("proposal {number}"), why, next);
+    let change = body(core, record)
+        .await?
+        .change
+        .ok_or_else(|| refused("it has no change", "do what it says, or dismiss it"))?;
+    // A stuck table is planned anew when its rules change, which ends its proposal. A wish outlives generations.
+    if made.kind != ProposalKind::Stuck {
+        let tables = Tables { tried: made.tables.clone(), selected: present.applied.datasets.len(), is_named: false };
+        let again =
+            skein_agent::verify_wish(&PolicyTables::of(core, &present.applied), &present.text, &tables, change.clone())
+                .await?;
+        if again.effect > made.effect {
+            return Err(refused("under the present policy it would do more than it says", "ask the agent again").into());
+        }
+    }
+    let (changed, policy) = present.changed(core, &change)?;
+    core.check_approval(&changed.policy)?;
+    let author = made
+        .model
+        .as_ref()
+        .map_or_else(|| "the agent's rules".to_owned(), |model| format!("the agent with the model {model}"));
+    let about = format!("proposal {number} by {author} ({}): {}", ProposalEffect::label(made.effect), made.summary);
+    let is_unattended = matches!(by, Acceptor::Policy);
+    let (actor, reason, seen) = match by {
+        Acceptor::Person { name, reason, seen } => {
+            (name, if reason.is_empty() { about } else { format!("{reason}; {about}") }, seen)
+        }
+        Acceptor::Policy if present.replanned(core, record, &policy) > 0 => {
+            return Err(refused("it would plan other tables again", "let a person accept it").into());
+        }
+        Acceptor::Policy => (super::ACTOR, format!("accepted at once, as the policy allows; {about}"), None),
+    };
+    if let Some(seen) = seen.filter(|seen| *seen != present.generation) {
+        let why = format!("the policy has changed since generation {seen}");
+        return Err(Problem::new(Code::PlanChanged, format!("proposal {number}"), why, "read its diff again").into());
+    }
+    let accepts = Some(Acceptance { proposal: number, generation: present.generation, is_unattended });
+    let entry = Entry::PolicyApplied { policy, owner: core.node, key: None, reason, accepts };
+    policies::record(core, made.policy.clone(), entry, actor).await
+}

@@ -1,0 +1,97 @@
+//! The agent's ways to the outside: the data plane, with a team's rights, and the network.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use skein_agent::{Endpoint, HttpAnswer, HttpRequest, ModelSettings, Workbench};
+use skein_protocol::data_plane::Failure;
+use skein_protocol::ids::{Generation, MigrationId, TableName};
+use skein_protocol::inspection::SourceColumn;
+use skein_protocol::ledger::entry::AppliedPolicy;
+use skein_protocol::plan::trial::{Trial, TrialResult};
+use skein_protocol::plan::{Plan, Planned};
+use skein_protocol::planner;
+use skein_protocol::policy::Policy;
+use skein_protocol::problem::{Code, Problem};
+
+use crate::core::Core;
+use crate::follow::FollowError;
+use crate::follow::inputs::Subject;
+use crate::host::{OutboundCall, OutboundMethod};
+
+/// The tables of one policy.
+pub(crate) struct PolicyTables {
+    pub(crate) core: Arc<Core>,
+    /// By their first table.
+    pub(crate) subjects: BTreeMap<TableName, Subject>,
+}
+
+impl PolicyTables {
+    pub(crate) fn of(core: &Arc<Core>, policy: &AppliedPolicy) -> Self {
+        let subjects = policy.migrations(|_| true).into_iter().map(|(dataset, target, merged)| {
+            let id = MigrationId::derive(&policy.name, Generation::default(), dataset);
+            (dataset.clone(), Subject { id, dataset: dataset.clone(), merged, target: target.clone() })
+        });
+        Self { core: core.clone(), subjects: subjects.collect() }
+    }
+}
+
+#[async_trait]
+impl Workbench for PolicyTables {
+    async fn plan(
+        &self,
+        policy: Arc<Policy>,
+        table: &TableName,
+        is_whole: bool,
+    ) -> Result<(Vec<SourceColumn>, Planned), Failure> {
+        let unselected = || {
+            Problem::new(
+                Code::NothingSelected,
+                format!("table {table}"),
+                "the policy does not select it",
+                "name one that `skein plan` lists",
+            )
+        };
+        let subject = self.subjects.get(table).ok_or_else(|| Failure::permanent(unselected()))?.clone();
+        let failed = |error: FollowError| {
+            if let FollowError::Failed(failure) = error { failure } else { Failure::transient(error.into_problem()) }
+        };
+        let mut inspection = subject.inspect(&self.core, &policy, !is_whole).await.map_err(failed)?;
+        // Whether the names are free is for the migration to find out. They may be its own.
+        inspection.target.occupied_by.take_if(|_| inspection.inputs.existing.is_none());
+        inspection.inputs.rejects.iter_mut().for_each(|rejects| rejects.occupied_by = None);
+        let plan = move || {
+            (
+                inspection.columns.clone(),
+                planner::plan(&policy, subject.id, Generation::default(), &subject.target, &inspection),
+            )
+        };
+        self.core.compute(plan).await.map_err(|error| failed(error.into()))
+    }
+
+    async fn try_plan(&self, plan: Arc<Plan>, trial: Trial) -> Result<TrialResult, Failure> {
+        self.core.act(|plane| plane.try_plan(plan, trial, self.core.config.batch_memory_bytes)).await
+    }
+}
+
+#[async_trait]
+impl Endpoint for Core {
+    async fn post(&self, settings: &ModelSettings, request: HttpRequest) -> Result<HttpAnswer, String> {
+        let HttpRequest { url, headers, body } = request;
+        let (authorities, timeout) = (settings.authorities.clone(), settings.timeout);
+        let call =
+            OutboundCall { method: OutboundMethod::Post, url, headers, body: body.into_bytes(), authorities, timeout };
+        let answer = self.env.outbound.call(call).await.map_err(|error| error.0)?;
+        Ok(HttpAnswer { status: answer.status, retry_after: answer.retry_after, body: answer.body })
+    }
+
+    async fn sleep(&self, time: Duration) {
+        tokio::time::sleep(time).await;
+    }
+
+    fn now(&self) -> u64 {
+        Core::now(self)
+    }
+}

@@ -1,0 +1,91 @@
+//! The section `agent`: whether it works in the background, and the model that it may ask.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+use serde_yaml_ng::Value;
+use skein_agent::{ModelApi, ModelSettings};
+use skein_protocol::secret::Secret;
+
+use super::{Lookup, authorities, service_host};
+use crate::config::ConfigError;
+use crate::config::decode::section;
+
+/// How the agent works.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct AgentConfig {
+    /// Whether it makes proposals for stuck tables by itself.
+    pub background: bool,
+    /// The model; without one the agent calls nobody.
+    pub model: Option<ModelSettings>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct AgentSection {
+    background: Option<bool>,
+    model: Option<Value>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct ModelSection {
+    api: ModelApi,
+    url: String,
+    name: String,
+    key: Option<String>,
+    ca_file: Option<String>,
+    temperature: Option<f64>,
+    attempts: Option<u32>,
+    max_tokens: Option<u32>,
+    calls_per_hour: Option<u32>,
+    tokens_per_hour: Option<u32>,
+    timeout_seconds: Option<u32>,
+    #[serde(default)]
+    sample_rows: bool,
+}
+
+pub(in crate::config) fn agent(value: Option<Value>, lookup: Lookup<'_>, errors: &mut Vec<ConfigError>) -> AgentConfig {
+    let AgentSection { background, model } = section(value, "agent", errors).unwrap_or_default();
+    let model = section(model, "agent.model", errors).map(|model| settings(model, lookup, errors));
+    AgentConfig { background: background.unwrap_or(true), model }
+}
+
+fn settings(model: ModelSection, lookup: Lookup<'_>, errors: &mut Vec<ConfigError>) -> ModelSettings {
+    if let Err(why) = service_host(&model.url) {
+        errors.push(ConfigError::new("agent.model.url", why, "write the API's base address: https://HOST/v1"));
+    }
+    if model.name.is_empty() || model.name.len() > 200 || model.name.contains(char::is_control) {
+        errors.push(ConfigError::new(
+            "agent.model.name",
+            "it is not one line of 1 to 200 bytes",
+            "write the model's name at the endpoint",
+        ));
+    }
+    let authorities = authorities(model.ca_file, "agent.model.caFile", lookup, errors);
+    let mut within = |key: &str, given: Option<u32>, usual: u32, most: u32| {
+        let value = given.unwrap_or(usual);
+        if !(1..=most).contains(&value) {
+            errors.push(ConfigError::new(
+                format!("agent.model.{key}"),
+                format!("it is {value}"),
+                format!("write 1 to {most}; {usual} is usual"),
+            ));
+        }
+        value
+    };
+    ModelSettings {
+        attempts: within("attempts", model.attempts, 3, 5),
+        max_tokens: within("maxTokens", model.max_tokens, 2_000, 100_000).into(),
+        calls_per_hour: within("callsPerHour", model.calls_per_hour, 100, 100_000) as usize,
+        tokens_per_hour: within("tokensPerHour", model.tokens_per_hour, 500_000, 1_000_000_000).into(),
+        timeout: Duration::from_secs(within("timeoutSeconds", model.timeout_seconds, 120, 600).into()),
+        api: model.api,
+        url: model.url,
+        name: model.name,
+        key: model.key.map(|key| key.trim().to_owned()).filter(|key| !key.is_empty()).map(Secret::new),
+        authorities,
+        temperature: model.temperature.and_then(serde_json::Number::from_f64),
+        sends_rows: model.sample_rows,
+    }
+}

@@ -1,0 +1,139 @@
+//! The agent's proposals: requests, rows and details.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::RowsPreview;
+use crate::ids::{Generation, PolicyName, TableName};
+use crate::ledger::proposals::{ProposalEffect, ProposalKind, ProposalState};
+use crate::policy::PolicyChange;
+use crate::problem::Problem;
+
+/// Most characters of a wish.
+pub const MAX_WISH_CHARS: usize = 1_000;
+
+/// Asks the agent about an applied policy, or about a policy's text.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct AgentRequest {
+    /// The wish in plain words. Without one, the agent makes suggestions from the data.
+    pub wish: String,
+    /// The name of an applied policy.
+    pub policy: Option<PolicyName>,
+    /// The text of a policy, in place of `policy`.
+    pub document: Option<String>,
+    /// Limits it to one table.
+    pub dataset: Option<TableName>,
+}
+
+/// Selects proposals.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct ProposalFilter {
+    /// Those of one policy.
+    pub policy: Option<PolicyName>,
+    /// Also those that wait for nobody.
+    pub all: bool,
+}
+
+/// Accepts or dismisses a proposal.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct ProposalDecision {
+    /// The reason, for the audit log.
+    pub reason: String,
+    /// The generation whose diff the caller has seen. Accepting is refused if the policy has a newer one.
+    pub generation: Option<Generation>,
+}
+
+/// A proposal in a list.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ProposalRow {
+    /// Its number.
+    pub number: u64,
+    /// Its policy.
+    pub policy: PolicyName,
+    /// The policy's team.
+    pub team: String,
+    /// Its occasion.
+    pub kind: ProposalKind,
+    /// Its state.
+    pub state: ProposalState,
+    /// What it says, in one line.
+    pub summary: String,
+    /// Absent if it has no change.
+    pub effect: Option<ProposalEffect>,
+    /// The tables that it helps, or was tried on.
+    pub tables: Vec<TableName>,
+    /// The model that was asked. Absent if the agent's rules sufficed.
+    pub model: Option<String>,
+    /// When it was made, milliseconds since 1970.
+    pub at_millis: u64,
+    /// Who accepted or dismissed it.
+    pub decided_by: Option<String>,
+    /// The generation that it became.
+    pub generation: Option<Generation>,
+}
+
+/// What the agent found and verified. It holds no rows, unless some were sent to a model.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ProposalBody {
+    /// The wish that it answers.
+    pub wish: Option<String>,
+    /// The problem of its first table.
+    pub problem: Option<Problem>,
+    /// The change, if the agent has one that passed verification.
+    pub change: Option<PolicyChange>,
+    /// The change as a unified diff of the policy.
+    pub diff: String,
+    /// The text of the policy file that it is about.
+    pub document: Option<String>,
+    /// The evidence for it.
+    pub findings: Vec<String>,
+    /// What the agent cannot know, and a person must confirm.
+    pub doubts: Vec<String>,
+    /// Who must do what, where a change of the policy does not help.
+    pub next: Option<String>,
+    /// The checks that it has passed.
+    pub verified: Vec<String>,
+    /// What nobody has checked yet.
+    pub unverified: Vec<String>,
+    /// Rows that broke a rule before the change, by file and number.
+    pub offenders: Vec<(String, u64)>,
+    /// Every call to the model. Only the team's operators and approvers get them.
+    pub exchanges: Vec<ModelExchange>,
+}
+
+/// One call to a model.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ModelExchange {
+    /// The body of the request, exactly.
+    pub sent: String,
+    /// The model's reply. Empty if there was none.
+    pub reply: String,
+    /// Tokens of request and reply, as the endpoint counts them.
+    pub tokens: u64,
+    /// What became of it.
+    pub outcome: String,
+}
+
+/// One proposal.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ProposalDetail {
+    /// Its row.
+    pub row: ProposalRow,
+    /// Its change and evidence. The diff of an open proposal is against the present generation.
+    pub body: ProposalBody,
+    /// The policy's present generation, while the proposal is open.
+    pub generation: Option<Generation>,
+    /// Other tables that accepting it would plan again.
+    pub replanned: u32,
+    /// Rows before and after, read just now. Only the team's operators and approvers get them.
+    pub rows: Option<RowsPreview>,
+    /// Why the change no longer applies, or its rows cannot be read.
+    pub trouble: Option<Problem>,
+}

@@ -1,0 +1,215 @@
+//! The agent's proposals as the ledger keeps them. Diff, evidence and what was sent to a model are in a blob.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{Migration, Phase, State};
+use crate::hash::Hash256;
+use crate::ids::{Generation, MigrationId, PolicyName, Run, TableName};
+use crate::problem::Code;
+
+/// Most proposals that are kept. Closed ones make room, the oldest first.
+pub const MAX_PROPOSALS: usize = 2_000;
+/// Most tables of one proposal.
+pub const MAX_PROPOSAL_TABLES: usize = 500;
+
+/// The occasion of a proposal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum ProposalKind {
+    /// Tables are refused, quarantined or paused.
+    Stuck,
+    /// A person asked for it in words.
+    Wish,
+    /// The data suggests it.
+    Suggestion,
+}
+
+/// What a change does to the data, from harmless to harmful.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum ProposalEffect {
+    /// No row and no value is lost.
+    Lossless,
+    /// Values are rewritten.
+    ChangesValues,
+    /// It drops rows, columns or values, or loosens a check.
+    Loses,
+}
+
+impl ProposalEffect {
+    /// In words.
+    #[must_use]
+    pub fn label(effect: Option<Self>) -> &'static str {
+        match effect {
+            Some(Self::Lossless) => "lossless",
+            Some(Self::ChangesValues) => "changes values",
+            Some(Self::Loses) => "drops or loosens",
+            None => "no change",
+        }
+    }
+}
+
+/// The state of a proposal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum ProposalState {
+    /// The agent is working on a wish.
+    Working,
+    /// It waits for a person.
+    Open,
+    /// It answers a wish that led to no change, or one about a policy file. There is nothing to accept.
+    Answered,
+    /// It has become a generation of the policy.
+    Accepted,
+    /// A person does not want it.
+    Dismissed,
+    /// One of its tables has moved on.
+    Obsolete,
+}
+
+impl ProposalState {
+    /// In words.
+    #[must_use]
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Working => "working",
+            Self::Open => "open",
+            Self::Answered => "answered",
+            Self::Accepted => "accepted",
+            Self::Dismissed => "dismissed",
+            Self::Obsolete => "obsolete",
+        }
+    }
+}
+
+/// A proposal as it is made.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AgentProposal {
+    /// Its policy, which need not be applied.
+    pub policy: PolicyName,
+    /// The policy's team.
+    pub team: String,
+    /// Its occasion.
+    pub kind: ProposalKind,
+    /// Equal for proposals that say the same.
+    pub key: Hash256,
+    /// The key of the cause of stuck tables.
+    pub cause: String,
+    /// The runs that are stuck. It holds for as long as all of them are.
+    pub runs: Vec<(MigrationId, Run)>,
+    /// The tables that it helps, or was tried on.
+    pub tables: Vec<TableName>,
+    /// What it says, in one line.
+    pub summary: String,
+    /// Absent if it has no change.
+    pub effect: Option<ProposalEffect>,
+    /// Whether it rests on a guess that a person must confirm.
+    pub has_doubt: bool,
+    /// The model that was asked.
+    pub model: Option<String>,
+    /// Whether a model might do better than the rules did.
+    pub wants_model: bool,
+    /// Whether it is about a file and not about the applied policy.
+    pub is_of_file: bool,
+    /// Its blob. Absent while the agent works.
+    pub body: Option<Hash256>,
+}
+
+/// A proposal and what became of it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProposalRecord {
+    /// The proposal.
+    pub made: AgentProposal,
+    /// Who asked for it.
+    pub by: String,
+    /// When, milliseconds since 1970.
+    pub at_millis: u64,
+    /// Who accepted or dismissed it.
+    pub decided_by: Option<String>,
+    /// The generation that it became.
+    pub generation: Option<Generation>,
+}
+
+/// Says that a new generation of a policy is an accepted proposal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Acceptance {
+    /// Its number.
+    pub proposal: u64,
+    /// The generation that was changed. The entry is refused if there is a newer one.
+    pub generation: Generation,
+    /// Whether no person accepted it. The policy's submitter then stays who it was.
+    pub is_unattended: bool,
+}
+
+impl Migration {
+    /// Whether it has stopped by itself and waits for help.
+    #[must_use]
+    pub fn is_stuck(&self) -> bool {
+        matches!(self.phase, Phase::Quarantined | Phase::Paused)
+            && self.problem.as_ref().is_some_and(|problem| problem.code != Code::ByRequest)
+    }
+}
+
+impl ProposalRecord {
+    /// Its state.
+    #[must_use]
+    pub fn state(&self, state: &State) -> ProposalState {
+        let made = &self.made;
+        let is_stuck =
+            |(id, run): &(MigrationId, Run)| state.migration(*id).is_some_and(|one| one.run == *run && one.is_stuck());
+        match (&self.decided_by, self.generation) {
+            (Some(_), Some(_)) => ProposalState::Accepted,
+            (Some(_), None) => ProposalState::Dismissed,
+            _ if made.body.is_none() => ProposalState::Working,
+            _ if made.kind != ProposalKind::Stuck && (made.is_of_file || made.effect.is_none()) => {
+                ProposalState::Answered
+            }
+            _ if made.runs.iter().all(is_stuck) => ProposalState::Open,
+            _ => ProposalState::Obsolete,
+        }
+    }
+
+    /// Whether a policy can let it be accepted without a person.
+    #[must_use]
+    pub fn is_certain(&self) -> bool {
+        let made = &self.made;
+        made.kind == ProposalKind::Stuck
+            && made.effect == Some(ProposalEffect::Lossless)
+            && !made.has_doubt
+            && made.model.is_none()
+    }
+}
+
+impl State {
+    /// The agent's proposals by number.
+    #[must_use]
+    pub fn proposals(&self) -> &BTreeMap<u64, ProposalRecord> {
+        &self.proposals
+    }
+
+    /// The stuck migrations that no open or dismissed proposal is about, by policy and cause.
+    #[must_use]
+    pub fn unhelped(&self) -> BTreeMap<(PolicyName, String), Vec<&Migration>> {
+        let standing = self
+            .proposals
+            .values()
+            .filter(|record| matches!(record.state(self), ProposalState::Open | ProposalState::Dismissed));
+        let covered: BTreeSet<_> = standing
+            .flat_map(|record| {
+                record.made.tables.iter().map(|table| (&record.made.policy, record.made.cause.as_str(), table))
+            })
+            .collect();
+        let stopped = self.in_phase(Phase::Quarantined).chain(self.in_phase(Phase::Paused));
+        let mut all: BTreeMap<_, Vec<&Migration>> = BTreeMap::new();
+        for migration in stopped.filter(|migration| migration.is_stuck()) {
+            let cause = migration.problem.as_ref().map(|problem| problem.cause().key()).unwrap_or_default();
+            if !covered.contains(&(&migration.policy, cause.as_str(), &migration.dataset)) {
+                all.entry((migration.policy.clone(), cause)).or_default().push(migration);
+            }
+        }
+        all
+    }
+}

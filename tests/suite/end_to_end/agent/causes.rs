@@ -1,0 +1,256 @@
+//! Tables that are stuck for ordinary causes, and what the agent's rules make of them.
+
+use std::fs;
+
+use serde_json::{Map, Value, json};
+use skein_tests::{Options, World, policy, sized, until};
+
+use super::{act, proposals};
+
+const ROWS: &str = "FROM range(200) t(i)";
+const DAY: &str = "(DATE '2024-01-01' + i::INT)";
+const TO_DATE: &str = "schema: { cast: [{ column: x, type: date }] }";
+const TO_INT: &str = "schema: { cast: [{ column: x, type: int }] }";
+const TO_MONEY: &str = "schema: { cast: [{ column: x, type: 'decimal(12,2)' }] }";
+const LOSSLESS: &str = "lossless";
+const CHANGES: &str = "changesValues";
+const LOSES: &str = "loses";
+
+/// The database, its tables' columns beside `id`, the rules, the proposal's effect, and the columns that the new tables must have.
+const CAUSES: [(&str, &str, &str, &str, &str); 26] = [
+    ("european", "strftime(DAY, '%d/%m/%Y') AS x ROWS", TO_DATE, LOSSLESS, "DAY ROWS"),
+    ("american", "strftime(DAY, '%-m/%-d/%Y') AS x ROWS", TO_DATE, LOSSLESS, "DAY ROWS"),
+    (
+        "times",
+        "strftime(DAY + INTERVAL (i) MINUTE, '%d.%m.%Y %H:%M') AS x ROWS",
+        TO_DATE,
+        LOSSLESS,
+        "DAY + INTERVAL (i) MINUTE ROWS",
+    ),
+    ("compact", "strftime(DAY, '%Y%m%d')::INT AS x ROWS", TO_DATE, LOSSLESS, "DAY ROWS"),
+    (
+        "epoch",
+        "epoch(DAY)::BIGINT::VARCHAR AS x ROWS",
+        "schema: { cast: [{ column: x, type: timestamp }] }",
+        CHANGES,
+        "DAY::TIMESTAMP ROWS",
+    ),
+    // Only the migration meets the offending row.
+    (
+        "large",
+        "CASE WHEN i = 2990 THEN 3000000000 ELSE i END AS x FROM range(3000) t(i)",
+        TO_INT,
+        LOSSLESS,
+        "CASE WHEN i = 2990 THEN 3000000000 ELSE i END FROM range(3000) t(i)",
+    ),
+    ("cents", "i || '.125' AS x ROWS", TO_MONEY, LOSSLESS, "(i + 0.125)::DECIMAL(18,3) ROWS"),
+    (
+        "dollars",
+        "'$' || format('{:,}', i * 12345) || '.50' AS x ROWS",
+        TO_MONEY,
+        CHANGES,
+        "(i * 12345 + 0.5)::DECIMAL(12,2) ROWS",
+    ),
+    ("commas", "i || ',25' AS x ROWS", TO_MONEY, CHANGES, "(i + 0.25)::DECIMAL(12,2) ROWS"),
+    (
+        "markers",
+        "CASE WHEN i % 4 = 0 THEN 'N/A' ELSE i::VARCHAR END AS x ROWS",
+        TO_INT,
+        LOSES,
+        "CASE WHEN i % 4 <> 0 THEN i END ROWS",
+    ),
+    ("garbage", "CASE WHEN i = 7 THEN 'seven' ELSE i::VARCHAR END AS x ROWS", TO_INT, LOSES, "i ROWS WHERE i <> 7"),
+    ("words", "'word ' || i AS x ROWS", TO_INT, LOSSLESS, "'word ' || i ROWS"),
+    ("missing", "i AS x ROWS", "schema: { rename: [{ from: customer, to: buyer }] }", LOSSLESS, "i ROWS"),
+    (
+        "alike",
+        "'s' || i AS user_name ROWS",
+        "schema: { mask: [{ column: username, with: redact }] }",
+        CHANGES,
+        "'***' ROWS",
+    ),
+    ("added", "i AS x ROWS", "schema: { add: [{ name: x, type: int, default: 0 }] }", LOSSLESS, "i ROWS"),
+    ("collides", "i AS x, -i AS y ROWS", "schema: { rename: [{ from: x, to: y }] }", LOSSLESS, "i, -i ROWS"),
+    (
+        "duplicates",
+        "i % 150 AS x ROWS",
+        "clean: [{ keepOne: { key: [x], orderBy: [{ column: id }] } }]\nvalidate: { tolerances: { removedRowsPercent: 1 } }",
+        LOSES,
+        "i FROM range(150) t(i)",
+    ),
+    (
+        "filtered",
+        "i AS x ROWS",
+        "filter: x >= 30\nvalidate: { tolerances: { filteredRowsPercent: 1 } }",
+        LOSES,
+        "i ROWS WHERE i >= 30",
+    ),
+    ("checked", "i - 2 AS x ROWS", "validate: { rows: [{ sql: x >= 0 }] }", LOSES, "i - 2 ROWS WHERE i >= 2"),
+    ("monthly", "DAY::VARCHAR AS x ROWS", "", LOSSLESS, "DAY ROWS"),
+    ("nested", "i AS x ROWS", "", LOSSLESS, "i ROWS"),
+    ("ambiguous", "", "", LOSSLESS, "i, -i ROWS"),
+    ("latin", "", "validate: { tolerances: { invalidUtf8Percent: 0 } }", CHANGES, "'Köln ' || i ROWS"),
+    ("nulls", "", "", LOSES, "NULL ROWS"),
+    ("damaged", "", "", "", ""),
+    ("unchecked", "i AS x ROWS", "validate: { checks: [{ sql: max(y) > 0 }] }", LOSES, "i ROWS"),
+];
+
+fn query(columns: &str) -> String {
+    format!("SELECT i AS id, {}", columns.replace("DAY", DAY).replace("ROWS", ROWS))
+}
+
+/// Tables that DuckDB does not write.
+fn write_others(world: &World, tables: &[String]) {
+    let mut described = Map::new();
+    for (database, data_type) in [("latin", "string"), ("nulls", "int"), ("damaged", "")] {
+        for table in tables {
+            let folder = world.warehouse().join(format!("{database}.db/{table}"));
+            let lines = (0..200)
+                .flat_map(|i| [format!("{i},K").into_bytes(), vec![0xf6], format!("ln {i}\n").into_bytes()])
+                .flatten();
+            fs::create_dir_all(&folder).expect("it can be made");
+            fs::write(
+                folder.join("part-0"),
+                if data_type.is_empty() { b"PAR1 cut off".to_vec() } else { lines.collect() },
+            )
+            .expect("it can be written");
+            let columns = json!([{ "name": "id", "type": "int" }, { "name": "x", "type": data_type }]);
+            described.extend((!data_type.is_empty()).then(|| (format!("{database}.{table}"), json!({ "serde": "org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe", "storage": "[field.delim=,]", "columns": columns }))));
+        }
+    }
+    world.describe(&json!({ "tables": described }));
+}
+
+#[test]
+fn without_a_model_ordinary_causes_get_proposals_that_migrate_their_tables_rightly() {
+    let tables: Vec<String> = (0..sized(2, 3)).map(|number| format!("t{number}")).collect();
+    let files = CAUSES
+        .iter()
+        .filter(|(database, columns, ..)| !columns.is_empty() || *database == "ambiguous")
+        .flat_map(|(database, columns, ..)| {
+            let (folder, columns) = (
+                if *database == "nested" { "/export" } else { "" },
+                if columns.is_empty() { "i AS score, -i AS SCORF ROWS" } else { columns },
+            );
+            tables.iter().map(move |table| (format!("{database}.db/{table}{folder}/part-0"), query(columns)))
+        });
+    let files: Vec<(String, String)> = files.collect();
+    let world = World::with(&files.iter().map(|(path, sql)| (path.as_str(), sql.as_str())).collect::<Vec<_>>());
+    // DuckDB would number a second column of the same name.
+    for path in tables.iter().map(|table| world.warehouse().join(format!("ambiguous.db/{table}/part-0"))) {
+        let mut bytes = fs::read(&path).unwrap();
+        while let Some(at) = bytes.windows(5).position(|name| name == b"SCORF") {
+            bytes[at + 4] = b'E';
+        }
+        fs::write(path, bytes).unwrap();
+    }
+    write_others(&world, &tables);
+    let node = world.start();
+    let cli = &node.cli;
+    for (database, _, rules, ..) in CAUSES {
+        let target = if database == "monthly" {
+            "connection: lake, partitioning: [{ column: x, transform: month }]"
+        } else {
+            "connection: lake"
+        };
+        let document = policy(database, &format!("{database}.*"), &format!("approval: {{ required: false }}\n{rules}"))
+            .replace("connection: lake", target);
+        cli.run_with(&["apply", "-"], &document).ended_with(0);
+    }
+    cli.rest();
+    let all = proposals(cli, CAUSES.len() * tables.len());
+    let of = |database: &str| all.iter().find(|row| row["policy"] == database).unwrap();
+    let found: Vec<_> =
+        CAUSES.iter().map(|(database, ..)| (*database, of(database)["effect"].as_str().unwrap_or_default())).collect();
+    assert_eq!(
+        (found, all.len()),
+        (CAUSES.map(|(database, _, _, effect, _)| (database, effect)).to_vec(), CAUSES.len()),
+        "{all:#?}"
+    );
+
+    let large = act(cli, "show", of("large"));
+    let offender = large["rows"]["rows"].as_array().unwrap().iter().find(|row| row["row"] == 2991).unwrap();
+    assert_eq!(offender["after"][1]["value"], "3000000000", "{large:#}");
+    assert!(large["body"]["diff"].as_str().unwrap().contains("bigint"));
+    assert!(
+        act(cli, "show", of("damaged"))["body"]["next"]
+            .as_str()
+            .unwrap()
+            .starts_with("For the owner of the source table: ")
+    );
+
+    for row in all.iter().filter(|row| !row["effect"].is_null()) {
+        assert_eq!(act(cli, "accept", row)["created"], tables.len());
+    }
+    cli.rest();
+    let mended = || CAUSES.iter().filter(|(.., expected)| !expected.is_empty());
+    let expected: Vec<_> = mended()
+        .map(|(database, .., expected)| {
+            (format!("expected.db/{database}/part-0"), query(expected).replace("NULL", "NULL::INT"))
+        })
+        .collect();
+    world.write(&expected.iter().map(|(path, sql)| (path.as_str(), sql.as_str())).collect::<Vec<_>>());
+    cli.apply(&policy("expected", "expected.*", "approval: { required: false }"));
+    let rows = world.outside(&["rows"]);
+    let sorted = |table: String| {
+        let mut rows = rows[&table].as_array().unwrap_or_else(|| panic!("{:#}", cli.show(&table))).clone();
+        rows.sort_by_key(|row| row[0].as_i64());
+        rows
+    };
+    for ((database, ..), table) in mended().flat_map(|cause| tables.iter().map(move |table| (cause, table))) {
+        assert_eq!(sorted(format!("{database}.{table}")), sorted(format!("expected.{database}")), "{database}");
+    }
+    assert_eq!(proposals(cli, tables.len())[0]["policy"], "damaged");
+}
+
+#[test]
+fn unattended_only_the_certain_proposal_is_accepted_and_no_other_table_is_touched() {
+    let world = World::with(&[
+        ("a.db/certain/x", &query("strftime(DAY, '%d/%m/%Y') AS x ROWS")),
+        ("a.db/doubtful/x", &query("strftime(DAY, '%d/%m/%Y') AS x FROM range(12) t(i)")),
+        ("a.db/lossy/x", &query("CASE WHEN i = 3 THEN 'N/A' ELSE DAY::VARCHAR END AS x ROWS")),
+        ("a.db/good/x", &query("DAY::VARCHAR AS x ROWS")),
+        ("a.db/unwanted/x", &query("DAY::VARCHAR AS x ROWS")),
+    ]);
+    let mut node =
+        world.start_with(&Options { more: "agent: { background: false }\n".to_owned(), ..Options::default() });
+    node.cli.apply(&policy("a", "a.*", &format!("{TO_DATE}\nagent: {{ accept: lossless }}")));
+    node.cli.act("cancel", "a.unwanted");
+    world.write(&[("a.db/new/x", &query("DAY::VARCHAR AS x ROWS"))]);
+    let ids = |cli: &skein_tests::Cli| {
+        ["good", "unwanted", "doubtful", "lossy"].map(|table| cli.show(&format!("a.{table}"))["row"]["id"].clone())
+    };
+    let before = ids(&node.cli);
+    assert_eq!(node.cli.document(&["proposals", "--all"]), json!([]));
+
+    node.restart(world.root(), &Options::default());
+    let cli = &node.cli;
+    until("the certain table has a plan", || (cli.phase("a.certain") == "approval").then_some(()));
+    let waiting = proposals(cli, 2);
+    assert_eq!(
+        (ids(cli), cli.phase("a.unwanted"), cli.document(&["list"])["total"].clone()),
+        (before, "cancelled".to_owned(), json!(5))
+    );
+    let record = &cli.document(&["audit", "list"])["items"][0];
+    assert!(
+        record["actor"] == "agent" && record["reason"].as_str().unwrap().contains("by the agent's rules (lossless)"),
+        "{record}"
+    );
+    assert_eq!(cli.document(&["policies"])["items"][0]["appliedBy"], "admin");
+
+    let of = |table: &str| -> &Value { waiting.iter().find(|row| row["tables"][0] == table).unwrap() };
+    assert!(act(cli, "show", of("a.doubtful"))["body"]["doubts"][0].as_str().unwrap().contains("M/d/yyyy"));
+    act(cli, "dismiss", of("a.lossy"));
+    act(cli, "accept", of("a.doubtful"));
+    for row in &waiting {
+        assert!(
+            cli.run(&["proposals", "accept", &row["number"].to_string(), "--yes"])
+                .ended_with(1)
+                .stderr
+                .contains("WRONG_PHASE")
+        );
+    }
+    cli.rest();
+    cli.expect("a.doubtful", "approval", "");
+    cli.expect("a.lossy", "quarantined", "CAST_FAILED");
+}

@@ -1,0 +1,129 @@
+//! Wishes and suggestions without a model, and the MCP server.
+
+use std::fs;
+
+use serde_json::{Value, json};
+use skein_tests::{World, policy, run};
+
+use super::{act, people};
+
+const FILE: &str = "\
+# Owned by the CRM team.\r
+apiVersion: skein/v1\r
+kind: MigrationPolicy\r
+metadata: { name: crm, owner: team-music }\r
+spec:\r
+  target: { connection: lake }   # never the test lake\r
+  source: { connection: legacy, include: ['crm.*'] }\r
+  schema:\r
+    # Nobody reads it.\r
+    drop: [town]\r
+  approval: { required: false }\r
+";
+
+#[test]
+fn a_wish_changes_the_file_by_adding_lines_and_the_table_is_as_wished() {
+    let (world, wish) = (people(), "lower-case e-mails, hash ssn, keep the newest row of each user");
+    let (node, file) = (world.start(), world.root().join("crm.yaml"));
+    let (cli, path) = (&node.cli, file.to_str().unwrap());
+    fs::write(&file, FILE).unwrap();
+    let shown = cli.run(&["agent", wish, "--policy", path]).ended_with(0).stdout;
+    for part in [
+        "drops or loosens",
+        "+      - { name: email, sql: lower(email) }",
+        "\"ann0@example.org\"",
+        "(masked)",
+        "taken from seen",
+        "Not verified",
+    ] {
+        assert!(shown.contains(part), "{part}: {shown}");
+    }
+    assert!(!shown.contains("secret-") && fs::read_to_string(&file).unwrap() == FILE, "{shown}");
+
+    cli.run(&["agent", wish, "--policy", path, "--write"]).ended_with(0);
+    let written = fs::read_to_string(&file).unwrap();
+    let mut lines = written.split_inclusive('\n');
+    assert!(FILE.split_inclusive('\n').all(|line| lines.any(|kept| kept == line)), "{written}");
+    cli.apply(&written);
+    let rows = world.outside(&["rows"])["crm.people"].as_array().unwrap().clone();
+    let is_right = |row: &Value| {
+        row[0].as_i64() >= Some(40)
+            && row[1] == format!("ann{}@example.org", row[0])
+            && row[2].as_str().unwrap().len() == 64
+    };
+    assert!(rows.len() == 20 && rows.iter().all(is_right), "{rows:?}");
+
+    let refused = cli.run(&["agent", "make it nicer", "--policy", path]).ended_with(1).stdout;
+    assert!(refused.contains("is no set phrase") && refused.contains("configure a model"), "{refused}");
+}
+
+#[test]
+fn a_wish_for_an_applied_policy_reaches_its_exceptions_and_needs_approval_again() {
+    let world = people();
+    world.write(&[
+        ("crm.db/other/part-0", "SELECT 1 AS id"),
+        ("crm.db/special/part-0", super::PEOPLE),
+        ("crm.db/stuck/part-0", "SELECT 1 AS id"),
+    ]);
+    let node = world.start();
+    let cli = &node.cli;
+    cli.apply(&policy(
+        "crm",
+        "crm.*",
+        "exceptions: [{ datasets: [crm.special, crm.stuck], schema: { drop: [town] } }]",
+    ));
+    let detail = cli.document(&["agent", "redact ssn", "--policy", "crm"]);
+    assert_eq!((&detail["row"]["state"], &detail["row"]["effect"]), (&json!("open"), &json!("changesValues")));
+    assert_eq!(act(cli, "accept", &detail["row"])["generation"], 2);
+    cli.rest();
+    for table in ["crm.people", "crm.special"] {
+        cli.expect(table, "approval", "");
+        assert!(cli.run(&["show", table, "--plan"]).stdout.contains("ssn is masked"));
+    }
+    cli.expect("crm.other", "approval", "");
+}
+
+#[test]
+fn the_data_suggests_types_a_date_masks_larger_partitions_and_a_key() {
+    let rows = |day: u32| {
+        format!(
+            "SELECT i + {day} * 100 AS order_id, 'a' || i || '@example.org' AS contact, i || '.50' AS price, '0' || (1000 + i) AS zip,
+            (i + 13) || '/01/2024' AS shipped, 2024 AS year, 1 AS month, {day} AS day FROM range(10) t(i)"
+        )
+    };
+    let files: Vec<_> = (1..=20).map(|day| (format!("shop.db/orders/dt=2024-01-{day:02}/x"), rows(day))).collect();
+    let world = World::with(&files.iter().map(|(path, sql)| (path.as_str(), sql.as_str())).collect::<Vec<_>>());
+    let node = world.start();
+    node.cli.apply(&policy("shop", "shop.orders", ""));
+    let suggest = || node.cli.document(&["agent", "--policy", "shop"]).as_array().unwrap().clone();
+    let summaries: Vec<Value> = suggest().iter().map(|row| row["summary"].clone()).collect();
+    let expected = [
+        "mask contact with hash",
+        "cast price to decimal(18,2)",
+        "read shipped as a date in the format d/M/yyyy",
+        "cast dt to date",
+        "compute event_date as make_date(year, month, day)",
+        "cast dt to date; partition by month of dt",
+        "check that order_id is a key",
+    ];
+    assert_eq!(summaries, expected);
+    let again = suggest();
+    assert_eq!(node.cli.document(&["proposals"]).as_array().unwrap().len(), expected.len());
+    for row in [&again[2], &again[5], &again[6]] {
+        act(&node.cli, "accept", row);
+    }
+    node.cli.rest();
+    node.cli.approve("shop.orders");
+    node.cli.expect("shop.orders", "committed", "");
+}
+
+#[test]
+fn the_official_mcp_client_goes_from_an_assessment_to_a_linted_policy_and_its_preview() {
+    let world = people();
+    let node = world.start();
+    let mut shell =
+        node.cli.shell("\"$(\"$TOOLS/venv\" \"$TOOLS/checks/mcp.txt\")\" -B \"$TOOLS/checks/mcp_client.py\"");
+    shell.env("TOOLS", concat!(env!("CARGO_MANIFEST_DIR"), "/python"));
+    run(shell, "").ended_with(0);
+    assert_eq!(node.cli.document(&["audit", "list"])["items"][0]["reason"], "through MCP: a test");
+}
