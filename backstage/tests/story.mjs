@@ -76,12 +76,12 @@ step('a data owner chooses tables, corrects a rule, reads the plans and submits 
     for (const table of ['episodes', 'shows', 'hosts', 'chapters']) await olga.press(`podcasts.${table}`, 'checkbox');
     await olga.press('Remove rows that are exact duplicates', 'checkbox');
     await olga.press('Drop a column');
-    await olga.type('Column to drop', '<b>nothing</b>');
+    await olga.type(/^Column.*drop/, '<b>nothing</b>');
     await olga.type('Policy name', 'podcasts');
     await olga.press('Show plans');
     await olga.sees('4 cannot, and would go into quarantine');
     await olga.sees('<b>nothing</b>');
-    await olga.type('Column to drop', 'owner');
+    await olga.type(/^Column.*drop/, 'owner');
     await olga.lacks('Submit');
     await olga.press('Show plans');
     await olga.press(/podcasts.episodes →/);

@@ -34,7 +34,7 @@ def commit(table: Table, folder: Path, replaced: list[str]) -> None:
 
     with table.transaction() as transaction:
         if replaced:
-            transaction.delete(In(PARTITION_COLUMN, replaced))  # type: ignore[call-arg, misc, arg-type]
+            transaction.delete(In(PARTITION_COLUMN, replaced))  # type: ignore[call-arg, arg-type]
         transaction.add_files(sorted(f"file://{path}" for path in folder.iterdir()), check_duplicate_files=False)
 
 

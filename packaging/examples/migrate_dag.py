@@ -1,9 +1,8 @@
 """An Airflow 3 DAG that migrates the tables of a policy. Put it beside `migrate.py` in the folder of DAGs."""
 
+import migrate
 from airflow.sdk import dag, task
 from airflow.sdk.exceptions import AirflowFailException
-
-import migrate
 
 
 @dag(schedule=None, params={"policy_file": "/etc/skein/policy.yaml"})

@@ -148,8 +148,10 @@ impl Drop for Node {
             let log = self.log();
             let tail = log.char_indices().rev().nth(6000).map_or(0, |(at, _)| at);
             eprintln!("the node's log ends with:\n{}", &log[tail..]);
-        } else if let Some(line) = self.log().lines().find(|line| line.contains("INVARIANT_BROKEN")) {
-            panic!("{line}");
+        } else {
+            // A call of the page that explains the code is logged with the code in its path.
+            let log = self.log().replace("/errors/INVARIANT_BROKEN", "");
+            assert_eq!(log.lines().find(|line| line.contains("INVARIANT_BROKEN")), None);
         }
     }
 }

@@ -218,7 +218,7 @@ fn folders_within_a_table_are_read_where_the_table_says_so() {
         warehouse.text("t/b.log", "2\n");
     }
     assert_eq!(read(&recursive).0, ["1", "2"]);
-    assert!(plan(&plain).unwrap_err().contains("subfolders of the connection"));
+    assert!(plan(&plain).unwrap_err().contains("set subfolders in source.read"));
 
     let skewed =
         table(TEXT, "id int; country string", json!({ "partition_columns": [{ "name": "d", "type": "int" }] }));

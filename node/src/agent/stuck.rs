@@ -274,7 +274,7 @@ async fn improve(core: &Arc<Core>, number: u64, record: &ProposalRecord) -> Resu
         let is_same = |other: &&ProposalRecord| {
             (&other.made.policy, &other.made.cause) == (&made.policy, &made.cause) && other.made.model.is_some()
         };
-        let asked = state.proposals().values().filter(is_same).next_back().cloned();
+        let asked = state.proposals().values().rfind(is_same).cloned();
         (made.runs.iter().filter_map(|(id, _)| Stopped::of(state.migration(*id)?)).collect(), asked)
     });
     let Some(first) = all.first() else { return Ok(()) };

@@ -27,7 +27,9 @@ fn three_voters_lose_two_disks_and_the_authority_and_every_table_is_published_on
     let mut fleet = Fleet::start(root, 3, Options::new(Program::Node, 1, lake.connections()));
     let tables = lake.write("moving", 24);
     fleet.client().apply(&policy("moving", "moving.*"), "moving");
-    until("some are published", || (client_of(&fleet.nodes[2]).count("moving", "committed") >= 3).then_some(()));
+    let survivor = client_of(&fleet.nodes[2]);
+    until("the survivor knows the policy", || survivor.get("/v1/policies/moving").ok());
+    until("some are published", || (survivor.count("moving", "committed") >= 3).then_some(()));
     fleet.nodes.iter_mut().for_each(Node::kill);
     for lost in &fleet.nodes[..2] {
         std::fs::remove_dir_all(root.join(&lost.name).join("data")).unwrap();

@@ -17,7 +17,7 @@ use skein_protocol::ids::TableName;
 use skein_protocol::shown::{bytes, number, time};
 
 use crate::parts::chart::{self, Part};
-use crate::parts::form::{Fields, invalid};
+use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
 use crate::parts::page::{ErrorPage, counted, encoded, inside, progress};
 use crate::session::check_form;
 use crate::{Page, Visitor, assets};
@@ -34,6 +34,7 @@ pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(visitor): Extens
     let content = html! {
         p.about { "An assessment reads the metadata of every table and a few samples. It writes nothing to source or target." }
         form.filter method="post" action=(AT) {
+            (return_key_sends_nothing())
             input type="hidden" name="csrf" value=(visitor.csrf);
             div { label for="connection" { "Connection" } select #connection name="connection" { @for row in &sources { option { (row.name) } } } }
             div { label for="include" { "Only these tables" } input #include name="include" placeholder="sales.*, crm.*"; }

@@ -208,7 +208,9 @@ pub(crate) fn assert_ours(answer: &Answer, what: &str) -> Markup {
         return Markup::default();
     }
     let markup = Markup::of(&answer.text);
-    assert!(markup.foreign.is_empty(), "{what}: {:?}: {}", markup.foreign, answer.text);
+    // A page that is saved as a file carries its own style sheet.
+    let own = if answer.headers.contains_key("content-disposition") { &["<style>"][..] } else { &[] };
+    assert!(markup.foreign == own, "{what}: {:?}: {}", markup.foreign, answer.text);
     markup
 }
 

@@ -64,8 +64,10 @@ fn every_table_is_a_row_nothing_is_written_and_the_waves_migrate_each_ready_tabl
     for document in contents(&world.root().join("waves")).into_values() {
         node.cli.migrate(&String::from_utf8(document).unwrap().replace("every: 1h", "every: 1h, settle: 1s"));
     }
-    world.agrees(&["hr.pay", "sales.live", "sales.old"], &[]);
     assert_eq!(node.cli.document(&["list"])["total"], 3);
+    // The independent reader takes a description only if it has every table.
+    std::fs::remove_file(world.root().join("legacy/metastore.json")).unwrap();
+    world.agrees(&["hr.pay", "sales.live", "sales.old"], &[]);
 }
 
 #[test]

@@ -60,7 +60,7 @@ fn cell(row: &TrialRow, column: &PreviewColumn) -> Markup {
     let (before, after) =
         (column.before.and_then(|at| row.before.get(at)), column.after.and_then(|at| row.after.get(at)));
     let is_changed = after.is_some_and(|cell| cell.changed);
-    html! { td.wrap.add[is_changed].del[row.fate != RowFate::Written || after.is_none()] data-label={ "Row " (row.row) } {
+    html! { td.wrap.add[is_changed].del[row.fate != RowFate::Written || after.is_none()] data-label={ "Row " (row.row) " " (row.fate.as_str()) } {
         @match after.filter(|_| is_changed) {
             Some(cell) => { @if let Some(before) = before { del { (value(before)) } " → " } ins { (value(&cell.value)) } }
             None => { (before.map(value).unwrap_or_default()) }

@@ -84,6 +84,7 @@ pub(super) fn card(api: &Api, visitor: &Visitor, policy: &PolicyRow) -> Markup {
         h2 #agent { "Agent" }
         @if open > 0 { p { a href={ (AT) "?policy=" (encoded(&policy.name.0)) } { (counted(open, "proposal waits", "proposals wait")) } } }
         @if may { form.row.decide method="post" action=(AT) {
+            (return_key_sends_nothing())
             input type="hidden" name="csrf" value=(visitor.csrf);
             input type="hidden" name="policy" value=(policy.name);
             div.grows { label for="wish" { "What should change? Leave it empty for suggestions from the data" }
