@@ -298,6 +298,14 @@ step('the owner asks the agent for a change, reads it and accepts it', async () 
   await until('the new plan waits', async () => (await site.phases('ratings')).approval === 1);
 });
 
+step('the owner sees the anomaly that holds a table, and marks it as expected', async () => {
+  const olga = await visit('olga', `/migrations/${await site.holdOddTable('team-podcasts')}`);
+  await olga.inspect('anomalies', () => olga.sees('Mean of price is higher than usual'));
+  await olga.press('Mark as expected');
+  await olga.page.getByRole('dialog').getByRole('button', { name: 'Mark as expected' }).click();
+  await site.reach('odd', 'committed', 1);
+});
+
 step('the death of a node is not noticed; without Skein the page says so and the catalog stays', async () => {
   const vera = await visit('vera', `/migrations/${await idOf('podcasts.sponsors')}`);
   await vera.seesPhase('Needs approval');
@@ -317,7 +325,7 @@ step('the death of a node is not noticed; without Skein the page says so and the
   await Promise.all(site.nodes.map(node => node.kill()));
   await vera.sees('What you see below is from before');
   await vera.inspect('away', () => vera.sees('Skein is not reachable'));
-  assert.deepEqual([await portal.entities('vera'), await portal.entities('olga')], [total, 5]);
+  assert.deepEqual([await portal.entities('vera'), await portal.entities('olga')], [total, 6]);
 });
 
 test('no page had a script error, a fault of axe or a secret', () => assert.deepEqual(Person.faults, []));

@@ -7,7 +7,9 @@ use crate::args::{Arguments, Command, Format};
 use crate::client::{Client, sessions};
 use crate::commands::fleet::{messages, node};
 use crate::commands::migrations::finish::{cutover, retire, rollback, verify};
-use crate::commands::migrations::{act, approvals, decide, list, logs, quarantine, rounds, show, view};
+use crate::commands::migrations::{
+    act, anomalies, approvals, decide, lineage, list, logs, quarantine, rounds, show, view,
+};
 use crate::commands::{
     audit, bundle, connections, events, fleet, login, manual, plan, policy, report, reports, status, token, wait,
 };
@@ -83,6 +85,8 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
         Command::Retire(arguments) => retire::run(&client()?, &arguments, format),
         Command::Sync { choice, wait } => rounds::sync(&client()?, &choice, wait, format),
         Command::Rounds { migration, limit } => rounds::list(&client()?, &migration, limit, format),
+        Command::Anomalies(arguments) => anomalies::run(&client()?, &arguments, format),
+        Command::Lineage(arguments) => lineage::run(&client()?, &arguments, format),
         Command::Report(report) => match &report.migration {
             Some(migration) => report::run(&client()?, migration, report.batches, format),
             None => reports::run(&client()?, &report, format),

@@ -12,6 +12,7 @@ pub mod checks;
 pub mod config;
 #[doc(hidden)]
 pub mod core;
+mod data_catalogs;
 pub mod env;
 pub mod fabric;
 pub mod fleet;

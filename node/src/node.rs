@@ -181,6 +181,7 @@ impl Node {
             .chain(certificate)
             .chain(crate::follow::start(&core))
             .chain(crate::agent::start(&core))
+            .chain(crate::data_catalogs::start(&core))
             .collect();
         if core.fleet.peers.fabric().is_none() {
             // What the last start had begun is over; its migrations get a higher epoch. Whoever is alone need not wait for

@@ -5,6 +5,7 @@
 
 pub mod access;
 pub mod alert;
+pub mod anomaly;
 pub mod api;
 pub mod assess;
 pub mod audit;
@@ -16,6 +17,7 @@ pub mod fuzzing;
 pub mod invariant;
 pub mod judge;
 pub mod ledger;
+pub mod lineage;
 pub mod machine;
 pub mod messages;
 pub mod planner;

@@ -85,6 +85,13 @@ impl Machine {
         }
         // By the seed itself: a draw would change every plan that is pinned.
         let agent = skein_node::config::AgentConfig { background: seed % 4 == 3, model: None };
+        let data_catalogs = Vec::from_iter(matches!(seed % 16, 13 | 14).then(|| skein_node::config::DataCatalog {
+            name: "lineage".to_owned(),
+            url: skein_protocol::secret::Secret::new("https://lineage.example"),
+            token: None,
+            authorities: None,
+            kind: skein_node::config::DataCatalogKind::OpenLineage(Default::default()),
+        }));
         let fleet = FleetConfig {
             listen: at,
             voters,
@@ -97,7 +104,13 @@ impl Machine {
             at,
             host,
             clock: Arc::new(MachineClock::new(tape.moment(Duration::ZERO))),
-            config: Config { connections: connections(), fleet: Some(fleet), agent, ..Config::for_tests() },
+            config: Config {
+                connections: connections(),
+                fleet: Some(fleet),
+                agent,
+                data_catalogs,
+                ..Config::for_tests()
+            },
             net,
             world,
             tape,

@@ -11,6 +11,7 @@ import { pages } from './pages.js';
 import { returnKey } from './return_key.js';
 import { rights } from './rights.js';
 import { payloads } from './payloads.js';
+import { anomalies } from './stories/anomalies.js';
 import { everyDay } from './stories/every_day.js';
 import { glance } from './stories/glance.js';
 import { proposals } from './stories/proposals.js';
@@ -37,5 +38,5 @@ function on(name, fleet, parts) {
 
 console.log(`screenshots: ${process.env.SKEIN_TEST_SCREENSHOTS}`);
 // The owner of `everyDay` must have no policy yet, and `failover` leaves a node missing.
-on('the console in a browser', new Site(), [everyDay, glance, roundTrip, rights, payloads, returnKey, pages, proposals, failover]);
+on('the console in a browser', new Site(), [everyDay, glance, roundTrip, rights, payloads, returnKey, pages, proposals, anomalies, failover]);
 on("Skein with a company's services", new Company(), [signIn, messages]);

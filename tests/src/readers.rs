@@ -11,7 +11,7 @@ static PYTHON: LazyLock<PathBuf> = LazyLock::new(|| environment("SKEIN_TEST_PYTH
 static SPARK: LazyLock<PathBuf> = LazyLock::new(|| environment("SKEIN_TEST_SPARK", "spark.txt"));
 
 /// The interpreter that `variable` names, else one that has the packages of a file.
-fn environment(variable: &str, packages: &str) -> PathBuf {
+pub(crate) fn environment(variable: &str, packages: &str) -> PathBuf {
     if let Some(path) = std::env::var_os(variable) {
         return path.into();
     }

@@ -21,7 +21,7 @@ pub struct Service {
 }
 
 impl Service {
-    /// Starts a service that `tests/python/service.py` knows, in a folder of its own.
+    /// Starts a service that `tests/python/service.py` knows, or `data_catalogs`, in a folder of its own.
     ///
     /// # Panics
     /// When it does not come up.
@@ -30,14 +30,14 @@ impl Service {
         let folder = tempfile::Builder::new().prefix("skein-service-").tempdir().expect("a folder can be made");
         // These take classes from Spark's jars.
         let python = if matches!(kind, "metastore" | "rest") { readers::spark() } else { readers::python() };
-        let mut child = Command::new(python)
-            .arg(readers::folder().join("service.py"))
-            .arg(kind)
-            .arg(folder.path())
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()
-            .expect("Python starts");
+        let mut command = Command::new(python);
+        command.arg(readers::folder().join("service.py")).arg(kind);
+        if kind == "data_catalogs" {
+            command = Command::new(readers::environment("SKEIN_TEST_DATAHUB", "data_catalogs/requirements.txt"));
+            command.arg(readers::folder().join("data_catalogs/stand_in.py"));
+        }
+        let mut child =
+            command.arg(folder.path()).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("Python starts");
         let mut line = String::new();
         let output = child.stdout.take().expect("it is piped");
         BufReader::new(output).read_line(&mut line).expect("it can be read");

@@ -180,6 +180,7 @@ impl Parts {
             verified: Default::default(),
             rejects: Default::default(),
             replaced: Default::default(),
+            profiles: Default::default(),
         })
     }
 

@@ -3,6 +3,7 @@
 mod agent;
 mod audit;
 mod connections;
+mod data;
 mod events;
 mod finish;
 mod fleet;
@@ -21,6 +22,7 @@ use crate::exit;
 pub(crate) use agent::{AgentArgs, ProposalsArgs, ProposalsCommand};
 pub(crate) use audit::{AuditCommand, AuditFilterArgs};
 pub(crate) use connections::ConnectionsArgs;
+pub(crate) use data::{AnomaliesArgs, LineageArgs};
 pub(crate) use events::EventsArgs;
 pub(crate) use finish::{CutoverArgs, RetireArgs, RollbackArgs, VerifyArgs};
 pub(crate) use fleet::{
@@ -296,6 +298,10 @@ pub(crate) enum Command {
         #[arg(long, default_value_t = 20)]
         limit: u32,
     },
+    /// Show the partitions of a table that are unlike its history, or mark them as expected.
+    Anomalies(AnomaliesArgs),
+    /// Print OpenLineage events, one a line, or the state of the data catalogs.
+    Lineage(LineageArgs),
     /// Show a migration's report with its evidence, or a summary of a period.
     #[command(after_help = report::REPORT_EXAMPLES)]
     Report(ReportArgs),

@@ -11,6 +11,8 @@ use crate::client::Client;
 use crate::exit::Exit;
 use crate::output::{self, Table, field, fitted};
 
+const SHOWN_ANOMALIES: usize = 5;
+
 pub(crate) fn run(client: &Client, migration: &str, batches: bool, format: Format) -> Result<Exit> {
     let report: Report = client.get(&format!("/v1/migrations/{migration}/report"), &[])?;
     if !output::document(format, &report)? {
@@ -71,6 +73,14 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         if let Some(witness) = &table.witness {
             text.push_str(&testimony(witness));
         }
+    }
+    if report.table.is_some() && !report.anomalies.summary.is_empty() {
+        let anomalies = super::migrations::anomalies::render(&report.anomalies, SHOWN_ANOMALIES);
+        text.push_str(&format!("\n{}\n{anomalies}", output::bold("anomalies")));
+    }
+    if !report.grants.is_empty() {
+        let head = output::bold("to give the source's grants on the new table");
+        text.push_str(&format!("\n{head}\n{}\n", report.grants.join("\n")));
     }
     if batches {
         let mut table = Table::new(&["BATCH", "?>READ", "?>KEPT", ">WRITTEN", "ROW128 EXPECTED", "ROW128 FOUND"]);

@@ -25,6 +25,7 @@ use crate::output::{self, Table, note};
 const POLICY: &str = "copy";
 /// Tables that are listed one by one. `-o json` has all.
 const LISTED: usize = 20;
+const SHOWN_ANOMALIES: usize = 3;
 
 pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
     let (source, target) = (absolute(&arguments.source)?, absolute(&arguments.target)?);
@@ -203,6 +204,13 @@ fn conclude(client: &Client, folder: &Path, rows: &[MigrationRow], format: Forma
             output::number(done.len() as u64)
         );
         output::say(&format!("\n{}\n", if done.len() == 1 { &first.verdict } else { &all }))?;
+        for report in reports.iter().filter(|report| !report.anomalies.causes.is_empty()) {
+            let findings = crate::commands::migrations::anomalies::render(&report.anomalies, SHOWN_ANOMALIES);
+            output::print(&format!(
+                "\n{}\n{findings}",
+                output::bold(&format!("anomalies of {}", report.migration.row.target))
+            ))?;
+        }
         for hint in &first.readers {
             output::print(&format!(
                 "\n{}\n{}\n",

@@ -322,6 +322,15 @@ impl DataPlane for Engine {
         self.inspect_isolated(request.connection, request.dataset, target, (request.scope, request.reading)).await
     }
 
+    async fn documentation(
+        &self,
+        connection: ConnectionName,
+        tables: Vec<TableName>,
+    ) -> Result<Vec<skein_model::inspection::Documentation>, Failure> {
+        let source = self.source(&connection)?;
+        blocking("reading owners and properties", move |_| source.documentation(&tables)).await
+    }
+
     async fn inspect_alone(&self, connection: ConnectionName, dataset: TableName) -> Result<Inspection, Failure> {
         let target = TargetState { location: "/none".to_owned(), occupied_by: None };
         self.inspect_isolated(connection, dataset, target, (PartitionScope::All, Default::default())).await

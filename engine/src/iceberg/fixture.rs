@@ -138,6 +138,8 @@ pub(crate) fn plan(mut target: PlanTarget, warehouse: &Path) -> Plan {
         masking: Default::default(),
         merged: Default::default(),
         rejects: None,
+        anomalies: Default::default(),
+        grants: Default::default(),
     }
 }
 

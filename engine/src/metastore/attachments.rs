@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use skein_model::ids::TableName;
+use skein_model::inspection::Grant;
 use thrift::protocol::{TInputProtocol, TOutputProtocol, TType};
 
 use super::call::{Argument, Written};
@@ -49,15 +50,44 @@ fn strings(input: &mut dyn TInputProtocol, wanted: i16) -> thrift::Result<BTreeS
     Ok(found)
 }
 
+/// Reads a `HiveObjectPrivilege`.
+fn grant(input: &mut dyn TInputProtocol) -> thrift::Result<Grant> {
+    let mut grant = Grant::default();
+    wire::fields(input, |input, number, kind| {
+        match (number, kind) {
+            (2, TType::String) => grant.principal = input.read_string()?,
+            (3, TType::I32) => {
+                grant.kind = match input.read_i32()? {
+                    2 => "ROLE",
+                    3 => "GROUP",
+                    _ => "USER",
+                }
+                .to_owned();
+            }
+            (4, TType::Struct) => wire::fields(input, |input, number, kind| {
+                match (number, kind) {
+                    (1, TType::String) => grant.privilege = input.read_string()?,
+                    (5, TType::Bool) => grant.may_grant = input.read_bool()?,
+                    _ => return Ok(false),
+                }
+                Ok(true)
+            })?,
+            _ => return Ok(false),
+        }
+        Ok(true)
+    })?;
+    Ok(grant)
+}
+
 impl Session {
-    /// A table's constraints and the principals other than `owner` with grants on it, in words. Kinds that this metastore does
+    /// A table's constraints and the principals other than `owner` with grants on it, in words, and those grants. Kinds that this metastore does
     /// not know are left out.
     pub(crate) fn attachments(
         &mut self,
         catalog: Option<&str>,
         table: &TableName,
         owner: Option<&str>,
-    ) -> Result<Vec<String>, MetastoreError> {
+    ) -> Result<(Vec<String>, Vec<Grant>), MetastoreError> {
         let names = [catalog.unwrap_or("hive"), &table.database, &table.table];
         let mut found = Vec::new();
         let mut add = |kind: &str, answer: Result<BTreeSet<String>, MetastoreError>| {
@@ -76,8 +106,12 @@ impl Session {
             add(kind, self.call(call, &request, None, TType::Struct, read))?;
         }
         let object = [Argument::Struct(3, &AboutTable { names, numbers: [6, 2, 3], is_object: true })];
-        let principals = self.call("list_privileges", &object, None, TType::List, |input| strings(input, 2));
-        add("grants", principals.map(|all| all.into_iter().filter(|name| Some(name.as_str()) != owner).collect()))?;
-        Ok(found)
+        let mut grants = BTreeSet::new();
+        let listed = self.call("list_privileges", &object, None, TType::List, |input| {
+            wire::list(input, TType::Struct, |input| grant(input).map(|grant| _ = grants.insert(grant)))
+        });
+        grants.retain(|grant| grant.kind != "USER" || Some(grant.principal.as_str()) != owner);
+        add("grants", listed.map(|()| grants.iter().map(|grant| grant.principal.clone()).collect()))?;
+        Ok((found, grants.into_iter().collect()))
     }
 }

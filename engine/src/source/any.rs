@@ -5,7 +5,7 @@
 use skein_model::data_plane::Failure;
 use skein_model::follow::{ListRequest, PartitionScope, SourceListing};
 use skein_model::ids::TableName;
-use skein_model::inspection::{Inspection, SourceFile, TargetState};
+use skein_model::inspection::{Documentation, Inspection, SourceFile, TargetState};
 use skein_model::plan::Plan;
 
 use super::{HiveSource, IcebergSource};
@@ -38,6 +38,17 @@ impl Source {
         match self {
             Self::Hive(source) => source.select(),
             Self::Iceberg(source) => source.select(),
+        }
+    }
+
+    /// The owner and properties of each table.
+    ///
+    /// # Errors
+    /// When the connection cannot be read.
+    pub fn documentation(&self, tables: &[TableName]) -> Result<Vec<Documentation>, Failure> {
+        match self {
+            Self::Hive(source) => source.documentation(tables),
+            Self::Iceberg(source) => tables.iter().map(|table| source.documentation(table)).collect(),
         }
     }
 

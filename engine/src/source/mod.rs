@@ -128,6 +128,16 @@ impl HiveSource {
         Ok(names.into_iter().collect())
     }
 
+    /// A table that nothing describes has no owner and no properties.
+    fn documentation(&self, tables: &[TableName]) -> Result<Vec<skein_model::inspection::Documentation>, Failure> {
+        let description = match &self.origin {
+            Origin::Files { config, cached } => description_file(&self.places, config, cached)?.unwrap_or_default(),
+            Origin::Metastore(metastore) => Arc::new(metastore.without_partitions(tables)?),
+        };
+        let of = |table| description.tables.get(table).map(|table| table.documentation.clone()).unwrap_or_default();
+        Ok(tables.iter().map(of).collect())
+    }
+
     /// Looks at one table. What prevents a migration is among the inspection's problems; `target` is passed on.
     ///
     /// # Errors

@@ -25,7 +25,7 @@ const READS_AT_ONCE: usize = 16;
 pub async fn report(core: &Core, migration: &Migration) -> Result<Report, DocumentError> {
     let mut detail = core.ledger.read(|state| migration_detail(state, migration, core.env.clock.wall_millis()));
     detail.row = core.poll_times.refresh(detail.row);
-    let migration = &*migration.as_published();
+    let (whole, migration) = (migration, &*migration.as_published());
     let plan = match &migration.plan {
         Some(plan) => Some(core.document::<Plan>("the plan", plan.hash).await?),
         None => None,
@@ -53,8 +53,18 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
         outsider,
         readers: readers(core, migration).await,
         undo: report::undo(migration, plan.as_ref()),
+        anomalies: super::handlers::migrations::anomalies::anomalies(core, whole, plan.as_ref()).await?,
+        grants: plan.iter().flat_map(|plan| report::grants(plan, published_name(migration))).collect(),
         table,
     })
+}
+
+fn published_name(migration: &Migration) -> &skein_protocol::ids::TableName {
+    if migration.handover().is_some_and(|handover| handover.is_renamed) {
+        &migration.dataset
+    } else {
+        &migration.target
+    }
 }
 
 fn strategy(plan: &Plan) -> String {
@@ -67,11 +77,7 @@ async fn readers(core: &Core, migration: &Migration) -> Vec<skein_protocol::api:
     let Some(connection) = iceberg(&core.config, &migration.target_connection) else {
         return report::unknown_target(&migration.target_connection);
     };
-    let name = if migration.handover().is_some_and(|handover| handover.is_renamed) {
-        &migration.dataset
-    } else {
-        &migration.target
-    };
+    let name = published_name(migration);
     let hints = |location: &str| report::readers(connection, name, location);
     if migration.first_publication().is_none() && !migration.is_change() {
         return hints(&intent.table.metadata_location);

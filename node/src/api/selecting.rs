@@ -50,6 +50,17 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
             }),
         ));
     }
+    let (included, selected) = (selected.len(), crate::follow::matching::matching(core, policy, selected).await?);
+    if selected.is_empty() {
+        let why = format!("its patterns select {included} tables, and source.match holds for none of them");
+        let next = "compare it with the tables' owners and properties, and with their names in DataHub";
+        return Err(Problem::new(
+            Code::NothingSelected,
+            format!("the selection of policy {}", policy.metadata.name),
+            why,
+            next,
+        ));
+    }
     // An odd name costs only its own table, which is refused when it is planned. If all are odd, the fault is the policy's.
     if selected.iter().all(|dataset| planner::target_name(policy, dataset).is_err()) {
         planner::target_name(policy, &selected[0])?;

@@ -16,6 +16,7 @@ use super::engine::engine;
 use super::fleet::{fleet, is_machine_name};
 use super::listening::{Given, listening};
 use super::outside::alerts::alerts;
+use super::outside::data_catalogs::data_catalogs;
 use super::outside::messages::messages;
 use super::outside::public_url;
 use super::outside::sign_in::sign_in;
@@ -175,6 +176,7 @@ fn decode(
         slots: slots_within(node.slots, slots, &mut errors),
         batch_memory_bytes: batch_memory(node.batch_memory.as_ref(), &mut errors),
         tombstone_millis: tombstone(node.tombstone_seconds, &connections, &mut errors),
+        data_catalogs: data_catalogs(sections.data_catalogs, &connections, lookup, &mut errors),
         connections,
         connection_rules,
         tokens,
@@ -212,6 +214,7 @@ struct Sections {
     scaling: Option<Value>,
     alerts: Option<Value>,
     agent: Option<Value>,
+    data_catalogs: Option<Value>,
     checks: Option<Value>,
     engine: Option<Value>,
 }
@@ -233,6 +236,7 @@ impl Sections {
                 Some("scaling") => sections.scaling = Some(value),
                 Some("alerts") => sections.alerts = Some(value),
                 Some("agent") => sections.agent = Some(value),
+                Some("dataCatalogs") => sections.data_catalogs = Some(value),
                 Some("checks") => sections.checks = Some(value),
                 Some("engine") => sections.engine = Some(value),
                 _ => {
@@ -240,7 +244,7 @@ impl Sections {
                     errors.push(ConfigError::new(
                         key,
                         "there is no such section",
-                        "write node, fleet, scaling, connections, limits, tokens, signIn, portals, maskingKeys, messages, alerts, agent, checks or engine",
+                        "write node, fleet, scaling, connections, limits, tokens, signIn, portals, maskingKeys, messages, alerts, agent, dataCatalogs, checks or engine",
                     ));
                 }
             }

@@ -42,6 +42,7 @@ pub use listening::{ApiCertificate, Listening, TlsConfig};
 pub use masking::MaskingKey;
 pub use outside::agent::AgentConfig;
 pub use outside::alerts::{AlertConfig, Secret};
+pub use outside::data_catalogs::{DataCatalog, DataCatalogKind};
 pub use outside::messages::MessagesConfig;
 pub(crate) use outside::service_host;
 pub use outside::sign_in::SignInConfig;
@@ -103,6 +104,8 @@ pub struct Config {
     pub scaling: Option<ScalingConfig>,
     /// Whom the node tells when something needs a person.
     pub alerts: Option<AlertConfig>,
+    /// The data catalogs that are told of migrations.
+    pub data_catalogs: Vec<DataCatalog>,
     /// How the agent works.
     pub agent: AgentConfig,
     /// Which invariants it checks.
@@ -171,6 +174,7 @@ impl Config {
             fleet: None,
             scaling: None,
             alerts: None,
+            data_catalogs: Vec::new(),
             agent: AgentConfig::default(),
             checks: Checks::default(),
             engine: EngineConfig::default(),

@@ -76,6 +76,8 @@ pub struct Core {
     pub(crate) secrets: Secrets,
     /// The model that the agent may ask.
     pub(crate) model: Option<skein_agent::Model>,
+    /// When DataHub last failed to answer for a plan, milliseconds since 1970.
+    pub(crate) datahub_failed_at: std::sync::atomic::AtomicU64,
     supervisor: OnceLock<SupervisorHandle>,
     /// Monotonic time of the start.
     pub(crate) started: Duration,
@@ -140,6 +142,7 @@ impl Core {
             api: OnceLock::new(),
             first_peers,
             secrets,
+            datahub_failed_at: Default::default(),
             supervisor: OnceLock::new(),
             policies: Mutex::default(),
         }

@@ -10,6 +10,7 @@ use skein_protocol::ledger::policies::PolicyRecord;
 use skein_protocol::ledger::{Entry, Phase, State};
 use skein_protocol::planner;
 use skein_protocol::policy::Policy;
+use skein_protocol::problem::Problem;
 use tokio::time::sleep;
 
 use crate::core::Core;
@@ -45,9 +46,15 @@ pub(super) async fn find_tables(core: Arc<Core>) {
                     Err(failure) => tracing::warn!(policy = %name, %failure, "new tables cannot be searched for now"),
                 }
             }
-            let entry =
-                listed.get(connection).and_then(|all| core.ledger.read(|state| new_tables(&core, state, &policy, all)));
-            if let Some(entry) = entry
+            let Some(all) = listed.get(connection) else { continue };
+            let selected = match selected(&core, &policy, all).await {
+                Ok(selected) => selected,
+                Err(problem) => {
+                    tracing::warn!(policy = %name, %problem, "new tables cannot be searched for now");
+                    continue;
+                }
+            };
+            if let Some(entry) = core.ledger.read(|state| new_tables(&core, state, &policy, selected))
                 && let Err(error) = core.record(entry).await
             {
                 tracing::warn!(policy = %name, %error, "new tables were not recorded");
@@ -56,14 +63,27 @@ pub(super) async fn find_tables(core: Arc<Core>) {
     }
 }
 
-/// The entry for those of `all` that the policy selects and has no migration of.
-fn new_tables(core: &Core, state: &State, policy: &Arc<Policy>, all: &[TableName]) -> Option<Entry> {
+/// The tables of `all` that the policy selects. Those that it migrates already are not asked about again.
+async fn selected(core: &Core, policy: &Policy, all: &[TableName]) -> Result<Vec<TableName>, Problem> {
+    let rules = core.config.rules_of(&policy.spec.source.connection);
+    let allowed = planner::selected(policy, all).into_iter().filter(|table| rules.allow(&policy.metadata.owner, table));
+    let (mut selected, new): (Vec<_>, Vec<_>) = core.ledger.read(|state| {
+        let known = state.policies().get(&policy.metadata.name).map(|record| state.datasets_of(record));
+        allowed.partition(|table| known.as_ref().is_some_and(|known| known.contains(table)))
+    });
+    selected.extend(super::matching::matching(core, policy, new).await?);
+    selected.sort();
+    Ok(selected)
+}
+
+/// The entry for those of the `selected` tables that the policy has no migration of.
+fn new_tables(core: &Core, state: &State, policy: &Arc<Policy>, selected: Vec<TableName>) -> Option<Entry> {
     let record = state.policies().get(&policy.metadata.name)?;
     core.parsed_policy(record).filter(|present| present == policy)?;
     let (team, connection) = (&policy.metadata.owner, &policy.spec.source.connection);
     let (rules, known) = (core.config.rules_of(connection), state.datasets_of(record));
-    let selected = planner::selected(policy, all).into_iter().filter(|table| rules.allow(team, table));
     let selection: Vec<(TableName, TableName)> = selected
+        .into_iter()
         .map(|table| (policy.spec.target.name.render(&table), table))
         .map(|(target, table)| (table, target))
         .collect();

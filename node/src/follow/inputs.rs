@@ -157,14 +157,18 @@ pub(crate) fn memory_bytes(core: &Core, policy: &Policy) -> u64 {
     policy.spec.run.memory.map_or(u64::MAX, |memory| memory.bytes()).min(core.config.batch_memory_bytes)
 }
 
-/// Runs the trials of a plan. `deletes` are the delete files of an existing target.
+/// Runs the trials of a plan, and asks DataHub about its columns. `deletes` are the delete files of an existing target.
 pub(super) async fn tried(
     core: &Core,
     policy: Arc<Policy>,
     planned: Planned,
     deletes: Vec<(Option<String>, String)>,
 ) -> Result<Planned, FollowError> {
-    let Planned::Ready(plan) = planned else { return Ok(planned) };
+    let Planned::Ready(mut plan) = planned else { return Ok(planned) };
+    if let Some(hub) = crate::data_catalogs::datahub::Hub::of(core) {
+        let notes = hub.notes(&plan).await;
+        plan.notes.extend(notes);
+    }
     let trials = trial::trials(&policy, &plan);
     if trials.is_empty() && policy.spec.examples.is_empty() {
         return Ok(Planned::Ready(plan));

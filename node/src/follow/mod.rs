@@ -7,6 +7,7 @@ mod discovery;
 pub(crate) mod first;
 mod gather;
 pub(crate) mod inputs;
+pub(crate) mod matching;
 mod poller;
 pub(crate) mod probation;
 pub(crate) mod published;

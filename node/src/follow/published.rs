@@ -76,7 +76,7 @@ impl Published {
             IndexBase::First(plan, run, results) => {
                 let plan: Plan = core.document("the plan", plan).await?;
                 let results: Vec<BatchResult> = documents(core, "a batch's result", results).await?;
-                core.compute(move || TableIndex::of_first(&plan, run, &results)).await?
+                core.compute(move || TableIndex::of_first(&plan, run, results)).await?
             }
         };
         let records: Vec<RoundRecord> = documents(core, "a round's record", self.unfolded.clone()).await?;

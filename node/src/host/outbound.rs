@@ -18,6 +18,8 @@ pub enum OutboundMethod {
     Deliver,
     /// A POST whose answer is read.
     Post,
+    /// A POST whose answer may be 64 times as long.
+    Query,
     /// A GET.
     Get,
 }

@@ -14,6 +14,7 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::access::SessionKind;
 use skein_protocol::ledger::cutover::{CutoverDecision, CutoverStep};
 use skein_protocol::ledger::entry::{Request, TransferReason, Work};
+use skein_protocol::ledger::exports::{ExportStep, MilestoneKind};
 use skein_protocol::ledger::fold::{Folded, Folding, Proposal};
 use skein_protocol::ledger::migration::WithdrawReason;
 use skein_protocol::ledger::outbox::Topic;
@@ -53,6 +54,7 @@ fn traced() -> String {
     let (mut tracer, samples) = (Tracer::new(config), Samples::new());
     enums!(tracer, samples, Code, Class, Phase, Standing, Action, Role, Permission, LogLevel);
     enums!(tracer, samples, SessionKind, Topic, ProposalEffect, ProposalKind);
+    enums!(tracer, samples, skein_protocol::anomaly::Statistic, MilestoneKind, ExportStep);
     enums!(tracer, samples, Comparison, Depth, CutoverDecision, CutoverStep, Task, TaskEnd);
     enums!(tracer, samples, Request, TransferReason, Work, WithdrawReason, Audience, Answer, Entry);
     enums!(tracer, samples, Folding<Answer>, openraft::EntryPayload<Types<State>>);

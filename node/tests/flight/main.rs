@@ -6,6 +6,7 @@ mod alerts;
 mod api;
 mod console;
 mod crashes;
+mod data_catalogs;
 mod failures;
 mod finishing;
 mod following;

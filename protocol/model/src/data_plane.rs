@@ -182,6 +182,9 @@ pub struct BatchResult {
     /// Present if the batch is about an upsert's target: the positions, among the target's files, of those that it has rewritten.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaced: Option<Vec<u32>>,
+    /// Present if the plan has its partitions scored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub profiles: Option<Vec<crate::anomaly::PartitionProfile>>,
 }
 
 /// Asks for manifests and a metadata file over staged data files.
@@ -384,6 +387,15 @@ pub trait DataPlane: Send + Sync + 'static {
 
     /// Inspects a table that has no target yet, for an assessment.
     async fn inspect_alone(&self, _connection: ConnectionName, _dataset: TableName) -> Result<Inspection, Failure> {
+        Err(no_engine())
+    }
+
+    /// The owner and properties of each table, without reading its files.
+    async fn documentation(
+        &self,
+        _connection: ConnectionName,
+        _tables: Vec<TableName>,
+    ) -> Result<Vec<crate::inspection::Documentation>, Failure> {
         Err(no_engine())
     }
 

@@ -2,6 +2,7 @@
 //!
 //! It knows no policy, ledger or API, so a change of those does not rebuild the engine.
 
+pub mod anomaly;
 pub mod connection;
 pub mod data_plane;
 pub mod defects;

@@ -59,6 +59,8 @@ actions! {
     /** Hand-overs were to be undone. */ Reverted = "reverted",
     /** Sources were to be retired. */ Retired = "retired",
     /** A proposal of the agent was dismissed. */ ProposalDismissed = "proposal_dismissed",
+    /** Anomalies were marked as expected. */ AnomalyExpected = "anomaly_expected",
+    /** They are raised again. */ AnomalyUnexpected = "anomaly_unexpected",
 }
 
 /// One change, and who made it.

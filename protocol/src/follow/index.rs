@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     FileGroup, FileShare, Fingerprint, GroupChange, GroupId, GroupSource, Partition, SourceListing, TargetFile, rules,
 };
+use crate::anomaly::{self, PartitionProfile, history};
 use crate::data_plane::{BatchResult, StagedFile};
 use crate::defects::{self, Defect};
 use crate::evidence::Sum128;
@@ -24,6 +25,9 @@ pub struct TableIndex {
     /// Partitions that were rolled back. Rounds leave them alone.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub held: BTreeSet<Partition>,
+    /// The profiles of its newest partitions.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub profiles: Vec<PartitionProfile>,
 }
 
 /// What the index knows of a source partition.
@@ -37,8 +41,10 @@ pub(super) struct Known {
 impl TableIndex {
     /// The index of a first publication, from the results of its last stage.
     #[must_use]
-    pub fn of_first(plan: &Plan, run: Run, results: &[BatchResult]) -> Self {
-        Self { rules: Box::new(rules::of(plan)), groups: groups_of(plan, run, results), held: BTreeSet::new() }
+    pub fn of_first(plan: &Plan, run: Run, mut results: Vec<BatchResult>) -> Self {
+        let (groups, mut profiles) = (groups_of(plan, run, &results), Vec::new());
+        history::update(&mut profiles, &plan.source.columns, &anomaly::take_profiles(&mut results));
+        Self { rules: Box::new(rules::of(plan)), groups, held: BTreeSet::new(), profiles }
     }
 
     /// Applies a change.

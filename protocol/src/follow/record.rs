@@ -10,6 +10,7 @@ use super::{
     FileGroup, GroupChange, Partition, PartitionChanges, PlannedRound, StagedRound, TableIndex, TargetFile, TargetHead,
     rules,
 };
+use crate::anomaly::{self, PartitionProfile, Pattern, Scoring, history};
 use crate::data_plane::{BatchResult, StagedFile};
 use crate::evidence::{RowSum, Sum128, TableEvidence};
 use crate::ids::Run;
@@ -59,6 +60,9 @@ pub struct RoundRecord {
     /// Whether it was a rollback.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_rollback: bool,
+    /// The profiles of the partitions that it changed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub profiles: Vec<PartitionProfile>,
 }
 
 impl RoundRecord {
@@ -66,6 +70,9 @@ impl RoundRecord {
     pub fn apply(&self, index: &mut TableIndex) {
         self.changes.iter().for_each(|change| index.change(change));
         index.held = self.held.iter().cloned().collect();
+        if !self.profiles.is_empty() {
+            history::update(&mut index.profiles, &index.rules.source.columns, &self.profiles);
+        }
         if let Some(rules) = &self.rules {
             index.rules.clone_from(rules);
         }
@@ -92,12 +99,21 @@ pub struct RoundOutcome {
     rules: Option<Box<Plan>>,
     /// Rows and bytes of the table afterwards.
     totals: (u64, u64),
+    /// The profiles of the partitions that it changes, and those that the table had.
+    profiles: (Vec<PartitionProfile>, Vec<PartitionProfile>),
 }
 
 impl RoundOutcome {
     /// Compares the batches' files with those that they replace. `index` is the one that the round was planned on.
     #[must_use]
-    pub fn of(mut index: TableIndex, (plan, round): (&Plan, &PlannedRound), run: Run, results: &[BatchResult]) -> Self {
+    pub fn of(
+        mut index: TableIndex,
+        (plan, round): (&Plan, &PlannedRound),
+        run: Run,
+        results: &mut [BatchResult],
+    ) -> Self {
+        let changed = history::after_round(&index, round, anomaly::take_profiles(results));
+        let profiles = (changed, std::mem::take(&mut index.profiles));
         let ungrouped = index.change_undoably(&round.regrouped);
         let added = round.restored.clone().unwrap_or_else(|| groups_of(plan, run, results));
         let replaced: Vec<&FileGroup> = index.groups_of(&round.replaced).collect();
@@ -132,7 +148,14 @@ impl RoundOutcome {
         let change = GroupChange { removed: round.replaced.clone(), added };
         let undo = Some(vec![index.change_undoably(&change), ungrouped]).filter(|_| has_same_rows);
         let totals = index.files().fold((0, 0), |(rows, bytes), file| (rows + file.rows, bytes + file.bytes));
-        Self { removed, restored, properties, change, undo, rules, totals }
+        Self { removed, restored, properties, change, undo, rules, totals, profiles }
+    }
+
+    /// Scores the partitions that the round has read, unless it changes no row.
+    #[must_use]
+    pub fn score(&self, plan: &Plan, expected: &[Pattern], now: u64) -> Option<Scoring> {
+        let is_scored = plan.anomalies.is_some() && self.removed.is_some();
+        is_scored.then(|| anomaly::score(plan, (&self.profiles.0, &self.profiles.1), expected, now))
     }
 
     /// The round's record, made at `now`.
@@ -172,6 +195,7 @@ impl RoundOutcome {
             undo: self.undo,
             held: round.held.clone(),
             is_rollback: round.restored.is_some(),
+            profiles: self.profiles.0,
         }
     }
 }

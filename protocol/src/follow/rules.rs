@@ -59,6 +59,8 @@ pub(super) fn of(plan: &Plan) -> Plan {
         merged: Vec::new(),
         rejects: plan.rejects.clone(),
         change: None,
+        anomalies: None,
+        grants: Vec::new(),
         ..*plan
     }
 }
@@ -93,6 +95,7 @@ pub(super) fn mark(
         contexts: contexts.filter(|(_, context)| *context != 0).collect(),
         round: None,
     });
+    plan.anomalies = crate::anomaly::planned(policy, plan, true);
     plan.notes.push("an approval is of these rules, and holds for later changes of the rows".to_owned());
     if coupling(plan).as_ref().is_some_and(Coupling::is_whole_table) {
         let why = "a rule that removes duplicates, or the witness, spans the whole table: every change copies all of it again";

@@ -157,6 +157,8 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::ViewSaved { .. }
         | Entry::ProposalMade { .. }
         | Entry::ProposalDismissed { .. }
+        | Entry::AnomaliesMarked { .. }
+        | Entry::Exported { .. }
         | Entry::ViewDeleted { .. }
         | Entry::AuditSealed { .. }
         | Entry::Scaled(_)

@@ -8,6 +8,8 @@ pub mod access;
 pub mod audit;
 pub mod cutover;
 pub mod entry;
+pub mod expected;
+pub mod exports;
 pub mod fold;
 pub mod members;
 pub mod migration;

@@ -58,6 +58,10 @@ pub struct State {
     pub(super) cutovers: BTreeMap<u64, Cutover>,
     /// The agent's proposals by number.
     pub(super) proposals: BTreeMap<u64, super::proposals::ProposalRecord>,
+    /// Expected anomalies, by policy and source table.
+    pub(super) expected: BTreeMap<(PolicyName, TableName), Vec<super::expected::ExpectedPattern>>,
+    /// The outboxes of data catalogs.
+    pub(super) exports: BTreeMap<String, super::exports::ExportQueue>,
     /// Running batches and what is through, policy by policy. It follows from the migrations and has no stored form.
     #[serde(skip)]
     pub(super) tally: Tally,
@@ -83,6 +87,8 @@ struct Stored {
     outbox: Outbox,
     cutovers: BTreeMap<u64, Cutover>,
     proposals: BTreeMap<u64, super::proposals::ProposalRecord>,
+    expected: BTreeMap<(PolicyName, TableName), Vec<super::expected::ExpectedPattern>>,
+    exports: BTreeMap<String, super::exports::ExportQueue>,
 }
 
 impl From<Stored> for State {
@@ -106,6 +112,8 @@ impl From<Stored> for State {
             outbox: stored.outbox,
             cutovers: stored.cutovers,
             proposals: stored.proposals,
+            expected: stored.expected,
+            exports: stored.exports,
             tally,
         }
     }

@@ -72,6 +72,7 @@ fn does_the_same(plan: &Plan, earlier: &Plan) -> bool {
         == (&before.columns, &before.location, &earlier.rules, earlier.dialect)
         && plan.without_rounds().or(earlier.without_rounds()).is_none()
         && plan.masking == earlier.masking
+        && (plan.anomalies.is_none_or(|planned| !planned.pauses) || earlier.anomalies.is_some())
         && plan.follow.is_some() == earlier.follow.is_some()
         && target(plan) == target(earlier)
         && checks(plan) == checks(earlier)

@@ -199,6 +199,11 @@ pub fn plan(
         masking: columns.masking,
         merged: inspection.inputs.merged.clone(),
         rejects,
+        anomalies: None,
+        // A grant on one of several tables must not open the rows of the others.
+        grants: Some(inspection.documentation.grants.clone())
+            .filter(|_| change.is_none() && inspection.inputs.merged.is_empty())
+            .unwrap_or_default(),
         change: change.map(Box::new),
     };
     if let Some(layout) = existing.and_then(|(table, _)| table.layout.as_ref().ok()) {
@@ -207,6 +212,7 @@ pub fn plan(
         plan.undo =
             format!("skein rollback {dataset} commits the reverse of this change to {target}; other commits stay");
     }
+    plan.anomalies = crate::anomaly::planned(policy, &plan, false);
     note_kind(&mut plan, policy);
     // A plan without expressions names no dialect, so that it has the form of every release.
     if plan.has_expressions() {

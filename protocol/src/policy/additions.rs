@@ -44,6 +44,8 @@ impl Policy {
                 "schema.cast.format",
                 spec.schemas().flat_map(|(_, schema)| &schema.cast).any(|cast| cast.format.is_some()),
             ),
+            ("source.match", spec.source.matching.is_some()),
+            ("validate.anomalies", spec.validate.anomalies.is_some()),
             ("rejects", spec.rejects.is_some()),
             ("examples", !spec.examples.is_empty()),
             ("strategy: merge", spec.strategy == super::Strategy::Merge),

@@ -25,11 +25,11 @@ mod witness;
 mod yaml;
 
 pub use clean::{CleanRule, Direction, Duplicates, KeepOne, Nulls, OrderBy};
+pub use criteria::{AnomalyMode, ColumnGlob, Example, Rejects, RowCheck};
 pub use criteria::{
     Approval, Approver, BatchComparison, Check, FinalComparison, MAX_AFTER, MAX_APPROVALS, MAX_ATTEMPTS, MAX_PARALLEL,
     MAX_PRIORITY, OnDifference, Run, Tolerances, Validate,
 };
-pub use criteria::{ColumnGlob, Example, Rejects, RowCheck};
 pub use document::{AgentRules, ApiVersion, AutoAccept, Kind, Metadata, Policy, Spec, Strategy};
 pub use draft::{Addition, ColumnWish, Draft, Field, GENERAL_RULES, Looked, Moved, Selection, Shape, has_remarks};
 pub use draft::{ChangedPolicy, EditScope, PolicyChange, PolicyEdit, Tolerance};
@@ -42,7 +42,7 @@ pub use quantity::{
 };
 pub use revision::Revision;
 pub use rules::*;
-pub use selection::{ReadRule, RenameInFiles, Source};
+pub use selection::{ReadRule, RenameInFiles, Source, TableMatch};
 pub use skein_model::glob::{Glob, MAX_GLOB_CHARS};
 pub(crate) use target::properties::may_carry_over;
 pub use target::properties::{MAX_PROPERTIES, MAX_PROPERTY_CHARS};

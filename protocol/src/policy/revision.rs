@@ -65,7 +65,7 @@ fn general(mut policy: Policy) -> Policy {
     policy.metadata.description = None;
     let spec = &mut policy.spec;
     (spec.source.include, spec.source.exclude) = (Vec::new(), Vec::new());
-    (spec.source.read, spec.agent) = (Vec::new(), None);
+    (spec.source.read, spec.source.matching, spec.agent) = (Vec::new(), None, None);
     spec.target.name = NameTemplate::default();
     spec.validate.tolerances.only_nulls = Vec::new();
     (spec.schema, spec.exceptions) = (SchemaRules::default(), Vec::new());

@@ -1,5 +1,7 @@
 //! Which datasets a policy is about.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::glob::Glob;
@@ -7,8 +9,10 @@ use skein_model::glob::Glob;
 use super::error::PolicyCode;
 use super::yaml::decode::{Decode, Decoder};
 use super::yaml::keys::keys;
-use super::yaml::tree::Node;
+use super::yaml::tree::{Node, Value};
+use super::yaml::values::texts_by_name;
 use crate::ids::{ConnectionName, TableName};
+use crate::inspection::Documentation;
 use crate::inspection::ReadOptions;
 
 /// Where the data comes from, and which datasets.
@@ -24,9 +28,52 @@ pub struct Source {
     /// Datasets to leave out, whatever `include` says.
     #[serde(default)]
     pub exclude: Vec<Glob>,
+    /// What else must be true of a table that the patterns select.
+    #[serde(default, rename = "match", skip_serializing_if = "Option::is_none")]
+    pub matching: Option<TableMatch>,
     /// Tables whose files are read in another way than their description says.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub read: Vec<ReadRule>,
+}
+
+keys! {
+    /// Conditions on a table. Each key that is given must hold.
+    TableMatch {
+        optional {
+            /// Its owner is one of these.
+            "owners" as "Owners" => owners: Vec<String> = some,
+            /// It has each of these properties with this value; `*` stands for any value.
+            "tableProperties" as "Table properties" => properties: BTreeMap<String, String> = properties,
+            /// DataHub gives it one of these tags.
+            "tags" as "Tags" => tags: Vec<String> = some,
+            /// DataHub has it in one of these domains, by id or URN.
+            "domains" as "Domains" => domains: Vec<String> = some,
+        }
+    }
+}
+
+fn some(node: &Node, decoder: &mut Decoder<'_>) -> Vec<String> {
+    if matches!(&node.value, Value::List(items) if items.is_empty()) {
+        decoder.report(node.at, PolicyCode::PolicyOutOfRange, "the list is empty, so no table would match", None);
+    }
+    Vec::decode(node, decoder)
+}
+
+fn properties(node: &Node, decoder: &mut Decoder<'_>) -> BTreeMap<String, String> {
+    texts_by_name(node, decoder, |_| Ok(()), PolicyCode::PolicyOutOfRange, super::yaml::names::prose)
+}
+
+impl TableMatch {
+    /// Whether a table has the owner and the properties.
+    #[must_use]
+    pub fn describes(&self, table: &Documentation) -> bool {
+        let is_owner = |wanted: &String| table.owner.as_ref().is_some_and(|owner| owner.eq_ignore_ascii_case(wanted));
+        let has = |(name, wanted): (&String, &String)| {
+            table.properties.get(name).is_some_and(|value| wanted == "*" || value == wanted)
+        };
+        self.owners.as_ref().is_none_or(|owners| owners.iter().any(is_owner))
+            && self.properties.iter().flatten().all(has)
+    }
 }
 
 keys! {
@@ -96,12 +143,19 @@ impl Decode for Source {
             connection: fields.required("connection"),
             include: fields.some("include"),
             exclude: fields.set("exclude").unwrap_or_default(),
+            matching: fields.optional("match"),
             read: fields.or("read", Vec::new()),
         })
     }
 
     fn blank() -> Self {
-        Self { connection: ConnectionName::blank(), include: Vec::new(), exclude: Vec::new(), read: Vec::new() }
+        Self {
+            connection: ConnectionName::blank(),
+            include: Vec::new(),
+            exclude: Vec::new(),
+            matching: None,
+            read: Vec::new(),
+        }
     }
 }
 
@@ -116,6 +170,7 @@ mod tests {
             include: vec!["a.*".parse().unwrap(), "b.keep".parse().unwrap()],
             exclude: vec!["*.tmp_*".parse().unwrap()],
             read: Default::default(),
+            matching: Default::default(),
         };
         let selected = |name: &str| source.selects(&name.parse().unwrap());
         assert!(selected("a.x") && selected("b.keep"));

@@ -192,6 +192,20 @@ pub fn readers(connection: &IcebergTarget, target: &TableName, metadata_location
     duckdb.into_iter().chain([ReaderHint { reader: "pyiceberg".to_owned(), command: pyiceberg }]).collect()
 }
 
+/// The source's grants as statements of Hive's SQL for the table that is called `name`.
+#[must_use]
+pub fn grants(plan: &Plan, name: &TableName) -> Vec<String> {
+    let quoted = |name: &str| format!("`{}`", shown::shortened(name, 256).replace('`', "``"));
+    let statement = |grant: &crate::inspection::Grant| {
+        let is_keyword = grant.privilege.bytes().all(|byte| byte.is_ascii_alphabetic() || byte == b'_');
+        let privilege = if is_keyword { grant.privilege.to_uppercase() } else { quoted(&grant.privilege) };
+        let option = if grant.may_grant { " WITH GRANT OPTION" } else { "" };
+        let [database, table, principal] = [&name.database, &name.table, &grant.principal].map(|name| quoted(name));
+        format!("GRANT {privilege} ON TABLE {database}.{table} TO {} {principal}{option};", grant.kind)
+    };
+    plan.grants.iter().map(statement).collect()
+}
+
 /// How a migration is undone, as far as it has done something.
 #[must_use]
 pub fn undo(migration: &Migration, plan: Option<&Plan>) -> String {

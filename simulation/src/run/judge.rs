@@ -28,6 +28,7 @@ impl Course {
         failures.extend(self.minds());
         failures.extend(self.targets());
         failures.extend(self.ends());
+        failures.extend(self.lineage());
         failures
     }
 
@@ -43,6 +44,24 @@ impl Course {
             let found = found.into_iter().filter_map(|(name, verdict)| Some(format!("{name}: {}", verdict.err()?)));
             let world = world::check(&survey::view(&self.world, &self.plan, state));
             found.chain(world.into_iter().map(|violation| violation.to_string())).collect()
+        })
+    }
+
+    /// A data catalog has heard of every published table, or its outbox still has the table.
+    fn lineage(&self) -> Vec<String> {
+        let Some(node) = self.fleet.machines.iter().find_map(Machine::node) else { return Vec::new() };
+        let calls = self.fleet.machines.iter().flat_map(|machine| machine.host.outbound.calls());
+        let events: Vec<String> = calls.map(|call| String::from_utf8_lossy(&call.body).into_owned()).collect();
+        node.read(|state| {
+            let Some(queue) = state.exports().values().next() else { return Vec::new() };
+            let is_told = |one: &&Migration| {
+                let is_its_end = |event: &String| event.contains("\"COMPLETE\"") && event.contains(&one.id.to_string());
+                events.iter().any(is_its_end) || queue.waiting.iter().any(|waiting| waiting.migration == one.id)
+            };
+            let untold = state.migrations().values().filter(|one| one.is_published() && !is_told(one));
+            untold
+                .map(|one| format!("lineage: no event tells of {}; the last loss: {:?}", one.target, queue.loss))
+                .collect()
         })
     }
 

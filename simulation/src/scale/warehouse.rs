@@ -252,6 +252,7 @@ impl Warehouse {
             follow: None,
             rejects: Default::default(),
             replaced: Default::default(),
+            profiles: Default::default(),
         }
     }
 

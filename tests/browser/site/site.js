@@ -4,7 +4,7 @@
 // and validations; a catalog that somebody has locked keeps what is published or taken back; a policy that waits for another one
 // keeps what is ready; plans wait for people.
 import { execFileSync, spawn } from 'node:child_process';
-import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -110,6 +110,29 @@ export class Site {
     const code = 'import sqlite3, sys; c = sqlite3.connect(sys.argv[1], isolation_level=None); c.execute("BEGIN EXCLUSIVE"); print("locked", flush=True); sys.stdin.read()';
     this.#lock = spawn('python3', ['-c', code, catalog], { stdio: ['pipe', 'pipe', 'inherit'] });
     await new Promise((resolve, reject) => this.#lock.stdout.once('data', resolve).once('close', () => reject(new Error('the catalog could not be locked'))));
+  }
+
+  /** Adds `shop.sales`, whose prices are in cents on one of thirty days, and waits until that holds it. Returns its migration's id. */
+  async holdOddTable(team) {
+    for (let day = 1; day <= 30; day += 1) {
+      const folder = join(this.warehouse, 'warehouse', 'shop.db', 'sales', `dt=2025-01-${String(day).padStart(2, '0')}`);
+      const price = (_, row) => (10 + ((row * row + day * 31) % 200) / 10) * (day === 24 ? 100 : 1);
+      mkdirSync(folder, { recursive: true });
+      writeFileSync(join(folder, 'part-0'), `${Array.from({ length: 200 }, price).join('\n')}\n`);
+    }
+    const file = join(this.warehouse, 'metastore.json');
+    const { tables } = JSON.parse(readFileSync(file, 'utf8'));
+    tables['shop.sales'] = {
+      columns: [{ name: 'price', type: 'double' }],
+      partition_columns: [{ name: 'dt', type: 'string' }],
+      serde: 'org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe',
+      input_format: 'org.apache.hadoop.mapred.TextInputFormat',
+    };
+    writeFileSync(`${file}.new`, JSON.stringify({ tables }));
+    renameSync(`${file}.new`, file);
+    await this.apply('odd', team, 'shop', { approval: { required: false }, validate: { anomalies: 'pause' } });
+    await this.reach('odd', 'paused', 1);
+    return (await this.migrations('odd'))[0].id;
   }
 
   /** Changes what a table of the warehouse holds. */

@@ -11,6 +11,7 @@ mod canary;
 mod daily;
 mod damage;
 mod damaged_files;
+mod data;
 mod demonstration;
 mod first_hour;
 mod iceberg_source;

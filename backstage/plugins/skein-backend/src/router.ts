@@ -22,7 +22,7 @@ const FORWARDED: { method: 'get' | 'post'; path: RegExp; permission: BasicPermis
   { method: 'get', path: /^\/migrations\/[\da-f-]+(\/approval|\/logs)?$/, permission: skeinReadPermission },
   {
     method: 'get',
-    path: /^\/migrations\/[\da-f-]+\/(plan|preview|report|difference|rounds|verification|retirement)$/,
+    path: /^\/migrations\/[\da-f-]+\/(plan|preview|report|difference|rounds|verification|retirement|anomalies)$/,
     permission: skeinReadPermission,
     slow: true,
   },
@@ -33,7 +33,7 @@ const FORWARDED: { method: 'get' | 'post'; path: RegExp; permission: BasicPermis
   { method: 'get', path: /^\/(reports|cutovers\/\d+)$/, permission: skeinReadPermission, slow: true },
   {
     method: 'post',
-    path: /^\/(cutovers|migrations\/[\da-f-]+\/rollback)$/,
+    path: /^\/(cutovers|migrations\/[\da-f-]+\/(rollback|anomalies))$/,
     permission: skeinOperatePermission,
     slow: true,
   },

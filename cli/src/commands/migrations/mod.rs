@@ -1,10 +1,12 @@
 //! Commands that show migrations or act on them.
 
 pub(crate) mod act;
+pub(crate) mod anomalies;
 pub(crate) mod approvals;
 pub(crate) mod attention;
 pub(crate) mod decide;
 pub(crate) mod finish;
+pub(crate) mod lineage;
 pub(crate) mod list;
 pub(crate) mod logs;
 mod outcome;

@@ -52,6 +52,9 @@ fn suggest(detail: &MigrationDetail, name: &str) {
         (Phase::Paused, _) if row.problem == Some(Code::ByRequest) && detail.allowed.contains(&Action::Resume) => {
             output::next("let it go on", &["resume", name]);
         }
+        (Phase::Paused, _) if row.problem == Some(Code::Anomaly) => {
+            output::next("see the findings", &["anomalies", name])
+        }
         (Phase::Paused | Phase::Quarantined, _) => {
             if detail.difference.is_some() {
                 output::next("see what differs", &["report", name]);

@@ -6,6 +6,7 @@
 mod expected;
 mod extremes;
 mod layout;
+mod profile;
 mod read_back;
 mod rejects;
 mod rows;
@@ -46,7 +47,7 @@ pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
     if work.plan().reads_target(work.batch()?) {
         return rewrite(work);
     }
-    let Written { files, unsynced, passed, expected, partitions, rejects } = write_files(work)?;
+    let Written { files, unsynced, passed, expected, partitions, rejects, profiles } = write_files(work)?;
     let verify = || unsynced.sync_during(|| prove(work, &files, passed, expected));
     let (evidence, synced) = Counters::time(&work.counters.verify_micros, verify);
     if let Err(error) = synced {
@@ -55,7 +56,7 @@ pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let (evidence, sums) = evidence?;
     let share = |(file, partition): (&StagedFile, Partition)| FileShare { partition, sum: sums[&file.location] };
     let follow = work.plan().follow.as_ref().map(|_| files.iter().zip(partitions).map(share).collect());
-    Ok(BatchResult { files, evidence, follow, rejects, ..BatchResult::default() })
+    Ok(BatchResult { files, evidence, follow, rejects, profiles, ..BatchResult::default() })
 }
 
 /// Copies the files of an upsert's target that have rows to be replaced, without these rows.
@@ -75,6 +76,7 @@ pub(super) struct Written<'a> {
     pub(super) files: Vec<StagedFile>,
     unsynced: Unsynced,
     rejects: Vec<StagedFile>,
+    profiles: Option<Vec<skein_model::anomaly::PartitionProfile>>,
     /// The source partition of each file, if the table is followed.
     partitions: Vec<Partition>,
     pub(super) passed: RowPassTotals<'a>,
@@ -95,7 +97,7 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
     let mut sink = Sink::new(work, &plan.target)?;
     let mut rejects = rejects::RejectsWriter::of(work)?;
     let mut expecting = Expecting::new(work, &layout, summed)?;
-    let pass = RowPass::new(work, summed)?;
+    let (pass, mut profiler) = (RowPass::new(work, summed)?, profile::Profiler::of(plan));
     let (mut partitions, mut open) = (Vec::new(), None::<&Partition>);
     let take = |kept: &rows::Kept<'_>| {
         // Rows come partition by partition.
@@ -106,6 +108,8 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
             partitions.resize(sink.close_all()?, ended.clone());
         }
         expecting.add(work, kept)?;
+        let profiled = profiler.iter_mut().try_for_each(|profiler| profiler.add(partition, kept.target));
+        profiled.map_err(|error| internal("profiling rows", error.to_string()))?;
         Counters::time(&work.counters.write_micros, || sink.write(kept.target))
     };
     let mut passed =
@@ -119,6 +123,7 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
         files,
         unsynced,
         rejects: rejects.unwrap_or_default(),
+        profiles: profiler.map(profile::Profiler::finish),
         partitions,
         passed,
         expected: expecting.expected,

@@ -101,6 +101,15 @@ impl IcebergSource {
         Ok(names)
     }
 
+    pub(super) fn documentation(&self, dataset: &TableName) -> Result<skein_model::inspection::Documentation, Failure> {
+        let mut findings = Findings::new(dataset);
+        let table = Table::read(&Roots::under(&self.roots, &self.places), &self.metadata_of(dataset)?, &mut findings);
+        table.map(|table| table.documentation).ok_or_else(|| {
+            let problem = findings.finish().0.into_iter().next();
+            problem.map_or_else(|| changed(dataset, "its metadata cannot be read"), location::failure)
+        })
+    }
+
     fn is_tombstone(&self, listed: &Listed) -> Result<bool, Failure> {
         if let Some(location) = &listed.metadata_location {
             let name = location.rsplit('/').next().unwrap_or(location);

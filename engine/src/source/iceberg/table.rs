@@ -147,6 +147,7 @@ impl Table {
         let schema = Arc::clone(metadata.current_schema());
         let (mut columns, mut fields, mut unusable_defaults) = (Vec::new(), Vec::new(), BTreeSet::new());
         let mut documentation = Documentation {
+            grants: Vec::new(),
             properties: metadata
                 .properties()
                 .iter()

@@ -14,7 +14,7 @@ use skein_protocol::evidence::{RowSum, RuleCheck, TableEvidence};
 use skein_protocol::ids::PolicyName;
 use skein_protocol::shown;
 
-use crate::pages::reports;
+use crate::pages::{migration, reports};
 use crate::parts::highlight;
 use crate::parts::page::{ErrorPage, badge, explained, facts, time};
 use crate::{Visitor, assets, bundle};
@@ -75,6 +75,8 @@ fn one(report: &Report) -> Markup {
         @if let Some(difference) = &report.difference { h2 { "First difference" } p.problem { (difference) } }
         @if !report.notes.is_empty() { h2 { "Notes of the plan" } ul { @for note in &report.notes { li { (note) } } } }
         @if let Some(table) = &report.table { (evidence(table)) }
+        @if report.table.is_some() { h2 { "Anomalies" } (migration::anomalies::findings(&report.anomalies, false)) }
+        (migration::grants(report))
         (batches(report))
         @if let Some(proof) = &report.outsider {
             h2 { "For the legacy cluster" }

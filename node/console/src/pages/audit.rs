@@ -67,6 +67,8 @@ fn badge(action: Action) -> Markup {
         Action::PlansApproved | Action::CutoverApproved | Action::CutoverConfirmed | Action::Retired => ("good", "✓"),
         Action::PlansRejected
         | Action::ProposalDismissed
+        | Action::AnomalyExpected
+        | Action::AnomalyUnexpected
         | Action::Cancelled
         | Action::NodeRemoved
         | Action::CutoverAborted => ("bad", "✕"),

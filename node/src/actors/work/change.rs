@@ -39,7 +39,8 @@ impl Worker {
         if let Some(Heard::Paused(entry)) = heard {
             return Ok(*entry);
         }
-        let results = self.load_last_results(&plan).await?;
+        let mut results = self.load_last_results(&plan).await?;
+        let anomalies = self.score(&plan, &mut results).await?;
         let (delta, changed) = FileDelta::of(change, &results);
         let table = self.table(change.mode != ChangeMode::Append).await?;
         let base = match self.base(&plan, &delta, table, &mut Vec::new()).await? {
@@ -69,6 +70,7 @@ impl Worker {
         let evidences: Vec<_> = brought.into_iter().map(|result| result.evidence).collect();
         let evidence = TableEvidence {
             change: Some(changed),
+            anomalies,
             ..judge::table(&staged.table.metadata_location, &evidences, reading)
         };
         self.intend((&plan, hash), staged.table, evidence, heard.map(|heard| (heard, evidences.as_slice()))).await

@@ -51,7 +51,7 @@ impl Worker {
             return Ok(self.core.act(|plane| plane.register(request)).await.map(|_| ()));
         };
         let plan = self.load_plan().await?;
-        let (files, _) = self.gather(&plan).await?;
+        let (files, _) = super::validate::files_and_evidence(self.load_last_results(&plan).await?);
         let twice = files.iter().chain(files.iter()).cloned().collect();
         let request = StageRequest {
             plan,

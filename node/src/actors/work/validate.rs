@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::follow::FollowError;
+use skein_protocol::anomaly::{self, Pattern, Scoring};
 use skein_protocol::data_plane::StagedTable;
-use skein_protocol::data_plane::{Failure, ReadRequest, RegisterRequest, StageRequest, StagedFile};
+use skein_protocol::data_plane::{BatchResult, Failure, ReadRequest, RegisterRequest, StageRequest, StagedFile};
 use skein_protocol::defects::{self, Defect};
 use skein_protocol::evidence::BatchEvidence;
 use skein_protocol::evidence::SourceEvidence;
@@ -87,7 +88,9 @@ impl Worker {
         if let Some(Heard::Paused(entry)) = heard {
             return Ok(*entry);
         }
-        let (files, evidences) = self.gather(&plan).await?;
+        let mut results = self.load_last_results(&plan).await?;
+        let anomalies = self.score(&plan, &mut results).await?;
+        let (files, evidences) = files_and_evidence(results);
         let request = StageRequest {
             plan: plan.clone(),
             run: fence.run,
@@ -108,7 +111,7 @@ impl Worker {
         let request =
             ReadRequest { plan: plan.clone(), table: table.clone(), files, memory_bytes: self.memory_bytes() };
         let reading = self.core.act(|plane| plane.read_staged(request)).await?;
-        let evidence = judge::table(&table.metadata_location, &evidences, reading);
+        let evidence = TableEvidence { anomalies, ..judge::table(&table.metadata_location, &evidences, reading) };
         self.intend((&plan, hash), table, evidence, heard.map(|heard| (heard, evidences.as_slice()))).await
     }
 
@@ -126,7 +129,9 @@ impl Worker {
         }
         plan.merged.iter().for_each(|table| _ = SourceEvidence::of(&mut evidence.sources, &table.dataset));
         self.stage_rejects((plan, hash), &mut evidence).await?;
-        if let Some(problem) = outcome::table_problem(plan, Some(&table), &evidence) {
+        if let Some(problem) =
+            outcome::table_problem(plan, Some(&table), &evidence).or_else(|| self.anomaly(plan, &evidence))
+        {
             return self.differs(plan, problem, evidence).await;
         }
         let (document, _) = self.core.store(evidence).await?;
@@ -147,18 +152,31 @@ impl Worker {
         Ok(outcome::validated(fence, (plan, hash), table, document, &listed))
     }
 
-    /// The data files that the ledger recorded, in the order of batches, and the evidence of each batch.
-    pub(super) async fn gather(
+    /// The patterns that people have marked as expected of this table.
+    pub(super) fn expected(&self) -> Vec<Pattern> {
+        self.core
+            .ledger
+            .read(|state| Some(state.expected_patterns(state.migration(self.context.id)?)))
+            .unwrap_or_default()
+    }
+
+    /// Scores the partitions of a first copy against each other, if its plan wants that.
+    pub(super) async fn score(
         &self,
-        plan: &Plan,
-    ) -> Result<(Arc<Vec<StagedFile>>, Vec<BatchEvidence>), DocumentError> {
-        let results = self.load_last_results(plan).await?;
-        let (mut files, mut evidences) = (Vec::new(), Vec::with_capacity(results.len()));
-        for result in results {
-            files.extend(result.files);
-            evidences.push(result.evidence);
+        plan: &Arc<Plan>,
+        results: &mut [BatchResult],
+    ) -> Result<Option<Scoring>, DocumentError> {
+        if plan.anomalies.is_none() {
+            return Ok(None);
         }
-        Ok((Arc::new(files), evidences))
+        let (plan, profiles, expected, now) =
+            (plan.clone(), anomaly::take_profiles(results), self.expected(), self.core.now());
+        self.core.compute(move || Some(anomaly::score(&plan, (&profiles, &[]), &expected, now))).await
+    }
+
+    /// Why anomalies hold what is staged, if they do.
+    pub(super) fn anomaly(&self, plan: &Plan, evidence: &TableEvidence) -> Option<Problem> {
+        anomaly::problem(plan, evidence.anomalies.as_ref()?, &self.expected())
     }
 
     /// What the snapshot says about where it came from.
@@ -172,6 +190,16 @@ impl Worker {
             ("skein.policy".to_owned(), plan.policy.to_string()),
         ])
     }
+}
+
+/// The data files that batches wrote, in their order, and the evidence of each batch.
+pub(super) fn files_and_evidence(results: Vec<BatchResult>) -> (Arc<Vec<StagedFile>>, Vec<BatchEvidence>) {
+    let (mut files, mut evidences) = (Vec::new(), Vec::with_capacity(results.len()));
+    for result in results {
+        files.extend(result.files);
+        evidences.push(result.evidence);
+    }
+    (Arc::new(files), evidences)
 }
 
 pub(super) enum ValidateError {

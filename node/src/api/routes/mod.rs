@@ -2,6 +2,7 @@
 
 mod access;
 mod connections;
+mod data;
 mod finishing;
 mod proposals;
 
@@ -119,6 +120,7 @@ pub(super) fn all() -> Vec<Route> {
         of_migrations(),
         finishing::of_finishing(),
         proposals::of_proposals(),
+        data::of_data(),
         of_views(),
         of_reports(),
         of_quarantine(),

@@ -78,7 +78,8 @@ async fn request(call: OutboundCall) -> Result<OutboundAnswer> {
     }
     // The path of a webhook may be a secret.
     let mut answer = request.send().await.map_err(reqwest::Error::without_url)?;
-    let (mut body, limit) = (Vec::new(), usize::try_from(MAX_OUTBOUND_ANSWER_BYTES)?);
+    let times = if call.method == OutboundMethod::Query { 64 } else { 1 };
+    let (mut body, limit) = (Vec::new(), usize::try_from(times * MAX_OUTBOUND_ANSWER_BYTES)?);
     let is_delivery = call.method == OutboundMethod::Deliver;
     while !(is_delivery && answer.status().is_success()) && body.len() < limit {
         match answer.chunk().await {

@@ -229,6 +229,7 @@ pub(super) fn finish(
         evidence,
         follow: request.plan.follow.as_ref().map(|_| shares),
         verified,
+        profiles: None,
         rejects: Default::default(),
         replaced: Default::default(),
     })

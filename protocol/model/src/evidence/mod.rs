@@ -341,6 +341,9 @@ pub struct TableEvidence {
     /// Present if an existing table is changed. The other fields are then about the rows that it gets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<crate::plan::change::ChangeEvidence>,
+    /// Present if its partitions were scored against the table's history.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub anomalies: Option<crate::anomaly::Scoring>,
 }
 
 impl TableEvidence {

@@ -294,6 +294,23 @@ pub struct Documentation {
     /// The properties that its team gave it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub properties: BTreeMap<String, String>,
+    /// The grants of its metastore to others than its owner.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub grants: Vec<Grant>,
+}
+
+/// A privilege on a table.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Grant {
+    /// `USER`, `ROLE` or `GROUP`.
+    pub kind: String,
+    /// The name of who has it.
+    pub principal: String,
+    /// Such as `SELECT`.
+    pub privilege: String,
+    /// Whether they may grant it to others.
+    pub may_grant: bool,
 }
 
 impl Documentation {

@@ -21,6 +21,12 @@ pub fn united_file(table: &TableName, positions: &[usize], file: &SourceFile) ->
 }
 
 impl Plan {
+    /// The tables that it reads.
+    #[must_use]
+    pub fn sources(&self) -> &[PlanSource] {
+        if self.merged.is_empty() { std::slice::from_ref(&self.source) } else { &self.merged }
+    }
+
     /// The table that a source file belongs to, and the file's position there.
     #[must_use]
     pub fn table_of(&self, file: u32) -> Option<(&PlanSource, u32)> {
@@ -47,6 +53,7 @@ impl Plan {
             strategy: self.strategy.clone(),
             rules: Vec::new(),
             stages: Vec::new(),
+            grants: Vec::new(),
             checks: self.checks.clone(),
             notes: Vec::new(),
             script: String::new(),

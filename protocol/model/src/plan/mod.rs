@@ -4,6 +4,7 @@
 //! Not here: estimates of time, names of nodes: they would change the hash.
 
 pub mod change;
+mod dialect;
 pub mod difference;
 mod masking;
 pub mod merge;
@@ -24,6 +25,7 @@ use crate::inspection::{DescribedBy, OtherFormat, ReadOptions, SourceColumn, Sou
 use crate::partitioning::PartitionField;
 use crate::problem::{Code, Problem};
 use crate::types::DataType;
+pub use dialect::Dialect;
 pub use masking::Masking;
 use witness_scope::Witnessed;
 
@@ -78,24 +80,12 @@ pub struct Plan {
     /// Present if the target exists, and the plan changes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<Box<change::PlannedChange>>,
-}
-
-/// The SQL dialect of a plan. A plan without expressions has the first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub enum Dialect {
-    /// Their meaning in release 0.1. A plan with such expressions is [outdated](Plan::outdated).
-    #[default]
-    DataFusion,
-    /// The meaning that Hive and Spark give.
-    Hive,
-}
-
-impl Dialect {
-    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes it so")]
-    fn is_data_fusion(&self) -> bool {
-        *self == Self::DataFusion
-    }
+    /// Present if its partitions are scored against the table's history.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub anomalies: Option<crate::anomaly::PlannedAnomalies>,
+    /// The source's grants in its metastore. Skein gives none on the target.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub grants: Vec<crate::inspection::Grant>,
 }
 
 /// The source as planned.

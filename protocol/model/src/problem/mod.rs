@@ -112,6 +112,7 @@ codes! {
     /** A followed table is further behind its source than its policy allows. */ Lagging = "LAGGING",
     /** The source of a table that was handed over has been written again. */ LateWrite = "LATE_WRITE",
     /** A cut-over could not go on, or a step of it failed. */ CutoverFailed = "CUTOVER_FAILED",
+    /** A partition is unlike its table's history. */ Anomaly = "ANOMALY",
 }
 
 impl fmt::Display for Code {

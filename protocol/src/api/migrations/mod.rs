@@ -1,5 +1,6 @@
 //! Migrations: a row of a list, one of them whole, its report.
 
+pub(super) mod anomalies;
 pub(super) mod cutover;
 pub(super) mod rounds;
 pub(super) mod verification;
@@ -178,6 +179,12 @@ pub struct Report {
     pub readers: Vec<ReaderHint>,
     /// How it is undone.
     pub undo: String,
+    /// Partitions that are unlike the table's history.
+    #[serde(default)]
+    pub anomalies: anomalies::Anomalies,
+    /// The source's grants in its metastore, as statements for the new table. Skein runs none of them.
+    #[serde(default)]
+    pub grants: Vec<String>,
 }
 
 /// A query that checks the source's checksum without Skein.

@@ -73,6 +73,7 @@ fn is_change(entry: &Entry, answer: &Answer, new_generation: bool) -> bool {
         | Entry::PersonSignedOut { .. }
         | Entry::SignedIn { .. }
         | Entry::ProposalDismissed { .. }
+        | Entry::AnomaliesMarked { .. }
         | Entry::SignedOut { .. } => *answer == Answer::Applied,
         _ => false,
     }
@@ -84,6 +85,7 @@ fn reason(entry: &Entry) -> &str {
         | Entry::PersonSignedOut { reason, .. }
         | Entry::Approved { reason, .. }
         | Entry::ProposalDismissed { reason, .. }
+        | Entry::AnomaliesMarked { reason, .. }
         | Entry::Rejected { reason, .. }
         | Entry::Requested { reason, .. }
         | Entry::TaskRequested { reason, .. }

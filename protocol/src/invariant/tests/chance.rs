@@ -386,6 +386,25 @@ fn of_proposals(chance: &mut Random, state: &State) -> Option<Entry> {
     Some(Entry::PolicyApplied { policy, owner: any_node(chance), key: None, reason, accepts })
 }
 
+/// A mark on an anomaly, or a report on a data catalog's outbox, which may come too late.
+fn of_data(chance: &mut Random, state: &State, ids: &[MigrationId]) -> Entry {
+    use crate::anomaly::{Pattern, Statistic};
+    use crate::ledger::exports::ExportStep;
+    let position = state.exports().values().next().map_or(0, |queue| queue.first + chance.below(4)).saturating_sub(1);
+    let step = match chance.below(5) {
+        0 => ExportStep::Subscribed,
+        1 => ExportStep::Sent(position),
+        2 => ExportStep::Refused(position, "chance".to_owned()),
+        _ => {
+            let (is_higher, size) = (chance.one_in(2), chance.pick(&[100, 1000]));
+            let patterns = vec![Pattern { column: None, statistic: Statistic::Rows, is_higher, size }];
+            let (migration, expected) = (chance.pick(ids), chance.one_in(2));
+            return Entry::AnomaliesMarked { migration, patterns, expected, reason: "chance".to_owned() };
+        }
+    };
+    Entry::Exported { catalog: "chance".to_owned(), step }
+}
+
 /// Something that is proposed in this state.
 pub(crate) fn entry(chance: &mut Random, state: &State) -> Entry {
     if chance.one_in(30)
@@ -399,6 +418,9 @@ pub(crate) fn entry(chance: &mut Random, state: &State) -> Entry {
         return entry;
     }
     let ids: Vec<MigrationId> = state.migrations().keys().copied().collect();
+    if !ids.is_empty() && chance.one_in(40) {
+        return of_data(chance, state, &ids);
+    }
     let kind = if ids.is_empty() { chance.below(10) } else { chance.below(100) };
     match kind {
         0..4 => policy(chance),

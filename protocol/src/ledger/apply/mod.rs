@@ -19,6 +19,7 @@ mod views;
 use super::access::SignIn;
 use super::due::Place;
 use super::entry::{Answer, Entry, Fence};
+use super::exports::{self, Milestone};
 use super::fold::{Fold, Proposal};
 use super::following::EarlierRun;
 use super::migration::{HISTORY_LIMIT, HistoryItem, Migration, Phase, WorkState};
@@ -59,8 +60,13 @@ struct Stamp<'a> {
 pub(super) fn apply(state: &mut State, index: u64, proposal: &Proposal<Entry>) -> Answer {
     let stamp = Stamp { index, at_millis: proposal.at_millis, actor: &proposal.actor, format: state.format() };
     let repeated = audit::is_repeated(state, &proposal.entry);
+    let ahead = (!state.exports.is_empty()).then(|| Milestone::ahead(state, &proposal.entry, stamp.at_millis));
     let answer = audit::has_room(state, &proposal.entry).and_then(|()| fold(state, stamp, &proposal.entry));
     let answer = answer.unwrap_or_else(Answer::Refused);
+    if let Some(milestone) = ahead.flatten().filter(|_| answer == Answer::Applied).and_then(|one| one.confirmed(state))
+    {
+        exports::reached(state, &milestone);
+    }
     if !repeated {
         audit::leave(state, stamp, proposal, &answer);
     }
@@ -105,6 +111,10 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
             policy::accepted(state, stamp, policy, *owner, *acceptance)
         }
         Entry::ProposalMade { proposal, replaces } => proposals::made(state, stamp, proposal, *replaces),
+        Entry::AnomaliesMarked { migration, patterns, expected, reason: _ } => {
+            super::expected::marked(state, stamp.actor, *migration, (patterns, *expected))
+        }
+        Entry::Exported { catalog, step } => Ok(exports::stepped(state, (stamp.index, stamp.at_millis), catalog, step)),
         Entry::ProposalDismissed { proposal, reason: _ } => proposals::dismissed(state, stamp, *proposal),
         Entry::PolicyApplied { policy, owner, key, .. } => policy::applied(state, stamp, policy, *owner, key.as_ref()),
         Entry::PreparationStarted(fences) => Ok(progress::preparation_started(state, stamp, fences)),

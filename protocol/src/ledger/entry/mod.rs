@@ -540,6 +540,24 @@ pub enum Entry {
         /// Why, in the person's words.
         reason: String,
     },
+    /// A person says whether anomalies of a table are expected.
+    AnomaliesMarked {
+        /// Its migration.
+        migration: MigrationId,
+        /// Which.
+        patterns: Vec<crate::anomaly::Pattern>,
+        /// False raises them again.
+        expected: bool,
+        /// Why, in the person's words.
+        reason: String,
+    },
+    /// The leader reports on a data catalog's outbox.
+    Exported {
+        /// The catalog's name in the configuration.
+        catalog: String,
+        /// The fact.
+        step: super::exports::ExportStep,
+    },
 }
 
 /// What the ledger says to an entry.

@@ -57,6 +57,21 @@ pub struct Validate {
     /// The legacy engine that must come to the same; nobody by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witness: Option<Witness>,
+    /// The reaction to a partition that is unlike its table's history; `report` by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub anomalies: Option<AnomalyMode>,
+}
+
+choice! {
+    /** The reaction to a partition that is unlike its table's history. */
+    AnomalyMode {
+        /** Nothing is profiled or scored. */
+        Off = "off",
+        /** The finding is shown, and the partition is published. */
+        Report = "report",
+        /** The table or the round is held until a person decides. */
+        Pause = "pause",
+    } default Report
 }
 
 fn each_batch() -> Vec<BatchComparison> {
@@ -77,6 +92,7 @@ impl Default for Validate {
             tolerances: Tolerances::default(),
             on_difference: OnDifference::default(),
             witness: None,
+            anomalies: None,
         }
     }
 }
@@ -265,6 +281,7 @@ impl Decode for Validate {
                 tolerances: fields.or("tolerances", Tolerances::default()),
                 on_difference: fields.or("onDifference", OnDifference::default()),
                 witness: fields.optional("witness"),
+                anomalies: fields.optional("anomalies"),
             }
         })
     }

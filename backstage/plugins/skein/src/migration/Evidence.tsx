@@ -9,7 +9,7 @@ import { Await, ProblemAlert } from '../parts/problems';
 export function Evidence({ id }: { id: string }): JSX.Element {
   return (
     <Await loaded={useRead<Report>(`/migrations/${id}/report`)}>
-      {({ verdict, difference, table, outsider, readers }) => (
+      {({ verdict, difference, table, outsider, readers, grants }) => (
         <>
           <Text as="p">
             <strong>Verdict:</strong> {sentence(verdict)}
@@ -29,6 +29,12 @@ export function Evidence({ id }: { id: string }): JSX.Element {
                 sum {outsider.sum}.
               </Text>
               <Code>{outsider.query}</Code>
+            </>
+          )}
+          {grants?.length > 0 && (
+            <>
+              <Text as="p">The source has these grants in its metastore. Skein gives none on the new table.</Text>
+              <Code>{grants.join('\n')}</Code>
             </>
           )}
           {readers.length > 0 && (

@@ -9,6 +9,7 @@ import { Rows, Section, Stack } from '../parts/layout';
 import { PhaseLabel } from '../parts/phases';
 import { SampleRows } from '../parts/SampleRows';
 import { Actions } from './Actions';
+import { Anomalies } from './Anomalies';
 import { Evidence } from './Evidence';
 import { Log } from './Log';
 import { PlanTab } from './PlanTab';
@@ -20,11 +21,13 @@ export function MigrationView({ detail }: { detail: MigrationDetail }): JSX.Elem
   const rights = useRights();
   const seesRows = row.plan && (rights.may('approve', row.team) || rights.may('retry', row.team));
   const mayUndo = rights.may('rollback', row.team) && !row.follow?.handover;
+  const usualTab = row.phase === 'committed' ? 'Evidence' : 'Plan';
   // A key makes a tab read its document again when that has changed.
   const tabs = {
     Plan: <PlanTab key={`${row.plan} ${row.problem}`} row={row} />,
     ...(seesRows && { 'Sample rows': <SampleRows key={row.plan} path={`/migrations/${row.id}/preview?rows=4`} /> }),
     Evidence: <Evidence key={`${row.run} ${row.phase}`} id={row.id} />,
+    Anomalies: <Anomalies row={row} />,
     ...((row.follow || row.phase === 'committed') &&
       !detail.withoutRounds && {
         Rounds: (
@@ -72,7 +75,7 @@ export function MigrationView({ detail }: { detail: MigrationDetail }): JSX.Elem
       </Section>
       <Card data-skein>
         <CardBody>
-          <Tabs defaultSelectedKey={row.phase === 'committed' ? 'Evidence' : 'Plan'}>
+          <Tabs defaultSelectedKey={row.problem === 'ANOMALY' ? 'Anomalies' : usualTab}>
             <TabList aria-label="Details">
               {Object.keys(tabs).map(name => (
                 <Tab key={name} id={name}>

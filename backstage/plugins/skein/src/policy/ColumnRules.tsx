@@ -33,8 +33,7 @@ export function ColumnRules({
               ) : (
                 <TextField
                   key={key}
-                  label={title}
-                  secondaryLabel={position === 0 ? form.key : undefined}
+                  label={position === 0 ? `${title} (${form.key})` : title}
                   value={rule.values[key] ?? ''}
                   onChange={value => change(key, value)}
                 />

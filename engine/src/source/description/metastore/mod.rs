@@ -109,12 +109,18 @@ impl MetastoreTables {
 
     /// The locations of the `wanted` tables.
     pub(crate) fn locations(&self, wanted: impl Fn(&TableName) -> bool) -> Result<BTreeSet<String>, Failure> {
-        let (names, mut session, mut locations) = (self.names()?, self.session()?, BTreeSet::new());
-        for name in names.iter().filter(|name| wanted(name)) {
+        let names: Vec<TableName> = self.names()?.into_iter().filter(wanted).collect();
+        Ok(self.without_partitions(&names)?.tables.into_values().filter_map(|table| table.location).collect())
+    }
+
+    /// Describes those of these tables that it has.
+    pub(crate) fn without_partitions(&self, names: &[TableName]) -> Result<super::Description, Failure> {
+        let (mut session, mut found) = (self.session()?, super::Description::default());
+        for name in names {
             let table = session.table_of(self.config.catalog.as_deref(), name).map_err(MetastoreError::into_failure)?;
-            locations.extend(table.and_then(|table| description(table, Vec::new()).location));
+            found.tables.extend(table.map(|table| (name.clone(), description(table, Vec::new()))));
         }
-        Ok(locations)
+        Ok(found)
     }
 
     /// A session with a metastore that has the configured catalog: Hive 2 would ignore its name, and later ones show it as empty.
@@ -195,12 +201,12 @@ impl MetastoreTables {
         let hash = hash(&table, &partitions);
         let asked = with_attachments.then(|| session.attachments(catalog, dataset, table.owner.as_deref()));
         // They do not decide on rows, so a metastore that withholds them does not stop a migration.
-        let unknown = |error| vec![format!("any constraints and grants, which could not be read ({error})")];
-        let attachments = asked.map(|answer| answer.unwrap_or_else(unknown)).unwrap_or_default();
-        Ok(Some(Said {
-            table: TableDescription { acid, attachments, skipped, ..description(table, partitions) },
-            hash,
-        }))
+        let unknown =
+            |error| (vec![format!("any constraints and grants, which could not be read ({error})")], Vec::new());
+        let (attachments, grants) = asked.map(|answer| answer.unwrap_or_else(unknown)).unwrap_or_default();
+        let mut table = TableDescription { acid, attachments, skipped, ..description(table, partitions) };
+        table.documentation.grants = grants;
+        Ok(Some(Said { table, hash }))
     }
 }
 

@@ -36,7 +36,12 @@ pub(crate) async fn report(
 fn evidence(report: &Report) -> Markup {
     html! {
         p.verdict { (report.verdict) }
-        ul.links { li { a href={ (super::AT) "/" (report.migration.row.id) "/bundle" } { "Evidence bundle (.tar.gz)" } } }
+        @let own = format!("{}/{}", super::AT, report.migration.row.id);
+        ul.links {
+            li { a href={ (own) "/bundle" } { "Evidence bundle (.tar.gz)" } }
+            li { a href={ (own) "/json/lineage" } { "OpenLineage events (JSON)" } }
+        }
+        @if !report.anomalies.causes.is_empty() { p { a href={ (own) "/anomalies" } { (report.anomalies.summary) } } }
         @if let Some(difference) = &report.difference { (first(difference, &report.migration)) }
         // What was assumed says how far all below can be trusted.
         @if !report.notes.is_empty() { h2 { "Notes" } ul { @for note in &report.notes { li { (note) } } } }
@@ -60,9 +65,19 @@ fn evidence(report: &Report) -> Markup {
             h2 { "Read it yourself" }
             @for hint in &report.readers { h3 { (hint.reader) } pre.script tabindex="0" { code { (hint.command) } } }
         }
+        (grants(report))
         h2 { "Undo" }
         p { (report.undo) }
     }
+}
+
+/// The statements that give the source's grants on the new table.
+pub(crate) fn grants(report: &Report) -> Markup {
+    html! { @if !report.grants.is_empty() {
+        h2 { "Grants" }
+        p { "The source has these grants in its metastore. Skein gives none on the new table." }
+        pre.script tabindex="0" { code { (highlight::sql(&report.grants.join("\n"))) } }
+    } }
 }
 
 /// What made the migration pause.

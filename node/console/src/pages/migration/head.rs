@@ -94,6 +94,7 @@ fn actions(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
         @if let Some(refused) = others.filter(|_| visitor.may(Permission::Decide)) {
             p.hint { "You cannot approve it: " (refused.why) "." }
         }
+        @if row.problem == Some(Code::Anomaly) && tab != "/anomalies" { p { a href={ (super::AT) "/" (row.id) "/anomalies" } { "See the findings" } } }
         @if subject.waiting.is_some() {
             p { a href={ "/console/approvals/" (row.id) } { "Review what the plan changes" } }
         }
@@ -140,7 +141,7 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
             .detail
             .problem
             .as_ref()
-            .is_some_and(|problem| matches!(problem.code, Code::SourceChanged | Code::PlanChanged));
+            .is_some_and(|problem| matches!(problem.code, Code::SourceChanged | Code::PlanChanged | Code::Anomaly));
         verbs.extend(subject.detail.allowed.iter().map(|action| match action {
             Action::Pause => ("pause", "Pause", ""),
             Action::Resume if needs_new_plan => ("resume", "Resume", ""),

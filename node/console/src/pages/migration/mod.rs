@@ -2,6 +2,7 @@
 //!
 //! In: the record, plan and report that the API gives. Out: pages. Each tab has an address of its own.
 
+pub(crate) mod anomalies;
 mod evidence;
 mod finish;
 mod head;
@@ -38,11 +39,12 @@ use skein_node::api::handlers::migrations::{self, approvals};
 /// Where migrations stand in the navigation.
 const AT: &str = "/console/migrations";
 /// The tabs: what follows the migration's address, and their names.
-const TABS: [(&str, &str); 9] = [
+const TABS: [(&str, &str); 10] = [
     ("", "Overview"),
     ("/plan", "Plan and script"),
     ("/preview", "Sample rows"),
     ("/report", "Evidence"),
+    ("/anomalies", "Anomalies"),
     ("/rounds", "Rounds"),
     ("/verification", "Verification"),
     ("/retirement", "Retirement"),
@@ -176,7 +178,7 @@ fn history(items: &[HistoryItem]) -> Markup {
     }
 }
 
-pub(crate) use evidence::report;
+pub(crate) use evidence::{grants, report};
 pub(crate) use finish::{retirement, verification};
 pub(crate) use log::log;
 pub(crate) use plan::plan;

@@ -57,7 +57,10 @@ pub(crate) async fn document(
         "migration" => migrations::show(state, caller, path).await.and_then(|found| pretty(&found.0)),
         "plan" => migrations::plan(state, caller, path).await.and_then(|found| pretty(&found.0)),
         "report" => migrations::show_report(state, caller, path).await.and_then(|found| pretty(&found.0)),
-        other => Err(ApiError::not_found(format!("the document {other}"), "ask for migration, plan or report")),
+        "lineage" => migrations::lineage::events(state, caller, path).await.and_then(|found| pretty(&found.0)),
+        other => {
+            Err(ApiError::not_found(format!("the document {other}"), "ask for migration, plan, report or lineage"))
+        }
     };
     let text = text.map_err(|error| ErrorPage::new(&visitor, error))?;
     Ok(([(header::CONTENT_TYPE, "application/json")], text).into_response())

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use skein_protocol::data_plane::{Failure, ReadRequest, StageRequest, TableReading};
+use skein_protocol::evidence::TableEvidence;
 use skein_protocol::follow::{ReadRoundRequest, RoundOutcome, StageRoundRequest};
 use skein_protocol::judge;
 use skein_protocol::ledger::{Entry, Migration};
@@ -31,11 +32,14 @@ impl Worker {
         let Some(base) = published.head(core).await?.filter(|head| head.accepts_commit_on(&round.base)) else {
             return Ok(self.replanned("somebody else committed to the table"));
         };
-        let (index, results, of) = (published.index(core).await?, self.load_last_results(&plan).await?, plan.clone());
-        let (outcome, results) = core
+        let (expected, now) = (self.expected(), core.now());
+        let (index, mut results, of) =
+            (published.index(core).await?, self.load_last_results(&plan).await?, plan.clone());
+        let (anomalies, outcome, results) = core
             .compute(move || {
                 let round = of.round().expect("it was just read from this plan");
-                (RoundOutcome::of(index, (&of, round), fence.run, &results), results)
+                let outcome = RoundOutcome::of(index, (&of, round), fence.run, &mut results);
+                (outcome.score(&of, &expected, now), outcome, results)
             })
             .await?;
         let (files, evidences): (Vec<_>, Vec<_>) =
@@ -79,12 +83,14 @@ impl Worker {
             staged = Some(snapshot);
         }
         let location = staged.as_ref().map_or("", |staged| &staged.table.metadata_location);
-        let mut evidence = judge::table(location, &evidences, reading);
+        let mut evidence = TableEvidence { anomalies, ..judge::table(location, &evidences, reading) };
         if let Some(heard) = heard {
             evidence.witness = self.testimony(&plan, heard, &evidences)?;
         }
         let table = staged.as_ref().map(|staged| staged.table.clone());
-        if let Some(problem) = outcome::table_problem(&plan, table.as_ref(), &evidence) {
+        if let Some(problem) =
+            outcome::table_problem(&plan, table.as_ref(), &evidence).or_else(|| self.anomaly(&plan, &evidence))
+        {
             return if round.restored.is_some() {
                 Ok(self.files_are_gone(&problem.why))
             } else {

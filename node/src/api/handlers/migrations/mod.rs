@@ -1,9 +1,11 @@
 //! Migrations: list, show, plan, script, report.
 
 pub mod actions;
+pub mod anomalies;
 pub mod approvals;
 pub mod bulk;
 pub mod cutovers;
+pub mod lineage;
 pub(crate) mod logs;
 pub mod quarantine;
 pub mod rounds;

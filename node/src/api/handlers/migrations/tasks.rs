@@ -68,7 +68,12 @@ pub(crate) async fn retire(
 }
 
 /// A migration that the caller sees, and whether the caller may operate it.
-fn table(api: &Api, caller: &Caller, name: &str, what: &str) -> Result<(Migration, Result<(), Problem>), ApiError> {
+pub(super) fn table(
+    api: &Api,
+    caller: &Caller,
+    name: &str,
+    what: &str,
+) -> Result<(Migration, Result<(), Problem>), ApiError> {
     api.core.ledger.read(|state| {
         let migration = state.migration(find(state, &caller.rights, name)?).ok_or_else(|| none(name))?;
         let team = &state.policies().get(&migration.policy).ok_or_else(|| none(name))?.policy.owner;

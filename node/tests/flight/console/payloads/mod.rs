@@ -98,6 +98,7 @@ fn requests(site: &Site) -> Vec<(&'static str, Value)> {
         ("/v1/sync", json!({ "migrations": [id] })),
         ("/v1/verify", json!({ "migrations": [id] })),
         ("/v1/migrations/{id}/rollback", json!({ "partitions": ["dt=1"], "reason": "x" })),
+        ("/v1/migrations/{id}/anomalies", json!({ "partitions": ["dt=1"], "reason": "x" })),
         ("/v1/cutovers", json!({ "migrations": [id], "reason": "x" })),
         ("/v1/cutovers/{number}/decision", json!({ "decision": "abort", "reason": "x" })),
         ("/v1/revert", json!({ "migrations": [id], "reason": "x" })),

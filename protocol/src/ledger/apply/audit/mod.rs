@@ -52,6 +52,7 @@ pub(super) fn has_room(state: &State, entry: &Entry) -> Result<(), Problem> {
             | Entry::TaskRequested { .. }
             | Entry::CutoverRequested { .. }
             | Entry::ProposalDismissed { .. }
+            | Entry::AnomaliesMarked { .. }
             | Entry::AccessTokenIssued { .. }
             | Entry::SignedIn { .. }
             | Entry::PersonSignedIn { .. }
@@ -179,7 +180,15 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
                 reason.as_str(),
             )
         }
+        Entry::AnomaliesMarked { migration, patterns, expected, reason } => {
+            let action = if *expected { Action::AnomalyExpected } else { Action::AnomalyUnexpected };
+            let causes: Vec<String> = patterns.iter().take(NAMED).map(crate::anomaly::cause).collect();
+            let mut changes = of_migrations(state, action, [*migration].into_iter(), answer);
+            changes.iter_mut().for_each(|change| change.subject += &format!(": {}", causes.join("; ")));
+            return (changes, reason);
+        }
         Entry::NodeNamed { .. }
+        | Entry::Exported { .. }
         | Entry::ProposalMade { .. }
         | Entry::MessagesQueued { .. }
         | Entry::MessageSent { .. }

@@ -1,0 +1,56 @@
+//! `lineage`: OpenLineage events, and the state of the data catalogs.
+
+use anyhow::Result;
+use serde_json::Value;
+use skein_protocol::lineage::DataCatalogRow;
+
+use crate::args::{Format, LineageArgs};
+use crate::client::Client;
+use crate::exit::Exit;
+use crate::output::{self, Table, number};
+
+pub(crate) fn run(client: &Client, arguments: &LineageArgs, format: Format) -> Result<Exit> {
+    if arguments.status {
+        return status(client, format);
+    }
+    let mut names = arguments.migrations.clone();
+    if names.is_empty() {
+        let query = Vec::from_iter(arguments.policy.clone().map(|policy| ("policy", policy)));
+        names.extend(client.migrations(&query, u32::MAX)?.items.iter().map(|row| row.id.to_string()));
+    }
+    let mut all = Vec::new();
+    for name in &names {
+        let events: Vec<Value> = client.get(&format!("/v1/migrations/{name}/lineage"), &[])?;
+        // A line for each event is what OpenLineage's file transport writes.
+        if format == Format::Table { events.iter().try_for_each(output::line)? } else { all.extend(events) }
+    }
+    output::document(format, &all)?;
+    if names.is_empty() {
+        output::none("migrations", arguments.policy.is_some());
+    }
+    Ok(Exit::Success)
+}
+
+fn status(client: &Client, format: Format) -> Result<Exit> {
+    let rows: Vec<DataCatalogRow> = client.get("/v1/data-catalogs", &[])?;
+    if !output::document(format, &rows)? {
+        let mut table = Table::new(&["NAME", "KIND", ">SENT", ">WAITING", ">LOST", "~PROBLEM"]);
+        for row in &rows {
+            let counts = [row.sent, row.waiting, row.lost].map(number);
+            let problem = row.failure.clone().or(row.loss.clone()).unwrap_or_default();
+            table.row(
+                [row.name.clone(), row.kind.clone()]
+                    .into_iter()
+                    .chain(counts)
+                    .chain([problem])
+                    .map(Into::into)
+                    .collect(),
+            );
+        }
+        output::print(&table.render())?;
+        if rows.is_empty() {
+            output::next("configure a data catalog", &["docs", "openlineage"]);
+        }
+    }
+    Ok(if rows.iter().any(|row| row.failure.is_some()) { Exit::Failure } else { Exit::Success })
+}

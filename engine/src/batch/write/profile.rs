@@ -1,0 +1,220 @@
+//! Profiles the rows of each source partition while they are written. Rows and nulls are counted; the other figures come from an
+//! even sample, so a large partition costs little more than a small one.
+
+use std::collections::BTreeMap;
+
+use arrow::array::{Array, ArrayRef, AsArray, RecordBatch, UInt32Array};
+use arrow::compute::{cast, take};
+use arrow::datatypes::{DataType as ArrowType, Date32Type, Float64Type, Int64Type};
+use arrow::error::ArrowError;
+use skein_model::anomaly::{ColumnProfile, PartitionProfile, Period, SAMPLE_ROWS, ValueKind};
+use skein_model::follow::Partition;
+use skein_model::plan::Plan;
+use skein_model::types::DataType;
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::dictionaries;
+
+/// Multiples of 2^64 divided by the golden ratio spread evenly, and follow no period that rows may have.
+const GOLDEN: u64 = 0x9E37_79B9_7F4A_7C15;
+/// Values count as at most this, so that no figure overflows.
+const LARGEST: f64 = 1e30;
+
+/// One sampled value.
+#[derive(Clone, Copy)]
+struct Sampled {
+    /// Rows with the lowest priorities stay in the sample.
+    priority: u32,
+    number: f32,
+    hash: u32,
+    is_ascii: bool,
+    is_garbled: bool,
+}
+
+struct ColumnSample {
+    position: usize,
+    blank: ColumnProfile,
+    nulls: u64,
+    values: Vec<Sampled>,
+}
+
+pub(super) struct Profiler<'a> {
+    plan: &'a Plan,
+    from_day: i64,
+    columns: Vec<ColumnSample>,
+    /// The partition whose rows pass, and its day if it is profiled.
+    open: Option<(&'a Partition, Option<i64>)>,
+    rows: u64,
+    priorities: Vec<u32>,
+    /// Only rows below it are sampled.
+    threshold: u32,
+    done: BTreeMap<&'a Partition, PartitionProfile>,
+}
+
+impl<'a> Profiler<'a> {
+    /// `None` if the plan wants no profiles.
+    pub(super) fn of(plan: &'a Plan) -> Option<Self> {
+        let from_day = plan.anomalies.filter(|_| !plan.is_rewrite())?.from_day;
+        let columns = plan.profiled_columns().map(|(position, column)| {
+            let is_masked = column.origin.source_column().is_some_and(|source| plan.masking.hides(source));
+            let kind = if is_masked { ValueKind::Opaque } else { kind_of(&column.data_type) };
+            let blank = ColumnProfile { id: ColumnProfile::id_of(&column.name), kind, ..ColumnProfile::default() };
+            ColumnSample { position, blank, nulls: 0, values: Vec::new() }
+        });
+        let (columns, priorities, done) = (columns.collect(), Vec::new(), BTreeMap::new());
+        Some(Self { plan, from_day, columns, open: None, rows: 0, priorities, threshold: u32::MAX, done })
+    }
+
+    /// Takes in rows of the target that come from `partition`.
+    pub(super) fn add(&mut self, partition: &'a Partition, rows: &RecordBatch) -> Result<(), ArrowError> {
+        if self.open.is_none_or(|(open, _)| open != partition) {
+            self.close();
+            let day = Period::of(&self.plan.source.columns, partition).map(|period| period.day);
+            self.open = Some((partition, day.filter(|day| *day >= self.from_day)));
+        }
+        let Some((_, Some(day))) = self.open else { return Ok(()) };
+        let priority = |row: u32| ((self.rows + u64::from(row)).wrapping_mul(GOLDEN) >> 32) as u32;
+        let chosen: Vec<u32> = (0..rows.num_rows() as u32).filter(|row| priority(*row) < self.threshold).collect();
+        let priorities: Vec<u32> = chosen.iter().map(|row| priority(*row)).collect();
+        let chosen = (chosen.len() < rows.num_rows()).then(|| UInt32Array::from(chosen));
+        for column in &mut self.columns {
+            let array = rows.column(column.position);
+            column.nulls += array.null_count() as u64;
+            if column.blank.kind != ValueKind::Opaque {
+                let sample = chosen.as_ref().map_or_else(|| Ok(array.clone()), |chosen| take(array, chosen, None))?;
+                column.add(&dictionaries::unpack(&sample)?, &priorities, day)?;
+            }
+        }
+        self.rows += rows.num_rows() as u64;
+        self.priorities.extend(priorities);
+        if self.priorities.len() >= 2 * SAMPLE_ROWS {
+            self.shrink();
+        }
+        Ok(())
+    }
+
+    pub(super) fn finish(mut self) -> Vec<PartitionProfile> {
+        self.close();
+        self.done.into_values().collect()
+    }
+
+    fn shrink(&mut self) {
+        if self.priorities.len() > SAMPLE_ROWS {
+            self.threshold = *self.priorities.select_nth_unstable(SAMPLE_ROWS).1;
+            self.priorities.truncate(SAMPLE_ROWS);
+            self.columns.iter_mut().for_each(|column| column.values.retain(|value| value.priority < self.threshold));
+        }
+    }
+
+    fn close(&mut self) {
+        let Some((partition, Some(_))) = self.open.take() else { return };
+        self.shrink();
+        let columns = self.columns.iter_mut().map(|column| column.take(self.rows, self.priorities.len())).collect();
+        let profile = PartitionProfile { partition: partition.clone(), rows: self.rows, columns };
+        self.done.entry(partition).and_modify(|earlier| earlier.merge(&profile)).or_insert(profile);
+        (self.rows, self.threshold) = (0, u32::MAX);
+        self.priorities.clear();
+    }
+}
+
+impl ColumnSample {
+    fn add(&mut self, array: &ArrayRef, priorities: &[u32], day: i64) -> Result<(), ArrowError> {
+        let values = &mut self.values;
+        let mut push = |priority: u32, number: f64| {
+            let hash = xxh3_64(&number.to_le_bytes()) as u32;
+            let number = number.clamp(-LARGEST, LARGEST) as f32;
+            values.push(Sampled { priority, number, hash, is_ascii: true, is_garbled: false });
+        };
+        let rows = priorities.iter().copied();
+        match array.data_type() {
+            ArrowType::Utf8 => {
+                let texts = rows.zip(array.as_string::<i32>()).filter_map(|(priority, text)| Some((priority, text?)));
+                values.extend(texts.map(|(priority, text)| {
+                    let (number, hash, is_ascii) =
+                        (text.len() as f32, xxh3_64(text.as_bytes()) as u32, text.is_ascii());
+                    Sampled { priority, number, hash, is_ascii, is_garbled: !is_ascii && is_garbled(text) }
+                }));
+            }
+            ArrowType::Date32 => rows.zip(array.as_primitive::<Date32Type>()).for_each(|(priority, days)| {
+                days.into_iter().for_each(|days| push(priority, (i64::from(days) - day) as f64 * 24.0));
+            }),
+            ArrowType::Timestamp(..) => {
+                rows.zip(cast(array, &ArrowType::Int64)?.as_primitive::<Int64Type>()).for_each(|(priority, micros)| {
+                    micros.into_iter().for_each(|micros| push(priority, micros as f64 / 3.6e9 - day as f64 * 24.0));
+                });
+            }
+            _ => rows.zip(cast(array, &ArrowType::Float64)?.as_primitive::<Float64Type>()).for_each(
+                |(priority, number)| {
+                    number.filter(|number| !number.is_nan()).into_iter().for_each(|number| push(priority, number));
+                },
+            ),
+        }
+        Ok(())
+    }
+
+    /// The profile of `rows` rows, of which `sampled` are in the sample. The next partition begins afresh.
+    fn take(&mut self, rows: u64, sampled: usize) -> ColumnProfile {
+        let (mut profile, values) = (self.blank, &self.values);
+        profile.nulls = std::mem::take(&mut self.nulls) as f32 / rows.max(1) as f32;
+        if profile.kind == ValueKind::Opaque {
+            return profile;
+        }
+        // NaN is seen only in the sample. A column without a sampled value has no figures.
+        let missing = 1.0 - values.len() as f32 / sampled.max(1) as f32;
+        if missing > profile.nulls + 0.02 || values.is_empty() {
+            profile.nulls = missing;
+        }
+        if values.is_empty() {
+            return profile;
+        }
+        let share = |count: usize| count as f32 / values.len() as f32;
+        let numbers = || values.iter().map(|value| value.number);
+        (profile.mean, profile.spread) = moments(numbers());
+        (profile.magnitude, profile.magnitude_spread) =
+            moments(numbers().filter(|number| *number != 0.0).map(|number| number.abs().log2()));
+        profile.zeros = share(numbers().filter(|number| *number == 0.0).count());
+        profile.non_ascii = share(values.iter().filter(|value| !value.is_ascii).count());
+        profile.garbled = share(values.iter().filter(|value| value.is_garbled).count());
+        if profile.kind == ValueKind::Time {
+            (profile.earliest, profile.latest) =
+                (numbers().fold(f32::MAX, f32::min), numbers().fold(f32::MIN, f32::max));
+        }
+        let mut hashes: Vec<u32> = values.iter().map(|value| value.hash).collect();
+        hashes.sort_unstable();
+        for equal in hashes.chunk_by(u32::eq) {
+            profile.distinct += 1.0;
+            profile.commonest = profile.commonest.max(share(equal.len()));
+            profile.sketch.add(equal[0]);
+        }
+        self.values.clear();
+        profile
+    }
+}
+
+fn kind_of(data_type: &DataType) -> ValueKind {
+    match data_type {
+        DataType::String | DataType::Char { .. } | DataType::Varchar { .. } => ValueKind::Text,
+        DataType::Date | DataType::Timestamp | DataType::TimestampTz => ValueKind::Time,
+        DataType::Binary | DataType::Array(_) | DataType::Map(..) | DataType::Struct(_) => ValueKind::Opaque,
+        _ => ValueKind::Number,
+    }
+}
+
+/// Mean and standard deviation, summed around the first number so that large ids keep their spread.
+fn moments(numbers: impl Iterator<Item = f32>) -> (f32, f32) {
+    let mut numbers = numbers.map(f64::from).peekable();
+    let Some(first) = numbers.peek().copied() else { return (0.0, 0.0) };
+    let (count, sum, squares) = numbers.fold((0.0, 0.0, 0.0), |(count, sum, squares), number| {
+        (count + 1.0, sum + (number - first), squares + (number - first).powi(2))
+    });
+    let mean: f64 = sum / count;
+    ((first + mean) as f32, (squares / count - mean * mean).max(0.0).sqrt() as f32)
+}
+
+/// Whether a string has U+FFFD, or what the first two bytes of a UTF-8 character become in Latin-1 or Windows-1252.
+fn is_garbled(text: &str) -> bool {
+    let is_pair = |(first, next): (char, char)| {
+        matches!(first, 'Â' | 'Ã' | 'Ä' | 'Å' | 'Ð' | 'Ñ' | 'â') && matches!(next, '\u{80}'..='\u{bf}' | '€')
+    };
+    text.contains('\u{fffd}') || text.chars().zip(text.chars().skip(1)).any(is_pair)
+}

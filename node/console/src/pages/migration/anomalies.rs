@@ -1,0 +1,93 @@
+//! The partitions of a table that are unlike its history, each with a chart.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::response::Redirect;
+use maud::{Markup, html};
+use skein_node::api::Api;
+use skein_node::api::handlers::migrations::anomalies as handlers;
+use skein_protocol::access::Permission;
+use skein_protocol::api::{Anomalies, AnomalyRow, ExpectRequest};
+
+use super::{AT, Subject};
+use crate::parts::form::{Fields, return_key_sends_nothing};
+use crate::parts::page::{ErrorPage, counted};
+use crate::session::check_form;
+use crate::{Page, Visitor};
+
+pub(crate) async fn anomalies(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+) -> Page {
+    let oops = |error| ErrorPage::new(&visitor, error);
+    let subject = Subject::find(&api, &visitor, &name).map_err(oops)?;
+    let (row, found) = (&subject.detail.row, handlers::of_table(&api, &visitor.caller, &name).await.map_err(oops)?);
+    let content = html! {
+        @if found.causes.is_empty() || !visitor.may_in(&row.team, Permission::Operate) { (findings(&found, false)) } @else {
+            form method="post" action={ (AT) "/" (row.id) "/anomalies" } {
+                (return_key_sends_nothing())
+                input type="hidden" name="csrf" value=(visitor.csrf);
+                (findings(&found, true))
+                label for="why" { "Why a finding is expected, for the audit log" }
+                input #why name="reason" maxlength="1000";
+                p.hint { "The pattern of an expected finding is not raised again. A table is published once no finding holds it." }
+            }
+        }
+    };
+    Ok(subject.page(&visitor, "/anomalies", content))
+}
+
+pub(crate) async fn expect(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+    body: Bytes,
+) -> Result<Redirect, ErrorPage> {
+    let oops = |error| ErrorPage::new(&visitor, error);
+    let fields = Fields::read(&body).map_err(oops)?;
+    fields.only(&["csrf", "expect", "unexpect", "reason"]).map_err(oops)?;
+    check_form(&visitor, fields.one("csrf"))?;
+    let (row, expected) = (Subject::find(&api, &visitor, &name).map_err(oops)?.detail.row, fields.has("expect"));
+    let partitions = fields.all(if expected { "expect" } else { "unexpect" }).map(str::to_owned).collect();
+    let request = ExpectRequest { partitions, expected, reason: fields.one("reason").to_owned() };
+    handlers::expect(&api, &visitor.caller, &name, request).await.map_err(oops)?;
+    // A table that goes on is validated again, and has no findings meanwhile. Its overview shows the progress.
+    let goes_on = Subject::find(&api, &visitor, &name).map_err(oops)?.detail.row.phase != row.phase;
+    Ok(Redirect::to(&format!("{AT}/{}{}", row.id, if goes_on { "" } else { "/anomalies" })))
+}
+
+/// The summary, and the findings under their causes.
+pub(crate) fn findings(anomalies: &Anomalies, has_buttons: bool) -> Markup {
+    html! {
+        p { (anomalies.summary) }
+        @for cause in &anomalies.causes { section.card {
+            h2 { (with_code(&cause.cause)) }
+            ul.anomalies { @for row in &cause.findings { li {
+                (chart(row))
+                p { (with_code(&row.sentence)) ". " small { (row.remarks()) } }
+                @if has_buttons {
+                    @let (name, label) = if row.expected_by.is_some() { ("unexpect", "Raise again") } else { ("expect", "Mark as expected") };
+                    button type="submit" name=(name) value=(row.partition) aria-label={ (label) ": " (row.partition) } { (label) }
+                }
+            } } }
+        } }
+        @if anomalies.more > 0 { p { "And " (counted(anomalies.more, "more finding", "more findings")) "." } }
+    }
+}
+
+fn with_code(text: &str) -> Markup {
+    html! { @for (position, part) in text.split('`').enumerate() { @if position % 2 == 1 { code { (part) } } @else { (part) } } }
+}
+
+fn chart(row: &AnomalyRow) -> Markup {
+    let heights = row.heights();
+    html! { svg.stacked role="img" aria-label="The figure in the partitions around it" viewBox={ "0 0 " (heights.len() * 5) " 44" } preserveAspectRatio="none" {
+        @for (position, height) in (0_u32..).zip(heights) { @if let Some(height) = height.map(|height| 4.0 + 40.0 * height) {
+            rect.bad[position == row.signal.at] x=(position * 5) width="4" y=(format!("{:.1}", 44.0 - height)) height=(format!("{height:.1}")) {}
+        } }
+    } }
+}

@@ -1,0 +1,120 @@
+//! A table's anomalies, and marking them as expected.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::{Extension, Json};
+use skein_protocol::api::{Anomalies, ExpectRequest, ScoredRun};
+use skein_protocol::evidence::TableEvidence;
+use skein_protocol::follow::RoundRecord;
+use skein_protocol::ledger::entry::Request;
+use skein_protocol::ledger::{Answer, Entry, Migration, Phase};
+use skein_protocol::plan::Plan;
+use skein_protocol::problem::Code;
+
+use super::actions::operate;
+use super::tasks::table;
+use super::{Api, ApiError, Caller};
+use crate::api::request::extract::{json, reason};
+use crate::core::{Core, DocumentError};
+use crate::follow::published::documents;
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<Anomalies>, ApiError> {
+    of_table(&api, &caller, &name).await.map(Json)
+}
+
+/// The anomalies of a table that the caller sees.
+///
+/// # Errors
+/// When there is no such table, or one of its documents cannot be read.
+pub async fn of_table(api: &Api, caller: &Caller, name: &str) -> Result<Anomalies, ApiError> {
+    let (migration, _) = table(api, caller, name, "the anomalies")?;
+    Ok(anomalies(&api.core, &migration, None).await?)
+}
+
+/// The evidence of the validation that anomalies hold.
+fn held(migration: &Migration) -> Option<skein_protocol::hash::Hash256> {
+    let is_held = migration.phase == Phase::Paused && migration.problem.as_ref()?.code == Code::Anomaly;
+    migration.difference.filter(|_| is_held)
+}
+
+/// `plan` is the migration's, if the caller has read it already.
+pub(crate) async fn anomalies(
+    core: &Core,
+    migration: &Migration,
+    plan: Option<&Plan>,
+) -> Result<Anomalies, DocumentError> {
+    let validated = async |blob| {
+        let scoring = core.document::<TableEvidence>("the table's evidence", blob).await?.anomalies;
+        Ok::<_, DocumentError>(ScoredRun { scoring, ..ScoredRun::default() })
+    };
+    let mut runs = Vec::new();
+    if let Some(blob) = held(migration) {
+        runs.push(ScoredRun { is_held: true, ..validated(blob).await? });
+    }
+    let records = migration.following.iter().flat_map(|following| following.records.iter().rev()).copied().collect();
+    runs.extend(documents::<RoundRecord>(core, "a round's record", records).await?.into_iter().map(|record| {
+        let replaced = record.staged.iter().flat_map(|_| record.partitions.each()).map(|(_, name)| name.to_owned());
+        let replaced = replaced.collect();
+        ScoredRun { scoring: record.evidence.anomalies, replaced, round: Some(record.number), is_held: false }
+    }));
+    let first = migration.first_publication();
+    if let Some(intent) = first.map(|first| &first.intent).or(migration.intent.as_deref()) {
+        runs.push(validated(intent.evidence).await?);
+    }
+    // The plan only tells why nothing was scored, and can be large.
+    let needs_plan = plan.is_none() && runs.iter().all(|run| run.scoring.is_none());
+    let loaded = match first.map(|first| &first.plan).or(migration.plan.as_deref()).filter(|_| needs_plan) {
+        Some(summary) => Some(core.document::<Plan>("the plan", summary.hash).await?),
+        None => None,
+    };
+    let expected = core.ledger.read(|state| state.expected(migration).to_vec());
+    Ok(Anomalies::of(plan.or(loaded.as_ref()), &runs, &expected))
+}
+
+pub(crate) async fn post(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<Anomalies>, ApiError> {
+    expect(&api, &caller, &name, json(body).await?).await.map(Json)
+}
+
+/// Marks findings, and resumes the table once none holds it any more.
+///
+/// # Errors
+/// When the caller may not operate the table, or a partition has no finding.
+pub async fn expect(api: &Api, caller: &Caller, name: &str, request: ExpectRequest) -> Result<Anomalies, ApiError> {
+    let what = "marking anomalies";
+    let ((migration, may_operate), core, reason) =
+        (table(api, caller, name, what)?, &api.core, reason(&request.reason)?);
+    may_operate?;
+    let (found, mut patterns) = (anomalies(core, &migration, None).await?, Vec::new());
+    for partition in request.partitions.iter().collect::<std::collections::BTreeSet<_>>() {
+        let none = || ApiError::not_found(format!("a finding about {partition}"), "`skein anomalies TABLE` lists them");
+        let row = found.findings().find(|row| row.partition == *partition).ok_or_else(none)?;
+        patterns.extend(row.also.iter().chain([&row.signal.pattern]).cloned());
+    }
+    if patterns.is_empty() {
+        return Err(ApiError::invalid("the request", "it names no partition", "name those of the findings"));
+    }
+    let entry = Entry::AnomaliesMarked { migration: migration.id, patterns, expected: request.expected, reason };
+    if let (_, Answer::Refused(problem)) = core.ledger.propose(entry, &caller.name).await? {
+        return Err(problem.into());
+    }
+    let now = anomalies(core, &migration, None).await?;
+    if held(&migration).is_some() && request.expected && !now.findings().any(|row| row.holds) {
+        let reason = "its anomalies are expected".to_owned();
+        let resume = |migrations| Entry::Requested { migrations, request: Request::Resume, reason };
+        if let Some(refused) = operate(api, caller, vec![migration.id], what, resume).await?.refused.pop() {
+            return Err(refused.problem.into());
+        }
+    }
+    Ok(now)
+}

@@ -1,0 +1,130 @@
+//! The section `dataCatalogs`: receivers of OpenLineage events, and DataHub.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use serde_yaml_ng::Value;
+use skein_protocol::connection::Connections;
+use skein_protocol::ids::ConnectionName;
+use skein_protocol::lineage::datahub::DataHubSettings;
+use skein_protocol::lineage::open_lineage::LineageSettings;
+use skein_protocol::secret::Secret;
+
+use super::{Lookup, authorities, service_host};
+use crate::config::ConfigError;
+use crate::config::decode::{plain_name, section};
+
+/// One data catalog.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DataCatalog {
+    /// The name of its outbox.
+    pub name: String,
+    /// The endpoint of events, or DataHub's metadata service.
+    pub url: Secret,
+    /// A bearer token.
+    pub token: Option<Secret>,
+    /// Further certificate authorities, as PEM.
+    pub authorities: Option<String>,
+    /// What it is told.
+    pub kind: DataCatalogKind,
+}
+
+/// The protocol of a data catalog, with its settings.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum DataCatalogKind {
+    /// Run events.
+    OpenLineage(LineageSettings),
+    /// Aspects.
+    DataHub(DataHubSettings),
+}
+
+#[derive(Deserialize, PartialEq)]
+#[serde(rename_all = "lowercase")]
+enum KindKey {
+    OpenLineage,
+    DataHub,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct CatalogSection {
+    name: String,
+    kind: KindKey,
+    url: String,
+    token: Option<String>,
+    ca_file: Option<String>,
+    namespace: Option<String>,
+    symlinks: Option<bool>,
+    env: Option<String>,
+    platforms: Option<BTreeMap<ConnectionName, String>>,
+    instances: Option<BTreeMap<ConnectionName, String>>,
+    personal: Option<Vec<String>>,
+}
+
+pub(in crate::config) fn data_catalogs(
+    value: Option<Value>,
+    connections: &Connections,
+    lookup: Lookup<'_>,
+    errors: &mut Vec<ConfigError>,
+) -> Vec<DataCatalog> {
+    let mut all: Vec<DataCatalog> = Vec::new();
+    for (index, item) in section::<Vec<Value>>(value, "dataCatalogs", errors).into_iter().flatten().enumerate() {
+        let at = format!("dataCatalogs[{index}]");
+        let Some(given) = section::<CatalogSection>(Some(item), &at, errors) else { continue };
+        let wrong = faults(&given, &all, connections).into_iter();
+        errors.extend(wrong.map(|(key, why, next)| ConfigError::new(format!("{at}.{key}"), why, next)));
+        let kind = match given.kind {
+            KindKey::OpenLineage => DataCatalogKind::OpenLineage(LineageSettings {
+                namespace: given.namespace.unwrap_or(LineageSettings::default().namespace),
+                symlinks: given.symlinks.unwrap_or(true),
+            }),
+            KindKey::DataHub => DataCatalogKind::DataHub(DataHubSettings {
+                env: given.env.map_or_else(|| "PROD".to_owned(), |env| env.to_uppercase()),
+                platforms: given.platforms.unwrap_or_default(),
+                instances: given.instances.unwrap_or_default(),
+                personal: given.personal.unwrap_or_else(|| vec!["pii".to_owned(), "personal".to_owned()]),
+            }),
+        };
+        all.push(DataCatalog {
+            name: given.name,
+            url: Secret::new(given.url.trim_end_matches('/')),
+            token: given.token.map(|token| token.trim().to_owned()).filter(|token| !token.is_empty()).map(Secret::new),
+            authorities: authorities(given.ca_file, &format!("{at}.caFile"), lookup, errors),
+            kind,
+        });
+    }
+    all
+}
+
+/// Each wrong key, with why and what to do.
+fn faults(
+    given: &CatalogSection,
+    earlier: &[DataCatalog],
+    connections: &Connections,
+) -> Vec<(&'static str, String, &'static str)> {
+    let (mut faults, is_hub) = (Vec::new(), given.kind == KindKey::DataHub);
+    let taken = earlier.iter().any(|other| other.name == given.name).then(|| format!("{:?} is taken", given.name));
+    faults.extend(plain_name(&given.name).err().or(taken).map(|why| ("name", why, "for example `marquez`")));
+    faults.extend(service_host(&given.url).err().map(|why| ("url", why, "write https://HOST/PATH")));
+    if is_hub && earlier.iter().any(|other| matches!(other.kind, DataCatalogKind::DataHub(_))) {
+        faults.push(("kind", "there is a DataHub already".to_owned(), "keep one of them"));
+    }
+    for (key, is_given, is_of_hub) in [
+        ("namespace", given.namespace.is_some(), false),
+        ("symlinks", given.symlinks.is_some(), false),
+        ("env", given.env.is_some(), true),
+        ("platforms", given.platforms.is_some(), true),
+        ("instances", given.instances.is_some(), true),
+        ("personal", given.personal.is_some(), true),
+    ] {
+        let why = format!("it is a key of kind {}", if is_of_hub { "datahub" } else { "openlineage" });
+        faults.extend((is_given && is_of_hub != is_hub).then_some((key, why, "remove it")));
+    }
+    for (key, names) in [("platforms", &given.platforms), ("instances", &given.instances)] {
+        let unknown = names.iter().flat_map(BTreeMap::keys).filter(|name| !connections.contains_key(name));
+        faults.extend(
+            unknown.map(|name| (key, format!("there is no connection {name}"), "name one of the section connections")),
+        );
+    }
+    faults
+}

@@ -1,0 +1,76 @@
+//! The outboxes of data catalogs, in whole nodes: nothing is lost between leaders, and one refused update holds up no other.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use skein_node::config::{Config, parse};
+use skein_testing::memory::MemoryOutbound;
+use tokio::time::sleep;
+
+use crate::support::company::Company;
+use crate::support::site::{DAWN, Ground, add_tables, policy, simulate};
+
+const URL: &str = "https://marquez.example/api/v1/lineage";
+const HOUR: Duration = Duration::from_secs(3600);
+
+fn read(catalogs: &str) -> Result<Config, Vec<String>> {
+    let text = format!("node: {{ dataDir: /data }}\ndataCatalogs: [{catalogs}]");
+    parse(&text, 1, &|_| Err(String::new())).map_err(|errors| errors.into_iter().map(|error| error.at).collect())
+}
+
+fn configure(config: &mut Config) {
+    config.data_catalogs =
+        read(&format!("{{ name: marquez, kind: openlineage, url: '{URL}' }}")).unwrap().data_catalogs;
+}
+
+fn completed(outbound: &MemoryOutbound) -> Vec<String> {
+    let events = outbound.calls().into_iter().map(|call| serde_json::from_slice::<Value>(&call.body).unwrap());
+    events.filter(|event| event["eventType"] == "COMPLETE").map(|event| event["job"]["name"].to_string()).collect()
+}
+
+#[test]
+fn the_next_leader_sends_what_waited_for_a_receiver_that_was_away() {
+    simulate(async {
+        let mut company = Company::with(3, |_, config| configure(config)).await;
+        let outbounds: Vec<MemoryOutbound> = company.hosts.iter().map(|host| host.outbound.clone()).collect();
+        outbounds.iter().for_each(|outbound| outbound.set_down(&[URL]));
+        add_tables(&company.world, &["a", "b", "c"], 1, 1);
+        company.sites[0].apply(&policy("")).await;
+        company.sites[0].until_committed().await;
+        sleep(HOUR).await;
+        company.crash(0);
+        outbounds.iter().for_each(|outbound| outbound.set_down(&[]));
+        sleep(HOUR).await;
+        assert_eq!(outbounds.iter().flat_map(completed).count(), 3);
+    });
+}
+
+#[test]
+fn a_new_catalog_hears_of_earlier_tables_and_an_update_that_it_refuses_is_counted() {
+    simulate(async {
+        let mut ground = Ground::new(5);
+        add_tables(&ground.world, &["a", "b"], 1, 1);
+        let site = ground.start(DAWN).await.unwrap();
+        site.apply(&policy("")).await;
+        site.until_committed().await;
+        site.node.stop().await.unwrap();
+        configure(&mut ground.config);
+        (0..3).for_each(|_| ground.host.outbound.answer_next(Ok(422)));
+        let site = ground.start(DAWN + 3_600_000).await.unwrap();
+        sleep(HOUR).await;
+        let row = &site.get("/v1/data-catalogs").await[0];
+        assert_eq!(
+            json!([row["sent"], row["waiting"], row["lost"], row["loss"]]),
+            json!([1, 0, 1, "it answered 422: "])
+        );
+        assert_eq!(completed(&ground.host.outbound).len(), 1);
+    });
+}
+
+#[test]
+fn each_wrong_key_of_a_catalog_is_named() {
+    let hub = "{ name: hub, kind: datahub, url: 'http://gms.example', namespace: x, platforms: { none: hive } }";
+    let errors = read(&format!("{hub}, {{ name: hub, kind: datahub, url: 'https://gms.example' }}")).unwrap_err();
+    let keys = ["[0].url", "[0].namespace", "[0].platforms", "[1].name", "[1].kind"];
+    assert_eq!(errors, keys.map(|key| format!("dataCatalogs{key}")));
+}

@@ -1,0 +1,113 @@
+//! Places a partition in time, by its keys.
+
+use crate::follow::Partition;
+use crate::inspection::SourceColumn;
+use crate::time::civil::{date_parts, days_of};
+
+/// The day of a partition, and the partitions that it can be compared with.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Period {
+    /// What its keys say beside the day, such as an hour or a country.
+    pub series: Partition,
+    /// Days since 1970. A month counts as its first day.
+    pub day: i64,
+}
+
+impl Period {
+    /// `None` if no key of the partition is a date.
+    #[must_use]
+    pub fn of(columns: &[SourceColumn], partition: &Partition) -> Option<Self> {
+        let mut series = partition.clone();
+        let dated = partition.iter().enumerate().find_map(|(at, value)| Some((at, date(value.as_deref()?)?)));
+        if let Some((at, (day, rest))) = dated {
+            series[at] = Some(rest.to_owned());
+            return Some(Self { series, day });
+        }
+        let mut take = |names: &[&str]| {
+            let is_named = |key: &SourceColumn| {
+                names.iter().any(|name| key.name.rsplit('_').next().is_some_and(|last| last.eq_ignore_ascii_case(name)))
+            };
+            let at = columns.iter().filter(|column| column.partition).position(is_named)?;
+            Some(series.get_mut(at)?.take().and_then(|value| value.parse::<i64>().ok()))
+        };
+        let (year, month) = (take(&["year", "yyyy", "yr", "y"])??, take(&["month", "mm", "mo", "m"])??);
+        let day = valid_day(year, month, take(&["day", "dd", "d"]).unwrap_or(Some(1))?)?;
+        Some(Self { series, day })
+    }
+}
+
+/// The day with which a value begins, and what follows it.
+fn date(value: &str) -> Option<(i64, &str)> {
+    let number = |at: usize, digits: usize| {
+        value.get(at..at + digits).filter(|text| text.bytes().all(|byte| byte.is_ascii_digit()))?.parse::<i64>().ok()
+    };
+    let separator = value.as_bytes().get(4).filter(|byte| b"-/_.".contains(byte));
+    let gap = usize::from(separator.is_some());
+    let (year, month) = (number(0, 4)?, number(4 + gap, 2)?);
+    if value.len() == 6 + gap {
+        return Some((valid_day(year, month, 1)?, ""));
+    }
+    let (day, rest) = (number(6 + 2 * gap, 2)?, &value[8 + 2 * gap..]);
+    // A longer number is a date only with an hour, and perhaps a minute.
+    let fits = match separator {
+        Some(_) => value.as_bytes().get(7) == separator,
+        None => !rest.starts_with(|c: char| c.is_ascii_digit()) || matches!(rest.len(), 2 | 4) && number(8, 2)? < 24,
+    };
+    Some((valid_day(year, month, day).filter(|_| fits)?, rest))
+}
+
+fn valid_day(year: i64, month: i64, day: i64) -> Option<i64> {
+    let is_near = (1900..2200).contains(&year) && (1..=12).contains(&month) && (1..=31).contains(&day);
+    is_near.then(|| days_of(year, month, day)).filter(|days| date_parts(*days) == (year, month, day))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::random::Random;
+    use crate::types::DataType;
+
+    fn period(path: &str) -> Option<(i64, String)> {
+        let (names, values): (Vec<_>, Partition) = path
+            .split('&')
+            .filter_map(|key| key.split_once('='))
+            .map(|(name, value)| (name, Some(value.into())))
+            .unzip();
+        let column = |name: &str| SourceColumn { name: name.into(), data_type: DataType::String, partition: true };
+        let period = Period::of(&names.into_iter().map(column).collect::<Vec<_>>(), &values)?;
+        Some((period.day, period.series.into_iter().flatten().collect()))
+    }
+
+    #[test]
+    fn every_day_is_found_in_each_usual_spelling_and_other_keys_name_the_series() {
+        for day in (-20_000..80_000).step_by(97) {
+            let (y, m, d) = date_parts(day);
+            for (path, series) in [
+                (format!("dt={y}-{m:02}-{d:02}"), ""),
+                (format!("country=se&ds={y}{m:02}{d:02}"), "se"),
+                (format!("at={y}/{m:02}/{d:02} 13:00"), " 13:00"),
+                (format!("dth={y}{m:02}{d:02}07"), "07"),
+                (format!("p_year={y}&p_month={m}&p_day={d}&hour=5"), "5"),
+            ] {
+                assert_eq!(period(&path), Some((day, series.to_owned())), "{path}");
+            }
+            for path in [format!("month={y}-{m:02}"), format!("year={y}&month={m:02}")] {
+                assert_eq!(period(&path).map(|period| period.0), Some(day - d + 1), "{path}");
+            }
+        }
+    }
+
+    #[test]
+    fn other_values_have_no_day_and_none_panics() {
+        for path in ["dt=2026-02-30", "id=202601019", "dt=2026-01/02", "year=2026", "year=2026&month=1&day=x", "c=se"] {
+            assert_eq!(period(path), None, "{path}");
+        }
+        let mut random = Random(7);
+        for _ in 0..20_000 {
+            let mut value = "2026-01-02".to_owned();
+            let at = random.place(10);
+            value.replace_range(at..=at, random.pick(&["", "é", "9", "-", "+"]));
+            assert!(period(&format!("dt={value}")).is_none_or(|(day, _)| date_parts(day).0 < 2200), "{value}");
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! The figures that the model compares, on scales where equal steps matter equally.
+
+use super::{ColumnProfile, PartitionProfile, SAMPLE_ROWS, Statistic, ValueKind};
+
+/// More distinct values count as this many: their number then depends on the size of the sample.
+const MANY_VALUES: f32 = 500.0;
+
+/// A figure of one partition on the model's scale.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Feature {
+    /// NaN if the partition has no such figure.
+    pub(super) value: f32,
+    /// A smaller deviation is chance, or too small to matter, however steady the history is.
+    pub(super) noise: f32,
+}
+
+impl Feature {
+    pub(super) const ABSENT: Self = Self { value: f32::NAN, noise: 1.0 };
+}
+
+/// The statistics that are scored for a column.
+pub(super) fn scored(kind: ValueKind) -> &'static [Statistic] {
+    use Statistic::{Commonest, Distinct, Earliest, Empty, Garbled, Latest, Magnitude, MeanTime, NonAscii, Nulls};
+    match kind {
+        ValueKind::Opaque => &[Nulls],
+        ValueKind::Number => &[Nulls, Statistic::Zeros, Commonest, Distinct, Statistic::Spread, Magnitude],
+        ValueKind::Text => &[Nulls, Empty, Commonest, Distinct, Statistic::Spread, Magnitude, NonAscii, Garbled],
+        ValueKind::Time => &[Nulls, Commonest, Distinct, MeanTime, Earliest, Latest],
+    }
+}
+
+/// Whether a deviation in this direction is worth a finding. Fewer nulls are no fault, and missing hours show in the rows.
+pub(super) fn matters(statistic: Statistic, is_higher: bool) -> bool {
+    use Statistic::{Commonest, Earliest, Empty, Garbled, Latest, Nulls, Zeros};
+    match statistic {
+        Nulls | Zeros | Empty | Commonest | Garbled | Latest => is_higher,
+        Earliest => !is_higher,
+        _ => true,
+    }
+}
+
+/// Whether a statistic changes while a partition fills up over its day.
+pub(super) fn needs_whole_day(statistic: Statistic) -> bool {
+    matches!(statistic, Statistic::Rows | Statistic::Distinct | Statistic::MeanTime)
+}
+
+/// A figure as people read it.
+pub(super) fn figure(statistic: Statistic, rows: u64, column: Option<&ColumnProfile>) -> Option<f32> {
+    let of_values = column.filter(|column| column.nulls < 1.0);
+    Some(match statistic {
+        Statistic::Rows => rows as f32,
+        Statistic::Nulls => column?.nulls,
+        Statistic::Zeros | Statistic::Empty => of_values?.zeros,
+        Statistic::Commonest => of_values?.commonest,
+        Statistic::Distinct => of_values?.distinct.round(),
+        Statistic::Mean | Statistic::Length | Statistic::MeanTime => of_values?.mean,
+        Statistic::Spread => of_values?.spread,
+        Statistic::Magnitude => of_values.filter(|column| column.zeros < 1.0)?.magnitude.exp2(),
+        Statistic::NonAscii => of_values?.non_ascii,
+        Statistic::Garbled => of_values?.garbled,
+        Statistic::Earliest => of_values?.earliest,
+        Statistic::Latest => of_values?.latest,
+    })
+}
+
+pub(super) fn feature(statistic: Statistic, profile: &PartitionProfile, column: Option<&ColumnProfile>) -> Feature {
+    let Some(figure) = figure(statistic, profile.rows, column) else { return Feature::ABSENT };
+    let column = column.copied().unwrap_or_default();
+    let sampled = (profile.rows as f32).min(SAMPLE_ROWS as f32);
+    let values = (sampled * (1.0 - column.nulls)).max(1.0);
+    // Hours near the partition's day count fully, and years away hardly.
+    let hours = |hours: f32| (hours / 48.0).asinh() * 48.0;
+    // The arcsine gives every share the same variance.
+    let share = |among: f32| (figure.clamp(0.0, 1.0).sqrt().asin(), 0.015, 0.5 / among.sqrt());
+    let (value, least, chance) = match statistic {
+        Statistic::Rows => (figure.max(1.0).ln(), 0.04, 0.0),
+        Statistic::Nulls => share(profile.rows as f32),
+        Statistic::Distinct => (figure.clamp(1.0, MANY_VALUES).ln(), 0.1, 0.0),
+        Statistic::Spread | Statistic::Magnitude if column.zeros >= 1.0 => return Feature::ABSENT,
+        Statistic::Spread | Statistic::Magnitude => {
+            let others = (values * (1.0 - column.zeros)).max(1.0);
+            // The root mean square moves with the mean and with the spread, and never passes through zero.
+            let size = if statistic == Statistic::Spread { column.mean.hypot(column.spread) } else { figure };
+            (size.max(f32::MIN_POSITIVE).log2(), 0.03, column.magnitude_spread / others.sqrt() + 1.0 / others)
+        }
+        Statistic::MeanTime => (hours(figure), 0.25, column.spread / values.sqrt() / (figure / 48.0).hypot(1.0)),
+        // A change of the clocks moves them by an hour.
+        Statistic::Earliest => (hours(figure.min(0.0)), 0.6, 0.0),
+        Statistic::Latest => (hours(figure.max(24.0)), 0.6, 0.0),
+        _ => share(values),
+    };
+    Feature { value, noise: f32::hypot(least, chance) }
+}

@@ -1,0 +1,149 @@
+//! Scores partitions against their table's history, and decides whether a finding holds a publication.
+
+mod features;
+pub mod history;
+mod model;
+#[cfg(test)]
+mod tests;
+mod wording;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+pub use skein_model::anomaly::*;
+pub use wording::{cause, sentence, summary};
+
+use crate::data_plane::BatchResult;
+use crate::follow::{Partition, partition_name};
+use crate::inspection::SourceColumn;
+use crate::plan::Plan;
+use crate::policy::{AnomalyMode, Policy};
+use crate::problem::{Code, Problem};
+use model::{Dated, Model, WINDOW};
+
+/// Other partitions of its series that a partition needs to be scored.
+pub const MIN_HISTORY: usize = 14;
+/// Partitions times columns that one plan profiles. This bounds the memory of its validation.
+const MAX_CELLS: usize = 500_000;
+/// Findings that are kept of a first copy or of a round.
+const MAX_FINDINGS: usize = 100;
+/// Partitions of a series that share their limits. A table changes too much over more.
+const BLOCK: usize = 400;
+/// A longer gap begins a new series.
+const MAX_GAP_DAYS: i64 = 92;
+
+/// Whether and how a plan is scored. A source that `may_grow` is profiled although it has too little history yet.
+#[must_use]
+pub fn planned(policy: &Policy, plan: &Plan, may_grow: bool) -> Option<PlannedAnomalies> {
+    let mode = Some(policy.spec.validate.anomalies.unwrap_or_default()).filter(|mode| *mode != AnomalyMode::Off)?;
+    let mut days: Vec<i64> = periods(plan).map(|period| period.day).collect();
+    days.sort_unstable_by(|one, other| other.cmp(one));
+    let newest = *days.first().filter(|_| may_grow || days.len() > MIN_HISTORY)?;
+    let most = MAX_CELLS / profiled_columns(plan).count().max(1);
+    let from_day = days.get(most).map_or(days.last().copied().unwrap_or(newest), |first_left_out| first_left_out + 1);
+    Some(PlannedAnomalies { pauses: mode == AnomalyMode::Pause, from_day })
+}
+
+fn partitions(plan: &Plan) -> BTreeSet<&Partition> {
+    plan.source.files.iter().map(|file| &file.partition).collect()
+}
+
+fn periods(plan: &Plan) -> impl Iterator<Item = Period> {
+    partitions(plan).into_iter().filter_map(|partition| Period::of(&plan.source.columns, partition))
+}
+
+fn profiled_columns(plan: &Plan) -> impl Iterator<Item = &String> {
+    plan.profiled_columns().map(|(_, column)| &column.name)
+}
+
+/// Takes the profiles out of batches' results: one for each partition, sorted. There are none if a node of an earlier release ran
+/// one of the batches, because its partitions would seem to lack rows.
+pub fn take_profiles(results: &mut [BatchResult]) -> Vec<PartitionProfile> {
+    let own = results.iter_mut().filter(|result| result.replaced.is_none());
+    let all: Option<Vec<_>> = own.map(|result| result.profiles.take()).collect();
+    merged(all.into_iter().flatten().flatten().collect())
+}
+
+fn merged(mut profiles: Vec<PartitionProfile>) -> Vec<PartitionProfile> {
+    profiles.sort_by(|one, other| one.partition.cmp(&other.partition));
+    profiles.dedup_by(|next, first| (next.partition == first.partition).then(|| first.merge(next)).is_some());
+    profiles
+}
+
+/// Profiles by series, each sorted by day.
+fn by_series<'a>(
+    columns: &[SourceColumn],
+    profiles: impl Iterator<Item = &'a PartitionProfile>,
+) -> impl Iterator<Item = Vec<Dated<'a>>> {
+    let mut all: BTreeMap<Partition, Vec<Dated<'a>>> = BTreeMap::new();
+    for (period, profile) in profiles.filter_map(|profile| Some((Period::of(columns, &profile.partition)?, profile))) {
+        all.entry(period.series).or_default().push((period.day, profile));
+    }
+    all.into_values().map(|mut series| {
+        series.sort_by_key(|(day, _)| *day);
+        series
+    })
+}
+
+/// Scores the `new` profiles, which are sorted, against each other and the table's `history`. `now` is in milliseconds since 1970.
+#[must_use]
+pub fn score(
+    plan: &Plan,
+    (new, history): (&[PartitionProfile], &[PartitionProfile]),
+    expected: &[Pattern],
+    now: u64,
+) -> Scoring {
+    let is_new = |profile: &PartitionProfile| new.binary_search_by(|one| one.partition.cmp(&profile.partition)).is_ok();
+    let names: Vec<(String, u32)> =
+        profiled_columns(plan).map(|name| (name.clone(), ColumnProfile::id_of(name))).collect();
+    let (columns, today) = (&plan.source.columns, (now / 86_400_000).cast_signed());
+    let profiles = new.iter().filter(|profile| profile.rows > 0).chain(history.iter().filter(|one| !is_new(one)));
+    let mut scoring = Scoring::default();
+    for series in by_series(columns, profiles) {
+        let runs = series.chunk_by(|before, after| after.0 - before.0 <= MAX_GAP_DAYS);
+        for run in runs.filter(|run| run.len() > MIN_HISTORY) {
+            let block = run.len().div_ceil(run.len().div_ceil(BLOCK));
+            for start in (0..run.len()).step_by(block) {
+                let context = start.min(WINDOW);
+                let part = &run[start - context..run.len().min(start + block)];
+                let wanted: Vec<usize> = (context..part.len()).filter(|at| is_new(part[*at].1)).collect();
+                let Some(model) = wanted.first().map(|_| Model::fit(part, &names)) else { continue };
+                scoring.scored += wanted.len() as u64;
+                for at in wanted {
+                    let (day, profile) = part[at];
+                    let signals = model.signals(at, day == today);
+                    let finding =
+                        || Anomaly { partition: partition_name(columns, &profile.partition), signals: Vec::new() };
+                    scoring.findings.extend((!signals.is_empty()).then(|| Anomaly { signals, ..finding() }));
+                }
+                keep_oddest(&mut scoring, expected);
+            }
+        }
+    }
+    Scoring { unscored: (partitions(plan).len() as u64).saturating_sub(scoring.scored), ..scoring }
+}
+
+/// Expected findings make room first, so that no other is published unseen.
+fn keep_oddest(scoring: &mut Scoring, expected: &[Pattern]) {
+    let rank = |finding: &Anomaly| unexpected(finding, expected).map_or(0.0, |signal| signal.score);
+    scoring.findings.sort_by(|one, other| rank(other).total_cmp(&rank(one)));
+    scoring.more += scoring.findings.len().saturating_sub(MAX_FINDINGS) as u64;
+    scoring.findings.truncate(MAX_FINDINGS);
+}
+
+/// The oddest signal of a finding that nobody has marked as expected.
+#[must_use]
+pub fn unexpected<'a>(finding: &'a Anomaly, expected: &[Pattern]) -> Option<&'a Signal> {
+    finding.signals.iter().find(|signal| !expected.iter().any(|pattern| pattern.covers(&signal.pattern)))
+}
+
+/// Why a table or round is held, if it is.
+#[must_use]
+pub fn problem(plan: &Plan, scoring: &Scoring, expected: &[Pattern]) -> Option<Problem> {
+    plan.anomalies.filter(|planned| planned.pauses)?;
+    let mut open = scoring.findings.iter().filter_map(|one| Some((&one.partition, unexpected(one, expected)?)));
+    let (partition, signal) = open.next()?;
+    let others = Some(open.count()).filter(|count| *count > 0).map(|count| format!("; {count} more"));
+    let next = "readers see none of it. Correct the source and retry, or publish it with `skein anomalies TABLE --expect PARTITION`";
+    let why = sentence(partition, signal) + &others.unwrap_or_default();
+    Some(Problem::new(Code::Anomaly, "a partition is unlike its history", why, next).of(&plan.source.dataset))
+}

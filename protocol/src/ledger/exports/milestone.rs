@@ -1,0 +1,137 @@
+//! The facts about a migration that data catalogs are told.
+
+use serde::{Deserialize, Serialize};
+
+use crate::hash::Hash256;
+use crate::ids::{MigrationId, Run};
+use crate::ledger::migration::WithdrawReason;
+use crate::ledger::tasks::TaskEnd;
+use crate::ledger::{Entry, Migration, Phase, State};
+use crate::problem::Code;
+
+/// What happened.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum MilestoneKind {
+    /// The first copy is visible.
+    Published,
+    /// A round or a partial rollback was committed.
+    Round,
+    /// A run was paused by a difference, or quarantined, for this reason.
+    Stopped(String),
+    /// The table was rolled back.
+    RolledBack,
+    /// It belongs to its writers.
+    HandedOver,
+    /// The hand-over was undone.
+    Reverted,
+}
+
+/// One such fact. Its details are in the documents that it names.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Milestone {
+    /// What happened.
+    pub kind: MilestoneKind,
+    /// To which migration.
+    pub migration: MigrationId,
+    /// In which run.
+    pub run: Run,
+    /// When the work began, milliseconds since 1970.
+    pub began_at: u64,
+    /// When it ended.
+    pub at_millis: u64,
+    /// Blob of the plan.
+    pub plan: Hash256,
+    /// Blob of the table's evidence, or of a round's record.
+    pub evidence: Option<Hash256>,
+    /// Whether the hand-over gave the new table the source's name.
+    pub is_renamed: bool,
+}
+
+impl Milestone {
+    fn of(migration: &Migration, kind: MilestoneKind, at_millis: u64) -> Option<Self> {
+        let is_of_run = matches!(kind, MilestoneKind::Round | MilestoneKind::Stopped(_));
+        let first = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref());
+        let (plan, run) = match (is_of_run, first) {
+            (true, _) => (migration.plan.as_ref()?.hash, migration.run),
+            (false, first) => (first?.plan, first?.run),
+        };
+        let worked = migration.history.iter().find(|item| item.run == run && item.phase == Phase::Execution);
+        let is_work = is_of_run || kind == MilestoneKind::Published;
+        Some(Self {
+            migration: migration.id,
+            run,
+            began_at: worked.filter(|_| is_work).map_or(at_millis, |item| item.at_millis),
+            at_millis,
+            plan,
+            evidence: first.filter(|_| kind == MilestoneKind::Published).map(|intent| intent.evidence),
+            is_renamed: migration.handover().is_some_and(|handover| handover.is_renamed),
+            kind,
+        })
+    }
+
+    /// The milestone that an entry may reach, from the state before it. [`Self::confirmed`] tells whether it did.
+    pub(in crate::ledger) fn ahead(state: &State, entry: &Entry, now: u64) -> Option<Self> {
+        let (fence, kind, evidence) = match entry {
+            Entry::Committed { fence, .. } => (fence, MilestoneKind::Published, None),
+            Entry::RoundClosed { fence, recorded: Some(round), .. } if round.is_committed => {
+                (fence, MilestoneKind::Round, Some(round.record))
+            }
+            Entry::Differs { fence, batch, evidence, .. } => {
+                (fence, MilestoneKind::Stopped(String::new()), evidence.filter(|_| batch.is_none()))
+            }
+            Entry::BatchFailed { fence, .. } | Entry::WorkFailed { fence, .. } => {
+                (fence, MilestoneKind::Stopped(String::new()), None)
+            }
+            Entry::Withdrawn { fence, .. } => (fence, MilestoneKind::RolledBack, None),
+            Entry::TaskEnded { fence, end } if **end == TaskEnd::HandedOver => (fence, MilestoneKind::HandedOver, None),
+            Entry::TaskEnded { fence, end } if **end == TaskEnd::Reverted => (fence, MilestoneKind::Reverted, None),
+            _ => return None,
+        };
+        let milestone = Self::of(state.migration(fence.migration)?, kind, now)?;
+        Some(Self { evidence: evidence.or(milestone.evidence), ..milestone })
+    }
+
+    /// The milestone as the state after its entry has it, if that has it.
+    pub(in crate::ledger) fn confirmed(mut self, state: &State) -> Option<Self> {
+        let migration = state.migration(self.migration)?;
+        match &mut self.kind {
+            MilestoneKind::Stopped(why) => *why = stop_of(migration)?,
+            MilestoneKind::RolledBack if migration.withdrawing != Some(WithdrawReason::Rollback) => return None,
+            _ => self.is_renamed |= migration.handover().is_some_and(|handover| handover.is_renamed),
+        }
+        Some(self)
+    }
+
+    /// The milestones that a migration's record still tells, in order. Those of rounds name the first plan.
+    #[must_use]
+    pub fn all_of(migration: &Migration) -> Vec<Self> {
+        let of = |kind, at_millis| Self::of(migration, kind, at_millis);
+        let is_rolled_back = migration.phase == Phase::RolledBack;
+        let first_commit = || migration.history.iter().rfind(|item| item.what.starts_with("published as"));
+        let committed_at =
+            migration.committed_at.or_else(|| Some(first_commit().filter(|_| is_rolled_back)?.at_millis));
+        let published = committed_at.and_then(|at| of(MilestoneKind::Published, at));
+        let records = migration.following.iter().flat_map(|following| &following.records);
+        let rounds = records.filter_map(|record| {
+            Some(Self { kind: MilestoneKind::Round, evidence: Some(*record), ..published.clone()? })
+        });
+        let rest = [
+            migration.handover().and_then(|handover| of(MilestoneKind::HandedOver, handover.at_millis)),
+            stop_of(migration).and_then(|why| of(MilestoneKind::Stopped(why), migration.changed_at)),
+            of(MilestoneKind::RolledBack, migration.changed_at).filter(|_| is_rolled_back),
+        ];
+        published.clone().into_iter().chain(rounds).chain(rest.into_iter().flatten()).collect()
+    }
+
+    /// The blobs that it names.
+    pub fn documents(&self) -> impl Iterator<Item = Hash256> {
+        self.evidence.into_iter().chain([self.plan])
+    }
+}
+
+/// Only the code and the subject: a problem's reason can quote values of the table.
+fn stop_of(migration: &Migration) -> Option<String> {
+    let is_stopped = matches!(migration.phase, Phase::Paused | Phase::Quarantined);
+    let problem = migration.problem.as_ref().filter(|problem| is_stopped && problem.code != Code::ByRequest)?;
+    Some(format!("{}: {}", problem.code, crate::shown::shortened(&problem.what, 200)))
+}
