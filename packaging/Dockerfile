@@ -13,6 +13,8 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
 FROM debian:bookworm-slim
 # Object stores and catalogs are verified with the system's certificates. Kerberos is loaded at run time.
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates libgssapi-krb5-2 && rm -rf /var/lib/apt/lists/*
+# Red Hat's krb5.conf includes this folder, and fails without it.
+RUN mkdir -p /etc/krb5.conf.d
 # Files of a node are its user's alone; give mounted folders to this user.
 RUN useradd --system --uid 7400 --create-home --home-dir /var/lib/skein skein
 COPY --from=build /out/ /usr/local/

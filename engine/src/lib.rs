@@ -14,6 +14,7 @@ pub mod failure;
 pub mod files;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
+mod glue;
 mod hiveserver2;
 pub mod iceberg;
 mod io_runtime;

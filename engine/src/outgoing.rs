@@ -1,14 +1,44 @@
-//! Names lead only to addresses that a service may have, whatever a name server answers.
+//! HTTP clients for services. Names lead only to addresses that a service may have, whatever a name server answers.
 
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
 
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use skein_model::outgoing::is_meant;
 
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a whole request may take: far below the life of a tombstone, which outlives every request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+/// Most bytes of a response, such as a table's metadata with its schema and references.
+pub(crate) const MAX_ANSWER_BYTES: usize = 64 * 1024 * 1024;
+
+/// A client that follows no redirects, because its credentials are for one service.
+pub(crate) fn client() -> reqwest::ClientBuilder {
+    reqwest::Client::builder()
+        .connect_timeout(CONNECT_TIMEOUT)
+        .timeout(REQUEST_TIMEOUT)
+        .redirect(reqwest::redirect::Policy::none())
+        .dns_resolver(Arc::new(Resolver))
+        .user_agent(concat!("skein/", env!("CARGO_PKG_VERSION")))
+}
+
+/// The body of a response; none if it is too long.
+pub(crate) async fn body_of(mut response: reqwest::Response) -> reqwest::Result<Option<Vec<u8>>> {
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await? {
+        if body.len() + chunk.len() > MAX_ANSWER_BYTES {
+            return Ok(None);
+        }
+        body.extend_from_slice(&chunk);
+    }
+    Ok(Some(body))
+}
+
 /// Resolves names for HTTP clients.
 #[derive(Debug)]
-pub(crate) struct Resolver;
+struct Resolver;
 
 impl Resolve for Resolver {
     fn resolve(&self, name: Name) -> Resolving {

@@ -13,6 +13,11 @@ config:
 envFrom: []
 volumes: []
 volumeMounts: []
+# Azure's workload identity needs the label azure.workload.identity/use: "true".
+podLabels: {}
+podAnnotations: {}
+# Lets OpenShift assign user and group. The chart detects OpenShift if it can look at the cluster.
+openShift: false
 
 # These nodes keep the ledger and serve the API. They also migrate.
 core:
@@ -44,6 +49,8 @@ scaling:
   by: skein
   # With `by: keda`, its version in quotes. By default the one on its CustomResourceDefinition, else "2.18".
   kedaVersion: ""
+  # With keda or hpa: follows steps of a tenth or less too. It needs Kubernetes 1.35, or the feature gate HPAConfigurableTolerance.
+  exact: false
   # Further keys of the section `scaling`.
   settings:
     finishWithin: 3h

@@ -101,6 +101,12 @@ class Chart(unittest.TestCase):
             self.assertIn(f"authMode: {mode}\n", manifests)
             self.assertEqual("parameter: cert," in manifests, "tls" in mode)
 
+    def test_openshift_assigns_the_user_and_pods_take_labels_and_an_exact_autoscaler(self):
+        values = "image.repository=skein,podLabels.use=true,scaling.by=hpa,scaling.exact=true"
+        manifests = run("helm", "template", "skein", CHART, "--set", values, "--api-versions=security.openshift.io/v1")
+        counts = [manifests.count(text) for text in ("runAsUser", "fsGroup:", '"use": "true"', "tolerance: '0'")]
+        self.assertEqual(counts, [0, 0, 2, 2])
+
     def test_the_fleet_scales_its_deployment_and_survives_an_upgrade_and_the_loss_of_all_pods(self):
         self.install("default-values")
         self.grow_and_shrink(core=3)

@@ -5,6 +5,7 @@
   service.py postgres DIR     PostgreSQL
   service.py metastore DIR    a Hive Metastore (needs the packages of `spark.txt` and Java 17)
   service.py rest DIR         Iceberg's own REST catalog over a folder (needs the same)
+  service.py nessie DIR S3    Nessie over the SeaweedFS at the address S3 (needs micromamba)
 
 In:    a folder of the test's own.
 Out:   one line of JSON when the service answers: where it listens and with which credentials.
@@ -124,10 +125,41 @@ def rest(folder: Path) -> None:
     os.execvp("java", ["java", *options, str(here / "RestCatalog.java"), str(folder)])
 
 
+def nessie(folder: Path) -> None:
+    here = Path(__file__).parent / "spark"
+    jar = Path(subprocess.check_output([here / "jars", here / "nessie_jars.txt"], text=True).strip())
+    java = jar.parent.parent / "java-21"
+    if not (java / "bin/java").exists():
+        subprocess.run(["micromamba", "create", "-qy", "-p", java, "-c", "conda-forge", "openjdk=21"], check=True, stdout=sys.stderr)
+    port, management = free_ports(2)
+    store = {"endpoint": f"http://{sys.argv[3]}", "region": "us-east-1", "path-style-access": "true",
+             "request-signing-enabled": "false", "access-key": "urn:nessie-secret:quarkus:k"}
+    options = {
+        "quarkus.http.host": "127.0.0.1", "quarkus.http.port": port, "quarkus.management.host": "127.0.0.1",
+        "quarkus.management.port": management, "quarkus.otel.sdk.disabled": "true", "k.name": KEY, "k.secret": SECRET,
+        "nessie.catalog.default-warehouse": "w", "nessie.catalog.warehouses.w.location": "s3://plain",
+        **{f"nessie.catalog.service.s3.default-options.{name}": value for name, value in store.items()},
+    }
+    command = [java / "bin/java", "-XX:TieredStopAtLevel=1", *(f"-D{name}={value}" for name, value in options.items()), "-jar", jar]
+    log = folder / "nessie.log"
+    with open(log, "wb") as file:
+        environment = {**os.environ, "AWS_EC2_METADATA_DISABLED": "true"}
+        child = subprocess.Popen(command, cwd=folder, env=environment, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
+    try:
+        while b"Listening on" not in log.read_bytes():
+            if child.poll() is not None:
+                sys.exit("Nessie does not come up:\n" + log.read_text(errors="replace")[-4000:])
+            time.sleep(0.1)
+        announce({"uri": f"http://127.0.0.1:{port}/iceberg"})
+    finally:
+        child.kill()
+        child.wait()
+
+
 def announce(where: dict[str, str]) -> None:
     print(json.dumps(where), flush=True)
     sys.stdin.read()
 
 
 if __name__ == "__main__":
-    {"seaweedfs": seaweedfs, "postgres": postgres, "metastore": metastore, "rest": rest}[sys.argv[1]](Path(sys.argv[2]))
+    {"seaweedfs": seaweedfs, "postgres": postgres, "metastore": metastore, "rest": rest, "nessie": nessie}[sys.argv[1]](Path(sys.argv[2]))

@@ -21,12 +21,21 @@ pub struct Service {
 }
 
 impl Service {
-    /// Starts a service that `tests/python/service.py` knows, or `data_catalogs`, in a folder of its own.
+    /// Starts a service that `tests/python/service.py` knows, `data_catalogs`, `moto` or `ministack`, in a folder of its own.
     ///
     /// # Panics
     /// When it does not come up.
     #[must_use]
     pub fn start(kind: &str) -> Self {
+        Self::start_with(kind, &[])
+    }
+
+    /// The same, with further arguments.
+    ///
+    /// # Panics
+    /// When it does not come up.
+    #[must_use]
+    pub fn start_with(kind: &str, arguments: &[&str]) -> Self {
         let folder = tempfile::Builder::new().prefix("skein-service-").tempdir().expect("a folder can be made");
         // These take classes from Spark's jars.
         let python = if matches!(kind, "metastore" | "rest") { readers::spark() } else { readers::python() };
@@ -36,8 +45,17 @@ impl Service {
             command = Command::new(readers::environment("SKEIN_TEST_DATAHUB", "data_catalogs/requirements.txt"));
             command.arg(readers::folder().join("data_catalogs/stand_in.py"));
         }
-        let mut child =
-            command.arg(folder.path()).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("Python starts");
+        if matches!(kind, "moto" | "ministack") {
+            command = Command::new(readers::environment("SKEIN_TEST_AWS", "aws/requirements.txt"));
+            command.arg(readers::folder().join("aws/stand_in.py")).arg(kind);
+        }
+        let mut child = command
+            .arg(folder.path())
+            .args(arguments)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("Python starts");
         let mut line = String::new();
         let output = child.stdout.take().expect("it is piped");
         BufReader::new(output).read_line(&mut line).expect("it can be read");

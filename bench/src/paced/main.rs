@@ -35,7 +35,9 @@ fn plane(config: &Config) -> Result<PacedPlane> {
         match connection {
             Connection::HiveFiles(hive) => source = source.or(Some(hive)),
             Connection::HiveServer2(_) => {}
-            Connection::HiveMetastore(_) => bail!("a paced node reads scripts from a connection of kind hive-files"),
+            Connection::HiveMetastore(_) | Connection::Glue(_) => {
+                bail!("a paced node reads scripts from a connection of kind hive-files")
+            }
             Connection::Iceberg(iceberg) => target = target.or(Some(iceberg)),
         }
     }

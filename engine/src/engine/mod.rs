@@ -106,6 +106,10 @@ impl Engine {
                     let source = HiveSource::of_metastore(name.clone(), config, files.clone());
                     sources.insert(name, Ok(Arc::new(Source::Hive(source))));
                 }
+                Connection::Glue(config) => {
+                    let source = HiveSource::of_glue(name.clone(), config, files.clone(), Arc::clone(&runtime));
+                    sources.insert(name, Ok(Arc::new(Source::Hive(source))));
+                }
                 Connection::Iceberg(config) => {
                     let catalog = catalog::of(&config, &files, &runtime);
                     let source = catalog.clone().map(|catalog| {

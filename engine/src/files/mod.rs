@@ -18,6 +18,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use folders::Folders;
 
+mod aws;
 mod connector;
 mod environment;
 mod folders;
@@ -32,8 +33,11 @@ mod unsynced;
 mod vended;
 mod writer;
 
+pub(crate) use aws::AwsSigner;
+pub(crate) use environment::identity;
 pub(crate) use hdfs::{Hdfs, unfinished_name};
 pub use objects::ObjectStores;
+pub(crate) use objects::{ARCHIVED, google_tokens};
 pub use opened::{Cursor, Opened};
 pub use stat::Stat;
 pub use unsynced::Unsynced;

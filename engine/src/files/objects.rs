@@ -6,6 +6,7 @@
 //! Every call blocks. None of them may be made on a thread that drives tasks.
 
 use std::collections::BTreeMap;
+use std::error::Error;
 use std::future::Future;
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,21 +14,26 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt};
+use object_store::aws::AwsCredentialProvider;
+use object_store::azure::MicrosoftAzureBuilder;
+use object_store::gcp::{GcpCredentialProvider, GoogleCloudStorage, GoogleCloudStorageBuilder};
 use object_store::path::Path as Key;
 use object_store::{
-    GetOptions, GetRange, MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt, PutMode, PutOptions, PutPayload,
+    GetOptions, GetRange, MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt, ObjectStoreScheme, PutMode,
+    PutOptions, PutPayload, RetryConfig,
 };
 use skein_model::connection::{Connection, StorageOptions, in_store, published};
 
-use super::connector::Connector;
-use super::environment;
-use super::vended::{self, Vended, VendedStores, Vendor};
+use super::aws::s3_builder;
+use super::vended::{Vended, VendedStores, Vendor};
 use crate::io_runtime::IoRuntime;
 
 /// How long a request is tried again by the client itself; the control plane tries again later anyway.
 const RETRY_FOR: Duration = Duration::from_secs(45);
 /// Tries within that time.
 const RETRIES: usize = 8;
+/// The error of reading an object in an archive storage class.
+pub(crate) const ARCHIVED: &str = "it is archived, and must be restored before it can be read";
 
 /// The object stores of a node's connections.
 #[derive(Debug, Default)]
@@ -165,7 +171,22 @@ impl ObjectStores {
     /// `AlreadyExists` when there is one.
     fn create(&self, object: &Object, bytes: Bytes) -> io::Result<()> {
         let options = PutOptions { mode: PutMode::Create, ..PutOptions::default() };
-        self.wait(object.store.put_opts(&object.key, PutPayload::from(bytes), options)).map(|_| ())
+        match self.wait(object.store.put_opts(&object.key, PutPayload::from(bytes.clone()), options)) {
+            // The connection has `aws_conditional_put: disabled`.
+            Err(error) if error.kind() == io::ErrorKind::Unsupported => {
+                self.check_absent(object)?;
+                self.wait(object.store.put(&object.key, PutPayload::from(bytes))).map(drop)
+            }
+            outcome => outcome.map(drop),
+        }
+    }
+
+    fn check_absent(&self, object: &Object) -> io::Result<()> {
+        match self.head(object) {
+            Ok(_) => Err(io::Error::new(io::ErrorKind::AlreadyExists, format!("{} exists", object.location))),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            Err(error) => Err(error),
+        }
     }
 
     /// Creates an object in one request. An equal one that is there already is as good: the answer to an earlier try of
@@ -189,11 +210,8 @@ impl ObjectStores {
 
     /// Begins an object that is sent in parts; nobody sees it before it is whole.
     pub(super) fn begin(&self, object: &Object) -> io::Result<Box<dyn MultipartUpload>> {
-        match self.wait(object.store.head(&object.key)) {
-            Ok(_) => Err(io::Error::new(io::ErrorKind::AlreadyExists, format!("{} exists", object.location))),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => self.wait(object.store.put_multipart(&object.key)),
-            Err(error) => Err(error),
-        }
+        self.check_absent(object)?;
+        self.wait(object.store.put_multipart(&object.key))
     }
 
     /// Sends a part.
@@ -234,56 +252,58 @@ impl ObjectStores {
     }
 }
 
+/// Gives a builder of any store its root, the environment's variables with `$prefix`, and the connection's options.
+macro_rules! configured {
+    ($builder:expr, $root:expr, $prefix:literal, $options:expr, $is_vended:expr) => {{
+        use $crate::files::{connector::Connector, environment, objects};
+        let mut builder = $builder.with_url($root).with_retry(objects::retries()).with_http_connector(Connector);
+        let inherited = environment::options($prefix, environment::variables(), $options, $is_vended);
+        for (name, value) in inherited.map_err(|why| objects::generic("environment", why))? {
+            // Other programs have variables with this prefix, too.
+            if let Ok(key) = name.parse() {
+                builder = builder.with_config(key, value);
+            }
+        }
+        for (name, value) in $options {
+            builder = builder.with_config(name.to_ascii_lowercase().parse()?, value.expose());
+        }
+        builder
+    }};
+}
+pub(super) use configured;
+
+pub(super) fn retries() -> RetryConfig {
+    RetryConfig { max_retries: RETRIES, retry_timeout: RETRY_FOR, ..RetryConfig::default() }
+}
+
+pub(super) fn generic(store: &'static str, why: impl Into<Box<dyn Error + Send + Sync>>) -> object_store::Error {
+    object_store::Error::Generic { store, source: why.into() }
+}
+
 /// A client of the store at `root`. Credentials come from `vended` where that is given, which is for S3 alone.
 pub(super) fn client(
     root: &str,
     options: &StorageOptions,
-    vended: Option<Arc<vended::Provider>>,
+    vended: Option<AwsCredentialProvider>,
 ) -> object_store::Result<Arc<dyn ObjectStore>> {
-    use object_store::aws::AmazonS3Builder;
-    use object_store::azure::MicrosoftAzureBuilder;
-    use object_store::gcp::GoogleCloudStorageBuilder;
-    use object_store::{ObjectStoreScheme, RetryConfig};
-
-    let url =
-        root.parse().map_err(|error| object_store::Error::Generic { store: "location", source: Box::new(error) })?;
-    let (scheme, _) = ObjectStoreScheme::parse(&url)
-        .map_err(|error| object_store::Error::Generic { store: "location", source: Box::new(error) })?;
-    let retry = RetryConfig { max_retries: RETRIES, retry_timeout: RETRY_FOR, ..RetryConfig::default() };
-    let is_vended = vended.is_some();
-    macro_rules! build {
-        ($builder:expr, $prefix:literal) => {{
-            let mut builder = $builder.with_url(root).with_retry(retry).with_http_connector(Connector);
-            let variables = std::env::vars_os()
-                .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-            let inherited = environment::options($prefix, variables, options, is_vended);
-            for (name, value) in
-                inherited.map_err(|why| object_store::Error::Generic { store: "environment", source: why.into() })?
-            {
-                // Other programs have variables with this prefix, too.
-                if let Ok(key) = name.parse() {
-                    builder = builder.with_config(key, value);
-                }
-            }
-            for (name, value) in options {
-                builder = builder.with_config(name.to_ascii_lowercase().parse()?, value.expose());
-            }
-            Arc::new(builder.build()?) as Arc<dyn ObjectStore>
-        }};
-    }
-    Ok(match scheme {
-        // The store compares what it got with a checksum that was made here.
-        ObjectStoreScheme::AmazonS3 => {
-            let mut builder = AmazonS3Builder::new().with_checksum_algorithm(object_store::aws::Checksum::SHA256);
-            if let Some(provider) = vended {
-                builder = builder.with_credentials(provider);
-            }
-            build!(builder, "AWS_")
+    let url = root.parse().map_err(|error| generic("location", error))?;
+    Ok(match ObjectStoreScheme::parse(&url).map_err(|error| generic("location", error))?.0 {
+        ObjectStoreScheme::AmazonS3 => Arc::new(s3_builder(root, options, vended)?.build()?),
+        ObjectStoreScheme::GoogleCloudStorage => Arc::new(google_store(root, options)?),
+        ObjectStoreScheme::MicrosoftAzure => {
+            Arc::new(configured!(MicrosoftAzureBuilder::new(), root, "AZURE_", options, false).build()?)
         }
-        ObjectStoreScheme::GoogleCloudStorage => build!(GoogleCloudStorageBuilder::new(), "GOOGLE_"),
-        ObjectStoreScheme::MicrosoftAzure => build!(MicrosoftAzureBuilder::new(), "AZURE_"),
         _ => return Err(object_store::Error::NotSupported { source: format!("{root} is not a known store").into() }),
     })
+}
+
+fn google_store(root: &str, options: &StorageOptions) -> object_store::Result<GoogleCloudStorage> {
+    configured!(GoogleCloudStorageBuilder::new(), root, "GOOGLE_", options, false).build()
+}
+
+/// The access tokens of the Google identity that `options` and the environment give.
+pub(crate) fn google_tokens(options: &StorageOptions) -> object_store::Result<GcpCredentialProvider> {
+    Ok(Arc::clone(google_store("gs://identity", options)?.credentials()))
 }
 
 pub(super) fn invalid(location: &str, why: &str) -> io::Error {
@@ -292,7 +312,11 @@ pub(super) fn invalid(location: &str, why: &str) -> io::Error {
 
 /// The nearest kind of error of the operating system.
 fn of_store(error: object_store::Error) -> io::Error {
+    if ["InvalidObjectState", "BlobArchived"].iter().any(|code| error.to_string().contains(&format!("<Code>{code}<"))) {
+        return io::Error::new(io::ErrorKind::PermissionDenied, ARCHIVED);
+    }
     let kind = match &error {
+        object_store::Error::NotImplemented { .. } => io::ErrorKind::Unsupported,
         object_store::Error::NotFound { .. } => io::ErrorKind::NotFound,
         object_store::Error::AlreadyExists { .. } => io::ErrorKind::AlreadyExists,
         object_store::Error::PermissionDenied { .. } | object_store::Error::Unauthenticated { .. } => {

@@ -20,7 +20,7 @@ use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::secret::{Secret, Secrets};
 
-use super::objects::{client, invalid};
+use super::objects::{client, generic, invalid};
 
 /// Most tables whose clients are kept: each has connections of its own. More than the batches that a node runs at once.
 const MAX_KEPT: usize = 128;
@@ -250,7 +250,7 @@ impl Source {
 
 /// Where a client gets its credentials from, request by request.
 #[derive(Debug)]
-pub(super) struct Provider(Arc<Source>);
+struct Provider(Arc<Source>);
 
 #[async_trait]
 impl CredentialProvider for Provider {
@@ -263,13 +263,10 @@ impl CredentialProvider for Provider {
         let source = Arc::clone(&self.0);
         // The catalog's client blocks, and this is a thread that drives requests.
         let asked = tokio::task::spawn_blocking(move || source.lease());
-        let lease = asked.await.map_err(|error| generic(Box::new(error)))?.map_err(|error| generic(Box::new(error)))?;
+        let lease =
+            asked.await.map_err(|error| generic("catalog", error))?.map_err(|error| generic("catalog", error))?;
         Ok(lease.credential())
     }
-}
-
-fn generic(source: Box<dyn std::error::Error + Send + Sync>) -> object_store::Error {
-    object_store::Error::Generic { store: "catalog", source }
 }
 
 #[cfg(test)]

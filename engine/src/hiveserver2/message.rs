@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::io::Read;
 
 use thrift::protocol::{
-    TBinaryInputProtocol, TBinaryOutputProtocol, TFieldIdentifier, TInputProtocol, TListIdentifier, TMessageIdentifier,
-    TMessageType, TOutputProtocol, TStructIdentifier, TType,
+    TBinaryInputProtocol, TBinaryOutputProtocol, TFieldIdentifier, TInputProtocol, TListIdentifier, TMapIdentifier,
+    TMessageIdentifier, TMessageType, TOutputProtocol, TStructIdentifier, TType,
 };
 use thrift::transport::TBufferedReadTransport;
 use thrift::{ProtocolErrorKind, TConfiguration, new_protocol_error};
@@ -34,6 +34,8 @@ pub(super) enum Value {
     /// A text or binary.
     Bytes(Vec<u8>),
     List(Vec<Value>),
+    /// A map of strings. It is only written.
+    Map(BTreeMap<String, String>),
     Struct(Struct),
     /// Of a type that nothing here has: read, and left out of what is written.
     Other,
@@ -93,6 +95,7 @@ fn kind(value: &Value) -> TType {
         Value::Long(_) => TType::I64,
         Value::Bytes(_) => TType::String,
         Value::List(_) => TType::List,
+        Value::Map(_) => TType::Map,
         Value::Struct(_) => TType::Struct,
         Value::Other => TType::Void,
     }
@@ -120,6 +123,12 @@ fn write(output: &mut dyn TOutputProtocol, value: &Value) -> thrift::Result<()> 
             output.write_list_begin(&TListIdentifier::new(list.first().map_or(TType::String, kind), size))?;
             list.iter().try_for_each(|value| write(output, value))?;
             output.write_list_end()
+        }
+        Value::Map(map) => {
+            let size = i32::try_from(map.len()).expect("what is sent is short");
+            output.write_map_begin(&TMapIdentifier::new(TType::String, TType::String, size))?;
+            map.iter().flat_map(|(key, value)| [key, value]).try_for_each(|text| output.write_string(text))?;
+            output.write_map_end()
         }
         Value::Other => Err(new_protocol_error(ProtocolErrorKind::NotImplemented, "its type is not known")),
     }

@@ -18,7 +18,7 @@ use skein_model::connection::{HiveServer2, LegacyEngine};
 use skein_model::data_plane::{Failure, WitnessRequest};
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
-use skein_model::witness::{Answer, Facts, Scope, queries};
+use skein_model::witness::{Answer, Facts, Query, Scope, queries, strict_queries};
 
 use crate::batch::Cancel;
 use crate::failure::internal;
@@ -27,6 +27,8 @@ use error::ServerError;
 use session::{QueryDeadline, Session};
 use turns::Turns;
 
+/// Words with which Hive's strict mode refuses a query over all partitions.
+const STRICT_MODE: [&str; 2] = ["without a partition filter", "No partition predicate"];
 /// The first pause after nobody answered, and the longest.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
@@ -131,14 +133,22 @@ impl LegacyServer {
             why,
         };
         let scope = Scope::of(plan).ok_or_else(|| malformed("a question", "the plan has no witness".to_owned()))?;
-        let queries = queries(plan, &scope, engine, request.partitions_at_a_time);
-        let mut facts = Facts::default();
-        for query in &queries {
-            let row = session.row(&query.sql, patience)?;
-            let part =
-                query.read(&scope, engine, &row).map_err(|why| malformed("an answer that can be compared", why))?;
-            facts.merge(&part, &scope);
-        }
+        let mut ask = |queries: Vec<Query>| {
+            let mut facts = Facts::default();
+            for query in &queries {
+                let row = session.row(&query.sql, patience)?;
+                let part =
+                    query.read(&scope, engine, &row).map_err(|why| malformed("an answer that can be compared", why))?;
+                facts.merge(&part, &scope);
+            }
+            Ok((queries, facts))
+        };
+        let (queries, facts) = match ask(queries(plan, &scope, engine, request.partitions_at_a_time)) {
+            Err(ServerError::Refused { why, .. }) if STRICT_MODE.iter().any(|words| why.contains(words)) => {
+                ask(strict_queries(plan, &scope, engine, request.partitions_at_a_time))?
+            }
+            outcome => outcome?,
+        };
         let first = queries.first().map(|query| query.sql.clone()).unwrap_or_default();
         let queries = u32::try_from(queries.len()).unwrap_or(u32::MAX);
         Ok(Answer { engine, version, query: first, queries, facts })

@@ -64,10 +64,13 @@ impl Session {
         let mut session = Self { address, transport, sequence: 0, handle: Value::Other, open: false };
         let (user, password) = config.credentials();
         let version = (1, Value::Int(PROTOCOL_VERSION));
+        // As JDBC sends the settings behind the `?` of its URL.
+        let settings = config.settings.iter().map(|(name, value)| (format!("set:hiveconf:{name}"), value.clone()));
+        let settings = (4, if config.settings.is_empty() { Value::Other } else { Value::Map(settings.collect()) });
         let request = if config.kerberos().is_some() {
-            fields([version])
+            fields([version, settings])
         } else {
-            fields([version, (2, text(user)), (3, text(password))])
+            fields([version, (2, text(user)), (3, text(password)), settings])
         };
         let answer = session.call("OpenSession", &request, CALL_TIME)?;
         let handle = answer.0.get(&3).cloned();
@@ -84,6 +87,9 @@ impl Session {
             Ok(answer.inner(2).and_then(|value| value.text(1)).unwrap_or_default())
         };
         let (name, version) = (info(ENGINE_NAME)?, info(ENGINE_VERSION)?);
+        if name.to_lowercase().contains("impala") {
+            return Err(self.refused("to be a witness", "it is Impala; expected Hive or Spark"));
+        }
         let engine = if name.to_lowercase().contains("spark") { LegacyEngine::Spark } else { LegacyEngine::Hive };
         Ok((engine, version))
     }

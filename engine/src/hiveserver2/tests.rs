@@ -120,6 +120,7 @@ fn config(address: SocketAddr, sasl: bool) -> HiveServer2 {
         tls: false,
         ca_file: None,
         engine: None,
+        settings: Default::default(),
     }
 }
 
@@ -174,6 +175,20 @@ fn what_the_engine_refuses_is_said_in_its_words_and_not_asked_again() {
     let failure = ask(wrong, 3_600).unwrap_err();
     assert!(failure.problem.why.contains("Error validating the login"), "{}", failure.problem.why);
     assert!(!format!("{failure:?}").contains("something else"));
+}
+
+#[test]
+fn a_query_that_strict_mode_refuses_is_asked_again_with_a_condition_on_the_partition() {
+    let (address, calls) = serve(true, Query::Fails("SemanticException No partition predicate for Alias \"t\""));
+    let warehouse = Warehouse::new();
+    let numbers: arrow::array::ArrayRef = Arc::new(arrow::array::Int32Array::from(vec![1]));
+    warehouse.add("dt=1/0", &arrow::array::RecordBatch::try_from_iter([("n", numbers)]).unwrap());
+    let plan = Arc::new(warehouse.plan("  validate: { witness: { connection: hs2 } }"));
+    let server = LegacyServer::new(config(address, true), Arc::default());
+    server.compute(&WitnessRequest { plan, ..request(60) }, &Cancel::default()).unwrap_err();
+    let asked = calls.try_iter().filter(|(call, _)| call == "ExecuteStatement");
+    let filtered: Vec<bool> = asked.map(|(_, call)| call.text(2).unwrap().contains("`dt` IS NOT NULL")).collect();
+    assert_eq!(filtered, [false, true]);
 }
 
 #[test]

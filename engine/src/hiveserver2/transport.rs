@@ -2,29 +2,46 @@
 //!
 //! In: a request's bytes, a deadline. Out: the answer's bytes as they come. Not here: what they mean (`message`).
 
+use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use reqwest::RequestBuilder;
+use reqwest::header::{COOKIE, HeaderMap, SET_COOKIE};
 use skein_model::connection::{HiveServer2, ServerAuthentication, Transport as Kind};
 
 use super::message::MAX_ANSWER_BYTES;
 use crate::io_runtime::IoRuntime;
-use crate::kerberos;
-use crate::outgoing::Resolver;
 use crate::transport::{Link, Stream};
+use crate::{kerberos, outgoing};
 
 /// How long a connection may take to come about; a login may take as long again.
 const CONNECT_TIME: Duration = Duration::from_secs(10);
+
+/// The server's cookies, which spare it a login for each request and keep a load balancer on one server.
+#[derive(Default)]
+pub(super) struct Cookies(BTreeMap<String, String>);
+
+impl Cookies {
+    fn keep(&mut self, headers: &HeaderMap) {
+        let pairs = headers.get_all(SET_COOKIE).iter().filter_map(|line| line.to_str().ok()?.split(';').next());
+        self.0.extend(pairs.filter_map(|pair| Some((pair.split_once('=')?.0.to_owned(), pair.to_owned()))));
+    }
+
+    fn add_to(&self, request: RequestBuilder) -> RequestBuilder {
+        let pairs: Vec<&str> = self.0.values().map(String::as_str).collect();
+        if pairs.is_empty() { request } else { request.header(COOKIE, pairs.join("; ")) }
+    }
+}
 
 /// A way to a server.
 pub(super) enum Transport {
     /// Messages over one connection.
     Binary(Link),
     /// Each message in a request of its own.
-    Http { client: reqwest::Client, config: Box<HiveServer2>, host: String, runtime: Arc<IoRuntime> },
+    Http { client: reqwest::Client, config: Box<HiveServer2>, host: String, runtime: Arc<IoRuntime>, cookies: Cookies },
 }
 
 impl Transport {
@@ -33,7 +50,13 @@ impl Transport {
         let place = config.destination().map_err(|unfit| io::Error::new(io::ErrorKind::InvalidInput, unfit))?;
         if config.transport == Kind::Http {
             let (client, runtime) = (http(config)?, Arc::clone(runtime));
-            return Ok(Self::Http { client, config: Box::new(config.clone()), host: place.host, runtime });
+            return Ok(Self::Http {
+                client,
+                config: Box::new(config.clone()),
+                host: place.host,
+                runtime,
+                cookies: Cookies::default(),
+            });
         }
         let address = (place.host.as_str(), place.port.unwrap_or_default());
         let mut stream =
@@ -54,10 +77,10 @@ impl Transport {
                 link.send(request, until)?;
                 Ok(Box::new(link))
             }
-            Self::Http { client, config, host, runtime } => {
+            Self::Http { client, config, host, runtime, cookies } => {
                 let scheme = if config.is_encrypted() { "https" } else { "http" };
                 let url = format!("{scheme}://{}/{}", config.address, config.http_path());
-                let sent = authorised(client.post(url), config, host)?
+                let sent = authorised(cookies.add_to(client.post(url)), config, host)?
                     .timeout(until.saturating_duration_since(Instant::now()))
                     .header("Content-Type", "application/x-thrift")
                     // Servers that protect browsers from each other's pages want it, whatever it says.
@@ -65,6 +88,7 @@ impl Transport {
                     .body(request.to_vec());
                 let body = runtime.wait(async {
                     let mut answer = sent.send().await.map_err(io::Error::other)?;
+                    cookies.keep(answer.headers());
                     let status = answer.status();
                     if !status.is_success() {
                         return Err(io::Error::new(kind_of(status), format!("HTTP {status}")));
@@ -100,15 +124,25 @@ fn kind_of(status: reqwest::StatusCode) -> io::ErrorKind {
 }
 
 fn http(config: &HiveServer2) -> io::Result<reqwest::Client> {
-    // Redirects are not followed: the password is for this server alone.
-    let mut builder = reqwest::Client::builder()
-        .connect_timeout(CONNECT_TIME)
-        .redirect(reqwest::redirect::Policy::none())
-        .dns_resolver(Arc::new(Resolver))
-        .user_agent(concat!("skein/", env!("CARGO_PKG_VERSION")));
+    let mut builder = outgoing::client();
     if let Some(path) = &config.ca_file {
         let all = reqwest::Certificate::from_pem_bundle(&std::fs::read(path)?).map_err(io::Error::other)?;
         builder = all.into_iter().fold(builder, reqwest::ClientBuilder::add_root_certificate);
     }
     builder.build().map_err(io::Error::other)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_newest_value_of_each_cookie_is_sent_back() {
+        let mut cookies = Cookies::default();
+        for line in ["hive.server2.auth=a=1; Path=/", "lb=2", "hive.server2.auth=a=3; HttpOnly"] {
+            cookies.keep(&[(SET_COOKIE, line.parse().unwrap())].into_iter().collect());
+        }
+        let request = cookies.add_to(reqwest::Client::new().post("http://127.0.0.1/")).build().unwrap();
+        assert_eq!(request.headers()[COOKIE], "hive.server2.auth=a=3; lb=2");
+    }
 }

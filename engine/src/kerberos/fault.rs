@@ -65,11 +65,16 @@ const LIBRARY: Fault = Fault {
     what: "its library is not installed",
     next: "Install libgssapi-krb5-2 (Debian, Ubuntu) or krb5-libs (Red Hat), and restart the node",
 };
+const INCLUDE: Fault = Fault {
+    what: "krb5.conf includes a file or folder that is missing",
+    next: "Create what its lines include and includedir name, or remove those lines",
+};
 const OTHER: Fault =
     Fault { what: "the login failed", next: "Start the node with KRB5_TRACE=/dev/stderr to see each step" };
 
 /// Words of MIT's library, in lower case. The first that is found counts.
-const WORDS: [(&str, Fault); 17] = [
+const WORDS: [(&str, Fault); 18] = [
+    ("included profile", INCLUDE),
     ("libgssapi_krb", LIBRARY),
     ("clock skew", CLOCK),
     ("not yet valid", CLOCK),

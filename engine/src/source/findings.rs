@@ -9,6 +9,7 @@ use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
 
 use super::location;
+use crate::files::ARCHIVED;
 use crate::progress::ReadProgress;
 
 /// Most problems of one code that are listed: a broken table of 10,000 files should still have a readable plan.
@@ -30,6 +31,8 @@ pub(crate) struct Findings {
     problems: Vec<Problem>,
     seen: BTreeMap<Code, usize>,
     notes: Vec<String>,
+    /// Archived objects, which share one problem.
+    archived: usize,
     progress: ReadProgress,
 }
 
@@ -44,7 +47,7 @@ impl Findings {
     /// Nothing found yet of `dataset`.
     pub(super) fn new(dataset: &TableName) -> Self {
         let (problems, seen, notes) = (Vec::new(), BTreeMap::new(), Vec::new());
-        Self { dataset: dataset.clone(), problems, seen, notes, progress: ReadProgress::default() }
+        Self { dataset: dataset.clone(), problems, seen, notes, archived: 0, progress: ReadProgress::default() }
     }
 
     /// The same, of an inspection that tells which files it reads.
@@ -70,6 +73,12 @@ impl Findings {
 
     /// Adds a problem that was made elsewhere.
     pub(super) fn add(&mut self, problem: Problem) {
+        if problem.why.contains(ARCHIVED) {
+            self.archived += 1;
+            if self.archived > 1 {
+                return;
+            }
+        }
         let seen = self.seen.entry(problem.code).or_default();
         *seen += 1;
         if *seen <= MAX_OF_ONE_CODE {
@@ -112,6 +121,10 @@ impl Findings {
 
     /// The lists.
     pub(super) fn finish(mut self) -> (Vec<Problem>, Vec<String>) {
+        if let Some(first) = self.problems.iter_mut().find(|problem| problem.why.contains(ARCHIVED)) {
+            first.why = format!("{} (archived objects that planning had to read: {})", first.why, self.archived);
+            first.next = location::RESTORE.to_owned();
+        }
         for (code, seen) in self.seen {
             if seen > MAX_OF_ONE_CODE {
                 self.notes.push(format!("{} more problems {code} are not listed.", seen - MAX_OF_ONE_CODE));

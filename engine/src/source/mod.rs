@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use skein_model::connection::{HiveFiles, HiveMetastore, HiveVersion};
+use skein_model::connection::{GlueSource, HiveFiles, HiveMetastore, HiveVersion};
 use skein_model::data_plane::Failure;
 use skein_model::follow::PartitionScope;
 use skein_model::ids::{ConnectionName, TableName};
@@ -37,9 +37,10 @@ use skein_model::problem::{Code, Problem};
 use skein_model::time::zone::Zone;
 
 use crate::files::Files;
+use crate::io_runtime::IoRuntime;
 use crate::progress::ReadProgress;
 pub use any::Source;
-use description::metastore::{self, MetastoreTables};
+use description::metastore::{self, GlueTables, MetastoreTables};
 use description::{Description, TableDescription, table_reading};
 use findings::Findings;
 pub use iceberg::IcebergSource;
@@ -60,10 +61,10 @@ pub fn table_locations(
     config: HiveMetastore,
     include: &[skein_model::glob::Glob],
 ) -> Result<BTreeSet<String>, Failure> {
-    MetastoreTables { config }.locations(|name| include.iter().any(|pattern| pattern.matches(name)))
+    MetastoreTables { config, glue: None }.locations(|name| include.iter().any(|pattern| pattern.matches(name)))
 }
 
-/// A connection of kind `hive-files` or `hive-metastore`.
+/// A connection of kind `hive-files`, `hive-metastore` or `glue`.
 #[derive(Debug)]
 pub struct HiveSource {
     connection: ConnectionName,
@@ -100,7 +101,22 @@ impl HiveSource {
     /// The connection `connection` to a metastore. Nothing is opened yet.
     #[must_use]
     pub fn of_metastore(connection: ConnectionName, config: HiveMetastore, files: Files) -> Self {
-        let origin = Origin::Metastore(MetastoreTables { config });
+        Self::of_tables(connection, MetastoreTables { config, glue: None }, files)
+    }
+
+    /// The connection `connection` to Glue. Nothing is opened yet.
+    pub(crate) fn of_glue(
+        connection: ConnectionName,
+        config: GlueSource,
+        files: Files,
+        runtime: Arc<IoRuntime>,
+    ) -> Self {
+        let glue = GlueTables::new(&config, runtime);
+        Self::of_tables(connection, MetastoreTables { config: config.reading(), glue: Some(Box::new(glue)) }, files)
+    }
+
+    fn of_tables(connection: ConnectionName, tables: MetastoreTables, files: Files) -> Self {
+        let origin = Origin::Metastore(tables);
         Self { connection, origin, places: files.into(), progress: ReadProgress::default(), layout: OnceLock::new() }
     }
 

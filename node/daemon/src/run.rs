@@ -104,6 +104,7 @@ async fn serve(
         log: Arc::new(kept),
         provider: provider.clone(),
         programs: Some(Arc::new(crate::programs::System)),
+        outbound: Arc::new(skein_node::env::system::SystemOutbound(config.outgoing_proxy.clone())),
         ..system.env(plane)
     };
     if let (Some(joining), Some(part)) = (joining, &config.fleet) {

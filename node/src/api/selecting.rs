@@ -16,7 +16,7 @@ use crate::config::Config;
 use crate::core::Core;
 
 /// Kinds of connections that datasets come from.
-pub(super) const SOURCE_KINDS: [&str; 3] = ["hive-files", "hive-metastore", "iceberg"];
+pub(super) const SOURCE_KINDS: [&str; 4] = ["hive-files", "hive-metastore", "glue", "iceberg"];
 /// Kinds of connections that they go to.
 pub(super) const TARGET_KINDS: [&str; 1] = ["iceberg"];
 

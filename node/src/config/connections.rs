@@ -45,7 +45,7 @@ pub(super) fn connections(
             errors.push(ConfigError::new(
                 &at,
                 "it is empty",
-                "write at least its kind: hive-files, hive-metastore, iceberg or hiveserver2",
+                "write at least its kind: hive-files, hive-metastore, glue, iceberg or hiveserver2",
             ));
         }
     }
@@ -66,6 +66,7 @@ fn of_kind(mut value: Value, at: &str, errors: &mut Vec<ConfigError>) -> Option<
     match kind.as_ref().and_then(Value::as_str) {
         Some("hive-files") => section(Some(value), at, errors).map(Connection::HiveFiles),
         Some("hive-metastore") => section(Some(value), at, errors).map(Connection::HiveMetastore),
+        Some("glue") => section(Some(value), at, errors).map(Connection::Glue),
         Some("iceberg") => section(Some(value), at, errors).map(Connection::Iceberg),
         Some("hiveserver2") => section(Some(value), at, errors).map(Connection::HiveServer2),
         _ => section(Some(whole), at, errors),
@@ -138,7 +139,24 @@ fn check_paths(at: &str, connection: &Connection, errors: &mut Vec<ConfigError>)
             let wrong = metastore.wrong().into_iter();
             errors.extend(wrong.map(|wrong| ConfigError::new(format!("{at}.{}", wrong.key), wrong.why, wrong.next)));
         }
+        Connection::Glue(glue) => {
+            let roots = glue.allowed_roots.iter().enumerate();
+            paths.extend(roots.map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str())));
+            paths.extend(moved_to(&glue.locations));
+            if glue.allowed_roots.is_empty() || !connection.file_systems().is_empty() {
+                let next = "name the buckets or folders that hold the tables: [s3://BUCKET]";
+                errors.push(ConfigError::new(format!("{at}.allowedRoots"), "it is empty, or on HDFS", next));
+            }
+        }
         Connection::Iceberg(iceberg) => {
+            if iceberg
+                .rest
+                .as_ref()
+                .is_some_and(|rest| rest.login.is_some() && (rest.token.is_some() || rest.credential.is_some()))
+            {
+                let why = "the catalog also has a token or a credential";
+                errors.push(ConfigError::new(format!("{at}.rest.login"), why, "keep one of them"));
+            }
             paths.extend(iceberg.catalog_file.iter().map(|path| ("catalogFile".to_owned(), path.as_str())));
             paths.push(("warehouse".to_owned(), &iceberg.warehouse));
             let roots = iceberg.allowed_roots.iter().enumerate();
@@ -161,7 +179,7 @@ fn check_paths(at: &str, connection: &Connection, errors: &mut Vec<ConfigError>)
             }
             if iceberg.catalog().is_none() {
                 let why = "it names no catalog, or more than one";
-                errors.push(ConfigError::new(at, why, "write one of catalogFile, rest, postgres and hive"));
+                errors.push(ConfigError::new(at, why, "write one of catalogFile, rest, postgres, hive and glue"));
             }
         }
         Connection::HiveServer2(server) => {
@@ -169,6 +187,10 @@ fn check_paths(at: &str, connection: &Connection, errors: &mut Vec<ConfigError>)
             let wrong = server.wrong().into_iter();
             errors.extend(wrong.map(|wrong| ConfigError::new(format!("{at}.{}", wrong.key), wrong.why, wrong.next)));
         }
+    }
+    let section = if matches!(connection, Connection::Glue(_)) { "" } else { ".glue" };
+    for wrong in connection.glue().iter().flat_map(|glue| glue.wrong()) {
+        errors.push(ConfigError::new(format!("{at}{section}.{}", wrong.key), wrong.why, wrong.next));
     }
     let hadoop = connection.hadoop();
     for (key, path) in [
@@ -243,6 +265,7 @@ fn check_apart(connections: &Connections, errors: &mut Vec<ConfigError>) {
             let read: &[String] = match source {
                 Connection::HiveFiles(source) => std::slice::from_ref(&source.warehouse),
                 Connection::HiveMetastore(source) => &source.allowed_roots,
+                Connection::Glue(source) => &source.allowed_roots,
                 Connection::Iceberg(_) | Connection::HiveServer2(_) => continue,
             };
             let warehouse = Some(("warehouse", &target.warehouse));

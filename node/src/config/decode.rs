@@ -18,8 +18,8 @@ use super::listening::{Given, listening};
 use super::outside::alerts::alerts;
 use super::outside::data_catalogs::data_catalogs;
 use super::outside::messages::messages;
-use super::outside::public_url;
 use super::outside::sign_in::sign_in;
+use super::outside::{check_proxy, public_url};
 use super::portals::portals;
 use super::reference::{Reference, resolve};
 use super::scaling::scaling;
@@ -43,6 +43,8 @@ struct NodeSection {
     name: Option<String>,
     #[serde(default)]
     public_url: Option<String>,
+    #[serde(default)]
+    outgoing_proxy: Option<crate::host::Proxy>,
     #[serde(default)]
     listen: Option<String>,
     #[serde(default)]
@@ -176,6 +178,7 @@ fn decode(
         slots: slots_within(node.slots, slots, &mut errors),
         batch_memory_bytes: batch_memory(node.batch_memory.as_ref(), &mut errors),
         tombstone_millis: tombstone(node.tombstone_seconds, &connections, &mut errors),
+        outgoing_proxy: node.outgoing_proxy.inspect(|proxy| check_proxy(proxy, &mut errors)),
         data_catalogs: data_catalogs(sections.data_catalogs, &connections, lookup, &mut errors),
         connections,
         connection_rules,

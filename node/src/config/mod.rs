@@ -104,6 +104,8 @@ pub struct Config {
     pub scaling: Option<ScalingConfig>,
     /// Whom the node tells when something needs a person.
     pub alerts: Option<AlertConfig>,
+    /// The proxy of calls to chats, the identity provider and other services outside.
+    pub outgoing_proxy: Option<crate::host::Proxy>,
     /// The data catalogs that are told of migrations.
     pub data_catalogs: Vec<DataCatalog>,
     /// How the agent works.
@@ -174,6 +176,7 @@ impl Config {
             fleet: None,
             scaling: None,
             alerts: None,
+            outgoing_proxy: None,
             data_catalogs: Vec::new(),
             agent: AgentConfig::default(),
             checks: Checks::default(),

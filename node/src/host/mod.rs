@@ -20,8 +20,8 @@ pub use files::{FileMode, MAX_NODE_FILE_BYTES, NodeFiles};
 pub use log::{LogLines, NoLog};
 pub use network::{ByteStream, HttpListener, Network, StreamListener};
 pub use outbound::{
-    MAX_OUTBOUND_ANSWER_BYTES, Mail, MailServer, MailTls, Outbound, OutboundAnswer, OutboundCall, OutboundError,
-    OutboundMethod,
+    LASTING_REFUSAL, MAX_OUTBOUND_ANSWER_BYTES, Mail, MailServer, MailTls, Outbound, OutboundAnswer, OutboundCall,
+    OutboundError, OutboundMethod, Proxy,
 };
 pub use programs::{ProgramCall, Programs};
 pub use provider::{Invitation, Provider};

@@ -48,6 +48,20 @@ impl fmt::Debug for OutboundCall {
     }
 }
 
+/// How the error of a mail server's reply 5xx begins.
+pub const LASTING_REFUSAL: &str = "the mail server refuses";
+
+/// An HTTP proxy for calls over HTTPS.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Proxy {
+    /// Its URL, with user and password if it wants them.
+    pub url: skein_protocol::secret::Secret,
+    /// Hosts and domains that are called directly.
+    #[serde(default)]
+    pub except: Vec<String>,
+}
+
 /// What the other side answered.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OutboundAnswer {

@@ -8,12 +8,14 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use skein_protocol::alert::retry_after;
 use skein_protocol::hash::Hash256;
+use skein_protocol::ledger::fold::Fold;
 use skein_protocol::ledger::outbox::{QueuedMessage, Recipient};
 use skein_protocol::ledger::{Entry, State};
+use skein_protocol::wire::Format;
 use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
-use super::delivery::{TIMEOUT, send};
+use super::delivery::{TIMEOUT, Undelivered, send};
 use crate::config::MessagesConfig;
 use crate::core::Core;
 
@@ -22,6 +24,12 @@ const PACE: Duration = Duration::from_secs(1);
 const DELIVERIES_AT_ONCE: usize = 8;
 /// A new leader sends nothing for this long: its predecessor may have a delivery under way, and must record it first.
 const HANDOVER: Duration = Duration::from_secs(TIMEOUT.as_secs() + 5);
+/// The pause after a lasting refusal, and the longest that a receiver can ask for. A wrong password must not lock an account.
+const AFTER_REFUSAL: Duration = Duration::from_secs(900);
+/// From this refusal in a row on, a refused message is dropped.
+const REFUSALS: u32 = 3;
+/// The first format that can record that.
+const DROPS_REFUSED: Format = Format(7);
 
 /// How one attempt ended.
 enum Attempt {
@@ -31,7 +39,7 @@ enum Attempt {
     Unrecorded,
     /// This node could not confirm that it leads.
     Skipped,
-    Failed(String),
+    Failed(Undelivered),
 }
 
 #[derive(Default)]
@@ -41,6 +49,8 @@ struct Courier {
     busy: BTreeSet<Recipient>,
     /// Failures in a row, and the monotonic time of the next attempt.
     resting: BTreeMap<Recipient, (u32, Duration)>,
+    /// Lasting refusals in a row.
+    refusals: BTreeMap<Recipient, u32>,
     /// Delivered messages that must be recorded, and not sent again.
     unrecorded: BTreeSet<Hash256>,
 }
@@ -56,7 +66,8 @@ pub(super) async fn run(core: Arc<Core>, config: Arc<MessagesConfig>, mut stops:
             _ = ticks.tick() => {
                 for message in courier.due(&core) {
                     let delivered = courier.unrecorded.contains(&message.id);
-                    under_way.push(attempt(&core, &config, message, delivered));
+                    let is_last = courier.refusals.get(&message.to).is_some_and(|count| count + 1 >= REFUSALS);
+                    under_way.push(attempt(&core, &config, message, (delivered, is_last)));
                 }
             }
         }
@@ -88,13 +99,18 @@ impl Courier {
 
     fn ended(&mut self, core: &Core, message: QueuedMessage, outcome: Attempt) {
         self.busy.remove(&message.to);
+        if matches!(outcome, Attempt::Recorded | Attempt::Unrecorded) {
+            self.refusals.remove(&message.to);
+        }
         match outcome {
             Attempt::Recorded => drop(self.resting.remove(&message.to)),
             Attempt::Unrecorded => drop(self.unrecorded.insert(message.id)),
             Attempt::Skipped => {}
-            Attempt::Failed(why) => {
+            Attempt::Failed(Undelivered { why, is_lasting, retry_after: asked }) => {
                 let failures = self.resting.get(&message.to).map_or(1, |(failures, _)| failures.saturating_add(1));
-                let pause = retry_after(failures, core.random());
+                *self.refusals.entry(message.to.clone()).or_default() += u32::from(is_lasting);
+                let least = if is_lasting { AFTER_REFUSAL } else { asked.unwrap_or_default().min(AFTER_REFUSAL) };
+                let pause = retry_after(failures, core.random()).max(least.as_secs() * 1000);
                 tracing::warn!(receiver = %message.to, failures, pause_millis = pause, %why, "a message was not delivered");
                 self.resting.insert(message.to, (failures, core.env.clock.monotonic() + Duration::from_millis(pause)));
             }
@@ -106,7 +122,7 @@ async fn attempt(
     core: &Core,
     config: &MessagesConfig,
     message: QueuedMessage,
-    delivered: bool,
+    (delivered, is_last): (bool, bool),
 ) -> (QueuedMessage, Attempt) {
     if !delivered {
         // A leader that is cut off believes that it leads for a while, and its outbox may be out of date.
@@ -114,8 +130,16 @@ async fn attempt(
         if !core.ledger.read_current(waits).await.is_ok_and(|waits| waits && core.ledger.is_leader()) {
             return (message, Attempt::Skipped);
         }
-        if let Err(why) = send(core, config, &message).await {
-            return (message, Attempt::Failed(why));
+        if let Err(undelivered) = send(core, config, &message).await {
+            if is_last && undelivered.is_lasting && core.ledger.read(Fold::format) >= DROPS_REFUSED {
+                match core.record(Entry::MessageRefused { message: message.id }).await {
+                    Ok(_) => {
+                        tracing::error!(receiver = %message.to, why = undelivered.why, "a refused message was dropped")
+                    }
+                    Err(error) => tracing::warn!(%error, "a refusal was not recorded; the message is sent again"),
+                }
+            }
+            return (message, Attempt::Failed(undelivered));
         }
     }
     match core.record(Entry::MessageSent { message: message.id }).await {

@@ -9,13 +9,31 @@ use skein_protocol::secret::Secrets;
 use crate::alert::{DELIVERY_HEADER, refusal};
 use crate::config::MessagesConfig;
 use crate::core::Core;
-use crate::host::{Mail, OutboundCall, OutboundMethod};
+use crate::host::{LASTING_REFUSAL, Mail, OutboundCall, OutboundMethod};
 
 /// A receiver that has not answered after this time did not get the message.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Sends a message once. The error says why it was not delivered, without secrets.
-pub(crate) async fn send(core: &Core, config: &MessagesConfig, message: &QueuedMessage) -> Result<(), String> {
+/// Why a message was not delivered.
+#[derive(Debug, thiserror::Error)]
+#[error("{why}")]
+pub(crate) struct Undelivered {
+    /// Without secrets.
+    pub(crate) why: String,
+    /// Whether the receiver would refuse the same attempt again.
+    pub(super) is_lasting: bool,
+    /// The wait that the receiver asks for.
+    pub(super) retry_after: Option<Duration>,
+}
+
+impl From<String> for Undelivered {
+    fn from(why: String) -> Self {
+        Self { is_lasting: why.starts_with(LASTING_REFUSAL), why, retry_after: None }
+    }
+}
+
+/// Sends a message once.
+pub(crate) async fn send(core: &Core, config: &MessagesConfig, message: &QueuedMessage) -> Result<(), Undelivered> {
     let QueuedMessage { id, to, at_millis, text } = message;
     let is_configured = config.rules.iter().any(|rule| rule.receiver == to.receiver);
     match (&to.address, &config.smtp, config.webhooks.get(&to.receiver)) {
@@ -32,7 +50,7 @@ pub(crate) async fn send(core: &Core, config: &MessagesConfig, message: &QueuedM
             let secrets = Secrets::new(server.login.iter().map(|(_, password)| password.as_str()));
             core.env.outbound.mail(server, mail).await.map_err(|error| secrets.hide(&error.to_string()))?;
         }
-        (None, _, Some(url)) => {
+        (None, _, Some((chat, url))) => {
             let call = OutboundCall {
                 method: OutboundMethod::Deliver,
                 url: url.expose().to_owned(),
@@ -40,14 +58,17 @@ pub(crate) async fn send(core: &Core, config: &MessagesConfig, message: &QueuedM
                     ("content-type".to_owned(), "application/json".to_owned()),
                     (DELIVERY_HEADER.to_owned(), id.to_string()),
                 ],
-                body: render::slack(text, &config.public_url).to_string().into_bytes(),
+                body: chat.body(text, &config.public_url).to_string().into_bytes(),
                 authorities: config.authorities.clone(),
                 timeout: TIMEOUT,
             };
             let answer = core.env.outbound.call(call).await.map_err(|error| error.to_string())?;
-            refusal(&answer, url.expose(), "").map_or(Ok(()), Err)?;
+            if let Some(why) = refusal(&answer, url.expose(), "") {
+                let is_lasting = (400..500).contains(&answer.status) && ![408, 409, 425, 429].contains(&answer.status);
+                return Err(Undelivered { why, is_lasting, retry_after: answer.retry_after });
+            }
         }
-        _ => return Err("this node's configuration has no such receiver".to_owned()),
+        _ => return Err("this node's configuration has no such receiver".to_owned().into()),
     }
     tracing::info!(receiver = %to, delivery = %id, "message delivered");
     Ok(())

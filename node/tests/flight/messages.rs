@@ -180,3 +180,54 @@ fn a_table_that_stays_behind_for_longer_than_max_lag_is_one_message() {
         assert_eq!(site.get("/v1/migrations/db.a").await["row"]["follow"]["isOverdue"], false);
     });
 }
+
+#[test]
+fn a_message_that_is_refused_for_good_is_dropped_after_three_slow_attempts() {
+    simulate(async {
+        let (ground, outbound) = (ground(), |ground: &Ground| ground.host.outbound.calls().len());
+        (0..9).for_each(|_| ground.host.outbound.answer_next(Ok(404)));
+        add_tables(&ground.world, &["a"], 1, 1);
+        let site = ground.start(DAWN).await.unwrap();
+        site.apply(&policy("")).await;
+        sleep(HOUR / 6).await;
+        assert_eq!(outbound(&ground), 1);
+        sleep(HOUR).await;
+        let metrics = site.call(Method::GET, "/metrics", "").await.1;
+        assert!(
+            metrics.contains("\nskein_messages_waiting 0\n") && metrics.contains("\nskein_messages_dropped_total 1\n")
+        );
+        assert_eq!(outbound(&ground), 3);
+    });
+}
+
+#[test]
+fn teams_gets_a_card_and_google_chat_gets_no_field_but_its_text() {
+    simulate(async {
+        let mut ground = Ground::new(5);
+        let text = "node: { dataDir: /data, publicUrl: 'https://skein.example' }
+messages: { receivers: [{ name: a, msTeams: 'https://teams.example/x' }, { name: b, googleChat: 'https://google.example/x' }] }";
+        ground.config.messages = parse(text, 1, &|_| Err(String::new())).unwrap().messages;
+        add_tables(&ground.world, &["a"], 1, 1);
+        let hostile = skein_protocol::problem::Problem::new(
+            Code::CastFailed,
+            "it",
+            "<users/all> [x](https://evil.example)",
+            "look",
+        );
+        ground.world.fault(Fault::once(Call::RunBatch, Effect::Fail(Failure::permanent(hostile))));
+        let site = ground.start(DAWN).await.unwrap();
+        site.apply(&policy("")).await;
+        sleep(HOUR).await;
+        let body = |host: &str| {
+            let call = ground.host.outbound.calls().into_iter().find(|call| call.url.contains(host)).unwrap();
+            serde_json::from_slice::<Value>(&call.body).unwrap()
+        };
+        let (card, google) = (body("teams")["attachments"][0]["content"].take(), body("google"));
+        assert_eq!(card["body"][0]["inlines"][0]["text"], "db.a is quarantined: CAST_FAILED");
+        assert!(card["body"].as_array().unwrap().iter().all(|block| block["inlines"][0]["type"] == "TextRun"));
+        assert!(
+            google.as_object().unwrap().len() == 1 && google["text"].as_str().unwrap().contains("‹users/all›"),
+            "{google}"
+        );
+    });
+}

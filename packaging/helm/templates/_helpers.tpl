@@ -58,7 +58,13 @@ tokens:
 {{- $ := first . }}{{ $name := last . }}{{ $role := index $.Values $name -}}
 metadata:
   labels: {{- include "skein.selector" . | nindent 4 }}
+    {{- range $key, $value := $.Values.podLabels }}
+    {{ $key | quote }}: {{ $value | toString | quote }}
+    {{- end }}
   annotations:
+    {{- range $key, $value := $.Values.podAnnotations }}
+    {{ $key | quote }}: {{ $value | toString | quote }}
+    {{- end }}
     checksum/config: {{ include "skein.config" . | sha256sum }}
 spec:
   serviceAccountName: {{ $.Release.Name }}-{{ $name }}
@@ -80,8 +86,11 @@ spec:
   {{- end }}
   securityContext:
     runAsNonRoot: true
+    {{- /* OpenShift assigns both from the project's range, and refuses others. */}}
+    {{- if not (or $.Values.openShift ($.Capabilities.APIVersions.Has "security.openshift.io/v1")) }}
     runAsUser: 7400
     fsGroup: 7400
+    {{- end }}
     fsGroupChangePolicy: OnRootMismatch
     seccompProfile: { type: RuntimeDefault }
   containers:

@@ -1,7 +1,9 @@
 {{- /* Skein has applied its own hysteresis, so the autoscaler follows at once. */}}
 {{- define "skein.behavior" -}}
-scaleUp: { stabilizationWindowSeconds: 0, policies: [{ type: Pods, value: 1000, periodSeconds: 15 }] }
-scaleDown: { stabilizationWindowSeconds: 0 }
+{{- /* Without this field the autoscaler ignores steps of a tenth or less. */}}
+{{- $exact := ternary ", tolerance: '0'" "" .Values.scaling.exact -}}
+scaleUp: { stabilizationWindowSeconds: 0{{ $exact }}, policies: [{ type: Pods, value: 1000, periodSeconds: 15 }] }
+scaleDown: { stabilizationWindowSeconds: 0{{ $exact }} }
 {{- end }}
 {{- if eq .Values.scaling.by "keda" }}
 {{- /* From 2.18 on KEDA trusts the authority only in the mode tls, which demands a pair; earlier versions take no list of modes. */}}

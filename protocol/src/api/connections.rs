@@ -11,7 +11,7 @@ use crate::ids::{ConnectionName, PolicyName, TableName};
 pub struct ConnectionRow {
     /// As policies name it.
     pub name: ConnectionName,
-    /// `hive-files`, `hive-metastore` or `iceberg`.
+    /// `hive-files`, `hive-metastore`, `glue` or `iceberg`.
     pub kind: String,
     /// Its kind and location, in a few words.
     pub about: String,

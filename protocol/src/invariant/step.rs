@@ -154,6 +154,7 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::NodeNamed { .. }
         | Entry::MessagesQueued { .. }
         | Entry::MessageSent { .. }
+        | Entry::MessageRefused { .. }
         | Entry::ViewSaved { .. }
         | Entry::ProposalMade { .. }
         | Entry::ProposalDismissed { .. }

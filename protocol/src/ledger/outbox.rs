@@ -136,6 +136,12 @@ pub(super) fn queued(
     Ok(Answer::Applied)
 }
 
+pub(super) fn refused(state: &mut State, id: Hash256) -> Answer {
+    let answer = sent(state, id);
+    state.outbox.dropped += u64::from(answer == Answer::Applied);
+    answer
+}
+
 pub(super) fn sent(state: &mut State, id: Hash256) -> Answer {
     let before = state.outbox.waiting.len();
     state.outbox.waiting.retain(|message| message.id != id);

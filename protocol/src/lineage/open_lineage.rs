@@ -171,10 +171,13 @@ impl LineageRun<'_> {
         if let Some(address) = connection.metastore().and_then(|service| service.addresses().into_iter().next()) {
             return Some(address.to_string().replacen("thrift:", "hive:", 1));
         }
+        if let Some(glue) = connection.glue() {
+            return Some(format!("arn:aws:glue:{}:{}", glue.region?, glue.catalog_id?));
+        }
         let warehouse = match connection {
             Connection::Iceberg(iceberg) => iceberg.rest.as_ref().map_or(&iceberg.warehouse, |rest| &rest.uri),
             Connection::HiveFiles(files) => &files.warehouse,
-            Connection::HiveMetastore(_) | Connection::HiveServer2(_) => return None,
+            Connection::HiveMetastore(_) | Connection::HiveServer2(_) | Connection::Glue(_) => return None,
         };
         let scheme = if warehouse.starts_with('/') { "file:" } else { "" };
         Some(format!("{scheme}{}", warehouse.trim_end_matches('/')))
@@ -182,6 +185,8 @@ impl LineageRun<'_> {
 
     fn dataset(&self, location: &str, (connection, table): (&ConnectionName, &TableName), mut facets: Facets) -> Value {
         if let Some(catalog) = self.catalog(connection).filter(|_| self.settings.symlinks) {
+            let is_glue = catalog.starts_with("arn:");
+            let table = if is_glue { format!("table/{}/{}", table.database, table.table) } else { table.to_string() };
             let identifiers = json!({ "identifiers": [{ "namespace": catalog, "name": table, "type": "TABLE" }] });
             facets.add("symlinks", ("1-0-1", "SymlinksDatasetFacet"), identifiers);
         }

@@ -4,7 +4,47 @@ use serde_json::{Value, json};
 
 use crate::ledger::outbox::MessageText;
 
-/// The body of a call to an incoming webhook of Slack, or of a chat that reads the same. `site` is the console's origin.
+/// A chat with incoming webhooks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Chat {
+    /// Slack, or a chat that reads the same.
+    Slack,
+    /// A workflow of Microsoft Teams.
+    MsTeams,
+    /// Google Chat.
+    Google,
+}
+
+impl Chat {
+    /// The body of a call to its webhook. `site` is the console's origin.
+    #[must_use]
+    pub fn body(self, text: &MessageText, site: &str) -> Value {
+        match self {
+            Self::Slack => slack(text, site),
+            Self::MsTeams => adaptive_card(text, site),
+            Self::Google => google_chat(text, site),
+        }
+    }
+}
+
+/// A workflow accepts any body and delivers only cards. A `TextRun` is never read as Markdown.
+fn adaptive_card(text: &MessageText, site: &str) -> Value {
+    let block = |line: &str, weight: &str| json!({ "type": "RichTextBlock", "inlines": [{ "type": "TextRun", "text": one_line(line), "weight": weight }] });
+    let mut body = vec![block(&text.title, "Bolder")];
+    body.extend(text.details.iter().chain([&format!("Next: {}", text.next)]).map(|line| block(line, "Default")));
+    let open = json!({ "type": "Action.OpenUrl", "title": "Open in Skein", "url": format!("{site}{}", text.page) });
+    let card = json!({ "type": "AdaptiveCard", "version": "1.4", "body": body, "actions": [open] });
+    json!({ "type": "message", "attachments": [{ "contentType": "application/vnd.microsoft.card.adaptive", "content": card }] })
+}
+
+/// Google Chat refuses unknown fields, and has no escapes for the brackets of its links and mentions.
+fn google_chat(text: &MessageText, site: &str) -> Value {
+    let inert = |line: &String| one_line(line).replace('<', "‹").replace('>', "›").replace('`', "'");
+    let (details, page) = (text.details.iter().map(inert).collect::<Vec<_>>().join("\n"), &text.page);
+    json!({ "text": format!("<{site}{page}|{}>\n```\n{details}\n```\nNext: {}", inert(&text.title), inert(&text.next)) })
+}
+
+/// The body for Slack.
 #[must_use]
 pub fn slack(text: &MessageText, site: &str) -> Value {
     let details: Vec<String> = text.details.iter().map(|line| inert(line).replace('`', "'")).collect();

@@ -172,6 +172,11 @@ pub fn readers(connection: &IcebergTarget, target: &TableName, metadata_location
             let kerberos = kerberos.map_or("", |_| ", **{\"hive.kerberos-authentication\": \"true\"}");
             (connection.catalog_name.as_str(), format!("{uri}, warehouse={}{kerberos}", python(&warehouse)))
         }
+        Some(IcebergCatalog::Glue(glue)) => {
+            let given = [("region", &glue.region), ("id", &glue.catalog_id), ("endpoint", &glue.endpoint)];
+            let given = given.map(|(key, value)| Some(format!("\"glue.{key}\": {}", python(value.as_ref()?))));
+            ("glue", format!("type=\"glue\", **{{{}}}", given.into_iter().flatten().collect::<Vec<_>>().join(", ")))
+        }
         Some(IcebergCatalog::Sqlite(file)) => {
             let uri = format!("type=\"sql\", uri={}", python(&format!("sqlite:///{file}")));
             (connection.catalog_name.as_str(), format!("{uri}, warehouse={}", python(&warehouse)))

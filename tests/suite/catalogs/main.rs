@@ -4,6 +4,7 @@
 
 mod contract;
 mod cut;
+mod glue;
 mod lake;
 mod place;
 mod process;
@@ -66,9 +67,26 @@ macro_rules! remote_pairs {
 }
 
 pairs!(sqlite_on_disk, postgres_on_disk, hive_on_disk, rest_on_s3, vended_rest_on_s3, sqlite_on_s3, postgres_on_s3);
-remote_pairs!(postgres_on_disk, hive_on_disk, rest_on_s3);
+pairs!(glue_on_disk, ministack_on_disk, java_rest_on_disk);
+remote_pairs!(postgres_on_disk, hive_on_disk, rest_on_s3, glue_on_disk);
 
 #[test]
 fn a_table_whose_answers_to_uploads_are_lost_is_written_once() {
     contract::a_table_whose_answers_to_uploads_are_lost_is_written_once(Place::sqlite_on_s3());
+}
+
+#[test]
+#[ignore = "downloads Nessie and Java 21"]
+fn nessie_keeps_the_contract() {
+    for clause in [
+        contract::a_table_is_written_read_and_found_by_others,
+        contract::a_published_table_is_a_source_and_a_tombstone_is_none,
+        contract::of_many_who_register_at_once_one_wins,
+        contract::a_withdrawn_table_stays_withdrawn_whatever_comes_late,
+        contract::a_name_that_points_elsewhere_is_left_alone,
+        process::migrated_taken_back_and_migrated_again,
+    ] {
+        clause(&Place::nessie_on_s3());
+    }
+    contract::a_step_whose_answer_is_lost_is_neither_done_nor_undone(Place::nessie_on_s3());
 }

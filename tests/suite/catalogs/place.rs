@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::process::{Command, Stdio};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -18,6 +19,10 @@ static POSTGRES: LazyLock<Service> = LazyLock::new(|| Service::start("postgres")
 static METASTORE: LazyLock<Service> = LazyLock::new(|| Service::start("metastore"));
 /// Its tables are those of Java's first version.
 static OLD_POSTGRES: LazyLock<Service> = LazyLock::new(|| Service::start("postgres"));
+pub(crate) static MOTO: LazyLock<Service> = LazyLock::new(|| Service::start("moto"));
+static MINISTACK: LazyLock<Service> = LazyLock::new(|| Service::start("ministack"));
+static JAVA_REST: LazyLock<Service> = LazyLock::new(|| Service::start("rest"));
+static NESSIE: LazyLock<Service> = LazyLock::new(|| Service::start_with("nessie", &[STORE.listens()]));
 static NUMBERS: AtomicU32 = AtomicU32::new(0);
 
 /// A pair, with a world whose warehouse has the source.
@@ -34,15 +39,11 @@ pub(crate) struct Place {
 
 impl Place {
     pub(crate) fn sqlite_on_disk() -> Self {
-        let place = Self::empty();
-        let warehouse = place.world.lake().display().to_string();
-        place.on_disk(warehouse).sqlite()
+        Self::in_a_folder().sqlite()
     }
 
     pub(crate) fn postgres_on_disk() -> Self {
-        let place = Self::empty();
-        let warehouse = place.world.lake().display().to_string();
-        place.on_disk(warehouse).postgres()
+        Self::in_a_folder().postgres()
     }
 
     /// The same, but Java's `JdbcCatalog` has made the tables of the catalog, in its schema `version`.
@@ -72,13 +73,53 @@ impl Place {
     /// A metastore makes the folders of its tables itself, which needs classes for S3 that the one of the tests does not have: on
     /// disk alone.
     pub(crate) fn hive_on_disk() -> Self {
-        let place = Self::empty();
-        let warehouse = place.world.lake().display().to_string();
-        let mut place = place.on_disk(warehouse);
+        let mut place = Self::in_a_folder();
         let uri = METASTORE.text("uri");
         place.target.hive = serde_json::from_value(json!({ "uris": [uri] })).map(Some).expect("it is a configuration");
         place.say("type", "hive").say("uri", uri);
         place
+    }
+
+    pub(crate) fn glue_on_disk() -> Self {
+        Self::in_a_folder().glue(&MOTO)
+    }
+
+    pub(crate) fn ministack_on_disk() -> Self {
+        Self::in_a_folder().glue(&MINISTACK)
+    }
+
+    pub(crate) fn glue_on_s3() -> Self {
+        Self::empty().on_s3().glue(&MOTO)
+    }
+
+    /// Iceberg's own REST server.
+    pub(crate) fn java_rest_on_disk() -> Self {
+        let (mut place, uri) = (Self::in_a_folder(), JAVA_REST.text("uri"));
+        place.target.rest = serde_json::from_value(json!({ "uri": uri })).expect("it is a configuration");
+        place.say("type", "rest").say("uri", uri);
+        place
+    }
+
+    pub(crate) fn nessie_on_s3() -> Self {
+        let (mut place, uri) = (Self::empty().on_s3(), NESSIE.text("uri"));
+        place.target.rest = serde_json::from_value(json!({ "uri": uri })).expect("it is a configuration");
+        place.say("type", "rest").say("uri", uri);
+        place
+    }
+
+    fn in_a_folder() -> Self {
+        let place = Self::empty();
+        let warehouse = place.world.lake().display().to_string();
+        place.on_disk(warehouse)
+    }
+
+    fn glue(mut self, aws: &Service) -> Self {
+        let url = aws.text("url");
+        self.target.glue = serde_json::from_value(json!({ "endpoint": url })).expect("it is a configuration");
+        self.target.storage.append(&mut serde_json::from_value(aws_keys()).expect("they are options"));
+        self.say("type", "glue").say("glue.endpoint", url).say("glue.region", "us-east-1");
+        self.say("glue.access-key-id", "tester").say("glue.secret-access-key", "secret-of-the-test");
+        self
     }
 
     pub(crate) fn sqlite_on_s3() -> Self {
@@ -155,11 +196,15 @@ impl Place {
     /// The same place, but one of its services is reached through another address.
     pub(crate) fn catalog_through(&mut self, address: &str) {
         if let Some(rest) = &mut self.target.rest {
-            rest.uri = format!("http://{address}");
+            let path = rest.uri.splitn(4, '/').nth(3).unwrap_or_default();
+            rest.uri = format!("http://{address}/{path}");
         }
         if let Some(postgres) = &mut self.target.postgres {
             let (host, port) = address.split_once(':').expect("host and port");
             postgres.url = Secret::new(format!("postgresql://postgres@{host}:{port}/postgres?sslmode=disable"));
+        }
+        if let Some(glue) = &mut self.target.glue {
+            glue.endpoint = Some(format!("http://{address}"));
         }
         if let Some(hive) = &mut self.target.hive {
             hive.uris = vec![format!("thrift://{address}")];
@@ -169,8 +214,9 @@ impl Place {
     /// Where the catalog listens: a TCP address or the path of a socket.
     pub(crate) fn catalog_listens(&self) -> String {
         match (&self.target.rest, &self.target.hive) {
-            (Some(rest), _) => rest.uri.trim_start_matches("http://").to_owned(),
+            (Some(rest), _) => rest.uri.split('/').nth(2).expect("it has a host").to_owned(),
             (_, Some(hive)) => hive.uris[0].trim_start_matches("thrift://").to_owned(),
+            _ if self.target.glue.is_some() => MOTO.text("url").trim_start_matches("http://").to_owned(),
             (None, None) => socket(POSTGRES.text("url")),
         }
     }
@@ -188,15 +234,28 @@ impl Place {
     /// The table has its source's rows, as two pairs of independent readers find; `more` says what was to be changed.
     #[track_caller]
     pub(crate) fn assert_agrees(&self, more: &[&str]) {
-        let (catalog, warehouse) =
-            (self.catalog_file().display().to_string(), self.world.warehouse().display().to_string());
-        let name = format!("{}.t", self.database);
-        let mut arguments = vec!["--warehouse", &warehouse, "--catalog", &catalog, "--table", &name];
-        arguments.extend(more);
-        let (code, report) = self.world.readers.run("compare.py", &arguments, "");
-        assert_eq!(code, 0, "{report}");
+        let (warehouse, name) = (self.world.warehouse().display().to_string(), format!("{}.t", self.database));
+        let report = self.run("compare.py", &[&["--warehouse", &warehouse, "--table", &name], more].concat());
         let report: Value = serde_json::from_str(&report).expect("it prints JSON");
         assert_eq!(report["totals"]["agree"], 1, "{report:#}");
+    }
+
+    /// Runs a program of the readers on the catalog, and returns what it prints.
+    #[track_caller]
+    pub(crate) fn run(&self, program: &str, arguments: &[&str]) -> String {
+        let catalog = self.catalog_file().display().to_string();
+        let arguments = [&["--catalog", &catalog], arguments].concat();
+        let (code, printed) = if self.target.glue.is_some() {
+            // Only the stand-in's Python has the library of AWS.
+            let program = format!("{}/python/{program}", env!("CARGO_MANIFEST_DIR"));
+            let mut python = Command::new(MOTO.text("python"));
+            let output = python.arg(program).args(arguments).stderr(Stdio::inherit()).output().expect("Python starts");
+            (output.status.code().unwrap_or(-1), String::from_utf8_lossy(&output.stdout).into_owned())
+        } else {
+            self.world.readers.run(program, &arguments, "")
+        };
+        assert_eq!(code, 0, "{printed}");
+        printed
     }
 
     /// The target connection for a node's configuration.
@@ -221,6 +280,11 @@ impl Place {
         self.properties.insert(name.to_owned(), value.to_owned());
         self
     }
+}
+
+/// The keys that the stand-ins of AWS accept.
+pub(crate) fn aws_keys() -> Value {
+    json!({ "aws_access_key_id": "tester", "aws_secret_access_key": "secret-of-the-test", "aws_region": "us-east-1" })
 }
 
 /// The socket that a database of the tests listens at.

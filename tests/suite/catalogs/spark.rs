@@ -27,6 +27,8 @@ impl Session {
         let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("python/spark/iceberg_spark.py");
         let mut process = Command::new(spark())
             .arg(program)
+            .envs([("AWS_ACCESS_KEY_ID", "tester"), ("AWS_SECRET_ACCESS_KEY", "secret-of-the-test")])
+            .env("AWS_EC2_METADATA_DISABLED", "true")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()

@@ -17,7 +17,7 @@ use uuid::Uuid;
 use super::{Engine, Target};
 use crate::blocking::blocking;
 use crate::failure::of_io;
-use crate::files::Files;
+use crate::files::{Files, identity};
 use crate::hiveserver2::LegacyServer;
 use crate::metastore::Session;
 use crate::source::{HiveSource, Source};
@@ -79,6 +79,7 @@ struct Check {
 
 impl Check {
     fn connection(&mut self, subject: &Subject) -> Result<(), Stopped> {
+        self.identities(&subject.config)?;
         if let Some(metastore) = subject.config.metastore() {
             self.metastore(metastore)?;
         }
@@ -107,6 +108,16 @@ impl Check {
                 self.steps.record(("engine", &config.address), server.version(), String::clone).map(drop)
             }
         }
+    }
+
+    fn identities(&mut self, connection: &Connection) -> Result<(), Stopped> {
+        let (roots, storage) = connection.stores();
+        let glue = connection.glue().map(|_| ("s3", "Glue"));
+        for (root, subject) in glue.into_iter().chain(roots.iter().map(|root| (root.as_str(), root.as_str()))) {
+            let unfit = |why| Problem::new(Code::Io, "The environment cannot be used", why, "Correct the variable");
+            self.steps.record(("identity", subject), identity(root, storage).map_err(unfit), String::clone)?;
+        }
+        Ok(())
     }
 
     fn metastore(&mut self, service: MetastoreService<'_>) -> Result<(), Stopped> {

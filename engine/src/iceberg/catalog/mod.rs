@@ -9,19 +9,24 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use iceberg::spec::TableMetadata;
 use skein_model::connection::{IcebergCatalog, IcebergTarget};
 use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
 use skein_model::ids::TableName;
 
+use super::names::table_place;
 use super::round::TableCommit;
 use crate::failure;
 use crate::files::{Files, Vendor};
+use crate::glue::Glue;
 use crate::io_runtime::IoRuntime;
+use glue::GlueCatalog;
 use hive::HiveCatalog;
 use postgres::PostgresCatalog;
 use rest::{RestCatalog, Vending};
 use sqlite::SqliteCatalog;
 
+mod glue;
 mod hive;
 mod postgres;
 mod rest;
@@ -100,7 +105,14 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
     fn commit(&self, commit: &TableCommit<'_>) -> Result<bool, Failure>;
 }
 
-/// The commit of an SQL catalog, whose `replace` is one conditional update.
+/// Reads a metadata file, for a catalog that repeats parts of it.
+fn metadata(files: &Files, location: &str) -> Result<TableMetadata, Failure> {
+    const DOING: &str = "reading a table's metadata";
+    let bytes = files.read(&table_place(location)?).map_err(|error| failure::of_io(DOING, location, &error))?;
+    serde_json::from_slice(&bytes).map_err(|error| failure::internal(DOING, error.to_string()))
+}
+
+/// The commit of a catalog whose `replace` is one conditional update.
 fn swap(catalog: &dyn Catalog, commit: &TableCommit<'_>) -> Result<bool, Failure> {
     let (name, expected, replacement) = (commit.name.clone(), commit.base.to_owned(), Some(commit.write_metadata()?));
     let request = ReplaceRequest { connection: Default::default(), name, expected, replacement };
@@ -149,13 +161,17 @@ pub(crate) fn of(target: &IcebergTarget, files: &Files, runtime: &Arc<IoRuntime>
             Arc::new(SqliteCatalog::new(files.clone(), PathBuf::from(file), &target.catalog_name))
         }
         Some(IcebergCatalog::Rest(config)) => {
-            Arc::new(RestCatalog::new(files.clone(), config.clone(), Arc::clone(runtime)))
+            Arc::new(RestCatalog::new(files.clone(), config.clone(), target, Arc::clone(runtime)))
         }
         Some(IcebergCatalog::Postgres(config)) => {
             Arc::new(PostgresCatalog::new(files.clone(), config.clone(), &target.catalog_name, Arc::clone(runtime)))
         }
         Some(IcebergCatalog::Hive(config)) => {
             Arc::new(HiveCatalog::new(files.clone(), config.clone(), target.hadoop.kerberos.clone()))
+        }
+        Some(IcebergCatalog::Glue(config)) => {
+            let glue = Glue::new(config.clone(), target.storage.clone(), Arc::clone(runtime));
+            Arc::new(GlueCatalog::new(files.clone(), glue))
         }
         None => return Err(failure::internal("opening a catalog", "the connection does not name exactly one")),
     })

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use skein_model::inspection::SourceFile;
 use skein_model::problem::Code;
 
+use crate::files::ARCHIVED;
 use crate::source::findings::Findings;
 use crate::source::formats::kind::SelfDescribing;
 use crate::source::formats::magic::{self, Magic};
@@ -27,7 +28,20 @@ pub(crate) fn first_magic(places: &Places, listing: &Listing, findings: &mut Fin
         Ok(magic) => Some(magic),
         Err(error) => {
             findings.add(unreadable(&first.path, &error));
+            if error.to_string().contains(ARCHIVED) {
+                count_archived(places, &listing.files[1..], findings);
+            }
             None
+        }
+    }
+}
+
+/// Reads the end of each file, whatever its format, so that people learn how many to restore.
+fn count_archived(places: &Places, files: &[Found], findings: &mut Findings) {
+    let paths: Vec<&Path> = files.iter().map(|found| found.path.as_path()).collect();
+    for (path, tail) in paths.iter().zip(tails(places, SelfDescribing::Parquet, &paths, findings.progress())) {
+        if let Err(DecodeFailure::Io(error)) = tail {
+            findings.add(unreadable(path, &error));
         }
     }
 }

@@ -167,6 +167,9 @@ pub(super) fn unreadable(path: &Path, error: &io::Error) -> Problem {
     )
 }
 
+/// The advice for archived objects.
+pub(super) const RESTORE: &str = "Restore the table's archived objects (aws s3api restore-object), then retry";
+
 /// The failure that a problem of a source is: what may pass is tried again.
 pub(super) fn failure(problem: Problem) -> Failure {
     if problem.code == Code::Io { Failure::transient(problem) } else { Failure::permanent(problem) }

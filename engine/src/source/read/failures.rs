@@ -10,9 +10,10 @@ use skein_model::ids::TableName;
 use skein_model::inspection::{SourceColumn, SourceFile};
 use skein_model::problem::{Code, Problem};
 
-use crate::files::Opened;
+use crate::files::{ARCHIVED, Opened};
 use crate::kerberos::KerberosError;
 use crate::source::formats::text::TextError;
+use crate::source::location::RESTORE;
 use crate::source::location::fingerprint::Identity;
 use crate::source::location::places::{self, Places};
 use crate::source::schema::decoding::DecodeFailure;
@@ -69,6 +70,9 @@ pub(crate) fn io_failure(path: &Path, error: &io::Error, dataset: &TableName) ->
             )
             .of(dataset),
         ),
+        _ if error.to_string().contains(ARCHIVED) => {
+            Failure::permanent(Problem::new(Code::SourceUnreadable, what, ARCHIVED, RESTORE).of(dataset))
+        }
         io::ErrorKind::PermissionDenied => Failure::permanent(
             Problem::new(Code::SourceUnreadable, what, error.to_string(), "Let the node's user read it").of(dataset),
         ),

@@ -123,10 +123,12 @@ fn about(connection: &Connection) -> String {
                 Some(IcebergCatalog::Rest(rest)) => format!("the REST catalog {}", plain(&rest.uri)),
                 Some(IcebergCatalog::Postgres(_)) => "a PostgreSQL catalog".to_owned(),
                 Some(IcebergCatalog::Hive(hive)) => format!("the metastore {}", hive.uris.join(", ")),
+                Some(IcebergCatalog::Glue(_)) => "AWS Glue".to_owned(),
                 None => "no catalog".to_owned(),
             };
             format!("Iceberg tables of {catalog}, written to {}", plain(&iceberg.warehouse))
         }
+        Connection::Glue(_) => "Hive tables that AWS Glue knows".to_owned(),
         Connection::HiveServer2(server) => format!("the legacy engine at {}, a witness", server.address),
     }
 }

@@ -35,7 +35,7 @@ pub(crate) async fn test(
     let tried = async |to: Recipient| {
         let (id, text) = (Hash256::of(auth::random(&core.env).as_bytes()), messages::test(&to.receiver, &caller.name));
         let message = QueuedMessage { id, to, at_millis: core.now(), text };
-        let why = send(core, config, &message).await.err();
+        let why = send(core, config, &message).await.err().map(|undelivered| undelivered.why);
         ReceiverTest { receiver: message.to.to_string(), delivered: why.is_none(), why }
     };
     let (mut attempts, mut untried) = (Vec::new(), Vec::new());

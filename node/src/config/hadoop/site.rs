@@ -59,13 +59,18 @@ fn part(property: Node<'_, '_>, name: &str) -> Option<String> {
     Some(text.trim().to_owned())
 }
 
-/// `value` with `${other.property}` and `${env.NAME}` replaced. An unknown variable stays, as in Hadoop.
+/// `value` with `${other.property}`, `${env.NAME}` and `${env.NAME:-default}` replaced. An unknown variable stays, as in Hadoop.
 pub(super) fn expand(value: &str, properties: &Properties, lookup: Lookup<'_>) -> String {
     let replace_first = |text: &str| {
         let (before, rest) = text.split_once("${")?;
         let (name, after) = rest.split_once('}')?;
         let value = match name.strip_prefix("env.") {
-            Some(variable) => lookup(&Reference::Env(variable.to_owned())).ok()?,
+            Some(variable) => {
+                let (variable, default) =
+                    variable.split_once(":-").map_or((variable, None), |(name, or)| (name, Some(or)));
+                let set = lookup(&Reference::Env(variable.to_owned())).ok();
+                set.filter(|value| !value.is_empty() || default.is_none()).or(default.map(str::to_owned))?
+            }
             None => properties.get(name)?.clone(),
         };
         Some(format!("{before}{value}{after}"))

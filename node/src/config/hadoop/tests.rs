@@ -92,3 +92,9 @@ fn a_lake_inside_a_source_is_refused_under_another_name_too() {
     let said = parsed(&format!("h: {{kind: hive-files, warehouse: 'viewfs://v/w'}}, {lake}")).unwrap_err();
     assert!(said.contains("which is only read"), "{said}");
 }
+
+#[test]
+fn a_variable_that_is_not_set_takes_its_default() {
+    let expanded = super::site::expand("${env.NONE:-nn1}:${env.NONE}", &Default::default(), &|_| Err(String::new()));
+    assert_eq!(expanded, "nn1:${env.NONE}");
+}

@@ -7,6 +7,7 @@ use lettre::message::Mailbox;
 use serde::Deserialize;
 use serde_yaml_ng::Value;
 use skein_protocol::access::groups::TEAM;
+use skein_protocol::messages::render::Chat;
 use skein_protocol::messages::{DEFAULT_GATHER_MILLIS, Event, Rule};
 use skein_protocol::outgoing::destination;
 
@@ -24,7 +25,7 @@ pub struct MessagesConfig {
     /// One rule for each receiver.
     pub rules: Vec<Rule>,
     /// The webhooks of chats, by their receivers' names.
-    pub webhooks: BTreeMap<String, Secret>,
+    pub webhooks: BTreeMap<String, (Chat, Secret)>,
     /// The server that takes e-mail.
     pub smtp: Option<MailServer>,
     /// Further certificate authorities of webhooks, as PEM.
@@ -45,14 +46,28 @@ struct MessagesSection {
 }
 
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct ReceiverSection {
     name: String,
     slack: Option<String>,
+    ms_teams: Option<String>,
+    google_chat: Option<String>,
     #[serde(default)]
     email: Vec<String>,
     teams: Option<BTreeSet<String>>,
     events: Option<BTreeSet<Event>>,
+}
+
+impl ReceiverSection {
+    /// Each webhook, with its key.
+    fn webhooks(&self) -> impl Iterator<Item = (&str, Chat, &String)> {
+        let all = [
+            (".slack", Chat::Slack, &self.slack),
+            (".msTeams", Chat::MsTeams, &self.ms_teams),
+            (".googleChat", Chat::Google, &self.google_chat),
+        ];
+        all.into_iter().filter_map(|(key, chat, url)| Some((key, chat, url.as_ref()?)))
+    }
 }
 
 #[derive(Deserialize)]
@@ -100,22 +115,24 @@ pub(in crate::config) fn messages(
             errors.push(ConfigError::new("messages.smtp", format!("it is missing, and {at} gets e-mail"), next));
         }
         config.rules.push(rule(&given, &at, errors));
-        config.webhooks.extend(given.slack.map(|url| (given.name, Secret::new(url))));
+        config
+            .webhooks
+            .extend(given.webhooks().map(|(_, chat, url)| (given.name.clone(), (chat, Secret::new(url.clone())))));
     }
     Some(config)
 }
 
 fn rule(given: &ReceiverSection, at: &str, errors: &mut Vec<ConfigError>) -> Rule {
-    let ReceiverSection { name, slack, email, teams, events } = given;
+    let ReceiverSection { name, email, teams, events, .. } = given;
     let mut wrong = |key: &str, why: String, next: &str| errors.push(ConfigError::new(format!("{at}{key}"), why, next));
     if let Err(why) = plain_name(name) {
         wrong(".name", why, "for example `playlists-chat`");
     }
-    if slack.is_some() != email.is_empty() {
-        wrong("", "expected either slack or email".to_owned(), "write one receiver for each");
+    if given.webhooks().count() + usize::from(!email.is_empty()) != 1 {
+        wrong("", "expected one of slack, msTeams, googleChat and email".to_owned(), "write one receiver for each");
     }
-    if let Some(why) = slack.as_deref().and_then(|url| service_host(url).err()) {
-        wrong(".slack", why, "write the incoming webhook's address: https://HOST/PATH");
+    for (key, why) in given.webhooks().filter_map(|(key, _, url)| Some((key, service_host(url).err()?))) {
+        wrong(key, why, "write the incoming webhook's address: https://HOST/PATH");
     }
     for address in email {
         let filled = address.replace(TEAM, "team");

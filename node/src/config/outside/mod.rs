@@ -25,6 +25,14 @@ pub(crate) fn service_host(url: &str) -> Result<String, String> {
     Ok(destination.to_string())
 }
 
+pub(super) fn check_proxy(proxy: &crate::host::Proxy, errors: &mut Vec<ConfigError>) {
+    let (scheme, rest) = proxy.url.expose().split_once("://").unwrap_or_default();
+    let without_login = format!("{scheme}://{}", rest.rsplit('@').next().unwrap_or_default());
+    if let Err(unfit) = destination(&without_login, &["http"]) {
+        errors.push(ConfigError::new("node.outgoingProxy.url", unfit.to_string(), "write http://HOST:PORT"));
+    }
+}
+
 /// `node.publicUrl` without a slash at its end.
 pub(super) fn public_url(given: Option<String>, errors: &mut Vec<ConfigError>) -> Option<String> {
     let url = given?.trim_end_matches('/').to_owned();

@@ -31,6 +31,8 @@ pub struct SignInConfig {
     pub session_millis: u64,
     /// The console's origin, to which the provider sends people back.
     pub public_url: String,
+    /// The same with the client of the device flow, where that has one of its own.
+    pub device: Option<Box<SignInConfig>>,
 }
 
 #[derive(Deserialize)]
@@ -46,6 +48,14 @@ struct SignInSection {
     groups: Vec<GroupSection>,
     ca_file: Option<String>,
     session_minutes: Option<u64>,
+    device: Option<DeviceSection>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct DeviceSection {
+    client_id: String,
+    client_secret: Option<String>,
 }
 
 pub(in crate::config) fn sign_in(
@@ -70,7 +80,7 @@ pub(in crate::config) fn sign_in(
     let mut scopes = given.scopes.unwrap_or_else(|| vec!["email".to_owned(), "profile".to_owned()]);
     scopes.retain(|scope| scope != "openid");
     scopes.insert(0, "openid".to_owned());
-    Some(SignInConfig {
+    let config = SignInConfig {
         label: given.label.unwrap_or_else(|| "your company account".to_owned()),
         trust: Trust {
             issuer: given.issuer,
@@ -84,5 +94,11 @@ pub(in crate::config) fn sign_in(
         authorities: authorities(given.ca_file, "signIn.caFile", lookup, errors),
         session_millis: minutes.saturating_mul(60_000),
         public_url: needs_public_url(public_url, "signIn", errors),
-    })
+        device: None,
+    };
+    let device = given.device.map(|DeviceSection { client_id, client_secret }| {
+        let trust = Trust { client_id, ..config.trust.clone() };
+        Box::new(SignInConfig { trust, client_secret: client_secret.map(Secret::new), ..config.clone() })
+    });
+    Some(SignInConfig { device, ..config })
 }

@@ -26,8 +26,7 @@ use crate::host::files::{check_length, check_name};
 use crate::host::{
     Blocking, ByteStream, Clock, Entropy, FileMode, LedgerDisk, Network, NoLog, NodeFiles, StreamListener, Work,
 };
-use outbound::SystemOutbound;
-pub use outbound::http_client;
+pub use outbound::{SystemOutbound, http_client};
 
 mod outbound;
 mod smtp;
@@ -137,7 +136,7 @@ impl SystemEnv {
             fabrics: Arc::new(self.fabrics()),
             provider: None,
             programs: None,
-            outbound: Arc::new(SystemOutbound),
+            outbound: Arc::new(SystemOutbound(None)),
             // Who owns the process has its log.
             log: Arc::new(NoLog),
             data_plane,

@@ -16,6 +16,7 @@ use skein_protocol::outgoing::is_meant;
 use super::smtp;
 use crate::host::{
     MAX_OUTBOUND_ANSWER_BYTES, Mail, MailServer, Outbound, OutboundAnswer, OutboundCall, OutboundError, OutboundMethod,
+    Proxy,
 };
 
 /// An HTTP client with the certificates that browsers trust. No redirects, no proxy, no cookies.
@@ -42,12 +43,12 @@ fn client_trusting(authorities: RootCertStore) -> ClientBuilder {
 
 /// Calls over HTTP and HTTPS. Calls are rare, so each has a connection of its own.
 #[derive(Debug)]
-pub(super) struct SystemOutbound;
+pub struct SystemOutbound(pub Option<Proxy>);
 
 #[async_trait]
 impl Outbound for SystemOutbound {
     async fn call(&self, call: OutboundCall) -> Result<OutboundAnswer, OutboundError> {
-        within(call.timeout, request(call)).await
+        within(call.timeout, request(call, self.0.as_ref())).await
     }
 
     async fn mail(&self, server: &MailServer, mail: Mail) -> Result<(), OutboundError> {
@@ -60,17 +61,23 @@ async fn within<T>(time: Duration, work: impl Future<Output = Result<T>>) -> Res
     answer.flatten().map_err(|error| OutboundError(format!("{error:#}")))
 }
 
-async fn request(call: OutboundCall) -> Result<OutboundAnswer> {
+async fn request(call: OutboundCall, proxy: Option<&Proxy>) -> Result<OutboundAnswer> {
     let url = Url::parse(&call.url)?;
     let (host, port) = url.host_str().zip(url.port_or_known_default()).context("the address has no host")?;
-    let found = tokio::net::lookup_host(format!("{host}:{port}")).await?;
-    let allowed: Vec<SocketAddr> = found.filter(|address| may_call(&url, address.ip())).collect();
-    ensure!(!allowed.is_empty(), "{host} resolves to no address that this node may call");
     let mut authorities = public_authorities();
     for certificate in CertificateDer::pem_slice_iter(call.authorities.unwrap_or_default().as_bytes()) {
         authorities.add(certificate?)?;
     }
-    let client = client_trusting(authorities).resolve_to_addrs(host, &allowed).build()?;
+    let client = match proxy.filter(|proxy| url.scheme() == "https" && !is_excepted(proxy, host)) {
+        // The proxy resolves the name: a machine behind one often cannot.
+        Some(proxy) => client_trusting(authorities).proxy(reqwest::Proxy::https(proxy.url.expose())?).build()?,
+        None => {
+            let found = tokio::net::lookup_host(format!("{host}:{port}")).await?;
+            let allowed: Vec<SocketAddr> = found.filter(|address| may_call(&url, address.ip())).collect();
+            ensure!(!allowed.is_empty(), "{host} resolves to no address that this node may call");
+            client_trusting(authorities).resolve_to_addrs(host, &allowed).build()?
+        }
+    };
     let mut request =
         if call.method == OutboundMethod::Get { client.get(url) } else { client.post(url).body(call.body) };
     for (name, value) in &call.headers {
@@ -94,6 +101,11 @@ async fn request(call: OutboundCall) -> Result<OutboundAnswer> {
     Ok(OutboundAnswer { status: answer.status().as_u16(), retry_after: seconds.map(Duration::from_secs), body })
 }
 
+fn is_excepted(proxy: &Proxy, host: &str) -> bool {
+    let domains = proxy.except.iter().map(|domain| domain.trim_start_matches(['*', '.']).to_ascii_lowercase());
+    domains.map(|domain| format!(".{domain}")).any(|suffix| format!(".{host}").ends_with(&suffix))
+}
+
 /// Names lead only to addresses that a service may have, and without encryption to this machine alone.
 fn may_call(url: &Url, address: IpAddr) -> bool {
     is_meant(address) && (url.scheme() == "https" || address.to_canonical().is_loopback())
@@ -102,6 +114,36 @@ fn may_call(url: &Url, address: IpAddr) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_call_goes_through_the_proxy_unless_its_domain_is_excepted() {
+        use tokio::io::{AsyncReadExt, AsyncWriteExt};
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://me:secret@{}", listener.local_addr().unwrap());
+        let proxy: Proxy =
+            serde_json::from_value(serde_json::json!({ "url": url, "except": [".corp.example"] })).unwrap();
+        assert_eq!(
+            ["id.corp.example", "corp.example", "mycorp.example"].map(|host| is_excepted(&proxy, host)),
+            [true, true, false]
+        );
+        let call = OutboundCall {
+            method: OutboundMethod::Get,
+            url: "https://localhost:1/hook".to_owned(),
+            headers: Vec::new(),
+            body: Vec::new(),
+            authorities: None,
+            timeout: Duration::from_secs(60),
+        };
+        let refusing = async {
+            let (mut stream, mut asked) = (listener.accept().await.unwrap().0, vec![0; 4096]);
+            let length = stream.read(&mut asked).await.unwrap();
+            stream.write_all(b"HTTP/1.1 403 Forbidden\r\n\r\n").await.unwrap();
+            String::from_utf8_lossy(&asked[..length]).into_owned()
+        };
+        let (answer, asked) = tokio::join!(request(call, Some(&proxy)), refusing);
+        assert!(asked.starts_with("CONNECT localhost:1 ") && asked.contains("Basic bWU6c2VjcmV0"), "{asked}");
+        assert!(!format!("{:#}", answer.unwrap_err()).contains("secret"));
+    }
 
     #[test]
     fn a_name_that_leads_elsewhere_than_it_says_is_not_called() {

@@ -10,7 +10,7 @@ use lettre::transport::smtp::client::{Certificate, Tls, TlsParameters};
 use lettre::transport::smtp::extension::ClientId;
 use lettre::{AsyncSmtpTransport, AsyncTransport, Tokio1Executor};
 
-use crate::host::{Mail, MailServer, MailTls};
+use crate::host::{LASTING_REFUSAL, Mail, MailServer, MailTls};
 
 pub(super) async fn send(server: &MailServer, mail: Mail) -> Result<()> {
     let from: Mailbox = server.from.parse()?;
@@ -33,8 +33,11 @@ pub(super) async fn send(server: &MailServer, mail: Mail) -> Result<()> {
     if let Some((user, password)) = &server.login {
         transport = transport.credentials(Credentials::new(user.clone(), password.clone()));
     }
-    transport.build::<Tokio1Executor>().send(message).await?;
-    Ok(())
+    match transport.build::<Tokio1Executor>().send(message).await {
+        Ok(_) => Ok(()),
+        Err(error) if error.is_permanent() => Err(anyhow::Error::new(error).context(LASTING_REFUSAL)),
+        Err(error) => Err(error.into()),
+    }
 }
 
 fn tls(server: &MailServer) -> Result<Tls> {

@@ -249,3 +249,29 @@ fn a_request_for_a_token_names_its_client_only_once() {
         assert!(!String::from_utf8(call.body).unwrap().contains("client_id"), "Okta refuses it beside the header");
     });
 }
+
+#[test]
+fn a_terminal_signs_in_as_a_client_of_its_own_and_with_pkce_where_that_is_demanded() {
+    simulate(async {
+        let mut ground = Ground::new(5);
+        provider::configure_with(&mut ground.config, "device: { clientId: terminal }");
+        let (site, outbound) = (ground.start(DAWN).await.unwrap(), &ground.host.outbound);
+        let provider = Provider::of(&site, outbound);
+        let bodies = |path: &str| {
+            let calls = outbound.calls().into_iter().filter(|call| call.url.ends_with(path));
+            calls.map(|call| (call.headers.len(), String::from_utf8(call.body).unwrap())).collect::<Vec<_>>()
+        };
+        let keycloak =
+            json!({ "error": "invalid_request", "error_description": "Missing parameter: code_challenge_method" });
+        outbound.serve(&format!("{}/device", provider::ISSUER), keycloak.to_string());
+        site.call_as("", Method::POST, "/v1/sign-in/device", String::new()).await;
+        assert_eq!(bodies("/device").iter().map(|(_, body)| body.contains("S256")).collect::<Vec<_>>(), [false, true]);
+
+        provider.issue(&signed(&key(1), &provider.claims(json!({}))));
+        assert_eq!(provider.poll("code").await.0, StatusCode::UNAUTHORIZED, "the token is the browser's client's");
+        provider.issue(&signed(&key(1), &provider.claims(json!({ "aud": "terminal" }))));
+        assert_eq!(provider.poll("skein-pkce.v.a.b").await.0, StatusCode::OK);
+        let (headers, body) = bodies("/token").pop().unwrap();
+        assert!(body.ends_with("device_code=a.b&code_verifier=v&client_id=terminal") && headers == 2, "{body}");
+    });
+}

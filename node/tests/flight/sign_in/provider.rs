@@ -18,6 +18,10 @@ use crate::support::site::Site;
 pub(super) const ISSUER: &str = "https://id.example";
 
 pub(super) fn configure(config: &mut Config) {
+    configure_with(config, "");
+}
+
+pub(super) fn configure_with(config: &mut Config, more: &str) {
     let text = format!(
         "node: {{ dataDir: /data, publicUrl: 'https://{HOST}' }}
 signIn:
@@ -25,6 +29,7 @@ signIn:
   clientId: skein
   clientSecret: the-secret-of-the-client
   sessionMinutes: 60
+  {more}
   groups:
     - {{ group: viewer, roles: [viewer] }}
     - {{ group: operator, roles: [operator] }}
@@ -67,7 +72,7 @@ impl<'a> Provider<'a> {
         let at = |path: &str| format!("{ISSUER}/{path}");
         let endpoints = json!({
             "issuer": ISSUER, "authorization_endpoint": at("auth"), "token_endpoint": at("token"), "jwks_uri": at("keys"),
-            "userinfo_endpoint": at("me"),
+            "userinfo_endpoint": at("me"), "device_authorization_endpoint": at("device"),
         });
         outbound.serve(&at(".well-known/openid-configuration"), endpoints.to_string());
         let public = URL_SAFE_NO_PAD.encode(key(1).public_key());

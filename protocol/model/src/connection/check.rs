@@ -20,7 +20,7 @@ pub struct CheckOptions {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CheckStep {
-    /// `name`, `port`, `ticket`, `hdfs`, `metastore`, `tables`, `engine`, `catalog`, `table`, `file` or `write`.
+    /// `identity`, `name`, `port`, `ticket`, `hdfs`, `metastore`, `tables`, `engine`, `catalog`, `table`, `file` or `write`.
     pub step: String,
     /// The address, path or table that was tried.
     pub subject: String,

@@ -2,6 +2,7 @@
 //!
 //! In: nothing. Out: where it is, and what is wrong with what was written. Not here: asking it (the engine), what it is asked (`witness`).
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use schemars::JsonSchema;
@@ -56,6 +57,9 @@ pub struct HiveServer2 {
     /// The kind of engine; detected by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub engine: Option<LegacyEngine>,
+    /// Settings of each session, such as `tez.queue.name`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub settings: BTreeMap<String, String>,
 }
 
 /// How messages travel.

@@ -26,7 +26,7 @@ const MOST_SECONDS: u64 = 3_600;
 const SCHEME: &str = "thrift://";
 
 /// A Hive Metastore that is asked over Thrift. Data files are read from local folders, HDFS and object stores.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct HiveMetastore {
     /// Its addresses, `thrift://host:port`; they are tried in this order.

@@ -4,6 +4,7 @@
 //! `${env:NAME}`, `${file:PATH}` are resolved by the binary when it reads its configuration).
 
 mod check;
+mod glue;
 mod hadoop;
 mod hive_version;
 mod hiveserver2;
@@ -14,6 +15,7 @@ mod moved;
 mod writer_zone;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -24,6 +26,7 @@ use crate::outgoing::{Unfit, destination};
 use crate::secret::Secret;
 use crate::time::zone::Zone;
 pub use check::{CheckOptions, CheckResult, CheckStep};
+pub use glue::{GlueCatalog, GlueSource, is_region};
 pub use hadoop::{Hadoop, HdfsPlace};
 pub use hive_version::{HiveVersion, NotAHiveVersion};
 pub use hiveserver2::{HiveServer2, LegacyEngine, ServerAuthentication, Transport};
@@ -41,6 +44,7 @@ pub type Connections = BTreeMap<ConnectionName, Connection>;
 /// One connection.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", tag = "kind", deny_unknown_fields)]
+#[allow(clippy::large_enum_variant, reason = "a node has a handful")]
 pub enum Connection {
     /// A legacy warehouse as folders of files in Hive's layout.
     HiveFiles(HiveFiles),
@@ -51,6 +55,8 @@ pub enum Connection {
     /// The legacy engine itself, which is asked what its tables hold.
     #[serde(rename = "hiveserver2")]
     HiveServer2(HiveServer2),
+    /// A legacy warehouse of which AWS Glue knows.
+    Glue(GlueSource),
 }
 
 /// A folder of databases (`NAME.db/`), tables and partitions (`key=value/`).
@@ -135,6 +141,9 @@ pub struct IcebergTarget {
     /// Hive Metastore.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hive: Option<HiveCatalog>,
+    /// AWS Glue.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub glue: Option<GlueCatalog>,
     /// The catalog's name in an SQL catalog (readers must use the same).
     #[serde(default = "default_catalog_name")]
     pub catalog_name: String,
@@ -182,6 +191,28 @@ pub struct RestCatalog {
     /// Whether the catalog gives out the credentials for the warehouse, for one table each and for a while.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub vended_credentials: bool,
+    /// Further headers of every request.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub headers: BTreeMap<String, Secret>,
+    /// A cloud's login, instead of a credential or a token.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<CloudLogin>,
+}
+
+/// How a cloud's own REST catalog learns who calls. The identity is that of the connection's `storage`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", tag = "kind", deny_unknown_fields)]
+pub enum CloudLogin {
+    /// AWS Signature Version 4.
+    Sigv4 {
+        /// The signing name, such as `execute-api` or `glue`.
+        service: String,
+        /// By default that of `storage` or of the environment.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        region: Option<String>,
+    },
+    /// Google's access tokens.
+    Google,
 }
 
 /// An Iceberg SQL catalog on PostgreSQL, with the tables that pyiceberg's and iceberg-rust's have.
@@ -206,6 +237,8 @@ pub enum IcebergCatalog<'a> {
     Postgres(&'a PostgresCatalog),
     /// Hive Metastore.
     Hive(&'a HiveCatalog),
+    /// AWS Glue.
+    Glue(&'a GlueCatalog),
 }
 
 impl IcebergTarget {
@@ -217,6 +250,7 @@ impl IcebergTarget {
             rest: None,
             postgres: None,
             hive: None,
+            glue: None,
             catalog_name: default_catalog_name(),
             warehouse: warehouse.into(),
             allowed_roots: Vec::new(),
@@ -228,13 +262,15 @@ impl IcebergTarget {
     /// The catalog; none when none or more than one is named, which no checked configuration does.
     #[must_use]
     pub fn catalog(&self) -> Option<IcebergCatalog<'_>> {
-        match (&self.catalog_file, &self.rest, &self.postgres, &self.hive) {
-            (Some(file), None, None, None) => Some(IcebergCatalog::Sqlite(file)),
-            (None, Some(rest), None, None) => Some(IcebergCatalog::Rest(rest)),
-            (None, None, Some(postgres), None) => Some(IcebergCatalog::Postgres(postgres)),
-            (None, None, None, Some(hive)) => Some(IcebergCatalog::Hive(hive)),
-            _ => None,
-        }
+        let all = [
+            self.catalog_file.as_deref().map(IcebergCatalog::Sqlite),
+            self.rest.as_ref().map(IcebergCatalog::Rest),
+            self.postgres.as_ref().map(IcebergCatalog::Postgres),
+            self.hive.as_ref().map(IcebergCatalog::Hive),
+            self.glue.as_ref().map(IcebergCatalog::Glue),
+        ];
+        let mut named = all.into_iter().flatten();
+        named.next().filter(|_| named.next().is_none())
     }
 }
 
@@ -259,6 +295,7 @@ impl Connection {
                 std::iter::once(&hive.warehouse).chain(&hive.description).chain(&hive.allowed_roots).cloned().collect()
             }
             Self::HiveMetastore(metastore) => metastore.allowed_roots.clone(),
+            Self::Glue(glue) => glue.allowed_roots.clone(),
             Self::Iceberg(iceberg) => {
                 let vended = iceberg.rest.as_ref().is_some_and(|rest| rest.vended_credentials);
                 let warehouse = (!vended).then_some(&iceberg.warehouse);
@@ -287,7 +324,9 @@ impl Connection {
     /// Its section `hadoop`.
     #[must_use]
     pub fn hadoop(&self) -> &Hadoop {
+        static NONE: LazyLock<Hadoop> = LazyLock::new(Hadoop::default);
         match self {
+            Self::Glue(_) => &NONE,
             Self::HiveFiles(hive) => &hive.hadoop,
             Self::HiveMetastore(metastore) => &metastore.hadoop,
             Self::Iceberg(iceberg) => &iceberg.hadoop,
@@ -301,7 +340,17 @@ impl Connection {
         match self {
             Self::HiveMetastore(metastore) => Some(metastore.service()),
             Self::Iceberg(iceberg) => iceberg.hive.as_ref().map(|hive| hive.service(&iceberg.hadoop.kerberos)),
-            Self::HiveFiles(_) | Self::HiveServer2(_) => None,
+            Self::HiveFiles(_) | Self::HiveServer2(_) | Self::Glue(_) => None,
+        }
+    }
+
+    /// The Glue that it asks, as a source or as a catalog.
+    #[must_use]
+    pub fn glue(&self) -> Option<GlueCatalog> {
+        match self {
+            Self::Glue(source) => Some(source.catalog()),
+            Self::Iceberg(iceberg) => iceberg.glue.clone(),
+            _ => None,
         }
     }
 
@@ -319,6 +368,7 @@ impl Connection {
         match self {
             Self::HiveFiles(hive) => &hive.storage,
             Self::HiveMetastore(metastore) => &metastore.storage,
+            Self::Glue(glue) => &glue.storage,
             Self::Iceberg(iceberg) => &iceberg.storage,
             Self::HiveServer2(_) => &NONE,
         }
@@ -341,7 +391,9 @@ impl Connection {
         };
         let catalog = rest.map(|rest| ("rest.uri".to_owned(), rest.uri.as_str()));
         let tokens = rest.and_then(|rest| Some(("rest.oauth2Uri".to_owned(), rest.oauth2_uri.as_deref()?)));
-        let all = stores.chain(catalog).chain(tokens);
+        let glue = self.glue().and_then(|glue| glue.endpoint);
+        let key = if matches!(self, Self::Glue(_)) { "endpoint" } else { "glue.endpoint" };
+        let all = stores.chain(catalog).chain(tokens).chain(glue.as_deref().map(|address| (key.to_owned(), address)));
         let unfit = all.filter_map(|(key, address)| Some((key, destination(address, &SPOKEN).err()?)));
         let engine = match self {
             Self::HiveServer2(server) => server.destination().err().map(|unfit| ("address".to_owned(), unfit)),
@@ -363,8 +415,12 @@ impl Connection {
         let Self::Iceberg(IcebergTarget { rest, postgres, .. }) = self else {
             return stores.map(Secret::expose).collect();
         };
+        let headers = rest.iter().flat_map(|rest| &rest.headers);
+        let is_login = |name: &str| is_secret(name) || name.contains("auth");
+        let headers = headers.filter(|(name, _)| is_login(&name.to_ascii_lowercase())).map(|(_, value)| value);
         let rest = rest.iter().flat_map(|rest| [&rest.token, &rest.credential]).flatten();
-        let whole = stores.chain(rest).chain(postgres.iter().map(|postgres| &postgres.url)).map(Secret::expose);
+        let whole =
+            stores.chain(headers).chain(rest).chain(postgres.iter().map(|postgres| &postgres.url)).map(Secret::expose);
         // `client:secret`, and `…//user:password@host`: the part that is worth hiding may stand alone.
         let part = |text: &'a str| {
             let user =
@@ -382,6 +438,7 @@ impl Connection {
             Self::HiveMetastore(_) => "hive-metastore",
             Self::Iceberg(_) => "iceberg",
             Self::HiveServer2(_) => "hiveserver2",
+            Self::Glue(_) => "glue",
         }
     }
 }

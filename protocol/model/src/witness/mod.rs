@@ -16,6 +16,6 @@ pub use crate::evidence::testimonies::testimony::{Answer, COMPARED, Pair, Testim
 pub use crate::evidence::testimonies::value::{MAX_SHOWN, Value, has_bounds, has_sum, scale_of};
 pub use crate::plan::witness_scope::{Column, Place, Rows, Scope, Witnessed};
 pub use dialect::has_hive_text;
-pub use query::{Query, queries};
+pub use query::{Query, queries, strict_queries};
 pub use spark_forms::spark_comparable;
 pub use spark_query::spark_query;

@@ -35,8 +35,23 @@ pub struct Query {
 /// All queries about a table, each over about so many partitions at most.
 #[must_use]
 pub fn queries(plan: &Plan, scope: &Scope<'_>, engine: LegacyEngine, partitions_at_a_time: u32) -> Vec<Query> {
+    over(plan, scope, engine, parts(plan, scope, partitions_at_a_time as usize))
+}
+
+/// The same rows in queries that each have a condition on a partition column, as Hive's strict mode demands. One condition
+/// that is always true would be optimised away.
+#[must_use]
+pub fn strict_queries(plan: &Plan, scope: &Scope<'_>, engine: LegacyEngine, partitions_at_a_time: u32) -> Vec<Query> {
+    let mut parts = parts(plan, scope, partitions_at_a_time as usize);
+    if let ([None], Some(column)) = (&parts[..], plan.source.columns.iter().find(|column| column.partition)) {
+        parts = ["IS NOT NULL", "IS NULL"].map(|test| Some(format!("{} {test}", legacy_name(&column.name)))).into();
+    }
+    over(plan, scope, engine, parts)
+}
+
+fn over(plan: &Plan, scope: &Scope<'_>, engine: LegacyEngine, parts: Vec<Option<String>>) -> Vec<Query> {
     let mut queries = Vec::new();
-    for part in parts(plan, scope, partitions_at_a_time as usize) {
+    for part in parts {
         let mut begin = 0;
         loop {
             let end = scope.columns.len().min(begin + MAX_COLUMNS);

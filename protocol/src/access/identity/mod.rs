@@ -21,6 +21,7 @@ const NAME_PREFIX: &str = "user:";
 const MAX_NAME_BYTES: usize = 200;
 /// Groups with a rule that one session keeps.
 const MAX_GROUPS: usize = 200;
+const SHOWN_GROUPS_CHARS: usize = 600;
 const LOGOUT_EVENT: &str = "http://schemas.openid.net/event/backchannel-logout";
 
 /// Whose tokens a node accepts, and how it reads people from them.
@@ -132,15 +133,25 @@ impl Trust {
                 return Err(forbidden(&name, why, "let the provider send only the groups that are assigned to Skein"));
             }
             let why = format!("the provider sent no claim {wanted:?}; it sent {}", names(claims));
-            return Err(forbidden(&name, why, "let the provider send it, or set signIn.groupsClaim and signIn.scopes"));
+            return Err(forbidden(
+                &name,
+                why,
+                "let the provider send it, or set signIn.groupsClaim (with Google: email) and signIn.scopes",
+            ));
         };
         let has_rule = |group: &String| !Grants::of(&self.groups, std::slice::from_ref(group)).0.is_empty();
-        let mut groups: Vec<String> = texts(groups).into_iter().map(str::to_owned).filter(has_rule).collect();
+        let sent = texts(groups);
+        let mut groups: Vec<String> = sent.iter().copied().map(str::to_owned).filter(has_rule).collect();
         groups.sort();
         groups.dedup();
         if groups.is_empty() {
             let next = "ask Skein's administrators which group gives a role, and join it";
-            return Err(forbidden(&name, "none of their groups has a role in Skein", next));
+            let sent = crate::shown::shortened(&format!("{sent:?}"), SHOWN_GROUPS_CHARS);
+            return Err(forbidden(
+                &name,
+                format!("none of their groups has a role in Skein; the provider sent {sent}"),
+                next,
+            ));
         }
         if groups.len() > MAX_GROUPS {
             let why = format!("{} of their groups match a rule; the limit is {MAX_GROUPS}", groups.len());
@@ -157,8 +168,10 @@ impl Trust {
         };
         // Cognito sends the flag as a text.
         let unverified = claims.get("email_verified").is_some_and(|flag| *flag == false || flag == "false");
-        if wanted == "email" && unverified {
-            return Err(refused("its e-mail address is not verified", "verify the address at the provider"));
+        if (wanted == "email" || self.groups_claim == "email") && unverified {
+            let next =
+                "verify the address at the provider (Keycloak with LDAP: turn on Trust Email), or set signIn.nameClaim";
+            return Err(refused("its e-mail address is not verified", next));
         }
         if name.trim().is_empty() || name.len() > MAX_NAME_BYTES || name.chars().any(char::is_control) {
             let why = format!("its claim {wanted:?} is not one line of 1 to {MAX_NAME_BYTES} bytes");

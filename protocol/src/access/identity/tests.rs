@@ -88,6 +88,15 @@ fn a_person_has_one_spelling_and_keeps_the_groups_that_have_a_rule() {
 }
 
 #[test]
+fn a_verified_address_can_stand_for_groups_as_google_sends_none() {
+    let rule = GroupRule { group: "anna@example.com".to_owned(), roles: [Role::Admin].into(), teams: None };
+    let google =
+        Trust { name_claim: "sub".to_owned(), groups_claim: "email".to_owned(), groups: vec![rule], ..trust() };
+    assert_eq!(google.person(&claims(json!({ "groups": null }))).unwrap().1, ["Anna@Example.com"]);
+    assert!(google.person(&claims(json!({ "email_verified": false }))).unwrap_err().next.contains("Trust Email"));
+}
+
+#[test]
 fn a_person_without_a_verified_name_or_a_role_is_told_what_is_missing() {
     for (changes, why) in [
         (json!({ "email": null }), "no claim \"email\""),
@@ -97,6 +106,7 @@ fn a_person_without_a_verified_name_or_a_role_is_told_what_is_missing() {
         (json!({ "groups": null }), "no claim \"groups\""),
         (json!({ "groups": null, "_claim_names": { "groups": "src1" } }), "too many groups"),
         (json!({ "groups": ["sales"] }), "none of their groups"),
+        (json!({ "groups": ["/data-red"] }), "the provider sent [\"/data-red\"]"),
     ] {
         assert!(trust().person(&claims(changes.clone())).unwrap_err().why.contains(why), "{changes}");
     }

@@ -102,6 +102,7 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::NodeNamed { node, name } => members::named(state, *node, name.as_ref()),
         Entry::MessagesQueued { incidents, messages } => outbox::queued(state, stamp.at_millis, incidents, messages),
         Entry::MessageSent { message } => Ok(outbox::sent(state, *message)),
+        Entry::MessageRefused { message } => Ok(outbox::refused(state, *message)),
         Entry::ViewSaved { name, query, audience } => views::saved(state, stamp, name, query, audience),
         Entry::ViewDeleted { view } => Ok(views::deleted(state, *view)),
         Entry::AccessTokensUsed(tokens) => Ok(access::used(state, stamp, tokens)),

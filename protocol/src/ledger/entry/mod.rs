@@ -558,6 +558,11 @@ pub enum Entry {
         /// The fact.
         step: super::exports::ExportStep,
     },
+    /// A receiver refuses a message for good.
+    MessageRefused {
+        /// Which.
+        message: Hash256,
+    },
 }
 
 /// What the ledger says to an entry.

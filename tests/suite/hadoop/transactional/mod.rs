@@ -6,7 +6,7 @@ mod odd_files;
 mod plans;
 
 use serde_json::json;
-use skein_tests::{Readers, Store, policy};
+use skein_tests::{Options, Readers, Store, World, policy};
 
 use crate::cluster::Cluster;
 use hive::{Hive, Tables};
@@ -24,6 +24,26 @@ fn tables_of_hive_3_have_the_rows_that_it_shows_or_pause() {
 #[test]
 fn tables_of_hive_4_have_the_rows_that_it_shows_or_pause() {
     everyday(HIVE_4);
+}
+
+#[test]
+fn hive_selects_from_a_table_that_was_published_into_its_metastore() {
+    let (mut hive, world) = (Hive::start(HIVE_3), World::empty());
+    let shown = hive.run(
+        "CREATE EXTERNAL TABLE t (id int, title string) PARTITIONED BY (dt string) STORED AS PARQUET
+         INSERT INTO t PARTITION (dt='a') VALUES (1, 'x'), (2, NULL)
+         SELECT * FROM t",
+    );
+    let mut legacy = hive.connection();
+    legacy["kind"] = json!("hive-metastore");
+    let lake = json!({ "kind": "iceberg", "hive": { "uris": legacy["uris"] }, "warehouse": world.lake() }).to_string();
+    let node =
+        world.start_with(&Options { legacy: Some(format!("    {legacy}\n")), lake: Some(lake), ..Options::default() });
+    let target = "connection: lake, name: '{database}.{table}_new', tableProperties: { engine.hive.enabled: 'true' }";
+    node.cli.migrate(&policy("p", "default.t", "").replace("connection: lake", target));
+    assert_eq!((shown.len(), hive.run("SELECT * FROM t_new")), (2, shown.clone()));
+    let properties = hive.run("SHOW TBLPROPERTIES t_new");
+    assert!(!properties.iter().any(|line| line.starts_with("numFiles")), "it has listed the folder: {properties:?}");
 }
 
 #[test]

@@ -8,35 +8,34 @@
 //! where it did. There is no such condition for removing a table: that looks first, then removes.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
+use std::sync::{Mutex, OnceLock};
 
-use iceberg::spec::TableMetadata;
 use skein_model::connection::{HiveCatalog as Config, Kerberos};
 use skein_model::data_plane::{Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced};
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
 
-use super::{Catalog, Known, Listed, TableCommit};
-use crate::failure;
+use super::{Catalog, Known, Listed, TableCommit, metadata};
 use crate::files::Files;
 use crate::iceberg::head;
-use crate::iceberg::names::table_place;
 use crate::metastore::{Column, MetastoreError, NewTable, Session};
 
-mod types;
+pub(super) mod types;
 
 /// The property that points at the metadata file.
-const LOCATION: &str = "metadata_location";
+pub(super) const LOCATION: &str = "metadata_location";
 /// The property that points at the file before.
-const PREVIOUS: &str = "previous_metadata_location";
+pub(super) const PREVIOUS: &str = "previous_metadata_location";
 /// The property that says what keeps the rows.
-const TABLE_TYPE: &str = "table_type";
-const ICEBERG: &str = "ICEBERG";
+pub(super) const TABLE_TYPE: &str = "table_type";
+pub(super) const ICEBERG: &str = "ICEBERG";
 /// Iceberg's table property that turns the metastore's lock off for all writers.
 const LOCK_ENABLED: &str = "engine.hive.lock-enabled";
 /// Properties in which other writers describe their last commit.
 const OF_ONE_SNAPSHOT: [&str; 7] =
     ["current-snapshot-", "current-schema", "snapshot-count", "numFiles", "numRows", "totalSize", "metadata_hash"];
+/// Keeps the metastore from listing the table's folder within the call.
+const NO_STATISTICS: &str = "DO_NOT_UPDATE_STATS";
 /// To whom tables belong whose metadata names nobody.
 const OWNER: &str = "skein";
 
@@ -48,6 +47,7 @@ pub(super) struct HiveCatalog {
     kerberos: Kerberos,
     /// Databases that are known to exist.
     databases: Mutex<Known>,
+    knows_zones: OnceLock<bool>,
 }
 
 /// What stands under a name.
@@ -63,7 +63,7 @@ enum Standing {
 impl HiveCatalog {
     /// The metastore that `config` names. Nothing is asked yet.
     pub(super) fn new(files: Files, config: Config, kerberos: Kerberos) -> Self {
-        Self { files, config, kerberos, databases: Mutex::default() }
+        Self { files, config, kerberos, databases: Mutex::default(), knows_zones: OnceLock::new() }
     }
 
     fn session(&self) -> Result<Session, Failure> {
@@ -96,15 +96,20 @@ impl HiveCatalog {
         previous: Option<&str>,
         then: impl FnOnce(&NewTable<'_>) -> T,
     ) -> Result<T, Failure> {
-        let metadata = self.metadata(location)?;
-        let schema = metadata.current_schema();
-        let columns: Vec<Column> = schema.as_struct().fields().iter().map(|field| types::column(field)).collect();
+        let metadata = metadata(&self.files, location)?;
+        let fields = metadata.current_schema().as_struct().fields();
+        let columns = |zones| fields.iter().map(|field| types::column(field, zones)).collect::<Vec<Column>>();
+        let columns = columns(columns(true) != columns(false) && self.knows_zones()?);
         let mut properties: BTreeMap<String, String> =
             metadata.properties().iter().map(|(key, value)| (key.clone(), value.clone())).collect();
         let owner = properties.get("owner").cloned().unwrap_or_else(|| OWNER.to_owned());
-        for (key, value) in
-            [("EXTERNAL", "TRUE"), (TABLE_TYPE, ICEBERG), ("uuid", &metadata.uuid().to_string()), (LOCATION, location)]
-        {
+        for (key, value) in [
+            ("EXTERNAL", "TRUE"),
+            (NO_STATISTICS, "true"),
+            (TABLE_TYPE, ICEBERG),
+            ("uuid", &metadata.uuid().to_string()),
+            (LOCATION, location),
+        ] {
             properties.insert(key.to_owned(), value.to_owned());
         }
         if properties.get("engine.hive.enabled").is_some_and(|value| value.eq_ignore_ascii_case("true")) {
@@ -118,12 +123,13 @@ impl HiveCatalog {
         Ok(then(&NewTable { name, owner: &owner, columns: &columns, location, properties: &properties }))
     }
 
-    fn metadata(&self, location: &str) -> Result<TableMetadata, Failure> {
-        let place = table_place(location)?;
-        let bytes =
-            self.files.read(&place).map_err(|error| failure::of_io("reading a table's metadata", location, &error))?;
-        serde_json::from_slice(&bytes)
-            .map_err(|error| failure::internal("reading a table's metadata", error.to_string()))
+    /// Whether the metastore is of Hive 3 or later, which brought both catalogs and timestamps with a zone.
+    fn knows_zones(&self) -> Result<bool, Failure> {
+        if let Some(known) = self.knows_zones.get() {
+            return Ok(*known);
+        }
+        let catalogs = self.session()?.catalogs().map_err(looked)?;
+        Ok(*self.knows_zones.get_or_init(|| !catalogs.is_empty()))
     }
 
     /// Points `name` at another file, if it points at `expected`.

@@ -6,26 +6,29 @@ use iceberg::spec::{NestedField, PrimitiveType, Type};
 
 use crate::metastore::Column;
 
-/// A column.
-pub(super) fn column(field: &NestedField) -> Column {
-    Column { name: field.name.clone(), type_text: text(&field.field_type), comment: field.doc.clone() }
+/// A column, for a catalog that has a type for timestamps with `zones` or one that has none.
+pub(crate) fn column(field: &NestedField, zones: bool) -> Column {
+    Column { name: field.name.clone(), type_text: text(&field.field_type, zones), comment: field.doc.clone() }
 }
 
-fn text(of: &Type) -> String {
+fn text(of: &Type, zones: bool) -> String {
     match of {
-        Type::Primitive(primitive) => self::primitive(primitive),
+        Type::Primitive(primitive) => self::primitive(primitive, zones),
         // Skein writes no such column.
         Type::Variant(_) => "unknown".to_owned(),
-        Type::List(list) => format!("array<{}>", text(&list.element_field.field_type)),
-        Type::Map(map) => format!("map<{},{}>", text(&map.key_field.field_type), text(&map.value_field.field_type)),
+        Type::List(list) => format!("array<{}>", text(&list.element_field.field_type, zones)),
+        Type::Map(map) => {
+            format!("map<{},{}>", text(&map.key_field.field_type, zones), text(&map.value_field.field_type, zones))
+        }
         Type::Struct(fields) => {
-            let fields = fields.fields().iter().map(|field| format!("{}:{}", field.name, text(&field.field_type)));
+            let fields =
+                fields.fields().iter().map(|field| format!("{}:{}", field.name, text(&field.field_type, zones)));
             format!("struct<{}>", fields.collect::<Vec<_>>().join(","))
         }
     }
 }
 
-fn primitive(of: &PrimitiveType) -> String {
+fn primitive(of: &PrimitiveType, zones: bool) -> String {
     match of {
         PrimitiveType::Boolean => "boolean",
         PrimitiveType::Int => "int",
@@ -33,8 +36,9 @@ fn primitive(of: &PrimitiveType) -> String {
         PrimitiveType::Float => "float",
         PrimitiveType::Double => "double",
         PrimitiveType::Date => "date",
+        PrimitiveType::Timestamptz | PrimitiveType::TimestamptzNs if zones => "timestamp with local time zone",
         PrimitiveType::Timestamp | PrimitiveType::TimestampNs => "timestamp",
-        PrimitiveType::Timestamptz | PrimitiveType::TimestamptzNs => "timestamp with local time zone",
+        PrimitiveType::Timestamptz | PrimitiveType::TimestamptzNs => "timestamp",
         PrimitiveType::Time | PrimitiveType::String | PrimitiveType::Uuid => "string",
         PrimitiveType::Fixed(_) | PrimitiveType::Binary => "binary",
         PrimitiveType::Decimal { precision, scale } => return format!("decimal({precision},{scale})"),
@@ -62,7 +66,7 @@ mod tests {
             ]}},
         ]});
         let schema: Schema = serde_json::from_value(schema).unwrap();
-        let columns: Vec<Column> = schema.as_struct().fields().iter().map(|field| column(field)).collect();
+        let columns: Vec<Column> = schema.as_struct().fields().iter().map(|field| column(field, true)).collect();
         let types: Vec<&str> = columns.iter().map(|column| column.type_text.as_str()).collect();
         let expected = [
             "bigint",
@@ -71,6 +75,7 @@ mod tests {
             "struct<tags:array<string>,votes:map<string,int>>",
         ];
         assert_eq!(types, expected);
+        assert_eq!(column(&schema.as_struct().fields()[2], false).type_text, "timestamp", "Hive 2 has no other");
         assert_eq!(columns[0].comment.as_deref(), Some("the number"));
     }
 }

@@ -25,6 +25,8 @@ pub(super) enum Endpoint {
     DropTable,
     /// Commits to a table.
     UpdateTable,
+    /// New keys for a table, also for one that is only staged.
+    LoadCredentials,
 }
 
 impl Endpoint {
@@ -39,12 +41,13 @@ impl Endpoint {
             Self::CreateTable => "POST /v1/{prefix}/namespaces/{namespace}/tables",
             Self::RegisterTable => "POST /v1/{prefix}/namespaces/{namespace}/register",
             Self::UpdateTable => "POST /v1/{prefix}/namespaces/{namespace}/tables/{table}",
+            Self::LoadCredentials => "GET /v1/{prefix}/namespaces/{namespace}/tables/{table}/credentials",
             Self::DropTable => "DELETE /v1/{prefix}/namespaces/{namespace}/tables/{table}",
         }
     }
 }
 
-/// What a catalog offers. One that has no list has the specification's default set, of which all of [`Endpoint`] are part.
+/// What a catalog offers. One that has no list has the specification's default set, which lacks only the credentials.
 #[derive(Debug, Default)]
 pub(super) struct Offered(Option<BTreeSet<String>>);
 
@@ -56,7 +59,7 @@ impl Offered {
 
     /// Whether `endpoint` is there.
     pub(super) fn has(&self, endpoint: Endpoint) -> bool {
-        self.0.as_ref().is_none_or(|known| known.contains(&shape(endpoint.spelt())))
+        self.0.as_ref().map_or(endpoint != Endpoint::LoadCredentials, |known| known.contains(&shape(endpoint.spelt())))
     }
 }
 

@@ -8,20 +8,24 @@
 //! then register. Between these requests the name is free for a moment; whoever takes it then is seen by the next look.
 //! A table is removed without its files (`purgeRequested=false`).
 
+use std::io;
 use std::sync::{Arc, Mutex};
 
 use serde::Deserialize;
-use skein_model::connection::RestCatalog as Config;
+use skein_model::connection::{IcebergTarget, RestCatalog as Config};
 use skein_model::data_plane::{Failure, LoadedTable, Outcome, RegisterRequest, Registered, ReplaceRequest, Replaced};
 use skein_model::ids::TableName;
 
 use super::{Catalog, Known, Listed};
+use crate::failure::of_io;
 use crate::files::Files;
 use crate::iceberg::head;
+use crate::iceberg::names::table_place;
 use crate::io_runtime::IoRuntime;
 use client::{Answer, Client, Effect};
 use endpoints::Endpoint;
 use namespace::{make_namespace, namespaces};
+use vending::{staging, vacate};
 
 mod client;
 mod endpoints;
@@ -37,6 +41,7 @@ pub(crate) use vending::Vending;
 pub(super) struct RestCatalog {
     files: Files,
     client: Client,
+    warehouse: String,
     /// Namespaces that are known to exist.
     namespaces: Mutex<Known>,
 }
@@ -64,8 +69,31 @@ struct Identifier {
 
 impl RestCatalog {
     /// The catalog that `config` names. Nothing is asked yet.
-    pub(super) fn new(files: Files, config: Config, runtime: Arc<IoRuntime>) -> Self {
-        Self { files, client: Client::new(config, runtime), namespaces: Mutex::default() }
+    pub(super) fn new(files: Files, config: Config, target: &IcebergTarget, runtime: Arc<IoRuntime>) -> Self {
+        let warehouse = files.published(target.warehouse.trim_end_matches('/'));
+        Self { files, client: Client::new(config, &target.storage, runtime), warehouse, namespaces: Mutex::default() }
+    }
+
+    /// Stages the table, which creates nothing, to learn whether the catalog allows its location and Skein's rights.
+    fn probe(&self, name: &TableName) -> Result<(), Failure> {
+        if !self.client.confines()? || !self.client.offers(Endpoint::CreateTable)? || self.found(name)?.is_some() {
+            return Ok(());
+        }
+        let body = staging(&name.table, &format!("{}/{}/{}", self.warehouse, name.database, name.table));
+        // A missing namespace is probed when it has been created.
+        self.client.post(&["namespaces", &name.database, "tables"], &body, Effect::Probe).map(drop)
+    }
+
+    /// A REST server over Java's `GlueCatalog` deletes the file of a registration that finds the name taken, also if an
+    /// earlier attempt with the same file has won.
+    fn restore(&self, location: &str, content: io::Result<Vec<u8>>) -> Result<(), Failure> {
+        let place = table_place(location)?;
+        if self.files.length(&place).is_err_and(|error| error.kind() == io::ErrorKind::NotFound) {
+            let written = content.and_then(|content| self.files.write_new(&place, &content));
+            written
+                .map_err(|error| Failure::unknown(of_io("restoring a table's metadata", location, &error).problem))?;
+        }
+        Ok(())
     }
 
     fn point(&self, name: &TableName, metadata_location: &str) -> Result<Registered, Failure> {
@@ -73,17 +101,30 @@ impl RestCatalog {
             let body = serde_json::json!({"name": name.table, "metadata-location": metadata_location});
             self.client.post(&["namespaces", &name.database, "register"], &body, Effect::Changes)
         };
-        let answer = match register()? {
+        let content = self.files.read(&table_place(metadata_location)?);
+        let mut answer = match register()? {
             Answer::NotFound(_) => {
                 make_namespace(&self.client, &name.database)?;
                 register()?
             }
             answer => answer,
         };
+        if matches!(answer, Answer::Conflict(_)) {
+            match self.found(name)? {
+                Some(found) if found == metadata_location => {
+                    return self.restore(&found, content).map(|()| Registered::NameTaken);
+                }
+                Some(_) => return Ok(Registered::NameTaken),
+                None if self.client.vends() => {
+                    vacate(&self.client, name, metadata_location)?;
+                    answer = register()?;
+                }
+                None => {}
+            }
+        }
         match answer {
             Answer::Ok(_) => Ok(Registered::Now),
             // Catalogs also answer so for a location that is in use, and for properties that they do not support.
-            Answer::Conflict(_) if self.found(name)?.is_some() => Ok(Registered::NameTaken),
             Answer::Conflict(why) => {
                 Err(self.client.passing(&format!("it reports a conflict although the name is free: {why}")))
             }
@@ -149,15 +190,17 @@ impl Catalog for RestCatalog {
         let mut needed = vec![Endpoint::LoadTable, Endpoint::RegisterTable, Endpoint::DropTable];
         needed.extend(self.client.vends().then_some(Endpoint::CreateTable));
         self.client.require(&needed, "publishing a table")?;
-        if self.client.offers(Endpoint::CreateNamespace)? {
-            Ok(())
-        } else {
-            make_namespace(&self.client, &name.database)
+        if !self.client.offers(Endpoint::CreateNamespace)? {
+            make_namespace(&self.client, &name.database)?;
         }
+        self.probe(name)
     }
 
     fn prepare(&self, name: &TableName) -> Result<(), Failure> {
-        Known::once(&self.namespaces, &name.database, || make_namespace(&self.client, &name.database))
+        Known::once(&self.namespaces, &name.database, || {
+            make_namespace(&self.client, &name.database)?;
+            self.probe(name)
+        })
     }
 
     fn register(&self, request: &RegisterRequest) -> Result<Registered, Failure> {

@@ -11,7 +11,7 @@ use super::*;
 use crate::files::Vendor;
 
 fn of(config: Config, runtime: Arc<IoRuntime>) -> RestCatalog {
-    RestCatalog::new(Files::new(Arc::default()), config, runtime)
+    RestCatalog::new(Files::new(Arc::default()), config, &IcebergTarget::sqlite("", "s3://w"), runtime)
 }
 
 /// What the stand-in does with a request.
@@ -51,6 +51,8 @@ fn config(uri: String) -> Config {
         oauth2_uri: None,
         ca_file: None,
         vended_credentials: false,
+        headers: Default::default(),
+        login: None,
     }
 }
 
@@ -65,6 +67,7 @@ fn request(stream: &TcpStream) -> String {
         let Some((name, value)) = header.trim().split_once(": ") else { break };
         match name.to_ascii_lowercase().as_str() {
             "authorization" => authorization = value.to_owned(),
+            "polaris-realm" => line = format!("{value}: {line}"),
             "content-length" => length = value.parse().unwrap(),
             _ => {}
         }
@@ -393,4 +396,99 @@ fn the_keys_of_a_folder_beside_the_tables_own_come_with_the_table_that_lies_ther
     let vending = Vending::new(catalog.client.config().clone(), &Default::default(), Arc::default());
     assert_eq!(vending.vend(&TableName::new("db", "t_skein_1"), "s3://w/db/t_skein_1").unwrap().key_id, "a");
     assert!(asked.iter().last().unwrap().contains("/namespaces/db/tables/t?"));
+}
+
+fn vending(catalog: &RestCatalog) -> Vending {
+    Vending::new(catalog.client.config().clone(), &Default::default(), Arc::default())
+}
+
+fn keys_for(location: &str, more: &str) -> Reply {
+    let config = format!(r#"{{"s3.access-key-id": "a", "s3.secret-access-key": "x"{more}}}"#);
+    Reply::Answer(200, format!(r#"{{"metadata": {{"location": "{location}"}}, "config": {config}}}"#).leak())
+}
+
+#[test]
+fn a_further_folder_is_staged_under_the_name_that_will_be_registered() {
+    let (catalog, asked) = stand_in(vec![CONFIG, MISSING, MISSING, keys_for("s3://w/db/t_skein_1", "")]);
+    vending(&catalog).vend(&TableName::new("db", "t_skein_1"), "s3://w/db/t_skein_1").unwrap();
+    assert!(asked.iter().last().unwrap().contains(r#""name":"t""#));
+}
+
+#[test]
+fn a_staged_table_that_holds_the_location_of_a_tombstone_is_moved_away() {
+    let (folder, ok) = ("s3://w/db/t_skein_tombstone_1", || Reply::Answer(200, "{}"));
+    let (catalog, asked) = stand_in(vec![CONFIG, MISSING, keys_for("s3://w/db/t", ""), keys_for(folder, "")]);
+    vending(&catalog).vend(&TableName::new("db", "t_skein_tombstone_1"), folder).unwrap();
+    assert!(asked.iter().last().unwrap().contains(r#""name":"t_skein_staging""#));
+
+    let (catalog, asked) = stand_in(vec![CONFIG, TAKEN, MISSING, ok(), ok()]);
+    let catalog = of(Config { vended_credentials: true, ..catalog.client.config().clone() }, Arc::default());
+    let registered = catalog.point(&TableName::new("db", "t"), &format!("{folder}/metadata/1.json"));
+    assert_eq!(registered.unwrap(), Registered::Now);
+    let moved = asked.iter().nth(3).unwrap();
+    assert!(moved.contains(r#""name":"t_skein_staging""#) && moved.contains("tombstone_1_skein_staging"), "{moved}");
+}
+
+#[test]
+fn the_keys_of_a_staged_table_are_renewed_at_the_credentials_endpoint() {
+    let keys = r#"{"storage-credentials": [{"prefix": "s3://w/db/t", "config": {"s3.access-key-id": "new", "s3.secret-access-key": "x"}}]}"#;
+    let (catalog, asked) = stand_in(vec![offering(&[Endpoint::LoadCredentials]), MISSING, Reply::Answer(200, keys)]);
+    assert_eq!(vending(&catalog).vend(&TableName::new("db", "t"), "s3://w/db/t").unwrap().key_id, "new");
+    assert!(asked.iter().last().unwrap().contains("/namespaces/db/tables/t/credentials"));
+}
+
+#[test]
+fn a_vended_key_of_kms_and_virtual_hosting_reach_the_store() {
+    let more = r#", "s3.sse.type": "kms", "s3.sse.key": "arn:k", "s3.endpoint": "https://s3.amazonaws.com", "s3.path-style-access": "false""#;
+    let (catalog, _asked) = stand_in(vec![CONFIG, keys_for("s3://w/db/t", more)]);
+    let options = vending(&catalog).vend(&TableName::new("db", "t"), "s3://w/db/t").unwrap().options;
+    let taken = ["aws_server_side_encryption", "aws_sse_kms_key_id", "aws_endpoint"].map(|name| options[name].expose());
+    assert_eq!(taken, ["aws:kms", "arn:k", "https://w.s3.amazonaws.com"]);
+}
+
+#[test]
+fn a_folder_that_the_catalog_named_by_uuids_creates_no_namespace() {
+    let id = "0192f3a4-0000-7000-8000-000000000001";
+    let (catalog, _asked) = stand_in(vec![CONFIG, MISSING, MISSING]);
+    let failure = vending(&catalog).vend(&TableName::new(id, id), &format!("s3://w/{id}/{id}")).unwrap_err();
+    assert!(failure.problem.why.contains("keys of its own"), "{failure}");
+}
+
+#[test]
+fn a_location_that_polaris_forbids_is_refused_in_its_words_before_any_copy() {
+    let polaris = Reply::Answer(200, r#"{"defaults": {"default-base-location": "s3://other"}}"#);
+    let forbidden = Reply::Answer(403, r#"{"error": {"message": "Invalid locations", "type": "ForbiddenException"}}"#);
+    let (catalog, asked) = stand_in(vec![polaris, MISSING, forbidden]);
+    let failure = catalog.fit_for(&name()).unwrap_err();
+    assert!(failure.class == Class::Permanent && failure.problem.why.contains("Invalid locations"), "{failure}");
+    assert!(asked.iter().last().unwrap().contains(r#""location":"s3://w/db/t x""#));
+}
+
+#[test]
+fn a_metadata_file_that_a_repeated_registration_has_deleted_is_written_again() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("1.json").display().to_string();
+    let catalog = of(config("http://127.0.0.1:1".to_owned()), Arc::default());
+    catalog.restore(&file, Ok(b"{}".to_vec())).unwrap();
+    catalog.restore(&file, Ok(b"other".to_vec())).unwrap();
+    assert_eq!(std::fs::read(file).unwrap(), b"{}");
+}
+
+#[test]
+fn every_request_has_the_further_headers_and_the_signature() {
+    let (catalog, asked) = stand_in(vec![CONFIG, MISSING]);
+    let more = serde_json::json!({
+        "uri": catalog.client.config().uri, "headers": { "Polaris-Realm": "prod" },
+        "login": { "kind": "sigv4", "service": "execute-api", "region": "eu-north-1" },
+    });
+    let keys = serde_json::json!({ "aws_access_key_id": "id", "aws_secret_access_key": "secret" });
+    let client =
+        Client::new(serde_json::from_value(more).unwrap(), &serde_json::from_value(keys).unwrap(), Arc::default());
+    client.get(&["namespaces"]).unwrap();
+    for request in asked {
+        assert!(
+            request.starts_with("prod: GET") && request.contains("/eu-north-1/execute-api/aws4_request"),
+            "{request}"
+        );
+    }
 }

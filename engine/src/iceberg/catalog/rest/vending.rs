@@ -18,9 +18,10 @@ use skein_model::outgoing::destination;
 use skein_model::secret::Secret;
 
 use super::client::{Answer, Client};
+use super::endpoints::Endpoint;
 use super::namespace::make_namespace;
 use crate::files::{Vended, Vendor};
-use crate::iceberg::names::BESIDE;
+use crate::iceberg::names::{BESIDE, METADATA_FOLDER, TOMBSTONE};
 use crate::io_runtime::IoRuntime;
 
 /// What the catalog calls the parts of credentials.
@@ -34,6 +35,9 @@ const PLACES: [(&str, &str); 3] =
 
 /// The store's address among `object_store`'s options.
 const ENDPOINT: &str = "aws_endpoint";
+const HOSTED: &str = "aws_virtual_hosted_style_request";
+/// Kinds of server-side encryption: Iceberg's names and S3's.
+const ENCRYPTIONS: [(&str, &str); 3] = [("kms", "aws:kms"), ("dsse-kms", "aws:kms:dsse"), ("s3", "AES256")];
 
 /// What follows a table's name where that is taken.
 const FOR_STAGING: &str = "_skein_staging";
@@ -46,6 +50,29 @@ pub(crate) struct Vending {
     has_endpoint: bool,
 }
 
+/// The table that a folder belongs to: `t` for `t_skein_1` and for `t_skein_1_skein_tombstone_…`.
+fn owner(folder: &str) -> &str {
+    match folder.rsplit_once(BESIDE) {
+        Some((before, suffix)) if suffix.parse::<u8>().is_ok() || suffix.starts_with(TOMBSTONE) => owner(before),
+        _ => folder,
+    }
+}
+
+/// The request that stages a table without columns.
+pub(super) fn staging(name: &str, location: &str) -> serde_json::Value {
+    let schema = serde_json::json!({"type": "struct", "schema-id": 0, "fields": []});
+    serde_json::json!({ "name": name, "location": location, "schema": schema, "stage-create": true })
+}
+
+/// Frees the folder of a metadata file from the table that was staged there for its keys. Lakekeeper cannot drop a staged
+/// table, but replaces it by the next one of that name.
+pub(super) fn vacate(client: &Client, name: &TableName, metadata_location: &str) -> Result<(), Failure> {
+    let Some((folder, _)) = metadata_location.rsplit_once(&format!("/{METADATA_FOLDER}/")) else { return Ok(()) };
+    let body = staging(&format!("{}{FOR_STAGING}", name.table), &format!("{folder}{FOR_STAGING}"));
+    // The registration that follows tells whether it helped.
+    client.post_delegated(&["namespaces", &name.database, "tables"], &body).map(drop)
+}
+
 /// Whether an address is one of Amazon's own.
 fn is_of_aws(address: &str) -> bool {
     let host = destination(address, &["https"]).map(|destination| destination.host);
@@ -56,6 +83,7 @@ fn is_of_aws(address: &str) -> bool {
 #[derive(Deserialize)]
 #[serde(rename_all = "kebab-case")]
 struct Delegated {
+    #[serde(default)]
     metadata: Located,
     #[serde(default)]
     config: BTreeMap<String, String>,
@@ -63,7 +91,7 @@ struct Delegated {
     storage_credentials: Vec<ForPrefix>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 struct Located {
     location: String,
 }
@@ -78,34 +106,52 @@ impl Vending {
     /// Asks the catalog that `config` names; `storage` is what the connection says of the store.
     pub(crate) fn new(config: Config, storage: &StorageOptions, runtime: Arc<IoRuntime>) -> Self {
         let has_endpoint = storage.keys().any(|name| ENDPOINTS.contains(&name.to_ascii_lowercase().as_str()));
-        Self { client: Client::new(config, runtime), has_endpoint }
+        Self { client: Client::new(config, storage, runtime), has_endpoint }
+    }
+
+    /// Keys for a table that was staged earlier. Staging it again is refused once its folder has a file.
+    fn of_staged(&self, database: &str, owner: &str, location: &str) -> Result<Option<Delegated>, Failure> {
+        if !self.client.offers(Endpoint::LoadCredentials)? {
+            return Ok(None);
+        }
+        for name in [owner.to_owned(), format!("{owner}{FOR_STAGING}")] {
+            let path = ["namespaces", database, "tables", &name, "credentials"];
+            let Answer::Ok(body) = self.client.get_delegated(&path)? else { continue };
+            let found: Delegated = self.client.parsed(&body)?;
+            if found.storage_credentials.iter().any(|one| is_below(location, &one.prefix)) {
+                return Ok(Some(Delegated { metadata: Located { location: location.to_owned() }, ..found }));
+            }
+        }
+        Ok(None)
     }
 
     /// The catalog's answer for a table that exists, else for one that is to be.
     fn ask(&self, table: &TableName, location: &str) -> Result<Delegated, Failure> {
         // A folder beside the table's own may be what the table's name points at now.
-        let owner = table.table.split_once(BESIDE).map(|(name, _)| name);
-        let mut name = table.table.clone();
-        for known in std::iter::once(table.table.as_str()).chain(owner) {
+        let owner = owner(&table.table);
+        let mut name = owner.to_owned();
+        for known in std::iter::once(table.table.as_str()).chain((owner != table.table).then_some(owner)) {
             let path = ["namespaces", &table.database, "tables", known];
             let Answer::Ok(body) = self.client.get_delegated(&path)? else { continue };
             let found: Delegated = self.client.parsed(&body)?;
             if in_store(&found.metadata.location) == in_store(location) {
                 return Ok(found);
             }
-            // What has the name lies elsewhere: a tombstone, say. Nothing is created, so any free name will do.
-            if known == name {
+            // Lakekeeper keeps a staged table until its name is registered, so the real name is used while it is free.
+            if known == owner {
                 name.push_str(FOR_STAGING);
             }
         }
-        let stage = || {
-            let schema = serde_json::json!({"type": "struct", "schema-id": 0, "fields": []});
-            let body = serde_json::json!({
-                "name": name, "location": location, "schema": schema, "stage-create": true,
-            });
-            self.client.post_delegated(&["namespaces", &table.database, "tables"], &body)
-        };
+        if let Some(staged) = self.of_staged(&table.database, owner, location)? {
+            return Ok(staged);
+        }
+        let stage =
+            || self.client.post_delegated(&["namespaces", &table.database, "tables"], &staging(&name, location));
         let answer = match stage()? {
+            Answer::NotFound(_) if uuid::Uuid::try_parse(&table.database).is_ok() => {
+                let why = format!("it placed a table at {location}, from which its name cannot be told");
+                return Err(self.client.refused(&format!("{why}; give the connection keys of its own in `storage`")));
+            }
             Answer::NotFound(_) => {
                 make_namespace(&self.client, &table.database)?;
                 stage()?
@@ -128,7 +174,7 @@ impl Vendor for Vending {
             let why = format!("{table} lies in {} there, and not in {location}", answer.metadata.location);
             return Err(self.client.refused(&format!("it gives no credentials for {location}: {why}")));
         }
-        let vended = answer.credentials(location).ok_or_else(|| {
+        let mut vended = answer.credentials(location).ok_or_else(|| {
             let why = "it was asked with X-Iceberg-Access-Delegation, and answers without keys for S3";
             self.client.refused(&format!("it gives no credentials for {location}: {why}"))
         })?;
@@ -139,7 +185,20 @@ impl Vendor for Vending {
                 let next = "if that is meant, write it into the connection's storage as aws_endpoint";
                 Err(self.client.refused(&format!("{why}; {next}")))
             }
-            _ => Ok(vended),
+            _ => {
+                // With virtual hosting the library expects the bucket in the endpoint.
+                let is_hosted = vended.options.get(HOSTED).is_some_and(|hosted| hosted.expose() == "true");
+                let bucket = location.split('/').nth(2).unwrap_or_default();
+                if self.has_endpoint {
+                    vended.options.remove(HOSTED);
+                } else if let Some(endpoint) = vended.options.get_mut(ENDPOINT)
+                    && is_hosted
+                    && !endpoint.expose().contains(&format!("://{bucket}."))
+                {
+                    *endpoint = Secret::new(endpoint.expose().replacen("://", &format!("://{bucket}."), 1));
+                }
+                Ok(vended)
+            }
         }
     }
 }
@@ -161,7 +220,13 @@ impl Delegated {
         }
         if let Some(path_style) = config.get("s3.path-style-access") {
             let hosted = if path_style == "true" { "false" } else { "true" };
-            options.insert("aws_virtual_hosted_style_request".to_owned(), Secret::new(hosted));
+            options.insert(HOSTED.to_owned(), Secret::new(hosted));
+        }
+        let kind = config.get("s3.sse.type").map(|kind| kind.to_ascii_lowercase());
+        if let Some((_, ours)) = ENCRYPTIONS.iter().find(|(theirs, _)| kind.as_deref() == Some(theirs)) {
+            options.insert("aws_server_side_encryption".to_owned(), Secret::new(*ours));
+            let key = config.remove("s3.sse.key").filter(|_| ours.contains("kms"));
+            options.extend(key.map(|key| ("aws_sse_kms_key_id".to_owned(), Secret::new(key))));
         }
         Some(Vended {
             key_id: config.remove(KEY_ID)?,

@@ -3,6 +3,8 @@
 //! In: a connection's configuration, the metastore's objects. Out: names, [`Said`]. Holds: which differences of a partition
 //! from its table matter. Nothing is remembered between two looks. Not here: the calls (`crate::metastore`), folders (`listing`).
 
+mod glue;
+
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
@@ -25,6 +27,7 @@ use super::{DescribedColumn, DescribedColumns, TableDescription, declared_format
 use crate::metastore::{Column, MetastoreError, Partition, Session, Storage, Table, in_catalog};
 use crate::source::findings::Findings;
 use crate::source::formats::kind::{Format, LineSerde, SelfDescribing};
+pub(crate) use glue::GlueTables;
 
 /// Properties that tell how large a table was or when it was touched: they change without any change of its rows' meaning.
 const INCIDENTAL: [&str; 11] = [
@@ -49,6 +52,8 @@ const SPARK_STATISTICS: &str = "spark.sql.statistics.";
 #[derive(Debug)]
 pub(crate) struct MetastoreTables {
     pub(crate) config: HiveMetastore,
+    /// Glue, which is asked in the place of a Thrift service.
+    pub(crate) glue: Option<Box<GlueTables>>,
 }
 
 /// What a metastore said of one table.
@@ -104,6 +109,9 @@ impl PlacedPartition {
 impl MetastoreTables {
     /// All tables and views.
     pub(crate) fn names(&self) -> Result<BTreeSet<TableName>, Failure> {
+        if let Some(glue) = &self.glue {
+            return glue.names();
+        }
         self.read_names(self.session()?).map_err(MetastoreError::into_failure)
     }
 
@@ -115,6 +123,9 @@ impl MetastoreTables {
 
     /// Describes those of these tables that it has.
     pub(crate) fn without_partitions(&self, names: &[TableName]) -> Result<super::Description, Failure> {
+        if let Some(glue) = &self.glue {
+            return glue.without_partitions(names);
+        }
         let (mut session, mut found) = (self.session()?, super::Description::default());
         for name in names {
             let table = session.table_of(self.config.catalog.as_deref(), name).map_err(MetastoreError::into_failure)?;
@@ -162,9 +173,12 @@ impl MetastoreTables {
         with_attachments: bool,
         scope: &PartitionScope,
     ) -> Result<Option<Said>, Failure> {
-        let said = self.session().and_then(|session| {
-            self.read(session, dataset, with_attachments, scope).map_err(MetastoreError::into_failure)
-        });
+        let said = match &self.glue {
+            Some(glue) => glue.describe(dataset, scope, self.config.hive_version),
+            None => self.session().and_then(|session| {
+                self.read(session, dataset, with_attachments, scope).map_err(MetastoreError::into_failure)
+            }),
+        };
         said.map_err(|failure| Failure { problem: failure.problem.of(dataset), ..failure })
     }
 

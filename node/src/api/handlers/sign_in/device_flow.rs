@@ -5,9 +5,12 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::State;
 use axum::{Extension, Json};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::Deserialize;
 use serde_json::Value;
 use skein_protocol::api::{DeviceAnswer, DevicePoll, DeviceStart, DeviceState};
+use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::access::SessionKind;
 
 use super::open_session;
@@ -15,10 +18,13 @@ use super::provider::{Provider, Tokens};
 use crate::api::Api;
 use crate::api::error::ApiError;
 use crate::api::request::attempts::address;
+use crate::api::request::auth;
 use crate::api::request::extract::json;
 use crate::api::server::serve::Peer;
 
 const GRANT: &str = "urn:ietf:params:oauth:grant-type:device_code";
+/// Begins a device code that carries its verifier, so that any node can finish the sign-in.
+const WITH_VERIFIER: &str = "skein-pkce.";
 /// RFC 8628's default.
 const INTERVAL_SECONDS: u64 = 5;
 
@@ -39,7 +45,7 @@ pub(crate) async fn start(
     State(api): State<Arc<Api>>,
     peer: Option<Extension<Peer>>,
 ) -> Result<Json<DeviceStart>, ApiError> {
-    let provider = Provider::of(&api).await?;
+    let provider = Provider::of_devices(&api).await?;
     let Some(url) = &provider.endpoints.device_authorization_endpoint else {
         let next = "turn it on at the identity provider, or use a token";
         return Err(ApiError::not_found("the identity provider's device flow", next));
@@ -47,10 +53,20 @@ pub(crate) async fn start(
     // Anybody can call this, and each call is one to the provider.
     api.provider_attempts.check(address(peer), api.core.now())?;
     api.provider_attempts.count(address(peer), api.core.now());
-    let answer = provider.post::<Begun>(url, &[("scope", &provider.config.scopes)]).await?;
+    let (scope, mut prefix) = (("scope", provider.config.scopes.as_str()), String::new());
+    let mut answer = provider.post::<Begun>(url, &[scope]).await?;
+    // PKCE is no part of this flow's standard, so it is sent only to a provider that demands it, as Keycloak can.
+    let said = answer.as_ref().err().and_then(|refusal| refusal.error_description.as_deref());
+    if said.is_some_and(|said| said.contains("code_challenge")) {
+        let verifier = Hash256::of(auth::random(&api.core.env).as_bytes()).to_string();
+        let challenge = URL_SAFE_NO_PAD.encode(Hash256::of(verifier.as_bytes()).0);
+        answer =
+            provider.post(url, &[scope, ("code_challenge", &challenge), ("code_challenge_method", "S256")]).await?;
+        prefix = format!("{WITH_VERIFIER}{verifier}.");
+    }
     let begun = answer.map_err(|refusal| provider.refused(refusal))?;
     Ok(Json(DeviceStart {
-        device_code: begun.device_code,
+        device_code: prefix + &begun.device_code,
         user_code: begun.user_code,
         verification_uri: begun.verification_uri,
         verification_uri_complete: begun.verification_uri_complete,
@@ -69,8 +85,11 @@ pub(crate) async fn poll(
     if api.provider_attempts.check(address(peer), api.core.now()).is_err() {
         return waiting(DeviceState::SlowDown);
     }
-    let provider = Provider::of(&api).await?;
-    let fields = [("grant_type", GRANT), ("device_code", &device_code)];
+    let provider = Provider::of_devices(&api).await?;
+    let fields = match device_code.strip_prefix(WITH_VERIFIER).and_then(|rest| rest.split_once('.')) {
+        Some((verifier, code)) => vec![("grant_type", GRANT), ("device_code", code), ("code_verifier", verifier)],
+        None => vec![("grant_type", GRANT), ("device_code", &device_code)],
+    };
     let tokens = match provider.post::<Tokens>(&provider.endpoints.token_endpoint, &fields).await? {
         Ok(tokens) => tokens,
         Err(refusal) if refusal.error == "authorization_pending" => return waiting(DeviceState::Pending),

@@ -116,7 +116,10 @@ pub(crate) async fn provider_logout(
     api.provider_attempts.check(address(peer), api.core.now())?;
     let provider = Provider::of(&api).await?;
     let claims = provider.verified(&logout_token).await;
-    let logout = claims.and_then(|claims| provider.config.trust.check_logout_token(&claims, api.core.now()));
+    let logout = claims.and_then(|claims| {
+        let check = |client: &SignInConfig| client.trust.check_logout_token(&claims, api.core.now());
+        check(provider.config).or_else(|problem| provider.config.device.as_deref().map_or(Err(problem), check))
+    });
     let logout = logout.map_err(|problem| {
         api.provider_attempts.count(address(peer), api.core.now());
         ApiError::from(problem).with_status(StatusCode::BAD_REQUEST)

@@ -45,7 +45,7 @@ pub(crate) struct Discovered(Mutex<Option<(Duration, Arc<Endpoints>)>>);
 #[derive(Debug, Deserialize)]
 pub(super) struct Refusal {
     pub(super) error: String,
-    error_description: Option<String>,
+    pub(super) error_description: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -82,6 +82,12 @@ impl<'a> Provider<'a> {
         Ok(Self { api, config, endpoints })
     }
 
+    /// The provider for the device flow. Okta, Google and Entra ID allow that flow only to a client of another type.
+    pub(super) async fn of_devices(api: &'a Api) -> Result<Self, ApiError> {
+        let provider = Self::of(api).await?;
+        Ok(Self { config: provider.config.device.as_deref().unwrap_or(provider.config), ..provider })
+    }
+
     /// Posts a form as Skein's client.
     pub(super) async fn post<T: DeserializeOwned>(
         &self,
@@ -112,8 +118,12 @@ impl<'a> Provider<'a> {
     /// A refusal of the provider, as people read it.
     pub(super) fn refused(&self, Refusal { error, error_description }: Refusal) -> Problem {
         let next = match error.as_str() {
-            "invalid_client" => "correct signIn.clientId and signIn.clientSecret",
-            "unauthorized_client" | "unsupported_grant_type" => "allow this flow for Skein's client at the provider",
+            "invalid_client" => {
+                "correct signIn.clientId and signIn.clientSecret; `skein login` may need a client of its own, signIn.device"
+            }
+            "unauthorized_client" | "unsupported_grant_type" => {
+                "allow this flow for Skein's client at the provider, or set signIn.device"
+            }
             "invalid_scope" => "correct signIn.scopes",
             _ => "sign in again",
         };

@@ -192,6 +192,7 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
         | Entry::ProposalMade { .. }
         | Entry::MessagesQueued { .. }
         | Entry::MessageSent { .. }
+        | Entry::MessageRefused { .. }
         | Entry::SessionOpened { .. }
         | Entry::SessionClosed { .. }
         | Entry::SessionsExpired { .. }

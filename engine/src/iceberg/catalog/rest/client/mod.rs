@@ -5,32 +5,26 @@
 
 use std::io;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
-use std::time::Duration;
 
-use reqwest::{Method, RequestBuilder, Response, StatusCode, Url};
+use reqwest::{Method, RequestBuilder, StatusCode, Url};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use skein_model::connection::RestCatalog as Config;
+use skein_model::connection::{RestCatalog as Config, StorageOptions};
 use skein_model::data_plane::Failure;
 use skein_model::outgoing::destination;
 use skein_model::problem::{Code, Problem};
 
 use super::endpoints::{Endpoint, Offered};
 use crate::io_runtime::IoRuntime;
-use crate::outgoing::Resolver;
+use crate::outgoing::{self, MAX_ANSWER_BYTES, body_of};
 
+mod cloud;
 mod token;
 
+use cloud::CloudIdentity;
 use token::Token;
 
-/// How long a connection may take to be made.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long a whole request may take: far below the life of a tombstone, which outlives every request.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
-/// Most bytes of an answer: a table's metadata with its schema and references. Metadata of old tables grows large, but
-/// those that Skein looks at are its own or merely in its way.
-const MAX_ANSWER_BYTES: u64 = 64 * 1024 * 1024;
 /// The specification's answer to a token that has timed out.
 const AUTHENTICATION_TIMEOUT: u16 = 419;
 /// How many new tokens one request is worth: each may end before its time.
@@ -50,6 +44,8 @@ pub(super) enum Effect {
     Repeatable,
     /// Something that must not be taken for undone when no answer comes.
     Changes,
+    /// Nothing: it asks whether something would be allowed, so a refusal is final.
+    Probe,
 }
 
 /// An answer that means something.
@@ -71,6 +67,7 @@ pub(super) struct Client {
     http: OnceLock<reqwest::Client>,
     told: OnceLock<ServerConfig>,
     token: Mutex<Option<Token>>,
+    cloud: Option<Result<CloudIdentity, String>>,
 }
 
 /// What a catalog says of itself before anything else is asked.
@@ -79,6 +76,8 @@ struct ServerConfig {
     /// The root of all paths, `…/v1/<prefix>`.
     root: Url,
     endpoints: Offered,
+    /// Whether it confines tables to the locations of their namespaces, as Polaris does.
+    confines: bool,
 }
 
 #[derive(Deserialize)]
@@ -104,8 +103,14 @@ struct ErrorModel {
 }
 
 impl Client {
-    pub(super) fn new(config: Config, runtime: Arc<IoRuntime>) -> Self {
-        Self { config, runtime, http: OnceLock::new(), told: OnceLock::new(), token: Mutex::default() }
+    pub(super) fn new(config: Config, storage: &StorageOptions, runtime: Arc<IoRuntime>) -> Self {
+        let cloud = config.login.as_ref().map(|login| CloudIdentity::of(login, storage));
+        Self { config, runtime, http: OnceLock::new(), told: OnceLock::new(), token: Mutex::default(), cloud }
+    }
+
+    /// Whether the catalog confines tables to the locations of their namespaces.
+    pub(super) fn confines(&self) -> Result<bool, Failure> {
+        Ok(self.told()?.confines)
     }
 
     /// Whether the catalog gives out the keys of its store.
@@ -238,6 +243,10 @@ impl Client {
             status if status.is_success() => Ok(Answer::Ok(body)),
             StatusCode::NOT_FOUND => Ok(Answer::NotFound(said())),
             StatusCode::CONFLICT => Ok(Answer::Conflict(said())),
+            StatusCode::FORBIDDEN if effect == Effect::Probe => Err(self.refused(&said())),
+            StatusCode::BAD_REQUEST if said().contains("invalid_scope") => {
+                Err(Failure::permanent(self.problem(&said(), "Set rest.scope; Polaris takes PRINCIPAL_ROLE:ALL")))
+            }
             StatusCode::TOO_MANY_REQUESTS | StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
                 Err(Failure::transient(self.unavailable(&said())))
             }
@@ -247,15 +256,25 @@ impl Client {
             // What failed in the catalog or on the way may have been done before it failed.
             status if status.is_server_error() || status == StatusCode::REQUEST_TIMEOUT => Err(match effect {
                 Effect::Changes => Failure::unknown(self.unavailable(&said())),
-                Effect::Repeatable => Failure::transient(self.unavailable(&said())),
+                Effect::Repeatable | Effect::Probe => Failure::transient(self.unavailable(&said())),
             }),
             _ => Err(self.refused(&said())),
         }
     }
 
     fn send(&self, request: RequestBuilder, effect: Effect) -> Result<(StatusCode, Vec<u8>), Failure> {
+        let headers = self.config.headers.iter();
+        let (client, request) =
+            headers.fold(request, |all, (name, value)| all.header(name, value.expose())).build_split();
+        let mut request =
+            request.map_err(|error| self.refused(&format!("{}; check rest.headers", sentence(&error))))?;
+        let mut secrets = None;
+        if let Some(cloud) = &self.cloud {
+            let cloud = cloud.as_ref().map_err(|why| self.refused(why))?;
+            secrets = Some(self.wait(cloud.authorise(&mut request))?.map_err(|why| self.passing(&why))?);
+        }
         let done = self.wait(async {
-            let response = request.send().await?;
+            let response = client.execute(request).await?;
             let status = response.status();
             Ok::<_, reqwest::Error>((status, body_of(response).await?))
         })?;
@@ -269,9 +288,10 @@ impl Client {
                 _ => Failure::transient(self.unavailable(&why)),
             }
         })?;
-        match body {
-            Some(body) => Ok((status, body)),
-            None => Err(self.refused(&format!("its answer has more than {MAX_ANSWER_BYTES} bytes"))),
+        match (body, secrets.filter(|_| !status.is_success())) {
+            (Some(body), Some(secrets)) => Ok((status, secrets.hide(&String::from_utf8_lossy(&body)).into_bytes())),
+            (Some(body), None) => Ok((status, body)),
+            (None, _) => Err(self.refused(&format!("its answer has more than {MAX_ANSWER_BYTES} bytes"))),
         }
     }
 
@@ -281,13 +301,7 @@ impl Client {
 
     fn http(&self) -> Result<&reqwest::Client, Failure> {
         if self.http.get().is_none() {
-            // Redirects are not followed: the token is for this catalog alone.
-            let mut builder = reqwest::Client::builder()
-                .connect_timeout(CONNECT_TIMEOUT)
-                .timeout(REQUEST_TIMEOUT)
-                .redirect(reqwest::redirect::Policy::none())
-                .dns_resolver(Arc::new(Resolver))
-                .user_agent(concat!("skein/", env!("CARGO_PKG_VERSION")));
+            let mut builder = outgoing::client();
             if let Some(path) = &self.config.ca_file {
                 let unusable = |why: String| self.refused(&format!("its caFile {path} cannot be used: {why}"));
                 let pem = std::fs::read(path).map_err(|error| unusable(error.to_string()))?;
@@ -349,7 +363,8 @@ impl Client {
             let path = format!("{}/{}", root.path().trim_end_matches('/'), prefix.trim_matches('/'));
             root.set_path(&path);
         }
-        Ok(self.told.get_or_init(|| ServerConfig { root, endpoints: Offered::of(config.endpoints) }))
+        let confines = told("default-base-location").is_some();
+        Ok(self.told.get_or_init(|| ServerConfig { root, endpoints: Offered::of(config.endpoints), confines }))
     }
 
     /// Whether an address that the catalog tells is one of the machine that the configuration names.
@@ -386,18 +401,6 @@ fn extend(url: &mut Url, parts: &[&str]) {
     if let Ok(mut segments) = url.path_segments_mut() {
         segments.pop_if_empty().extend(parts);
     }
-}
-
-/// The body of an answer; none if it is too long.
-async fn body_of(mut response: Response) -> reqwest::Result<Option<Vec<u8>>> {
-    let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await? {
-        if (body.len() + chunk.len()) as u64 > MAX_ANSWER_BYTES {
-            return Ok(None);
-        }
-        body.extend_from_slice(&chunk);
-    }
-    Ok(Some(body))
 }
 
 /// An error with its causes; reqwest's own sentence tells only that something failed. URLs are left out: they are

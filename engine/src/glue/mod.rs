@@ -1,0 +1,164 @@
+//! A client of AWS Glue's Data Catalog. Every call blocks.
+
+mod objects;
+mod read;
+
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
+
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use skein_model::connection::{GlueCatalog, StorageOptions};
+use skein_model::data_plane::Failure;
+use skein_model::problem::{Code, Problem};
+use skein_model::shown::shortened;
+
+use crate::failure::sentence;
+use crate::files::AwsSigner;
+use crate::io_runtime::IoRuntime;
+use crate::outgoing;
+pub(crate) use objects::GlueTable;
+
+/// How long a call is repeated here. The control plane retries later anyway.
+const RETRY_FOR: Duration = Duration::from_secs(45);
+const FIRST_BACKOFF: Duration = Duration::from_millis(50);
+const MAX_BACKOFF: Duration = Duration::from_secs(5);
+const SHOWN_CHARS: usize = 500;
+
+pub(crate) const NOT_FOUND: &str = "EntityNotFoundException";
+pub(crate) const ALREADY_EXISTS: &str = "AlreadyExistsException";
+pub(crate) const CONCURRENT: &str = "ConcurrentModificationException";
+
+/// One catalog.
+#[derive(Debug)]
+pub(crate) struct Glue {
+    config: GlueCatalog,
+    storage: StorageOptions,
+    runtime: Arc<IoRuntime>,
+    link: OnceLock<Result<(reqwest::Client, AwsSigner), String>>,
+}
+
+/// Why a call failed.
+#[derive(Debug)]
+pub(crate) struct GlueError {
+    operation: &'static str,
+    cause: GlueCause,
+    why: String,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+enum GlueCause {
+    /// The configuration or the response cannot be used.
+    Unusable,
+    /// The request did not leave this node.
+    NotSent,
+    Throttled,
+    /// The request may or may not have been carried out.
+    Unclear,
+    /// Glue refused it with this exception.
+    Refused(String),
+}
+
+impl GlueError {
+    /// Whether Glue refused the call with this exception.
+    pub(crate) fn is(&self, exception: &str) -> bool {
+        matches!(&self.cause, GlueCause::Refused(name) if name == exception)
+    }
+}
+
+impl From<GlueError> for Failure {
+    fn from(GlueError { operation, cause, why }: GlueError) -> Self {
+        let problem =
+            |next: &str| Problem::new(Code::CatalogUnavailable, format!("Glue's {operation} failed"), &why, next);
+        let passing = "Check that the node can reach Glue, and the account's quotas; Skein retries automatically";
+        match cause {
+            GlueCause::Unclear if !is_read(operation) => Self::unknown(problem(passing)),
+            GlueCause::NotSent | GlueCause::Throttled | GlueCause::Unclear => Self::transient(problem(passing)),
+            GlueCause::Refused(name) if name == CONCURRENT || name.starts_with("ExpiredToken") => {
+                Self::transient(problem(passing))
+            }
+            GlueCause::Refused(_) | GlueCause::Unusable => Self::permanent(problem(&format!(
+                "Check the connection's region and catalogId, and that its identity is allowed glue:{operation}; \
+                 `skein connections check` names the identity"
+            ))),
+        }
+    }
+}
+
+fn is_read(operation: &str) -> bool {
+    operation.starts_with("Get")
+}
+
+impl Glue {
+    /// Nothing is called yet.
+    pub(crate) fn new(config: GlueCatalog, storage: StorageOptions, runtime: Arc<IoRuntime>) -> Self {
+        Self { config, storage, runtime, link: OnceLock::new() }
+    }
+
+    /// Calls an operation. A throttled call is repeated, and so is a read without a clear response.
+    pub(crate) fn call<T: DeserializeOwned>(&self, operation: &'static str, mut body: Value) -> Result<T, GlueError> {
+        if let Some(id) = &self.config.catalog_id {
+            body["CatalogId"] = id.as_str().into();
+        }
+        let (began, mut backoff) = (Instant::now(), FIRST_BACKOFF);
+        loop {
+            let sent = self.runtime.wait(self.send(operation, &body));
+            let (cause, why) = match sent.unwrap_or_else(|error| Err((GlueCause::NotSent, error.to_string()))) {
+                Ok(answer) => return Ok(answer),
+                Err(failed) => failed,
+            };
+            let may_repeat = cause == GlueCause::Throttled || (cause == GlueCause::Unclear && is_read(operation));
+            if !may_repeat || began.elapsed() > RETRY_FOR {
+                return Err(GlueError { operation, cause, why });
+            }
+            // Jitter keeps the nodes of a fleet from returning together.
+            std::thread::sleep(backoff / 2 + backoff * u32::from(uuid::Uuid::new_v4().as_bytes()[0]) / 512);
+            backoff = (backoff * 2).min(MAX_BACKOFF);
+        }
+    }
+
+    async fn send<T: DeserializeOwned>(&self, operation: &str, body: &Value) -> Result<T, (GlueCause, String)> {
+        let link = self.link.get_or_init(|| {
+            let client = outgoing::client().build().map_err(|error| sentence(&error))?;
+            Ok((client, AwsSigner::new("glue", self.config.region.as_deref(), &self.storage)?))
+        });
+        let (client, signer) = link.as_ref().map_err(|why| (GlueCause::Unusable, why.clone()))?;
+        let failed = |error: reqwest::Error| {
+            (
+                if error.is_connect() || error.is_builder() { GlueCause::NotSent } else { GlueCause::Unclear },
+                sentence(&error),
+            )
+        };
+        let request = client
+            .post(self.config.endpoint.clone().unwrap_or_else(|| signer.endpoint()))
+            .header("content-type", "application/x-amz-json-1.1")
+            .header("x-amz-target", format!("AWSGlue.{operation}"))
+            .body(body.to_string());
+        let mut request = request.build().map_err(failed)?;
+        let secrets = signer.sign(&mut request).await.map_err(|why| (GlueCause::NotSent, why))?;
+        let response = client.execute(request).await.map_err(failed)?;
+        let status = response.status();
+        let too_long = || (GlueCause::Unusable, format!("its response exceeds {} bytes", outgoing::MAX_ANSWER_BYTES));
+        let body = outgoing::body_of(response).await.map_err(failed)?.ok_or_else(too_long)?;
+        if status.is_success() {
+            return serde_json::from_slice(if body.is_empty() { b"{}" } else { &body })
+                .map_err(|error| (GlueCause::Unusable, format!("its response cannot be read: {error}")));
+        }
+        let (cause, said) = refusal(status.as_u16(), &body);
+        Err((cause, format!("{status}: {}", shortened(&secrets.hide(&said), SHOWN_CHARS))))
+    }
+}
+
+/// Glue answers 400 to throttling and to its own faults too, so the exception's name decides.
+fn refusal(status: u16, body: &[u8]) -> (GlueCause, String) {
+    let error: Value = serde_json::from_slice(body).unwrap_or_default();
+    let name = error["__type"].as_str().and_then(|name| name.rsplit('#').next()).unwrap_or_default();
+    let message = error["Message"].as_str().or(error["message"].as_str());
+    let said = message.map_or_else(|| String::from_utf8_lossy(body).into_owned(), |text| format!("{name}: {text}"));
+    let cause = match (name, status) {
+        ("ThrottlingException", _) | (_, 429) => GlueCause::Throttled,
+        ("InternalServiceException" | "OperationTimeoutException", _) | (_, 408 | 500..) => GlueCause::Unclear,
+        _ => GlueCause::Refused(name.to_owned()),
+    };
+    (cause, said)
+}

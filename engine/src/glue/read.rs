@@ -1,0 +1,108 @@
+//! Lists Glue's databases, tables and partitions page by page. No list is held whole.
+
+use std::sync::mpsc::sync_channel;
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use skein_model::ids::TableName;
+
+use super::objects::{GluePartition, GlueTable};
+use super::{Glue, GlueCause, GlueError, NOT_FOUND};
+use crate::metastore::Partition;
+
+/// Parts of a large table's partitions that are listed in parallel. Glue allows ten.
+const SEGMENTS: usize = 5;
+const PARTITIONS_PER_PAGE: usize = 1_000;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Page<T> {
+    #[serde(default = "Vec::new", alias = "DatabaseList", alias = "TableList", alias = "Partitions")]
+    items: Vec<T>,
+    next_token: Option<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Database {
+    name: String,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Found {
+    table: GlueTable,
+}
+
+impl Glue {
+    /// Passes on each page while `each` returns true.
+    fn pages<T: DeserializeOwned>(
+        &self,
+        operation: &'static str,
+        mut request: Value,
+        mut each: impl FnMut(Vec<T>) -> bool,
+    ) -> Result<(), GlueError> {
+        loop {
+            let page: Page<T> = self.call(operation, request.clone())?;
+            let goes_on = each(page.items);
+            let Some(token) = page.next_token.filter(|token| goes_on && !token.is_empty()) else { return Ok(()) };
+            if request["NextToken"] == token {
+                return Err(GlueError { operation, cause: GlueCause::Unusable, why: "it repeats a page".to_owned() });
+            }
+            request["NextToken"] = token.into();
+        }
+    }
+
+    /// Passes on the tables and views of all databases.
+    pub(crate) fn tables(&self, mut each: impl FnMut(TableName, GlueTable)) -> Result<(), GlueError> {
+        let mut databases = Vec::new();
+        self.pages("GetDatabases", json!({}), |page: Vec<Database>| {
+            databases.extend(page);
+            true
+        })?;
+        for Database { name } in databases {
+            let listed = self.pages("GetTables", json!({ "DatabaseName": name }), |page: Vec<GlueTable>| {
+                page.into_iter().for_each(|table| each(TableName::new(&name, &table.name), table));
+                true
+            });
+            // A database that was dropped meanwhile has no tables.
+            listed.or_else(|error| if error.is(NOT_FOUND) { Ok(()) } else { Err(error) })?;
+        }
+        Ok(())
+    }
+
+    /// One table or view, if it exists.
+    pub(crate) fn table(&self, name: &TableName) -> Result<Option<GlueTable>, GlueError> {
+        match self.call::<Found>("GetTable", json!({ "DatabaseName": name.database, "Name": name.table })) {
+            Ok(found) => Ok(Some(found.table)),
+            Err(error) if error.is(NOT_FOUND) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Passes on each partition of a table, in no order.
+    pub(crate) fn partitions(&self, name: &TableName, mut each: impl FnMut(Partition)) -> Result<(), GlueError> {
+        let request =
+            json!({ "DatabaseName": name.database, "TableName": name.table, "MaxResults": PARTITIONS_PER_PAGE });
+        // Most tables fit into one page, and segments would multiply their calls.
+        let first: Page<GluePartition> = self.call("GetPartitions", request.clone())?;
+        if first.next_token.is_none_or(|token| token.is_empty()) {
+            first.items.into_iter().map(Partition::from).for_each(each);
+            return Ok(());
+        }
+        drop(first.items);
+        std::thread::scope(|scope| {
+            let (sender, pages) = sync_channel::<Vec<GluePartition>>(0);
+            let start = |number: usize| {
+                let (mut request, sender) = (request.clone(), sender.clone());
+                request["Segment"] = json!({ "SegmentNumber": number, "TotalSegments": SEGMENTS });
+                scope.spawn(move || self.pages("GetPartitions", request, |page| sender.send(page).is_ok()))
+            };
+            let segments: Vec<_> = (0..SEGMENTS).map(start).collect();
+            drop(sender);
+            pages.into_iter().flatten().map(Partition::from).for_each(&mut each);
+            segments.into_iter().try_for_each(|one| one.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+        })
+    }
+}

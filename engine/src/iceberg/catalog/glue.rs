@@ -1,0 +1,197 @@
+//! AWS Glue as the catalog, with the entries that Iceberg's own `GlueCatalog` writes.
+//!
+//! `CreateTable` takes a name, and `UpdateTable` moves it on the condition of its version. `DeleteTable` has no condition.
+
+use std::sync::Mutex;
+
+use serde::de::IgnoredAny;
+use serde_json::{Value, json};
+use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
+use skein_model::ids::TableName;
+use skein_model::problem::{Code, Problem};
+
+use super::hive::{ICEBERG, LOCATION, PREVIOUS, TABLE_TYPE, types};
+use super::{Catalog, Known, Listed, TableCommit, metadata, swap};
+use crate::files::Files;
+use crate::glue::{ALREADY_EXISTS, CONCURRENT, Glue, GlueTable, NOT_FOUND};
+use crate::iceberg::head;
+
+/// Glue's limits.
+const MAX_NAME_CHARS: usize = 255;
+const MAX_COMMENT_CHARS: usize = 255;
+const MAX_DESCRIPTION_CHARS: usize = 2_048;
+
+#[derive(Debug)]
+pub(super) struct GlueCatalog {
+    files: Files,
+    glue: Glue,
+    /// Databases that are known to exist.
+    databases: Mutex<Known>,
+}
+
+/// The metadata location of an Iceberg table.
+fn pointer(table: &GlueTable) -> Option<String> {
+    let parameters = table.parameters.as_ref()?;
+    parameters.get(TABLE_TYPE).filter(|kind| kind.eq_ignore_ascii_case(ICEBERG))?;
+    parameters.get(LOCATION).cloned()
+}
+
+/// A comment as Glue takes it. The table's metadata keeps it whole.
+fn one_line(text: &str, most: usize) -> String {
+    let mut units = 0;
+    let fitting = text.chars().take_while(|c| {
+        units += c.len_utf16();
+        units <= most
+    });
+    fitting.map(|c| if c.is_control() { ' ' } else { c }).collect()
+}
+
+impl GlueCatalog {
+    pub(super) fn new(files: Files, glue: Glue) -> Self {
+        Self { files, glue, databases: Mutex::default() }
+    }
+
+    /// The entry that points at `location`. It keeps what only Glue knows of the `present` one.
+    fn entry(&self, name: &TableName, location: &str, present: Option<&GlueTable>) -> Result<Value, Failure> {
+        let metadata = metadata(&self.files, location)?;
+        let columns = metadata.current_schema().as_struct().fields().iter().map(|field| {
+            let parameters = json!({
+                "iceberg.field.id": field.id.to_string(),
+                "iceberg.field.optional": (!field.required).to_string(),
+                "iceberg.field.current": "true",
+            });
+            let type_text = types::column(field, false).type_text;
+            let mut column = json!({ "Name": field.name, "Type": type_text, "Parameters": parameters });
+            if let Some(comment) = &field.doc {
+                column["Comment"] = one_line(comment, MAX_COMMENT_CHARS).into();
+            }
+            column
+        });
+        let mut parameters = present.and_then(|table| table.parameters.clone()).unwrap_or_default();
+        parameters.extend([(TABLE_TYPE, ICEBERG), (LOCATION, location)].map(|(key, value)| (key.into(), value.into())));
+        parameters.extend(present.and_then(pointer).map(|previous| (PREVIOUS.to_owned(), previous)));
+        let mut entry = json!({
+            "Name": name.table,
+            "TableType": "EXTERNAL_TABLE",
+            "Parameters": parameters,
+            "StorageDescriptor": { "Location": metadata.location(), "Columns": columns.collect::<Vec<_>>() },
+        });
+        let own = |key: &str, most: usize| metadata.properties().get(key).map(|text| one_line(text, most));
+        let description = own("comment", MAX_DESCRIPTION_CHARS).or_else(|| present?.description.clone());
+        let owner = present.and_then(|table| table.owner.clone()).or_else(|| own("owner", MAX_NAME_CHARS));
+        for (key, value) in [("Description", description), ("Owner", owner)] {
+            if let Some(value) = value.filter(|value| !value.is_empty()) {
+                entry[key] = value.into();
+            }
+        }
+        Ok(entry)
+    }
+
+    /// Where a name points. A table of another kind points at an empty location, which nobody expects.
+    fn found(&self, name: &TableName) -> Result<Option<String>, Failure> {
+        Ok(self.glue.table(name)?.map(|table| pointer(&table).unwrap_or_default()))
+    }
+
+    fn create_database(&self, name: &str) -> Result<(), Failure> {
+        // An identity that may not create databases may still write into one.
+        let outcome = match self.glue.call::<IgnoredAny>("GetDatabase", json!({ "Name": name })) {
+            Err(error) if error.is(NOT_FOUND) => {
+                self.glue.call("CreateDatabase", json!({ "DatabaseInput": { "Name": name } }))
+            }
+            outcome => outcome,
+        };
+        match outcome {
+            Err(error) if !error.is(ALREADY_EXISTS) => Err(error.into()),
+            _ => Ok(()),
+        }
+    }
+
+    fn change(&self, name: &TableName, expected: &str, replacement: Option<&str>) -> Result<Replaced, Failure> {
+        let Some(present) = self.glue.table(name)? else { return Ok(Replaced::Differs { found: None }) };
+        let found = pointer(&present).unwrap_or_default();
+        if found != expected {
+            return Ok(Replaced::Differs { found: Some(found) });
+        }
+        let (operation, mut request) = match replacement {
+            None => ("DeleteTable", json!({ "Name": name.table })),
+            Some(location) => {
+                let unversioned = || refused(name, "Glue gave its entry no VersionId, so an update would be unsafe");
+                let version = present.version_id.as_ref().ok_or_else(unversioned)?;
+                let entry = self.entry(name, location, Some(&present))?;
+                // Glue keeps 100,000 versions of a table at most, and each round would add one.
+                ("UpdateTable", json!({ "TableInput": entry, "VersionId": version, "SkipArchive": true }))
+            }
+        };
+        request["DatabaseName"] = name.database.as_str().into();
+        match self.glue.call::<IgnoredAny>(operation, request) {
+            Ok(_) => Ok(Replaced::Now),
+            Err(error) if error.is(CONCURRENT) || error.is(NOT_FOUND) => match self.found(name)? {
+                // Somebody changed only the description, say.
+                Some(found) if found == expected => Err(error.into()),
+                found => Ok(Replaced::Differs { found }),
+            },
+            Err(error) => Err(error.into()),
+        }
+    }
+}
+
+fn refused(name: &TableName, why: &str) -> Failure {
+    let next = "Check the policy's target name, and the connection's endpoint";
+    Failure::permanent(Problem::new(Code::CatalogUnavailable, format!("Glue cannot hold {name}"), why, next))
+}
+
+impl Catalog for GlueCatalog {
+    fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
+        let Some(table) = self.glue.table(name)? else { return Ok(None) };
+        let location = pointer(&table).unwrap_or_else(|| "(none: it is not an Iceberg table)".to_owned());
+        head::load(&self.files, location).map(Some)
+    }
+
+    fn tables(&self) -> Result<Vec<Listed>, Failure> {
+        let mut tables = Vec::new();
+        self.glue.tables(|name, table| {
+            tables.extend(pointer(&table).map(|location| Listed { name, metadata_location: Some(location) }));
+        })?;
+        Ok(tables)
+    }
+
+    fn fit_for(&self, name: &TableName) -> Result<(), Failure> {
+        let fits = |part: &&String| part.to_lowercase() == **part && one_line(part, MAX_NAME_CHARS) == **part;
+        if [&name.database, &name.table].iter().all(fits) {
+            return Ok(());
+        }
+        Err(refused(name, &format!("its names are in lower case, and have at most {MAX_NAME_CHARS} characters")))
+    }
+
+    fn prepare(&self, name: &TableName) -> Result<(), Failure> {
+        Known::once(&self.databases, &name.database, || self.create_database(&name.database))
+    }
+
+    fn register(&self, request: &RegisterRequest) -> Result<Registered, Failure> {
+        let (name, location) = (&request.name, &request.metadata_location);
+        if let Some(tombstone) = &request.replacing
+            && self.change(name, tombstone, Some(location))? == Replaced::Now
+        {
+            return Ok(Registered::Now);
+        }
+        let body = json!({ "DatabaseName": name.database, "TableInput": self.entry(name, location, None)? });
+        let create = || self.glue.call::<IgnoredAny>("CreateTable", body.clone());
+        let outcome = match create() {
+            Err(error) if error.is(NOT_FOUND) => self.create_database(&name.database).map(|()| create())?,
+            outcome => outcome,
+        };
+        match outcome {
+            Ok(_) => Ok(Registered::Now),
+            Err(error) if error.is(ALREADY_EXISTS) => Ok(Registered::NameTaken),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    fn replace(&self, request: &ReplaceRequest) -> Result<Replaced, Failure> {
+        self.change(&request.name, &request.expected, request.replacement.as_deref())
+    }
+
+    fn commit(&self, commit: &TableCommit<'_>) -> Result<bool, Failure> {
+        swap(self, commit)
+    }
+}

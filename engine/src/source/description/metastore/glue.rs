@@ -1,0 +1,73 @@
+//! Glue's tables as descriptions. They mean what the same entries would mean in a Hive Metastore.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use skein_model::connection::{GlueSource, HiveVersion};
+use skein_model::data_plane::Failure;
+use skein_model::follow::PartitionScope;
+use skein_model::ids::TableName;
+use skein_model::problem::{Code, Problem};
+
+use super::{Own, Said, description, hash, name_of};
+use crate::glue::Glue;
+use crate::io_runtime::IoRuntime;
+use crate::metastore::Table;
+use crate::source::description::{Description, TableDescription};
+
+#[derive(Debug)]
+pub(crate) struct GlueTables {
+    glue: Glue,
+    bypasses_lake_formation: bool,
+}
+
+impl GlueTables {
+    pub(crate) fn new(config: &GlueSource, runtime: Arc<IoRuntime>) -> Self {
+        let glue = Glue::new(config.catalog(), config.storage.clone(), runtime);
+        Self { glue, bypasses_lake_formation: config.bypass_lake_formation }
+    }
+
+    pub(super) fn names(&self) -> Result<BTreeSet<TableName>, Failure> {
+        let mut names = BTreeSet::new();
+        self.glue.tables(|name, _| _ = names.insert(name_of(&name.database, &name.table)))?;
+        Ok(names)
+    }
+
+    /// A list has a hundred tables in each call, so it is cheaper than a call for each.
+    pub(super) fn without_partitions(&self, names: &[TableName]) -> Result<Description, Failure> {
+        let (wanted, mut found) = (BTreeSet::from_iter(names), Description::default());
+        self.glue.tables(|name, table| {
+            found.tables.extend(wanted.contains(&name).then(|| (name, description(table.into(), Vec::new()))));
+        })?;
+        Ok(found)
+    }
+
+    pub(super) fn describe(
+        &self,
+        dataset: &TableName,
+        scope: &PartitionScope,
+        version: HiveVersion,
+    ) -> Result<Option<Said>, Failure> {
+        let Some(table) = self.glue.table(dataset)? else { return Ok(None) };
+        if table.is_registered_with_lake_formation == Some(true) && !self.bypasses_lake_formation {
+            return Err(Failure::permanent(Problem::new(
+                Code::SourceUnreadable,
+                "The table is registered with Lake Formation",
+                "Skein reads its files, so the new table would have the rows and columns that filters hide",
+                "Set up the same filters for the new table, then write bypassLakeFormation: true in the connection",
+            )));
+        }
+        let (table, mut partitions, mut skipped) = (Table::from(table), Vec::new(), Vec::new());
+        if !table.partition_columns.is_empty() {
+            let mut own = Own::of(&table.storage, &table.properties, version);
+            self.glue.partitions(dataset, |partition| match own.place(partition) {
+                placed if scope.skips(&placed.values) => skipped.push(placed.values),
+                placed => partitions.push(placed),
+            })?;
+        }
+        partitions.sort_unstable();
+        skipped.sort_unstable();
+        let hash = hash(&table, &partitions);
+        Ok(Some(Said { table: TableDescription { skipped, ..description(table, partitions) }, hash }))
+    }
+}

@@ -1,0 +1,109 @@
+//! The configuration of AWS Glue, as a source and as a target's catalog.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{HiveMetastore, HiveVersion, MovedLocation, StorageOptions, Wrong, ZoneOfTables};
+use crate::glob::Glob;
+use crate::time::zone::Zone;
+
+/// A Glue Data Catalog. Calls are signed with the identity of the connection's `storage`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct GlueCatalog {
+    /// Its region; by default that of `storage` or of the environment.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub region: Option<String>,
+    /// The account whose catalog it is; by default the caller's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub catalog_id: Option<String>,
+    /// Its URL; by default that of its region.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub endpoint: Option<String>,
+}
+
+/// Hive tables that are registered in Glue. Serde cannot flatten a shared part where unknown fields are denied.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct GlueSource {
+    /// Its region; by default that of `storage` or of the environment.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub region: Option<String>,
+    /// The account whose catalog it is; by default the caller's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub catalog_id: Option<String>,
+    /// Its URL; by default that of its region.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub endpoint: Option<String>,
+    /// Whether tables that are registered with Lake Formation are read. Its row and column filters do not apply to files.
+    #[serde(default)]
+    pub bypass_lake_formation: bool,
+    /// Locations below which all tables and partitions must be stored.
+    pub allowed_roots: Vec<String>,
+    /// The AWS identity, and the options of the stores.
+    #[serde(default, skip_serializing_if = "StorageOptions::is_empty")]
+    pub storage: StorageOptions,
+    /// Folders that are read somewhere else than where the tables say.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub locations: Vec<MovedLocation>,
+    /// The time zone of the writers, for files that do not name it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub writer_time_zone: Option<Zone>,
+    /// Tables that were written in another zone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub writer_time_zones: Vec<ZoneOfTables>,
+    /// The version of Hive by whose rules text and ORC are read.
+    #[serde(default, skip_serializing_if = "HiveVersion::is_any")]
+    pub hive_version: HiveVersion,
+    /// Patterns of the tables whose files may be in folders that are no partitions.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub subfolders: Vec<Glob>,
+}
+
+impl GlueSource {
+    /// The catalog that it reads.
+    #[must_use]
+    pub fn catalog(&self) -> GlueCatalog {
+        GlueCatalog {
+            region: self.region.clone(),
+            catalog_id: self.catalog_id.clone(),
+            endpoint: self.endpoint.clone(),
+        }
+    }
+
+    /// How its files are read, as the settings of a metastore without an address.
+    #[must_use]
+    pub fn reading(self) -> HiveMetastore {
+        let Self { allowed_roots, storage, locations, writer_time_zone, writer_time_zones, .. } = self;
+        HiveMetastore {
+            allowed_roots,
+            storage,
+            locations,
+            writer_time_zone,
+            writer_time_zones,
+            hive_version: self.hive_version,
+            subfolders: self.subfolders,
+            ..HiveMetastore::default()
+        }
+    }
+}
+
+/// Whether a string can be an AWS region. It becomes part of a host's name.
+#[must_use]
+pub fn is_region(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-')
+}
+
+impl GlueCatalog {
+    /// Everything that is wrong with it, apart from its endpoint.
+    #[must_use]
+    pub fn wrong(&self) -> Vec<Wrong> {
+        let region = self.region.iter().filter(|region| !is_region(region));
+        let wrong = |region| Wrong {
+            key: "region".to_owned(),
+            why: format!("{region:?} is not a region"),
+            next: "for example eu-north-1",
+        };
+        region.map(wrong).collect()
+    }
+}

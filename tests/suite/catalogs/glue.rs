@@ -1,0 +1,188 @@
+//! Glue as a source and as a catalog, through a node as a process. The other side is `tests/python/aws/stand_in.py`.
+
+use std::path::Path;
+
+use serde_json::{Value, json};
+use skein_tests::{Node, Options, Service, World, policy, sized};
+
+use crate::place::{MOTO, Place, aws_keys};
+use crate::spark;
+
+const ROLE: &str = "arn:aws:iam::123456789012:role/migrations";
+
+fn call(aws: &Service, operation: &str, request: Value) -> Value {
+    let call = ureq::post(aws.text("url")).header("x-test", "1").header("x-amz-target", format!("AWSGlue.{operation}"));
+    call.send_json(request).expect("Glue accepts it").body_mut().read_json().expect("it is JSON")
+}
+
+/// The storage of a CSV table, as a crawler describes it.
+fn crawled(location: &str) -> Value {
+    json!({
+        "Columns": [{ "Name": "id", "Type": "bigint", "Comment": "c".repeat(200) }, { "Name": "title", "Type": "string" }],
+        "Location": location, "InputFormat": "org.apache.hadoop.mapred.TextInputFormat", "NumberOfBuckets": -1,
+        "SerdeInfo": {
+            "SerializationLibrary": "org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe", "Parameters": { "field.delim": "," },
+        },
+    })
+}
+
+fn create(aws: &Service, (database, name): (&str, &str), location: &str, keys: &[&str], more: &[(&str, &str)]) {
+    let mut parameters = json!({
+        "classification": "csv", "UPDATED_BY_CRAWLER": "nightly", "CrawlerSchemaSerializerVersion": "1.0", "sizeKey": "20",
+        "recordCount": "2", "columnsOrdered": "true", "delimiter": ",", "typeOfData": "file", "skip.header.line.count": "1",
+    });
+    more.iter().for_each(|(key, value)| parameters[key] = json!(value));
+    let keys: Vec<Value> = keys.iter().map(|key| json!({ "Name": key, "Type": "string" })).collect();
+    let table = json!({
+        "Name": name, "Owner": "owner", "Description": "Songs", "TableType": "EXTERNAL_TABLE", "Parameters": parameters,
+        "PartitionKeys": keys, "StorageDescriptor": crawled(location),
+    });
+    call(aws, "CreateTable", json!({ "DatabaseName": database, "TableInput": table }));
+}
+
+/// A folder with a file of two rows.
+fn folder(path: &Path) -> String {
+    std::fs::create_dir_all(path).expect("it can be created");
+    std::fs::write(path.join("part.csv"), "id,title\n1,a\n2,b\n").expect("it can be written");
+    path.display().to_string()
+}
+
+fn node(world: &World, aws: &Service, more: Value) -> Node {
+    let mut source = json!({ "kind": "glue", "endpoint": aws.text("url"), "allowedRoots": [world.warehouse()], "storage": aws_keys() });
+    source.as_object_mut().expect("an object").extend(more.as_object().expect("an object").clone());
+    world.start_with(&Options { legacy: Some(format!("    {source}\n")), ..Options::default() })
+}
+
+#[test]
+fn many_tables_and_many_partitions_come_whole_through_pages_and_throttling() {
+    let (world, aws, tables, partitions) =
+        (World::empty(), Service::start("moto"), sized(110, 5_000), sized(600, 50_000));
+    call(&aws, "CreateDatabase", json!({ "DatabaseInput": { "Name": "many" } }));
+    let location = folder(&world.warehouse().join("small"));
+    (0..tables).for_each(|number| create(&aws, ("many", &format!("t{number}")), &location, &[], &[]));
+    let large = world.warehouse().join("large");
+    create(&aws, ("many", "large"), &large.display().to_string(), &["n"], &[]);
+    for first in (0..partitions).step_by(100) {
+        let one = |n: u64| json!({ "Values": [n.to_string()], "StorageDescriptor": crawled(&folder(&large.join(format!("n={n}")))) });
+        let list: Vec<Value> = (first..first + 100).map(one).collect();
+        call(
+            &aws,
+            "BatchCreatePartition",
+            json!({ "DatabaseName": "many", "TableName": "large", "PartitionInputList": list }),
+        );
+    }
+    let node = node(&world, &aws, json!({}));
+    node.cli.migrate(&policy("many", "many.*", ""));
+    assert_eq!(node.cli.document(&["list", "--phase", "committed"])["total"], tables + 1);
+    assert_eq!(world.outside(&["count", "many.large", "id > 0"]), 2 * partitions);
+    let status = std::fs::read_to_string(format!("/proc/{}/status", node.pid())).unwrap();
+    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap().trim();
+    println!("the node's peak memory: {peak}");
+    assert!(peak.trim_end_matches(" kB").parse::<u64>().unwrap() < 1 << 20, "{peak}");
+}
+
+#[test]
+fn projected_tables_are_expanded_and_governed_ones_need_the_connections_leave() {
+    let (world, aws) = (World::empty(), &*MOTO);
+    call(aws, "CreateDatabase", json!({ "DatabaseInput": { "Name": "athena" } }));
+    let location = world.warehouse().join("t");
+    let first = ["eu", "us"].map(|region| folder(&location.join(format!("region={region}"))));
+    let projection =
+        [("projection.enabled", "true"), ("projection.region.type", "enum"), ("projection.region.values", "eu,us")];
+    create(aws, ("athena", "projected"), &location.display().to_string(), &["region"], &projection);
+    create(aws, ("athena", "governed"), &first[0], &[], &[("governed", "true")]);
+    let strict = node(&world, aws, json!({}));
+    strict.cli.migrate(&policy("athena", "athena.*", ""));
+    strict.cli.expect("athena.governed", "quarantined", "SOURCE_UNREADABLE");
+    assert!(strict.cli.show("athena.governed").to_string().contains("bypassLakeFormation"));
+    let table = world.tables()["athena.projected"].take();
+    assert_eq!(json!([table["rows"], table["properties"]["comment"]]), json!([4, "Songs"]));
+    strict.stop();
+
+    let allowed = node(&world, aws, json!({ "bypassLakeFormation": true }));
+    allowed.cli.act("retry", "athena.governed");
+    allowed.cli.approve("athena.governed");
+    allowed.cli.expect("athena.governed", "committed", "");
+}
+
+#[test]
+fn a_connection_assumes_its_role_and_the_check_says_who_calls_or_why_it_may_not() {
+    let aws = Service::start("moto");
+    let check = |more: Value| {
+        let mut storage = aws_keys();
+        storage.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+        let world = World::empty();
+        let answer = node(&world, &aws, json!({ "storage": storage })).cli.run(&["connections", "check", "legacy"]);
+        answer.stdout + &answer.stderr
+    };
+    let mut outsider = json!({ "aws_access_key_id": "outsider", "aws_secret_access_key": "secret-of-the-outsider" });
+    assert!(check(outsider.clone()).contains("not authorized to perform: glue:GetDatabases"));
+    assert!(check(json!({ "aws_secret_access_key": "not-the-secret" })).contains("InvalidSignatureException"));
+    outsider["aws_assume_role_arn"] = json!(ROLE);
+    outsider["aws_endpoint_url_sts"] = json!(aws.text("url"));
+    let said = check(outsider);
+    assert!(
+        said.contains(&format!("an access key, from the connection; it assumes {ROLE}")) && said.contains("0 listed"),
+        "{said}"
+    );
+}
+
+#[test]
+fn archived_objects_are_counted_and_a_store_without_conditional_writes_can_be_the_lake() {
+    let (world, aws) = (World::with(&[("x/a", "SELECT 1 AS id")]), &*MOTO);
+    let (s3, bytes) = (aws.text("s3"), std::fs::read(world.warehouse().join("x/a")).unwrap());
+    let put = |path: &str, class: &str, body: &[u8]| {
+        let signed =
+            "AWS4-HMAC-SHA256 Credential=tester/20260101/us-east-1/s3/aws4_request, SignedHeaders=host, Signature=0";
+        ureq::put(format!("{s3}/{path}"))
+            .header("authorization", signed)
+            .header("x-amz-storage-class", class)
+            .send(body)
+            .unwrap();
+    };
+    put("cold", "STANDARD", b"");
+    for (path, class) in [("old/a", "GLACIER"), ("old/b", "GLACIER"), ("old/c", "STANDARD"), ("new/a", "STANDARD")] {
+        put(&format!("cold/hive/db.db/{path}"), class, &bytes);
+    }
+    let mut storage = aws_keys();
+    for (key, value) in [
+        ("aws_endpoint", s3),
+        ("aws_allow_http", "true"),
+        ("aws_conditional_put", "disabled"),
+        ("aws_checksum_algorithm", "none"),
+    ] {
+        storage[key] = json!(value);
+    }
+    let legacy = json!({ "kind": "hive-files", "warehouse": "s3://cold/hive", "storage": storage });
+    let lake =
+        json!({ "kind": "iceberg", "catalogFile": world.catalog(), "warehouse": "s3://cold/lake", "storage": storage });
+    let options =
+        Options { legacy: Some(format!("    {legacy}\n")), lake: Some(lake.to_string()), ..Options::default() };
+    let node = world.start_with(&options);
+    node.cli.migrate(&policy("cold", "db.*", ""));
+    node.cli.expect("db.new", "committed", "");
+    node.cli.expect("db.old", "quarantined", "SOURCE_UNREADABLE");
+    let shown = node.cli.show("db.old").to_string();
+    assert!(shown.contains("had to read: 2") && shown.contains("restore-object"), "{shown}");
+}
+
+#[test]
+fn the_glue_catalogs_of_pyiceberg_and_java_read_a_published_table_and_append_to_it() {
+    let place = Place::glue_on_disk();
+    let node = place.world.start_with(&Options { lake: Some(place.connection()), ..Options::default() });
+    let table = format!("{}.t", place.database);
+    node.cli.migrate(&policy("music", &table, ""));
+    place.run("lake.py", &["append", &table]);
+    for (key, value) in [
+        ("", "org.apache.iceberg.spark.SparkCatalog"),
+        (".type", "glue"),
+        (".glue.endpoint", MOTO.text("url")),
+        (".client.region", "us-east-1"),
+        (".io-impl", "org.apache.iceberg.hadoop.HadoopFileIO"),
+    ] {
+        spark::sql(&format!("SET `spark.sql.catalog.glue{key}`={value}"));
+    }
+    spark::sql(&format!("INSERT INTO glue.{table} SELECT * FROM glue.{table} LIMIT 1"));
+    assert_eq!(spark::sql(&format!("SELECT count(*) FROM glue.{table}")), json!([[1_002]]));
+    assert_eq!(place.run("lake.py", &["count", &table, "id >= 0"]).trim(), "1002");
+}
