@@ -86,6 +86,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
         Command::Sync { choice, wait } => rounds::sync(&client()?, &choice, wait, format),
         Command::Rounds { migration, limit } => rounds::list(&client()?, &migration, limit, format),
         Command::Anomalies(arguments) => anomalies::run(&client()?, &arguments, format),
+        Command::Consumers(command) => crate::commands::consumers::run(client, &command, format),
         Command::Lineage(arguments) => lineage::run(&client()?, &arguments, format),
         Command::Report(report) => match &report.migration {
             Some(migration) => report::run(&client()?, migration, report.batches, format),

@@ -26,10 +26,12 @@ pub(crate) enum Exit {
 pub(crate) const HELP: &str = "Exit codes:
   0   done; for `plan`: nothing to do
   1   it failed
-  2   `plan`: there is something to do; `show --diff`: something changed
+  2   `plan`: there is something to do; `show --diff`: something changed;
+      `consumers scan`: code uses old tables, or is not understood
   3   `wait`, `apply --wait`, `copy`: everything came to rest, and not all is committed;
       `sync --wait`: a table is still behind, or needs a person;
-      `verify`: a table is not equal; `cutover`: it needs a person, or was given up
+      `verify`: a table is not equal; `cutover`: it needs a person, or was given up;
+      `consumers verify`, `consumers views`: not all is proved, or created
   4   `audit verify`: something was altered or left out
   5   `wait --timeout`: the time is up
   64  wrong arguments

@@ -32,3 +32,5 @@ pub mod transform;
 mod transport;
 pub mod types;
 pub mod worker;
+
+pub use hiveserver2::SqlSession;

@@ -9,6 +9,7 @@ pub mod anomaly;
 pub mod api;
 pub mod assess;
 pub mod audit;
+pub mod consumers;
 pub mod course;
 pub mod events;
 pub mod fleet;

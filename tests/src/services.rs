@@ -21,7 +21,7 @@ pub struct Service {
 }
 
 impl Service {
-    /// Starts a service that `tests/python/service.py` knows, `data_catalogs`, `moto` or `ministack`, in a folder of its own.
+    /// Starts a service that `tests/python/service.py` knows, `data_catalogs`, `gitea`, `moto` or `ministack`, in a folder of its own.
     ///
     /// # Panics
     /// When it does not come up.
@@ -41,6 +41,10 @@ impl Service {
         let python = if matches!(kind, "metastore" | "rest") { readers::spark() } else { readers::python() };
         let mut command = Command::new(python);
         command.arg(readers::folder().join("service.py")).arg(kind);
+        if kind == "gitea" {
+            command = Command::new(python);
+            command.arg(readers::folder().join("gitea.py"));
+        }
         if kind == "data_catalogs" {
             command = Command::new(readers::environment("SKEIN_TEST_DATAHUB", "data_catalogs/requirements.txt"));
             command.arg(readers::folder().join("data_catalogs/stand_in.py"));

@@ -151,7 +151,7 @@ impl Parts {
             },
             absent_columns: Default::default(),
             inputs: Default::default(),
-            view_reads: Default::default(),
+            view: None,
         })
     }
 

@@ -28,6 +28,9 @@ pub(crate) struct CutoverArgs {
     /// Show its steps and what is in its way, and begin nothing.
     #[arg(long, group = "verb")]
     pub(crate) dry_run: bool,
+    /// Go on although `skein consumers` found writers that have not moved.
+    #[arg(long)]
+    pub(crate) ignore_writers: bool,
     /// Approve the cut-over that waits.
     #[arg(long, group = "verb")]
     pub(crate) approve: bool,

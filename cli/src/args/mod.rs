@@ -3,6 +3,7 @@
 mod agent;
 mod audit;
 mod connections;
+mod consumers;
 mod data;
 mod events;
 mod finish;
@@ -22,6 +23,7 @@ use crate::exit;
 pub(crate) use agent::{AgentArgs, ProposalsArgs, ProposalsCommand};
 pub(crate) use audit::{AuditCommand, AuditFilterArgs};
 pub(crate) use connections::ConnectionsArgs;
+pub(crate) use consumers::{CodeArgs, ConsumersCommand, EngineArgs, ForgeName, TablesArgs};
 pub(crate) use data::{AnomaliesArgs, LineageArgs};
 pub(crate) use events::EventsArgs;
 pub(crate) use finish::{CutoverArgs, RetireArgs, RollbackArgs, VerifyArgs};
@@ -300,6 +302,9 @@ pub(crate) enum Command {
     },
     /// Show the partitions of a table that are unlike its history, or mark them as expected.
     Anomalies(AnomaliesArgs),
+    /// Find, rewrite and verify the code that uses a policy's tables, and open its pull requests.
+    #[command(subcommand)]
+    Consumers(ConsumersCommand),
     /// Print OpenLineage events, one a line, or the state of the data catalogs.
     Lineage(LineageArgs),
     /// Show a migration's report with its evidence, or a summary of a period.

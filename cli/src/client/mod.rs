@@ -6,7 +6,7 @@ pub(crate) mod sessions;
 mod stream;
 #[cfg(test)]
 pub(crate) mod tests;
-mod trust;
+pub(crate) mod trust;
 
 use std::io::{BufRead, BufReader, Read};
 use std::sync::Arc;

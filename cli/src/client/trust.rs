@@ -15,7 +15,7 @@ use crate::args::Connection;
 const AUTHORITY: &str = "ca.pem";
 
 /// Trusts the authorities of this machine, the one that was named, and the one that a node wrote beside its token.
-pub(super) fn config(connection: &Connection) -> Result<TlsConfig> {
+pub(crate) fn config(connection: &Connection) -> Result<TlsConfig> {
     // What of the system's does not read would not help either; where nothing is trusted, the node's refusal says so.
     let system = rustls_native_certs::load_native_certs().certs;
     let mut trusted: Vec<Certificate<'static>> =

@@ -3,6 +3,7 @@
 pub(crate) mod audit;
 pub(crate) mod bundle;
 pub(crate) mod connections;
+pub(crate) mod consumers;
 pub(crate) mod events;
 pub(crate) mod fleet;
 pub(crate) mod login;

@@ -145,7 +145,7 @@ fleet:
         self.write(&self.config(number), &text)
     }
 
-    fn write(&self, path: &Path, text: &str) -> Result<()> {
+    pub(super) fn write(&self, path: &Path, text: &str) -> Result<()> {
         std::fs::write(path, text).with_context(|| format!("{} cannot be written", path.display()))
     }
 }

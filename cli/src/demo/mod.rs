@@ -3,6 +3,7 @@
 //! In: a folder and a size. Out: a sample warehouse, a fleet of nodes as processes of their own, a migrated lake, a report.
 //! Running it again in the same folder goes on where it ended.
 
+mod consumers;
 mod elastic;
 mod files;
 mod fleet;
@@ -103,6 +104,10 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
     show_shares(client, &name)?;
     step("The report of the first dataset, with its evidence");
     show_report(client, &name)?;
+    if committed == all {
+        step("The code that uses these tables");
+        consumers::scan(client, layout, &name)?;
+    }
     if elastic {
         step("The fleet shrinks again");
         elastic::show_curve(client)?;
@@ -234,6 +239,7 @@ fn go_on(fleet: &Fleet, layout: &Layout, arguments: &DemoArgs) {
   {program} report playlists.playlist_0001
   {program} rollback playlists.playlist_0001
   {program} lint {folder}/policy.yaml
+  {program} consumers rewrite {folder}/consumers --policy playlists-to-iceberg --diff
 
 To stop them:
   kill {pids}

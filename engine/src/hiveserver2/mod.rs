@@ -6,6 +6,7 @@
 mod error;
 mod message;
 mod session;
+mod statements;
 #[cfg(test)]
 mod tests;
 mod transport;
@@ -25,6 +26,7 @@ use crate::failure::internal;
 use crate::io_runtime::IoRuntime;
 use error::ServerError;
 use session::{QueryDeadline, Session};
+pub use statements::SqlSession;
 use turns::Turns;
 
 /// Words with which Hive's strict mode refuses a query over all partitions.

@@ -36,8 +36,11 @@ const SUCCESS: [i32; 3] = [0, 1, 2];
 /// What `GetInfo` is asked for: the engine's name, its version.
 const ENGINE_NAME: i32 = 17;
 const ENGINE_VERSION: i32 = 18;
-/// Most rows that are fetched: a question has one.
-const ROWS: i64 = 2;
+/// Most rows that are fetched: the description of a wide table.
+const ROWS: i64 = 10_000;
+
+/// Rows of strings and nulls.
+pub(super) type Rows = Vec<Vec<Option<String>>>;
 
 /// An open session.
 pub(super) struct Session {
@@ -96,6 +99,17 @@ impl Session {
 
     /// Runs a query that gives one row of texts.
     pub(super) fn row(&mut self, sql: &str, patience: QueryDeadline<'_>) -> Result<Vec<Option<String>>, ServerError> {
+        let one = <[_; 1]>::try_from(self.execute(sql, true, patience)?);
+        one.map(|[row]| row).map_err(|_| self.malformed("FetchResults", "expected exactly one row of strings"))
+    }
+
+    /// Runs a statement, and fetches its first rows if they are wanted. They must be strings.
+    pub(super) fn execute(
+        &mut self,
+        sql: &str,
+        wants_rows: bool,
+        patience: QueryDeadline<'_>,
+    ) -> Result<Rows, ServerError> {
         let left =
             i64::try_from(patience.until.saturating_duration_since(Instant::now()).as_secs() + 1).unwrap_or(i64::MAX);
         let request =
@@ -104,7 +118,9 @@ impl Session {
         let Some(operation) = answer.0.get(&2).cloned() else {
             return Err(self.malformed("ExecuteStatement", "it gives no operation"));
         };
-        let row = self.wait(&operation, patience).and_then(|()| self.fetch(&operation));
+        let row = self
+            .wait(&operation, patience)
+            .and_then(|()| if wants_rows { self.fetch(&operation) } else { Ok(Rows::new()) });
         if matches!(row, Err(ServerError::Late { .. } | ServerError::Stopped)) {
             self.farewell("CancelOperation", &operation);
         }
@@ -133,20 +149,18 @@ impl Session {
                 return Err(self.late(patience));
             }
             std::thread::sleep(pause.min(left));
-            pause = (pause * 2).min(LONGEST_PAUSE);
+            pause = (pause + pause / 4).min(LONGEST_PAUSE);
         }
     }
 
-    /// The one row of a query that is done.
-    fn fetch(&mut self, operation: &Value) -> Result<Vec<Option<String>>, ServerError> {
+    fn fetch(&mut self, operation: &Value) -> Result<Rows, ServerError> {
         let request = fields([(1, operation.clone()), (2, Value::Int(0)), (3, Value::Long(ROWS))]);
         let answer = self.call("FetchResults", &request, CALL_TIME)?;
         let columns = answer.inner(3).map(|rows| rows.list(3)).unwrap_or_default();
-        let cells: Option<Vec<_>> = columns.iter().map(first_text).collect();
-        match cells {
-            Some(cells) if !cells.is_empty() => Ok(cells),
-            _ => Err(self.malformed("FetchResults", "expected exactly one row of strings")),
-        }
+        let columns: Option<Vec<_>> = columns.iter().map(strings).collect();
+        let columns = columns.ok_or_else(|| self.malformed("FetchResults", "expected rows of strings"))?;
+        let rows = columns.iter().map(Vec::len).min().unwrap_or(0);
+        Ok((0..rows).map(|row| columns.iter().map(|column| column[row].clone()).collect()).collect())
     }
 
     fn call(&mut self, name: &'static str, argument: &Value, time: Duration) -> Result<Struct, ServerError> {
@@ -216,15 +230,18 @@ fn broken(address: &str, what: &str, error: &io::Error) -> ServerError {
     }
 }
 
-/// The first text of a column, none for null; nothing if it is no column of texts with one value.
-fn first_text(column: &Value) -> Option<Option<String>> {
+/// The values of a column, if it is one of strings.
+fn strings(column: &Value) -> Option<Vec<Option<String>>> {
     let Value::Struct(column) = column else { return None };
-    // A union: only one of its fields is there, and 7 is that of texts.
-    let texts = column.inner(7)?;
-    let [Value::Bytes(text)] = texts.list(1) else { return None };
-    let is_null =
-        matches!(texts.0.get(&2), Some(Value::Bytes(nulls)) if nulls.first().is_some_and(|bits| bits & 1 == 1));
-    Some((!is_null).then(|| String::from_utf8_lossy(text).into_owned()))
+    // A union: only one of its fields is there, and 7 is that of strings.
+    let strings = column.inner(7)?;
+    let nulls = if let Some(Value::Bytes(nulls)) = strings.0.get(&2) { nulls.as_slice() } else { &[] };
+    let value = |(row, value): (usize, &Value)| {
+        let Value::Bytes(bytes) = value else { return None };
+        let is_null = nulls.get(row / 8).is_some_and(|bits| bits >> (row % 8) & 1 == 1);
+        Some((!is_null).then(|| String::from_utf8_lossy(bytes).into_owned()))
+    };
+    strings.list(1).iter().enumerate().map(value).collect()
 }
 
 /// The beginning of what a server says: whole traces of Java follow.

@@ -206,7 +206,7 @@ impl HiveSource {
             partitioning: Vec::new(),
             documentation: seen.documentation,
             absent_columns: seen.absent_columns,
-            view_reads: described.filter(|table| table.is_view()).map(|view| description::views::reads(dataset, view)),
+            view: described.filter(|table| table.is_view()).map(|view| description::views::definition(dataset, view)),
             problems,
             notes,
             target,

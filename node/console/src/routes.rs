@@ -79,6 +79,7 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         page("/console/migrations/{id}/bundle", "a migration's evidence", get(pages::of_migration)),
         page("/console/migrations/{id}/anomalies", "a table's anomalies", get(migration::anomalies::anomalies)),
         form("/console/migrations/{id}/anomalies", "marking anomalies", &[Operate], post(migration::anomalies::expect)),
+        page("/console/migrations/{id}/consumers", "a table's consumers", get(migration::consumers::consumers)),
         page("/console/migrations/{id}/rounds", "a table's rounds", get(migration::rounds)),
         page("/console/migrations/{id}/verification", "a table's verification", get(migration::verification)),
         form("/console/migrations/{id}/rollback", "a partial rollback", &[Operate], post(tasks::roll_back)),

@@ -13,6 +13,7 @@ mod provider;
 mod recover;
 mod run;
 mod sample;
+mod sql;
 mod worker;
 
 use std::path::{Path, PathBuf};
@@ -98,6 +99,12 @@ enum Command {
         /// Patterns of the tables.
         include: Vec<String>,
     },
+    /// Run the statements on standard input on a HiveServer2, for `skein consumers`.
+    #[command(hide = true)]
+    Sql {
+        /// How long each may take.
+        seconds: u64,
+    },
     /// Write a sample legacy warehouse in Hive's layout: playlists, the same for the same numbers.
     Sample {
         /// The folder; made if it does not exist.
@@ -144,6 +151,7 @@ pub fn main_with(plane: &MakePlane) -> ExitCode {
             recover::recover(&config, &reason, others_are_gone)
         }
         Some(Command::Locations { uris, include }) => locations(&uris, &include),
+        Some(Command::Sql { seconds }) => sql::serve(seconds),
         Some(Command::Sample { dir, datasets, rows }) => sample::write(&dir, datasets, rows),
         Some(Command::ManPages { dir }) => man_pages(&dir),
         None => run::run(&arguments.run, plane),

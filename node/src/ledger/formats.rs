@@ -9,6 +9,7 @@ use openraft::{BasicNode, SnapshotMeta, Vote};
 use serde_reflection::{Format as Shape, FormatHolder as _, Samples, Tracer, TracerConfig};
 use skein_protocol::access::{Permission, Role};
 use skein_protocol::audit::Action;
+use skein_protocol::consumers::{ConsumerState, ProofLevel, PullState};
 use skein_protocol::data_plane::Class;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::access::SessionKind;
@@ -55,6 +56,7 @@ fn traced() -> String {
     enums!(tracer, samples, Code, Class, Phase, Standing, Action, Role, Permission, LogLevel);
     enums!(tracer, samples, SessionKind, Topic, ProposalEffect, ProposalKind);
     enums!(tracer, samples, skein_protocol::anomaly::Statistic, MilestoneKind, ExportStep);
+    enums!(tracer, samples, ConsumerState, ProofLevel, PullState);
     enums!(tracer, samples, Comparison, Depth, CutoverDecision, CutoverStep, Task, TaskEnd);
     enums!(tracer, samples, Request, TransferReason, Work, WithdrawReason, Audience, Answer, Entry);
     enums!(tracer, samples, Folding<Answer>, openraft::EntryPayload<Types<State>>);

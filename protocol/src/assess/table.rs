@@ -151,7 +151,7 @@ impl AssessedTable {
     #[must_use]
     pub fn of(inspection: &Inspection, now_millis: u64) -> Self {
         let table = Self { owner: inspection.documentation.owner.clone(), ..Self::named(inspection.dataset.clone()) };
-        if let Some(reads) = &inspection.view_reads {
+        if let Some(reads) = inspection.view.as_ref().map(|view| &view.reads) {
             return Self { status: TableStatus::View, reads: reads.clone(), ..table };
         }
         let (files, planned) = (&inspection.files, plain_copy(inspection));

@@ -61,6 +61,7 @@ actions! {
     /** A proposal of the agent was dismissed. */ ProposalDismissed = "proposal_dismissed",
     /** Anomalies were marked as expected. */ AnomalyExpected = "anomaly_expected",
     /** They are raised again. */ AnomalyUnexpected = "anomaly_unexpected",
+    /** The scan of a repository was recorded, or forgotten. */ ConsumersReported = "consumers_reported",
 }
 
 /// One change, and who made it.

@@ -159,6 +159,7 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::ProposalMade { .. }
         | Entry::ProposalDismissed { .. }
         | Entry::AnomaliesMarked { .. }
+        | Entry::ConsumersReported { .. }
         | Entry::Exported { .. }
         | Entry::ViewDeleted { .. }
         | Entry::AuditSealed { .. }

@@ -62,6 +62,8 @@ pub struct State {
     pub(super) expected: BTreeMap<(PolicyName, TableName), Vec<super::expected::ExpectedPattern>>,
     /// The outboxes of data catalogs.
     pub(super) exports: BTreeMap<String, super::exports::ExportQueue>,
+    /// The last scans of consumers, by policy and repository.
+    pub(crate) consumers: BTreeMap<PolicyName, BTreeMap<String, crate::consumers::ScannedRepository>>,
     /// Running batches and what is through, policy by policy. It follows from the migrations and has no stored form.
     #[serde(skip)]
     pub(super) tally: Tally,
@@ -89,6 +91,7 @@ struct Stored {
     proposals: BTreeMap<u64, super::proposals::ProposalRecord>,
     expected: BTreeMap<(PolicyName, TableName), Vec<super::expected::ExpectedPattern>>,
     exports: BTreeMap<String, super::exports::ExportQueue>,
+    consumers: BTreeMap<PolicyName, BTreeMap<String, crate::consumers::ScannedRepository>>,
 }
 
 impl From<Stored> for State {
@@ -114,6 +117,7 @@ impl From<Stored> for State {
             proposals: stored.proposals,
             expected: stored.expected,
             exports: stored.exports,
+            consumers: stored.consumers,
             tally,
         }
     }

@@ -177,7 +177,7 @@ impl Warehouse {
             row_groups: Vec::new(),
         };
         Inspection {
-            view_reads: None,
+            view: None,
             dataset: migration.dataset.clone(),
             connection: "legacy".into(),
             location: format!("/warehouse/{}.db/{}", migration.dataset.database, migration.dataset.table),

@@ -6,6 +6,7 @@
 In:    statements of SQL on standard input, one JSON string a line; each is run by Spark and answered with one line, `null` or the error's text in JSON.
        `!hiveserver2` starts Spark's Thrift server over the same tables, and is answered with its port.
        `!facts TABLE...` is answered with what Spark counts in each, in the form that `read_table.py --against` reads.
+       `!python CODE` runs a test's PySpark code.
        `!handler DATABASE TABLE` is answered with the table's storage handler.
 Out:   first one line of JSON: `uri` of the metastore, and the `folder` that everything lies in.
 Holds: the metastore is a process of its own, with Derby, on a free port. It has no way to be told an address to listen on.
@@ -350,6 +351,15 @@ def counted(spark: SparkSession, name: str) -> dict:
     return out
 
 
+def in_own_session(spark: SparkSession, code: str) -> None:
+    own, activate = spark.newSession(), spark._jvm.org.apache.spark.sql.SparkSession.setActiveSession
+    activate(own._jsparkSession)
+    try:
+        exec(code, {"spark": own})
+    finally:
+        activate(spark._jsparkSession)
+
+
 def serve(spark: SparkSession) -> int:
     """Lets this very Spark answer as a HiveServer2 does; its port."""
     server = spark._jvm.org.apache.spark.sql.hive.thriftserver.HiveThriftServer2
@@ -385,6 +395,8 @@ def main() -> None:
                     answer = {name: counted(spark, COUNTED_IN.get(name, name)) for name in line.split()[1:]}
                 elif line.startswith("!handler "):
                     answer = Client(spark).client.getTable(*line.split()[1:]).getParameters().get("storage_handler")
+                elif line.startswith("!python "):
+                    in_own_session(spark, line.removeprefix("!python "))
                 elif line.startswith("?"):
                     # A question: the answer is its rows.
                     answer = [[value for value in row] for row in spark.sql(line[1:].strip()).collect()]

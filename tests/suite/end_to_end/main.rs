@@ -8,6 +8,7 @@ mod access;
 mod aged;
 mod agent;
 mod canary;
+mod consumers;
 mod daily;
 mod damage;
 mod damaged_files;

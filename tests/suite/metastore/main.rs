@@ -2,6 +2,7 @@
 //! counts; and Spark itself as the witness of it (`suite/witness`), which shares the metastore.
 
 mod compatibility;
+mod consumers;
 mod cutover;
 mod expressions;
 mod following;

@@ -22,7 +22,7 @@ const FORWARDED: { method: 'get' | 'post'; path: RegExp; permission: BasicPermis
   { method: 'get', path: /^\/migrations\/[\da-f-]+(\/approval|\/logs)?$/, permission: skeinReadPermission },
   {
     method: 'get',
-    path: /^\/migrations\/[\da-f-]+\/(plan|preview|report|difference|rounds|verification|retirement|anomalies)$/,
+    path: /^\/migrations\/[\da-f-]+\/(plan|preview|report|difference|rounds|verification|retirement|anomalies|consumers)$/,
     permission: skeinReadPermission,
     slow: true,
   },

@@ -1,12 +1,10 @@
-//! Views: they hold no rows, so they are refused, with what is needed to make them anew by hand.
-//!
-//! In: what a description or a metastore says of a view. Out: a problem with its query and with the tables that it reads. Not
-//! here: running or translating the query.
+//! Views hold no rows, so they are refused here. `skein consumers views` creates them over the new tables.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use skein_model::ids::TableName;
+use skein_model::inspection::ViewDefinition;
 use skein_model::problem::Code;
 use sqlparser::ast::{ObjectName, Query, Visit, Visitor};
 use sqlparser::dialect::HiveDialect;
@@ -31,13 +29,13 @@ pub(crate) fn refuse(dataset: &TableName, view: &TableDescription, findings: &mu
             "Leave it out",
         );
     }
-    let read = reads(dataset, view);
+    let read = definition(dataset, view).reads;
     let mut why = "it has no files of its own".to_owned();
-    let mut next = "Migrate the tables that it reads, and create it again over their targets".to_owned();
+    let mut next = "Migrate the tables that it reads, then run `skein consumers views`".to_owned();
     if !read.is_empty() {
         let names = read.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         why.push_str(&format!("; it reads {names}"));
-        next = format!("Migrate {names} first, then create the view again over the targets, with the query above");
+        next = format!("Migrate {names} first, then run `skein consumers views`");
     }
     if let Some(query) = &view.view_text {
         why.push_str(&format!("; its query is: {query}"));
@@ -45,18 +43,30 @@ pub(crate) fn refuse(dataset: &TableName, view: &TableDescription, findings: &mu
     findings.problem(Code::NotATable, format!("It is a {kind}"), why, next);
 }
 
-/// The tables and views that a view reads. Empty if its query cannot be parsed.
-pub(crate) fn reads(dataset: &TableName, view: &TableDescription) -> Vec<TableName> {
-    view.view_text.as_deref().and_then(|query| tables(dataset, view, query)).into_iter().flatten().collect()
+pub(crate) fn definition(dataset: &TableName, view: &TableDescription) -> ViewDefinition {
+    let database = view.properties.get(SPARK_DATABASE).unwrap_or(&dataset.database).to_lowercase();
+    let query = view.view_text.clone().unwrap_or_default();
+    let reads = tables(database.clone(), &query).into_iter().flatten().collect();
+    ViewDefinition {
+        query,
+        database,
+        columns: view
+            .columns
+            .columns
+            .iter()
+            .filter(|_| view.columns.ordered)
+            .map(|column| column.name.clone())
+            .collect(),
+        reads,
+    }
 }
 
 /// The tables and views that a query names; none if it cannot be read.
-fn tables(dataset: &TableName, view: &TableDescription, query: &str) -> Option<BTreeSet<TableName>> {
+fn tables(database: String, query: &str) -> Option<BTreeSet<TableName>> {
     if query.len() > MAX_READ_BYTES {
         return None;
     }
     let statements = Parser::parse_sql(&HiveDialect {}, query).ok()?;
-    let database = view.properties.get(SPARK_DATABASE).unwrap_or(&dataset.database).to_lowercase();
     let mut relations = Relations { database, scopes: Vec::new(), tables: BTreeSet::new() };
     statements.visit(&mut relations).is_continue().then_some(relations.tables)
 }

@@ -141,7 +141,7 @@ impl IcebergSource {
             other_formats: Vec::new(),
             partitioning: Vec::new(),
             documentation: Default::default(),
-            view_reads: None,
+            view: None,
             absent_columns: Default::default(),
             problems: Vec::new(),
             notes: Vec::new(),

@@ -1,6 +1,7 @@
 //! Asks a model for edits, and gives it the verifier's objections a bounded number of times.
 
 mod client;
+mod consumers;
 mod prompt;
 
 use skein_protocol::api::ModelExchange;
@@ -102,11 +103,14 @@ pub(crate) fn permitted(edits: &[PolicyEdit], policy: &Policy) -> Result<(), Pro
     Ok(())
 }
 
+/// Endpoints that do not enforce the schema may leave a fence around the JSON.
+fn unfenced(reply: &str) -> &str {
+    reply.trim().trim_start_matches("```json").trim_matches('`')
+}
+
 /// The reply's edits, or else what to tell the model.
 fn edits_of(reply: &str, policy: &Policy) -> Result<Reply, String> {
-    // Endpoints that do not enforce the schema may leave a fence around the JSON.
-    let json = reply.trim().trim_start_matches("```json").trim_matches('`');
-    let reply: Reply = serde_json::from_str(json)
+    let reply: Reply = serde_json::from_str(unfenced(reply))
         .map_err(|error| format!("the reply does not follow the schema: {}", shortened(&error.to_string(), 200)))?;
     if reply.edits.len() > MAX_EDITS {
         return Err(format!("the reply has {} edits; at most {MAX_EDITS} are allowed", reply.edits.len()));

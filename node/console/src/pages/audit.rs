@@ -64,7 +64,11 @@ fn badge(action: Action) -> Markup {
         | Action::NodeRestored
         | Action::RepairRequested
         | Action::CutoverRequested => ("runs", "▶"),
-        Action::PlansApproved | Action::CutoverApproved | Action::CutoverConfirmed | Action::Retired => ("good", "✓"),
+        Action::PlansApproved
+        | Action::ConsumersReported
+        | Action::CutoverApproved
+        | Action::CutoverConfirmed
+        | Action::Retired => ("good", "✓"),
         Action::PlansRejected
         | Action::ProposalDismissed
         | Action::AnomalyExpected

@@ -3,6 +3,7 @@
 pub mod assessments;
 pub mod audit;
 pub mod connections;
+pub mod consumers;
 pub mod events;
 pub mod fleet;
 pub(crate) mod messages;

@@ -1,12 +1,14 @@
-//! The routes of anomalies and lineage.
+//! The routes of anomalies, lineage and consumers.
 
 use axum::routing::{get, post};
 use serde_json::Value;
 use skein_protocol::access::Permission;
 use skein_protocol::api::{Anomalies, ExpectRequest};
+use skein_protocol::consumers::{ConsumersReport, Mapping, RewriteQuestion, RewriteReply, ScannedRepository};
 use skein_protocol::lineage::DataCatalogRow;
 
 use super::{Route, json};
+use crate::api::handlers::consumers;
 use crate::api::handlers::migrations::{anomalies, lineage};
 
 pub(super) fn of_data() -> Vec<Route> {
@@ -36,5 +38,35 @@ pub(super) fn of_data() -> Vec<Route> {
             get(lineage::list_catalogs),
         )
         .needs(Permission::Administer),
+        Route::get(
+            "/v1/policies/{name}/mapping",
+            "The old and new names, columns and partitions of a policy's tables, and its views",
+            json::<Mapping>(),
+            get(consumers::mapping),
+        ),
+        Route::get(
+            "/v1/policies/{name}/consumers",
+            "The last scan of each repository for code that uses a policy's tables",
+            json::<Vec<ScannedRepository>>(),
+            get(consumers::of_policy),
+        ),
+        Route::post(
+            "/v1/policies/{name}/consumers",
+            "Record the scan of a repository, or forget the repository",
+            (json::<ConsumersReport>(), json::<Option<ScannedRepository>>()),
+            post(consumers::report),
+        ),
+        Route::post(
+            "/v1/policies/{name}/rewrites",
+            "Ask the agent's model to rewrite a statement; nothing is recorded",
+            (json::<RewriteQuestion>(), json::<RewriteReply>()),
+            post(consumers::rewrite),
+        ),
+        Route::get(
+            "/v1/migrations/{id}/consumers",
+            "The code that uses a table, by repository",
+            json::<Vec<ScannedRepository>>(),
+            get(consumers::show),
+        ),
     ]
 }

@@ -49,7 +49,7 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
         },
         dataset,
         inputs: Default::default(),
-        view_reads: Default::default(),
+        view: None,
     })
 }
 

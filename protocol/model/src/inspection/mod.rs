@@ -381,9 +381,9 @@ pub struct Inspection {
     /// For a column, the positions of the files that certainly have no value of it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub absent_columns: BTreeMap<String, Vec<u32>>,
-    /// Present if it is a view: the tables that its query names, as far as it can be parsed.
+    /// Present if it is a view.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub view_reads: Option<Vec<TableName>>,
+    pub view: Option<ViewDefinition>,
     /// Problems that prevent a migration.
     pub problems: Vec<Problem>,
     /// Assumptions and harmless oddities.
@@ -393,6 +393,20 @@ pub struct Inspection {
     /// Further inputs of the planner, which the node adds.
     #[serde(skip)]
     pub inputs: PlanInputs,
+}
+
+/// A view as its metastore or description has it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ViewDefinition {
+    /// Its query; empty if it has none.
+    pub query: String,
+    /// The database of the names in it that have none.
+    pub database: String,
+    /// The names of its columns, if their order is known.
+    pub columns: Vec<String>,
+    /// The tables that its query names, as far as it can be parsed.
+    pub reads: Vec<TableName>,
 }
 
 /// What a plan depends on beside its source table and the name of its target.

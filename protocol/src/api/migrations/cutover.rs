@@ -17,6 +17,8 @@ pub struct CutoverRequest {
     pub migrations: Vec<MigrationId>,
     /// Only tell what it would do, and what is in its way.
     pub dry_run: bool,
+    /// Go on although scans found writers that have not moved. The history names them.
+    pub ignore_writers: bool,
     /// Why, for the history.
     pub reason: String,
 }
@@ -74,6 +76,9 @@ pub struct CutoverView {
     pub allowed: Vec<CutoverDecision>,
     /// Why it was given up, why it went back to the last round, or why its command fails.
     pub problem: Option<Problem>,
+    /// In a dry run: the code that still writes the sources, by the last scans.
+    #[serde(default)]
+    pub unmoved_writers: Vec<String>,
 }
 
 /// One step of a cut-over.
@@ -175,6 +180,7 @@ impl CutoverView {
             waits_for,
             allowed: Vec::new(),
             problem: cutover.problem.clone(),
+            unmoved_writers: Vec::new(),
         }
     }
 }

@@ -74,6 +74,7 @@ fn is_change(entry: &Entry, answer: &Answer, new_generation: bool) -> bool {
         | Entry::SignedIn { .. }
         | Entry::ProposalDismissed { .. }
         | Entry::AnomaliesMarked { .. }
+        | Entry::ConsumersReported { .. }
         | Entry::SignedOut { .. } => *answer == Answer::Applied,
         _ => false,
     }

@@ -386,12 +386,17 @@ fn of_proposals(chance: &mut Random, state: &State) -> Option<Entry> {
     Some(Entry::PolicyApplied { policy, owner: any_node(chance), key: None, reason, accepts })
 }
 
-/// A mark on an anomaly, or a report on a data catalog's outbox, which may come too late.
+/// A mark on an anomaly, a scan of consumers, or a report on a data catalog's outbox, which may come too late.
 fn of_data(chance: &mut Random, state: &State, ids: &[MigrationId]) -> Entry {
     use crate::anomaly::{Pattern, Statistic};
     use crate::ledger::exports::ExportStep;
     let position = state.exports().values().next().map_or(0, |queue| queue.first + chance.below(4)).saturating_sub(1);
-    let step = match chance.below(5) {
+    let step = match chance.below(6) {
+        5 => {
+            let policy = state.migration(chance.pick(ids)).map(|one| one.policy.clone()).unwrap_or_default();
+            let (repository, scan) = (chance.pick(&["a", "b", ""]).to_owned(), chance.one_in(2).then(Default::default));
+            return Entry::ConsumersReported { policy, report: crate::consumers::ConsumersReport { repository, scan } };
+        }
         0 => ExportStep::Subscribed,
         1 => ExportStep::Sent(position),
         2 => ExportStep::Refused(position, "chance".to_owned()),

@@ -115,6 +115,9 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::AnomaliesMarked { migration, patterns, expected, reason: _ } => {
             super::expected::marked(state, stamp.actor, *migration, (patterns, *expected))
         }
+        Entry::ConsumersReported { policy, report } => {
+            crate::consumers::reported(state, stamp.at_millis, policy, report)
+        }
         Entry::Exported { catalog, step } => Ok(exports::stepped(state, (stamp.index, stamp.at_millis), catalog, step)),
         Entry::ProposalDismissed { proposal, reason: _ } => proposals::dismissed(state, stamp, *proposal),
         Entry::PolicyApplied { policy, owner, key, .. } => policy::applied(state, stamp, policy, *owner, key.as_ref()),

@@ -563,6 +563,13 @@ pub enum Entry {
         /// Which.
         message: Hash256,
     },
+    /// A scan tells which code uses a policy's tables.
+    ConsumersReported {
+        /// The policy.
+        policy: crate::ids::PolicyName,
+        /// What it found.
+        report: crate::consumers::ConsumersReport,
+    },
 }
 
 /// What the ledger says to an entry.

@@ -2,6 +2,7 @@
 //! Where Spark cannot do the same, a comment says so.
 
 mod keys;
+pub(crate) mod parts;
 mod source;
 mod spark_sql;
 mod target;

@@ -115,7 +115,7 @@ fn merge_into(table: &str, key: &[String], order: &[OrderBy]) -> String {
     )
 }
 
-fn iceberg_type(data_type: &DataType) -> String {
+pub(crate) fn iceberg_type(data_type: &DataType) -> String {
     type_name(data_type, "timestamp_ntz")
 }
 
@@ -145,7 +145,7 @@ fn create_table(target: &PlanTarget, table: &str) -> String {
     format!("{sql}\nTBLPROPERTIES {}", properties(all))
 }
 
-fn partition_field(field: &PartitionField) -> String {
+pub(crate) fn partition_field(field: &PartitionField) -> String {
     let column = name(&field.column);
     match field.transform {
         Transform::Identity => column,
@@ -156,7 +156,7 @@ fn partition_field(field: &PartitionField) -> String {
 }
 
 /// A column's value before and after its conversion.
-fn value(script: &mut Script, plan: &Plan, column: &TargetColumn) -> (String, String) {
+pub(super) fn value(script: &mut Script, plan: &Plan, column: &TargetColumn) -> (String, String) {
     let to = iceberg_type(&column.data_type);
     let columns: Vec<_> = plan.source.columns.iter().map(|source| (source.name.as_str(), &source.data_type)).collect();
     let (value, from) = match &column.origin {

@@ -54,7 +54,7 @@ fn inspection() -> Inspection {
         target: TargetState { location: "/lake/music/plays".to_owned(), occupied_by: None },
         absent_columns: Default::default(),
         inputs: Default::default(),
-        view_reads: Default::default(),
+        view: None,
     }
 }
 

@@ -71,6 +71,33 @@ fn compute(column: &str, sql: &str) -> (u16, String) {
     edits(json!({ "op": "compute", "column": column, "sql": sql }))
 }
 
+#[test]
+fn a_models_rewrite_of_a_consumer_is_marked_and_one_that_touches_other_tables_is_refused() {
+    let world = World::with(&[("music.db/plays/0", "SELECT 1 AS id, 'a' AS song")]);
+    let (model, node) = StandIn::start(&world, "api: openai");
+    node.cli.migrate(&skein_tests::policy("music", "music.*", "schema: { drop: [song] }"));
+    let file = world.root().join("a.sql");
+    for (reply, new) in [
+        ("INSERT INTO other.t SELECT id FROM lake.music.plays", None),
+        ("DROP TABLE lake.music.plays", None),
+        ("SELECT id FROM music.plays", None),
+        (
+            "SELECT id FROM lake.music.plays",
+            Some("-- skein: a model wrote this statement\nSELECT id FROM lake.music.plays;"),
+        ),
+    ] {
+        std::fs::write(&file, "SELECT * FROM music.plays;").unwrap();
+        model.script([says(&json!({ "sql": reply, "cannot": "" }).to_string())]);
+        let scan = node.cli.document(&["consumers", "rewrite", file.to_str().unwrap(), "--policy", "music"]);
+        let text = std::fs::read_to_string(&file).unwrap();
+        assert!(
+            scan["uses"][0]["byModel"] == new.is_some()
+                && text.ends_with(new.unwrap_or("\nSELECT * FROM music.plays;")),
+            "{text}"
+        );
+    }
+}
+
 /// The answer to a wish about a policy with these rules, and the outcome of each call.
 #[track_caller]
 fn wish(node: &Node, rules: &str) -> (Value, Vec<String>) {

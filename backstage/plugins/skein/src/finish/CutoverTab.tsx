@@ -1,4 +1,4 @@
-import { Button, Text } from '@backstage/ui';
+import { Button, Checkbox, Text } from '@backstage/ui';
 import type { CutoverView, CutoverDecision, MigrationRow, Retirement } from '@skein/backstage-plugin-common';
 import { useState } from 'react';
 import { useRead } from '../api/hooks';
@@ -62,11 +62,23 @@ export function CutoverTab({ row }: { row: MigrationRow }): JSX.Element {
 }
 
 function Request({ id, onClose }: { id: string; onClose: () => void }): JSX.Element {
-  const preview = useRead<CutoverView>('/cutovers', { body: { migrations: [id], dryRun: true } });
-  const body = preview.value && !preview.value.problem ? { migrations: [id] } : undefined;
+  // The preview asks about the writers, so they do not refuse it.
+  const preview = useRead<CutoverView>('/cutovers', { body: { migrations: [id], dryRun: true, ignoreWriters: true } });
+  const [ignoreWriters, setIgnoreWriters] = useState(false);
+  const writers = preview.value?.unmovedWriters ?? [];
+  const mayBegin = preview.value && !preview.value.problem && (writers.length === 0 || ignoreWriters);
+  const body = mayBegin ? { migrations: [id], ignoreWriters } : undefined;
   return (
     <Confirm verb="Cut over" path="/cutovers" body={body} onClose={onClose}>
       <Await loaded={preview}>{cutover => <Steps cutover={cutover} />}</Await>
+      {writers.length > 0 && (
+        <>
+          <Rows title="Writers that have not moved" heads={['Writer']} rows={writers.map(writer => [writer])} />
+          <Checkbox isSelected={ignoreWriters} onChange={setIgnoreWriters}>
+            Cut over although they write the old table
+          </Checkbox>
+        </>
+      )}
     </Confirm>
   );
 }

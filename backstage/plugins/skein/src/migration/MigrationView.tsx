@@ -10,6 +10,7 @@ import { PhaseLabel } from '../parts/phases';
 import { SampleRows } from '../parts/SampleRows';
 import { Actions } from './Actions';
 import { Anomalies } from './Anomalies';
+import { Consumers } from './Consumers';
 import { Evidence } from './Evidence';
 import { Log } from './Log';
 import { PlanTab } from './PlanTab';
@@ -28,6 +29,7 @@ export function MigrationView({ detail }: { detail: MigrationDetail }): JSX.Elem
     ...(seesRows && { 'Sample rows': <SampleRows key={row.plan} path={`/migrations/${row.id}/preview?rows=4`} /> }),
     Evidence: <Evidence key={`${row.run} ${row.phase}`} id={row.id} />,
     Anomalies: <Anomalies row={row} />,
+    Consumers: <Consumers row={row} />,
     ...((row.follow || row.phase === 'committed') &&
       !detail.withoutRounds && {
         Rounds: (

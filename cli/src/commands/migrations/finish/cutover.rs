@@ -37,7 +37,12 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
         bail!("none of these tables is left to hand over\nnext: `skein list` shows how far they are");
     }
     let migrations = tables.iter().map(|row| row.id).collect();
-    let request = CutoverRequest { migrations, dry_run: true, reason: arguments.reason.clone() };
+    let request = CutoverRequest {
+        migrations,
+        dry_run: true,
+        ignore_writers: arguments.ignore_writers,
+        reason: arguments.reason.clone(),
+    };
     let preview: CutoverView = client.post("/v1/cutovers", &request)?;
     if arguments.dry_run || preview.problem.is_some() {
         print(&preview, format)?;
@@ -187,8 +192,16 @@ fn text(cutover: &CutoverView) -> String {
     }
     let of_tables =
         cutover.tables.iter().filter_map(|table| Some((table.dataset.to_string(), table.problem.as_ref()?)));
-    let own = cutover.problem.as_ref().filter(|_| cutover.number > 0).map(|problem| output::explained(problem, false));
-    let parts =
-        [head, steps.render(), tables.render(), output::by_cause("held up", of_tables), own.unwrap_or_default()];
+    let is_own = cutover.number > 0 || cutover.tables.iter().all(|table| table.problem.is_none());
+    let own = cutover.problem.as_ref().filter(|_| is_own).map(|problem| output::explained(problem, false));
+    let writers = cutover.unmoved_writers.iter().map(|writer| format!("has not moved: {}\n", output::one_line(writer)));
+    let parts = [
+        head,
+        steps.render(),
+        tables.render(),
+        output::by_cause("held up", of_tables),
+        writers.collect(),
+        own.unwrap_or_default(),
+    ];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
 }

@@ -26,6 +26,9 @@ use crate::{Page, Visitor};
 
 const AT: &str = "/console/cutovers";
 
+/// The field of the form that overrides the writers that have not moved.
+pub(crate) const IGNORE_WRITERS: &str = "ignore_writers";
+
 pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>) -> Page {
     let all = cutovers::all(&api, &visitor.caller);
     let content = html! {
@@ -204,12 +207,10 @@ pub(crate) async fn request(
     back: &str,
 ) -> Result<Response, ApiError> {
     let dry_run = !fields.has(CONFIRMED);
-    let cutover = cutovers::request(
-        api,
-        &visitor.caller,
-        CutoverRequest { migrations, dry_run, reason: fields.one("reason").to_owned() },
-    )
-    .await?;
+    // The preview asks about the writers, so they do not refuse it.
+    let (ignore_writers, reason) = (dry_run || fields.has(IGNORE_WRITERS), fields.one("reason").to_owned());
+    let cutover =
+        cutovers::request(api, &visitor.caller, CutoverRequest { migrations, dry_run, ignore_writers, reason }).await?;
     if dry_run && cutover.problem.is_some() {
         let content = html! { section.card.next-steps { (plan(&cutover)) } p { a.button href=(back) { "Back" } } };
         return Ok(inside(visitor, AT, "The cut-over cannot begin", content).into_response());
@@ -218,5 +219,13 @@ pub(crate) async fn request(
     let does = "No table is handed over unless all are proved to equal their sources.";
     let question = Question { at: AT, address: "/console/act", title, does, button: "Cut over", ends: false, back };
     let requested = || axum::response::Redirect::to(&format!("{AT}/{}", cutover.number)).into_response();
-    Ok(question.page_with(visitor, fields, plan(&cutover)).map_or_else(requested, IntoResponse::into_response))
+    let preview = html! {
+        (plan(&cutover))
+        @if !cutover.unmoved_writers.is_empty() {
+            h2 { "Writers that have not moved" }
+            ul { @for writer in &cutover.unmoved_writers { li { (writer) } } }
+            p { label { input type="checkbox" name=(IGNORE_WRITERS) value="true" required; " Cut over although they write the old tables" } }
+        }
+    };
+    Ok(question.page_with(visitor, fields, preview).map_or_else(requested, IntoResponse::into_response))
 }

@@ -3,6 +3,7 @@
 //! In: the record, plan and report that the API gives. Out: pages. Each tab has an address of its own.
 
 pub(crate) mod anomalies;
+pub(crate) mod consumers;
 mod evidence;
 mod finish;
 mod head;
@@ -39,12 +40,13 @@ use skein_node::api::handlers::migrations::{self, approvals};
 /// Where migrations stand in the navigation.
 const AT: &str = "/console/migrations";
 /// The tabs: what follows the migration's address, and their names.
-const TABS: [(&str, &str); 10] = [
+const TABS: [(&str, &str); 11] = [
     ("", "Overview"),
     ("/plan", "Plan and script"),
     ("/preview", "Sample rows"),
     ("/report", "Evidence"),
     ("/anomalies", "Anomalies"),
+    ("/consumers", "Consumers"),
     ("/rounds", "Rounds"),
     ("/verification", "Verification"),
     ("/retirement", "Retirement"),

@@ -9,6 +9,7 @@ use axum::{Extension, Json};
 use futures::stream::{self, StreamExt};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView};
+use skein_protocol::consumers::writers_in_words;
 use skein_protocol::follow::{EntryChange, EntryRequest};
 use skein_protocol::ids::{ConnectionName, MigrationId};
 use skein_protocol::ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
@@ -36,7 +37,7 @@ pub(crate) async fn create(
 /// # Errors
 /// When the caller may not, the tables are not of one policy, or one of them cannot be handed over.
 pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Result<CutoverView, ApiError> {
-    let (core, reason) = (&api.core, reason(&asked.reason)?);
+    let (core, mut reason) = (&api.core, reason(&asked.reason)?);
     let migrations: Vec<MigrationId> = BTreeSet::from_iter(asked.migrations).into_iter().collect();
     let (mut preview, connection, tables) = core.ledger.read(|state| {
         let found = |id: &MigrationId| {
@@ -72,6 +73,7 @@ pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Resul
             table.problem =
                 state.migration(table.migration).and_then(|migration| state.allows_cutover(migration).err());
         }
+        preview.unmoved_writers = state.unmoved_writers(&record.policy.name, &migrations);
         let renamed = tables
             .into_iter()
             .filter(|_| settings.rename)
@@ -83,7 +85,14 @@ pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Resul
         .tables
         .iter_mut()
         .for_each(|table| table.problem = table.problem.take().or(obstacles.remove(&table.migration)));
-    let problem = preview.tables.iter().find_map(|table| table.problem.clone());
+    let mut problem = preview.tables.iter().find_map(|table| table.problem.clone());
+    if !preview.unmoved_writers.is_empty() {
+        let why = writers_in_words(&preview.unmoved_writers);
+        reason = format!("{reason} ({why})").trim_start().to_owned();
+        let next = "move them and scan again, or go on with --ignore-writers (`ignoreWriters` in the API)";
+        let refusal = Problem::new(Code::WrongPhase, "the cut-over", why, next);
+        problem = problem.or((!asked.ignore_writers).then_some(refusal));
+    }
     if asked.dry_run {
         let summary = if problem.is_some() { "it cannot begin" } else { "it can begin" }.to_owned();
         return Ok(CutoverView { summary, problem, waits_for: None, ..preview });

@@ -68,7 +68,7 @@ pub(crate) async fn retire(
 }
 
 /// A migration that the caller sees, and whether the caller may operate it.
-pub(super) fn table(
+pub(crate) fn table(
     api: &Api,
     caller: &Caller,
     name: &str,

@@ -53,6 +53,7 @@ pub(super) fn has_room(state: &State, entry: &Entry) -> Result<(), Problem> {
             | Entry::CutoverRequested { .. }
             | Entry::ProposalDismissed { .. }
             | Entry::AnomaliesMarked { .. }
+            | Entry::ConsumersReported { .. }
             | Entry::AccessTokenIssued { .. }
             | Entry::SignedIn { .. }
             | Entry::PersonSignedIn { .. }
@@ -186,6 +187,14 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
             let mut changes = of_migrations(state, action, [*migration].into_iter(), answer);
             changes.iter_mut().for_each(|change| change.subject += &format!(": {}", causes.join("; ")));
             return (changes, reason);
+        }
+        Entry::ConsumersReported { policy, report } => {
+            let found = report
+                .scan
+                .as_ref()
+                .map_or_else(|| "forgotten".to_owned(), |scan| format!("{} uses", scan.consumers.len()));
+            let subject = format!("{}: {found}", report.repository);
+            (Change { policy: Some(policy.clone()), ..Change::of(Action::ConsumersReported, subject) }, "")
         }
         Entry::NodeNamed { .. }
         | Entry::Exported { .. }

@@ -1,0 +1,117 @@
+//! A file as the SQL lexer sees it. Templates and the quotes of a host language are overwritten with as many bytes as they had, so
+//! every position is also one in the file.
+
+use std::ops::Range;
+
+/// Stands for a byte that the engine never gets, such as the backslash of an escaped quote.
+pub(crate) const FILLER: char = '\u{1}';
+
+/// A place that a variable fills. Its bytes are underscores, so it is a word or a part of one.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Hole {
+    pub(crate) range: Range<usize>,
+    /// The variable; `source:a.b` and `ref:` for dbt's functions. Any other expression keeps its text, which nothing defines.
+    pub(crate) name: String,
+}
+
+#[derive(Debug)]
+pub(crate) struct Code<'a> {
+    pub(crate) original: &'a str,
+    pub(crate) text: String,
+    /// In order.
+    pub(crate) holes: Vec<Hole>,
+}
+
+impl<'a> Code<'a> {
+    pub(crate) fn new(original: &'a str) -> Self {
+        let mut code = Self { original, text: original.to_owned(), holes: Vec::new() };
+        if original.starts_with('\u{feff}') {
+            code.fill(0..3, FILLER);
+        }
+        code
+    }
+
+    pub(crate) fn fill(&mut self, range: Range<usize>, with: char) {
+        self.text.replace_range(range.clone(), &with.to_string().repeat(range.len()));
+    }
+
+    /// Makes a hole, which swallows those within it.
+    pub(crate) fn cut(&mut self, range: Range<usize>, name: &str) {
+        self.fill(range.clone(), '_');
+        let within = self.positions(&range);
+        self.holes.splice(within, [Hole { range, name: name.trim().to_owned() }]);
+    }
+
+    fn positions(&self, range: &Range<usize>) -> Range<usize> {
+        let first = self.holes.partition_point(|hole| hole.range.end <= range.start);
+        first..self.holes.partition_point(|hole| hole.range.start < range.end).max(first)
+    }
+
+    pub(crate) fn holes_in(&self, range: &Range<usize>) -> &[Hole] {
+        &self.holes[self.positions(range)]
+    }
+
+    /// Masks `${variable}` and Jinja within `range`. The bodies of Jinja's blocks stay, those of all branches.
+    pub(crate) fn mask_templates(&mut self, range: Range<usize>) {
+        let mut at = range.start;
+        while let Some(found) = self.text[at..range.end].find('{') {
+            let (open, before) = (at + found, at + found > range.start && self.text.as_bytes()[at + found - 1] == b'$');
+            let close = match self.text.as_bytes().get(open + 1) {
+                _ if before => "}",
+                Some(b'{') => "}}",
+                Some(b'%') => "%}",
+                Some(b'#') => "#}",
+                _ => "",
+            };
+            at = open + 1;
+            let inner = open + close.len();
+            let length =
+                self.text.get(inner..range.end).filter(|_| !close.is_empty()).and_then(|rest| rest.find(close));
+            let Some(length) = length else { continue };
+            let (content, whole) = (self.text[inner..inner + length].to_owned(), open..inner + length + close.len());
+            let content = content.trim_matches(|c: char| c == '-' || c.is_whitespace());
+            at = whole.end;
+            match close {
+                "}" => self.cut(open - 1..whole.end, content.rsplit(':').next().unwrap_or(content)),
+                "}}" if !content.starts_with("config(") => self.cut(whole, &jinja_name(content)),
+                _ => self.fill(whole, ' '),
+            }
+        }
+    }
+
+    /// The text of `range` as the engine gets it, or the first hole without a value.
+    pub(crate) fn expanded(
+        &self,
+        range: Range<usize>,
+        value: impl Fn(&Hole) -> Option<String>,
+    ) -> Result<String, &Hole> {
+        let (mut text, mut at) = (String::new(), range.start);
+        for hole in self.holes_in(&range) {
+            text += &self.text[at..hole.range.start.max(at)];
+            text += &value(hole).ok_or(hole)?;
+            at = hole.range.end.min(range.end);
+        }
+        Ok((text + &self.text[at..range.end]).replace(FILLER, ""))
+    }
+}
+
+fn jinja_name(expression: &str) -> String {
+    let strings: Vec<&str> = expression.split(['\'', '"']).skip(1).step_by(2).collect();
+    match (expression.split('(').next().unwrap_or_default().trim(), strings.as_slice()) {
+        ("source", [source, table]) => format!("source:{source}.{table}"),
+        ("ref" | "this", _) => "ref:".to_owned(),
+        ("var", [name, ..]) => (*name).to_owned(),
+        _ => expression.trim_start_matches("params.").trim_start_matches("var.value.").to_owned(),
+    }
+}
+
+/// The start of the line of `at`.
+pub(crate) fn line_start(text: &str, at: usize) -> usize {
+    text[..at].rfind('\n').map_or(if text.starts_with('\u{feff}') { at.min(3) } else { 0 }, |end| end + 1)
+}
+
+/// The blanks that begin the line of `at`.
+pub(crate) fn indentation(text: &str, at: usize) -> &str {
+    let line = &text[line_start(text, at)..at];
+    &line[..line.len() - line.trim_start_matches([' ', '\t']).len()]
+}

@@ -1,0 +1,80 @@
+//! Calls the program `git`. A token reaches it only through its environment.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result, bail};
+
+use crate::Files;
+
+/// The author of Skein's commits. A branch with another author's commit on top is never overwritten.
+pub(super) const AUTHOR: (&str, &str) = ("Skein", "skein@skein.invalid");
+
+pub(super) struct Git {
+    pub(super) folder: PathBuf,
+    /// Settings that outrank the user's.
+    pub(super) settings: Vec<(String, String)>,
+}
+
+impl Git {
+    pub(super) fn bytes(&self, arguments: &[&str]) -> Result<Vec<u8>> {
+        let mut git = Command::new("git");
+        git.args(arguments).current_dir(&self.folder).stdin(Stdio::null());
+        // In a hook, these would lead to the user's own repository.
+        for variable in ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", super::TOKEN_VARIABLE] {
+            git.env_remove(variable);
+        }
+        git.env("GIT_TERMINAL_PROMPT", "0")
+            .env("GIT_TRACE_REDACT", "1")
+            .env("GIT_CONFIG_COUNT", self.settings.len().to_string());
+        for (number, (key, value)) in self.settings.iter().enumerate() {
+            git.env(format!("GIT_CONFIG_KEY_{number}"), key).env(format!("GIT_CONFIG_VALUE_{number}"), value);
+        }
+        for role in ["AUTHOR", "COMMITTER"] {
+            git.env(format!("GIT_{role}_NAME"), AUTHOR.0).env(format!("GIT_{role}_EMAIL"), AUTHOR.1);
+        }
+        let output = git.output().context("git cannot be started\nnext: install git 2.31 or later")?;
+        if !output.status.success() {
+            bail!("git {} failed: {}", arguments[0], String::from_utf8_lossy(&output.stderr).trim());
+        }
+        Ok(output.stdout)
+    }
+
+    pub(super) fn run(&self, arguments: &[&str]) -> Result<String> {
+        Ok(String::from_utf8_lossy(&self.bytes(arguments)?).trim().to_owned())
+    }
+}
+
+impl Files {
+    /// The same files as a revision of their git repository has them. Those that it lacks stay as they are.
+    ///
+    /// # Errors
+    /// When a file is in no repository with that revision.
+    pub fn at_revision(&self, revision: &str) -> Result<Self> {
+        let mut files = self.clone();
+        let git_in = |folder: &Path| Git { folder: folder.to_owned(), settings: Vec::new() };
+        let mut changed: Vec<(PathBuf, String, Vec<PathBuf>)> = Vec::new();
+        for file in &mut files.read {
+            let path = file.path.canonicalize()?;
+            if !changed.iter().any(|(root, ..)| path.starts_with(root)) {
+                let root =
+                    PathBuf::from(git_in(path.parent().unwrap_or(&path)).run(&["rev-parse", "--show-toplevel"])?);
+                let commit = git_in(&root).run(&[
+                    "rev-parse",
+                    "--verify",
+                    "--end-of-options",
+                    &format!("{revision}^{{commit}}"),
+                ])?;
+                let names =
+                    git_in(&root).run(&["diff", "--name-only", "--no-renames", "--diff-filter=M", "-z", &commit])?;
+                changed.push((root, commit, names.split('\0').map(PathBuf::from).collect()));
+            }
+            for (root, commit, names) in &changed {
+                if let Some(name) = path.strip_prefix(root).ok().filter(|name| names.iter().any(|one| one == name)) {
+                    file.bytes = git_in(root).bytes(&["cat-file", "blob", &format!("{commit}:{}", name.display())])?;
+                }
+            }
+        }
+        Ok(files)
+    }
+}

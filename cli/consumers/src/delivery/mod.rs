@@ -1,0 +1,95 @@
+//! Delivers the edits of a repository as one branch and one pull request for each policy.
+
+mod forge;
+mod git;
+
+use anyhow::{Result, bail};
+use serde::Serialize;
+use skein_protocol::consumers::{ProofLevel, PullRequest, PullState};
+
+use crate::{Files, Scan, report};
+pub use forge::{Forge, ForgeKind, Repository};
+use git::{AUTHOR, Git};
+
+/// The environment variable with the forge's token.
+pub const TOKEN_VARIABLE: &str = "SKEIN_FORGE_TOKEN";
+
+/// What was done for a repository.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Delivery {
+    /// No rule has an edit for it.
+    NothingToEdit,
+    /// A pull request was opened.
+    Opened,
+    /// Its branch or its description was brought up to date.
+    Updated,
+    /// Its pull request is as it should be.
+    Unchanged,
+    /// A person has committed to the branch, or has closed the pull request, so it is left as it is.
+    LeftToPeople,
+}
+
+/// Clones a repository, lets `scan` find its edits, and delivers them.
+///
+/// # Errors
+/// When git or the forge refuses, or an edit was shown to change a result.
+pub fn deliver(
+    forge: &Forge,
+    repository: &Repository,
+    policy: &str,
+    scan: &dyn Fn(&Files) -> Result<Scan>,
+) -> Result<(Delivery, Scan, Option<PullRequest>)> {
+    let (folder, url, branch) =
+        (tempfile::tempdir()?, format!("{}/{}.git", repository.origin, repository.path), format!("skein/{policy}"));
+    let header = (format!("http.{}/.extraHeader", repository.origin), forge.git_header());
+    let fixed = [
+        ("http.followRedirects", "false"),
+        ("core.hooksPath", "/dev/null"),
+        ("core.autocrlf", "false"),
+        ("commit.gpgSign", "false"),
+        ("credential.helper", ""),
+    ];
+    let settings = fixed.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).chain([header]).collect();
+    let git = Git { folder: folder.path().to_owned(), settings };
+    git.run(&["clone", "--quiet", "--depth", "1", "--origin", "origin", "--", &url, "."])?;
+    let (base, files) = (git.run(&["symbolic-ref", "--short", "HEAD"])?, Files::read(folder.path(), &[".".into()])?);
+    let (scan, pull) = (scan(&files)?, forge.find(repository, &branch)?);
+    let (rewritten, known) = (scan.rewritten(&files), pull.as_ref().map(|pull| pull.request.clone()));
+    if let Some(one) = scan.uses.iter().find(|one| one.consumer.level == Some(ProofLevel::Differs)) {
+        let (file, line, why) = (&one.consumer.file, one.consumer.line, one.evidence.as_deref().unwrap_or_default());
+        bail!("the edit of {file}:{line} is wrong, so nothing is pushed: {why}\nnext: rewrite that statement by hand");
+    }
+    if report::changed(&files, &rewritten).next().is_none() {
+        return Ok((Delivery::NothingToEdit, scan, known));
+    }
+    let tip = git
+        .run(&["ls-remote", "origin", &format!("refs/heads/{branch}")])?
+        .split_whitespace()
+        .next()
+        .map(str::to_owned);
+    let state = known.as_ref().map(|pull| pull.state);
+    if tip.is_some() {
+        git.run(&["fetch", "--quiet", "--depth", "1", "origin", &format!("refs/heads/{branch}")])?;
+    }
+    let is_foreign =
+        tip.is_some() && git.run(&["log", "-1", "--format=%ae %ce", "FETCH_HEAD"])? != format!("{0} {0}", AUTHOR.1);
+    if state == Some(PullState::Closed) || is_foreign {
+        return Ok((Delivery::LeftToPeople, scan, known));
+    }
+    report::changed(&files, &rewritten).try_for_each(|(_, file)| file.save())?;
+    let title = format!("Use the Iceberg tables of {policy}");
+    git.run(&["commit", "--quiet", "--all", "--message", &title])?;
+    let is_same =
+        tip.is_some() && git.run(&["rev-parse", "FETCH_HEAD^{tree}"])? == git.run(&["rev-parse", "HEAD^{tree}"])?;
+    if !is_same {
+        let lease = format!("--force-with-lease=refs/heads/{branch}:{}", tip.unwrap_or_default());
+        git.run(&["push", "--quiet", &lease, "origin", &format!("HEAD:refs/heads/{branch}")])?;
+    }
+    let description = scan.description(policy);
+    Ok(match pull.filter(|_| state == Some(PullState::Open)) {
+        Some(pull) if forge.describe(repository, &pull, &description)? || !is_same => (Delivery::Updated, scan, known),
+        Some(_) => (Delivery::Unchanged, scan, known),
+        None => (Delivery::Opened, scan, Some(forge.open(repository, [&branch, &base, &title, &description])?.request)),
+    })
+}

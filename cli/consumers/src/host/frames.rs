@@ -1,0 +1,243 @@
+//! Calls of Spark's DataFrame API that name a table or its folder.
+
+use std::ops::Range;
+
+use skein_protocol::consumers::{ColumnFate, TableMapping};
+
+use super::lexer::{Program, Text, variable};
+use crate::edit::{Edit, Nesting};
+use crate::names::{Legacy, Named, has_same_shape, lost_columns, old_shape, quoted};
+use crate::repository::reader::{Reader, Reading};
+use crate::sql::lexer;
+use crate::sql::writes::new_items;
+use crate::sql::{Rewrite, Use};
+
+/// A call whose first argument is a name or a path.
+pub(super) struct Call {
+    /// The token of the method's name.
+    method: usize,
+    /// The tokens of all arguments, and of the first.
+    arguments: Range<usize>,
+    first: Range<usize>,
+    /// The masked text of the first.
+    range: Range<usize>,
+    text: Option<Text>,
+}
+
+/// Finds the calls, and makes a hole of each argument that is no string.
+pub(super) fn calls(program: &mut Program<'_>) -> Vec<Call> {
+    let mut calls = Vec::new();
+    for method in 2..program.tokens.len() {
+        let (name, receiver) = (program.tokens[method].text, program.tokens[method - 2].text.to_lowercase());
+        let is_spark =
+            ["spark", "read", "context", "ctx", "session", "hive", ")"].iter().any(|part| receiver.contains(part));
+        let is_wanted = match name {
+            "insertInto" | "saveAsTable" | "writeTo" | "toTable" | "refreshTable" => true,
+            "table" => is_spark,
+            "parquet" | "orc" => receiver == "read",
+            _ => false,
+        };
+        let mut cursor = program.cursor(method + 1);
+        let Some(arguments) = cursor.group().filter(|_| is_wanted && program.tokens[method - 1].is(".")) else {
+            continue;
+        };
+        let Some(first) = cursor.items(arguments.clone()).into_iter().next().filter(|first| !first.is_empty()) else {
+            continue;
+        };
+        let text = program.texts.iter().find(|text| text.tokens == first).cloned();
+        let range = text.as_ref().map_or_else(|| program.bytes(&first), |text| text.range.clone());
+        let has_strings = program.texts.iter().any(|text| first.contains(&text.tokens.start));
+        if text.is_none() && !has_strings {
+            program.code.cut(range.clone(), variable(&program.code.original[range.clone()]));
+        }
+        calls.extend((text.is_some() || !has_strings).then_some(Call { method, arguments, first, range, text }));
+    }
+    calls
+}
+
+/// Adds the unit of a call, and gives the tokens that it explains.
+pub(super) fn read<'m>(
+    reader: Reader<'_, 'm>,
+    program: &Program<'_>,
+    call: &Call,
+    reading: &mut Reading<'m>,
+) -> Option<Range<usize>> {
+    let method = program.tokens[call.method].text;
+    let whole = [lexer::Token {
+        kind: lexer::Kind::Text,
+        start: call.range.start,
+        text: &program.code.text[call.range.clone()],
+    }];
+    let is_folder = matches!(method, "parquet" | "orc");
+    let tokens = if is_folder { whole.to_vec() } else { lexer::lex(&program.code.text, call.range.clone()).ok()? };
+    tokens.first()?;
+    let mut unit = reader.unit(&program.code, &tokens, reading, |site| {
+        let mut rewrite = Rewrite::default();
+        let found = if is_folder {
+            let path = program.code.expanded(call.range.clone(), |hole| (site.value)(hole).map(|value| value.text));
+            let table = path
+                .ok()
+                .and_then(|path| site.tables.at(&path))
+                .filter(|(_, is_whole)| *is_whole && call.arguments == call.first);
+            table.and_then(|(table, _)| Use::new(Named::Old(table), call.range.clone(), false))
+        } else {
+            site.find(&(0..tokens.len()), !matches!(method, "table" | "refreshTable"), &mut rewrite)
+        };
+        let Some(mut found) = found else { return rewrite };
+        // Only a table of Spark's newer API takes `writeTo`.
+        found.is_moved |= method == "writeTo" && site.tables.keeps_name(found.table);
+        if !found.is_moved && found.obstacles.is_empty() {
+            let outcome = match method {
+                "refreshTable" => Ok(Vec::new()),
+                "writeTo" | "toTable" => Err(format!("no rule knows what {method} did with the old table")),
+                "insertInto" | "saveAsTable" => write(program, call, &mut found),
+                _ => select(program, call, &mut found),
+            };
+            let is_edited = outcome.as_ref().is_ok_and(|edits| !edits.is_empty());
+            match outcome {
+                Ok(_) if is_edited && method == "table" && site.tables.keeps_name(found.table) => {
+                    found.refuse("its table keeps its name, so a second run could not tell that it is rewritten")
+                }
+                Ok(edits) => rewrite.edits = edits,
+                Err(why) => found.refuse(why),
+            }
+            if is_folder {
+                found.change("it reads the table: Iceberg's folder also keeps replaced rows");
+                let table = format!("table({})", literal(&site.tables.new_name(found.table)));
+                rewrite.edits.push(Edit::replace(program.bytes(&(call.method..call.arguments.end + 1)), table));
+            } else {
+                site.rename(&mut found, false, &mut rewrite);
+            }
+        }
+        rewrite.uses.push(found);
+        rewrite
+    });
+    if unit.rewrite.uses.is_empty() && is_folder {
+        return None;
+    }
+    let within = |edit: &&mut Edit| call.range.contains(&edit.start) && !is_folder;
+    let spell = |edit: &mut Edit| edit.escape(|name| call.text.as_ref()?.literals[0].spelt(name)).is_some();
+    let ends_outside =
+        call.text.as_ref().is_some_and(|text| text.literals.iter().all(|one| one.content.end != text.range.end));
+    if !unit.rewrite.edits.iter_mut().filter(within).all(|edit| spell(edit) && !ends_outside) {
+        unit.rewrite.hold("its new name does not fit into the string");
+    }
+    (unit.sql, unit.anchor) = (None, Some(program.anchor(call.method)));
+    reading.units.push(unit);
+    Some(call.first.clone())
+}
+
+/// A string literal that Python, Scala and Java read alike.
+pub(super) fn literal(text: &str) -> String {
+    serde_json::Value::from(text).to_string()
+}
+
+fn list(items: impl IntoIterator<Item = String>) -> String {
+    items.into_iter().map(|item| literal(&item)).collect::<Vec<_>>().join(", ")
+}
+
+/// Gives the DataFrame its old columns. What the program does with them is not known.
+fn select(program: &Program<'_>, call: &Call, found: &mut Use<'_>) -> Result<Vec<Edit>, String> {
+    let table = found.table;
+    let is_named = |name: &str| {
+        program
+            .code
+            .original
+            .split(|c: char| !c.is_alphanumeric() && c != '_')
+            .any(|word| word.eq_ignore_ascii_case(name))
+    };
+    let is_other = |column: &&skein_protocol::consumers::OldColumn| {
+        column.padding().is_some() || matches!(column.now, ColumnFate::Changed(_))
+    };
+    if let Some(column) = table.columns.iter().filter(is_other).find(|column| is_named(&column.name)) {
+        return Err(format!("the program names {}, whose values or comparisons change", column.name));
+    }
+    lost_columns(table).map_or(Ok(()), Err)?;
+    if has_same_shape(table) {
+        return Ok(Vec::new());
+    }
+    found.change("selectExpr gives the old columns");
+    Ok(vec![Edit::insert(
+        program.tokens[call.arguments.end].end(),
+        Nesting::EndsTable,
+        format!(".selectExpr({})", list(old_shape(table, ""))),
+    )])
+}
+
+/// The token of `write` in the chain before the call, and the mode that the chain sets.
+fn chain(program: &Program<'_>, call: &Call) -> Option<(usize, String)> {
+    let statement = program.starts[call.method];
+    let write = (statement + 1..call.method)
+        .rfind(|at| program.tokens[*at].text == "write" && program.tokens[at - 1].is("."))?;
+    let (mut cursor, mut mode) = (program.cursor(write + 1), String::new());
+    cursor.eat("( )");
+    let mut is_mode = |argument: &Range<usize>| {
+        let last = program.tokens[argument.end - 1].text.trim_matches(['"', '\'']).to_lowercase();
+        mode = match last.as_str() {
+            "overwrite" | "true" => "overwrite".to_owned(),
+            "append" | "false" => "append".to_owned(),
+            _ => return false,
+        };
+        true
+    };
+    while cursor.at + 1 < call.method {
+        let sets_mode = cursor.eat(". mode");
+        (sets_mode || cursor.eat(". format|partitionBy")).then_some(())?;
+        let argument = cursor.group().filter(|argument| !argument.is_empty())?;
+        (!sets_mode || is_mode(&argument)).then_some(())?;
+    }
+    cursor
+        .items(call.arguments.clone())
+        .iter()
+        .skip(1)
+        .all(|argument| !argument.is_empty() && is_mode(argument))
+        .then_some((write, mode))
+}
+
+/// The calls that turn the old table's rows into the new one's.
+fn conversion(table: &TableMapping, by_position: bool) -> Result<String, String> {
+    let (items, old) =
+        (new_items(table, |column| quoted(&column.name))?, || table.columns.iter().map(|column| column.name.clone()));
+    let names = if by_position { format!(".toDF({})", list(old())) } else { String::new() };
+    let is_same = items.iter().cloned().eq(old().map(|name| quoted(&name)));
+    Ok(if is_same { names } else { format!("{names}.selectExpr({})", list(items)) })
+}
+
+fn write(program: &Program<'_>, call: &Call, found: &mut Use<'_>) -> Result<Vec<Edit>, String> {
+    let (table, by_position) = (found.table, program.tokens[call.method].is("insertInto"));
+    let (write, mode) = chain(program, call).ok_or("no rule knows the options of its writer")?;
+    let mut edits = Vec::new();
+    let is_partitioned = table.columns.iter().any(|column| column.partition);
+    let action = match (mode.as_str(), by_position && is_partitioned) {
+        ("overwrite", true) if table.is_repartitioned => {
+            return Err("it overwrites the partitions that get rows, and the new table has others".to_owned());
+        }
+        ("overwrite", true) => {
+            found.change("it calls overwritePartitions, or it would erase all other partitions");
+            "overwritePartitions()"
+        }
+        ("overwrite", false) => {
+            found.change("it overwrites all rows, or it would replace the table and its partitioning");
+            edits.extend(
+                program.is_python.then(|| program.line_before(call.method, "from pyspark.sql.functions import lit")),
+            );
+            if program.is_python {
+                "overwrite(lit(True))"
+            } else {
+                "overwrite(org.apache.spark.sql.functions.lit(true))"
+            }
+        }
+        ("", _) if !by_position => return Err("it creates the old table".to_owned()),
+        _ => {
+            found.change("it appends by the names of the columns");
+            "append()"
+        }
+    };
+    let before = program.tokens[write - 1].start..program.tokens[call.method + 1].end();
+    edits.push(Edit::replace(before, format!("{}.writeTo(", conversion(table, by_position)?)));
+    edits.push(Edit::replace(
+        program.bytes(&call.first).end..program.tokens[call.arguments.end].end(),
+        format!(").{action}"),
+    ));
+    Ok(edits)
+}

@@ -1,0 +1,97 @@
+//! Airflow's sensors for partitions. A metastore has no partitions of an Iceberg table, so they would wait for ever.
+
+use std::ops::Range;
+
+use super::frames::literal;
+use super::lexer::{Program, Text};
+use crate::edit::Edit;
+use crate::repository::reader::{Reader, Reading, Unit};
+use crate::sql::{self, Rewrite, Use};
+
+const SENSORS: &str = "HivePartitionSensor|NamedHivePartitionSensor|MetastorePartitionSensor";
+const IMPORT: &str = "from airflow.providers.common.sql.sensors.sql import SqlSensor";
+/// Airflow's own name for the connection to HiveServer2.
+const CONNECTION: &str = "hiveserver2_default";
+/// The arguments that only these sensors take.
+const OWN: &str = "table|schema|partition|partition_name|partition_names";
+/// Stands for a template while the probe is rewritten.
+const TEMPLATE: &str = "skein_template_";
+
+/// Adds the units of the sensors, and gives the tokens that they explain.
+pub(super) fn read<'m>(reader: Reader<'_, 'm>, program: &Program<'_>, reading: &mut Reading<'m>) -> Vec<Range<usize>> {
+    let sensors = (0..program.tokens.len()).filter(|at| program.is_python && program.tokens[*at].is(SENSORS));
+    sensors.filter_map(|at| sensor(reader, program, at, reading)).flatten().collect()
+}
+
+fn sensor<'m>(
+    reader: Reader<'_, 'm>,
+    program: &Program<'_>,
+    at: usize,
+    reading: &mut Reading<'m>,
+) -> Option<Vec<Range<usize>>> {
+    let mut cursor = program.cursor(at + 1);
+    let arguments = cursor.group().map(|group| cursor.items(group))?;
+    let argument = |key: &str| arguments.iter().find(|item| program.cursor(item.start).eat(&format!("{key} =")));
+    // The one string of an argument, with its templates replaced by words.
+    let string = |key: &str| {
+        let item = argument(key)?;
+        let is_alone = |text: &&Text| {
+            item.contains(&text.tokens.start)
+                && item.len() <= text.tokens.len() + if key == "partition_names" { 4 } else { 2 }
+        };
+        let text = program.texts.iter().find(is_alone)?;
+        let word = |hole: &crate::code::Hole| {
+            program.code.original[hole.range.clone()]
+                .starts_with("{{")
+                .then(|| format!("{TEMPLATE}{}_", hole.range.start))
+        };
+        program.code.expanded(text.range.clone(), word).ok()
+    };
+    let named = string("partition_names")
+        .and_then(|name| name.split_once('/').map(|(table, path)| (table.to_owned(), path.to_owned())));
+    let table = named.as_ref().map(|(table, _)| table.clone()).or_else(|| string("table"));
+    let Some(table) = table.filter(|table| !table.contains(TEMPLATE)) else {
+        reading.unread.push((program.tokens[at].start, "a sensor's tables are not written out".to_owned(), false));
+        return None;
+    };
+    let table = if table.contains('.') {
+        table
+    } else {
+        format!("{}.{table}", string("schema").as_deref().unwrap_or("default"))
+    };
+    let mut found = Use::new(reader.tables.find(&table, None), program.tokens[at].range(), false)?;
+    let of_path =
+        |path: String| path.split('/').map(|part| part.replacen('=', "='", 1) + "'").collect::<Vec<_>>().join(" AND ");
+    let condition =
+        named.map(|(_, path)| path).or_else(|| string("partition_name")).map(of_path).or_else(|| string("partition"));
+    let is_default = argument("metastore_conn_id|mysql_conn_id").is_none() && !program.tokens[at - at.min(1)].is(".");
+    let probe = condition.filter(|_| is_default).ok_or_else(|| {
+        "it waits for a partition, which Iceberg never registers: probe for rows with SqlSensor".to_owned()
+    });
+    let probe = probe.and_then(|condition| {
+        sql::rewritten(reader.tables, &format!("SELECT 1 FROM {table} WHERE {condition} LIMIT 1"), &reading.session)
+    });
+    let own: Vec<Range<usize>> =
+        arguments.iter().filter(|item| program.cursor(item.start).eat(&format!("{OWN} ="))).cloned().collect();
+    let mut edits = vec![Edit::replace(program.tokens[at].range(), "SqlSensor"), program.line_before(at, IMPORT)];
+    match probe {
+        Err(why) => found.refuse(why),
+        Ok((mut probe, _)) => {
+            for hole in program.code.holes_in(&program.bytes(&(at..cursor.at))) {
+                probe = probe
+                    .replace(&format!("{TEMPLATE}{}_", hole.range.start), &program.code.original[hole.range.clone()]);
+            }
+            found.change(
+                "it probes for rows, since Iceberg registers no partitions; a period without rows needs a marker",
+            );
+            edits.push(Edit::replace(
+                program.bytes(&own[0]),
+                format!("conn_id={}, sql={}", literal(CONNECTION), literal(&probe)),
+            ));
+            edits.extend(own[1..].iter().map(|item| Edit::replace(program.bytes(&(item.start - 1..item.end)), "")));
+        }
+    }
+    let (range, rewrite) = (found.range.clone(), Rewrite { uses: vec![found], edits, ..Rewrite::default() });
+    reading.units.push(Unit { range, rewrite, anchor: Some(program.anchor(at)), ..Unit::default() });
+    Some(own)
+}

@@ -1,0 +1,44 @@
+//! Finds the code that uses a policy's tables, rewrites it by position, verifies it on the engine, and delivers it as pull requests.
+//!
+//! Scanning and rewriting are pure functions of files and a [`Mapping`]. They execute none of the code.
+
+mod code;
+pub mod delivery;
+mod edit;
+mod host;
+mod names;
+pub mod report;
+mod repository;
+mod scan;
+mod sql;
+pub mod verify;
+pub mod views;
+
+use std::collections::BTreeMap;
+
+use skein_protocol::connection::LegacyEngine;
+use skein_protocol::consumers::Mapping;
+
+pub use repository::files::{File, Files};
+pub use scan::{Finding, Scan, Unread};
+
+/// What the code does not say by itself.
+#[derive(Debug, Clone)]
+pub struct Options {
+    /// The policy's tables before and after.
+    pub mapping: Mapping,
+    /// The engine that runs the code.
+    pub engine: LegacyEngine,
+    /// The database of names that have none.
+    pub database: Option<String>,
+    /// Values of variables. They outrank those in files.
+    pub variables: BTreeMap<String, String>,
+}
+
+impl Options {
+    /// For Spark, with nothing else known.
+    #[must_use]
+    pub fn new(mapping: Mapping) -> Self {
+        Self { mapping, engine: LegacyEngine::Spark, database: None, variables: BTreeMap::new() }
+    }
+}

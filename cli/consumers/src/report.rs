@@ -1,0 +1,151 @@
+//! A scan for others: the node, code scanning (SARIF), a pull request's description, and a diff.
+
+use std::collections::HashMap;
+
+use serde_json::{Value, json};
+use skein_protocol::consumers::{Consumer, ConsumerState, MAX_TEXT_CHARS, ProofLevel, PullRequest, RepositoryScan};
+use skein_protocol::shown::shortened;
+
+use crate::{File, Files, Finding, Scan};
+
+/// Most uses, and most unread files, that a description lists. Forges limit its length.
+const MAX_LISTED: usize = 100;
+
+/// What the node keeps.
+#[must_use]
+pub fn recorded(
+    consumers: impl IntoIterator<Item = Consumer>,
+    unread_files: usize,
+    pull_request: Option<PullRequest>,
+) -> RepositoryScan {
+    let fitted = |text: &str| shortened(text, MAX_TEXT_CHARS - 40);
+    let consumers =
+        consumers.into_iter().map(|one| Consumer { file: fitted(&one.file), note: fitted(&one.note), ..one }).collect();
+    RepositoryScan { consumers, unread_files: u32::try_from(unread_files).unwrap_or(u32::MAX), pull_request }
+}
+
+impl Scan {
+    /// What the node keeps of it.
+    #[must_use]
+    pub fn recorded(&self, pull_request: Option<PullRequest>) -> RepositoryScan {
+        recorded(self.uses.iter().map(|one| one.consumer.clone()), self.unread_files(), pull_request)
+    }
+
+    /// Leaves out what an earlier scan, as JSON, had already: by file, table and access, since lines move.
+    ///
+    /// # Errors
+    /// When `baseline` is no scan.
+    pub fn leave_out(&mut self, baseline: &Value) -> Result<(), &'static str> {
+        let (uses, unread) =
+            baseline["uses"].as_array().zip(baseline["unread"].as_array()).ok_or("it lacks `uses` or `unread`")?;
+        let key = |one: &Value| json!([one["file"], one["table"], one["writes"]]).to_string();
+        let mut known: HashMap<String, usize> = HashMap::new();
+        uses.iter()
+            .filter(|one| one["state"] != "moved")
+            .chain(unread)
+            .for_each(|one| *known.entry(key(one)).or_default() += 1);
+        let mut is_new =
+            |one: Value| known.get_mut(&key(&one)).filter(|left| **left > 0).map(|left| *left -= 1).is_none();
+        self.uses.retain(|one| one.consumer.state.is_left() && is_new(json!(one)));
+        self.unread.retain(|one| is_new(json!(one)));
+        Ok(())
+    }
+
+    /// The uses of old tables and the unread files, as SARIF 2.1.0.
+    #[must_use]
+    pub fn sarif(&self) -> Value {
+        let result = |rule: &str, level: &str, text: String, file: &str, line: u32| {
+            let escaped = |byte: u8| {
+                if byte.is_ascii_alphanumeric() || b"/._-".contains(&byte) {
+                    char::from(byte).to_string()
+                } else {
+                    format!("%{byte:02X}")
+                }
+            };
+            let place = json!({ "artifactLocation": { "uri": file.bytes().map(escaped).collect::<String>() }, "region": { "startLine": line } });
+            json!({ "ruleId": rule, "level": level, "message": { "text": text }, "locations": [{ "physicalLocation": place }] })
+        };
+        let uses = self.uses.iter().map(|one| &one.consumer).filter(|one| one.state.is_left()).map(|one| {
+            let rule = if one.state == ConsumerState::NeedsEdit { "needs-edit" } else { "needs-person" };
+            let (level, verb) = if one.writes { ("error", "Writes") } else { ("warning", "Reads") };
+            result(rule, level, format!("{verb} {}: {}", one.table, one.note), &one.file, one.line)
+        });
+        let unread =
+            self.unread.iter().map(|one| result("not-understood", "warning", one.why.clone(), &one.file, one.line));
+        let rules = [
+            ("needs-edit", "It uses a table that moves to Iceberg. `skein consumers rewrite` has an edit for it."),
+            ("needs-person", "It uses a table that moves to Iceberg, and no rule can rewrite it."),
+            ("not-understood", "It is not understood, and may use a table that moves to Iceberg."),
+        ];
+        let rules = rules.map(|(id, text)| json!({ "id": id, "shortDescription": { "text": text } }));
+        let driver = json!({ "name": "skein", "version": env!("CARGO_PKG_VERSION"), "rules": rules });
+        json!({ "version": "2.1.0", "runs": [{ "tool": { "driver": driver }, "results": uses.chain(unread).collect::<Vec<_>>() }] })
+    }
+
+    /// The description of its pull request, in Markdown.
+    pub(crate) fn description(&self, policy: &str) -> String {
+        // In a code span, nothing is a link, a mention or a command of the forge.
+        let code = |text: &str| {
+            format!("`{}`", shortened(text, MAX_TEXT_CHARS).replace(['`', '\n', '\r'], "'").replace('|', "\\|"))
+        };
+        let mut text = format!(
+            "The tables of the policy {} move from Hive to Apache Iceberg. Skein wrote these edits, and does not merge them.\n",
+            code(policy)
+        );
+        if self.uses.iter().any(|one| one.consumer.writes && one.consumer.state.is_left()) {
+            text += "\n**This code writes such tables.** Stop its jobs before you merge, and start them after the cut-over.\n";
+        }
+        let mut section = |title: &str, heads: &str, rows: Vec<String>| {
+            if !rows.is_empty() {
+                let line = "|---".repeat(heads.matches('|').count() + 1);
+                text += &format!("\n## {title}\n\n| {heads} |\n{line}|\n");
+                text.extend(rows.iter().take(MAX_LISTED).map(|row| format!("| {row} |\n")));
+                text.extend(
+                    rows.len()
+                        .checked_sub(MAX_LISTED)
+                        .filter(|more| *more > 0)
+                        .map(|more| format!("\nAnd {more} more.\n")),
+                );
+            }
+        };
+        let row = |Finding { consumer: one, .. }: &Finding| {
+            let access = if one.writes { "writes" } else { "reads" };
+            format!(
+                "{} | {access} {} | {}",
+                code(&format!("{}:{}", one.file, one.line)),
+                code(&one.table.to_string()),
+                code(&one.note)
+            )
+        };
+        let proof = |one: &Finding| {
+            let level = one.consumer.level.map_or("not verified", ProofLevel::name);
+            let by = if one.consumer.by_model { "**by a model**, " } else { "" };
+            format!("{} | {by}{level} {}", row(one), one.evidence.as_deref().map(code).unwrap_or_default())
+        };
+        let of = |state: ConsumerState| self.uses.iter().filter(move |one| one.consumer.state == state);
+        section("Edits", "place | table | edit | proof", of(ConsumerState::NeedsEdit).map(proof).collect());
+        section("Left to a person", "place | table | why", of(ConsumerState::NeedsPerson).map(row).collect());
+        let unread = self
+            .unread
+            .iter()
+            .map(|one| format!("{} | {}", code(&format!("{}:{}", one.file, one.line)), code(&one.why)));
+        section("Not understood", "place | why", unread.collect());
+        shortened(&text, 60_000)
+    }
+}
+
+/// The files that differ between two versions of the same list: old and new.
+pub fn changed<'a>(old: &'a Files, new: &'a Files) -> impl Iterator<Item = (&'a File, &'a File)> {
+    old.read.iter().zip(&new.read).filter(|(old, new)| old.bytes != new.bytes)
+}
+
+/// The changes as a unified diff.
+#[must_use]
+pub fn diff(old: &Files, new: &Files) -> String {
+    let one = |(old, new): (&File, &File)| {
+        let (before, after) = (String::from_utf8_lossy(&old.bytes), String::from_utf8_lossy(&new.bytes));
+        let diff = similar::TextDiff::from_lines(&*before, &*after);
+        diff.unified_diff().header(&format!("a/{}", old.name), &format!("b/{}", new.name)).to_string()
+    };
+    changed(old, new).map(one).collect()
+}

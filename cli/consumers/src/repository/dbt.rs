@@ -1,0 +1,123 @@
+//! The sources of dbt projects. A model names a source, so the table's name is changed where the source is defined.
+
+use std::ops::Range;
+
+use saphyr_parser::{Event, Parser, ScalarStyle};
+use skein_protocol::consumers::TableMapping;
+
+use super::variables::{Setting, Value};
+use crate::code::line_start;
+use crate::edit::{Edit, Nesting};
+use crate::names::{Named, Tables};
+
+/// A scalar, with the keys and list positions that lead to it.
+struct Leaf {
+    path: Vec<String>,
+    text: String,
+    range: Range<usize>,
+    /// Where its key begins.
+    key: usize,
+}
+
+enum Level {
+    Map(Option<(String, usize)>),
+    List(usize),
+}
+
+fn leaves(text: &str) -> Result<Vec<Leaf>, String> {
+    let text_start = if text.starts_with('\u{feff}') { 3 } else { 0 };
+    let offsets: Vec<usize> = text[text_start..].char_indices().map(|(at, _)| text_start + at).collect();
+    let offset = |chars: usize| offsets.get(chars).copied().unwrap_or(text.len());
+    let (mut levels, mut leaves) = (Vec::new(), Vec::new());
+    for event in Parser::new_from_str(&text[text_start..]) {
+        let (event, span) = event.map_err(|error| format!("it is no YAML: {error}"))?;
+        let start = offset(span.start.index());
+        match (event, levels.last_mut()) {
+            (Event::Scalar(key, ..), Some(Level::Map(open @ None))) => {
+                *open = Some((key.into_owned(), start));
+                continue;
+            }
+            (Event::MappingStart(..), _) => {
+                levels.push(Level::Map(None));
+                continue;
+            }
+            (Event::SequenceStart(..), _) => {
+                levels.push(Level::List(0));
+                continue;
+            }
+            (Event::Scalar(value, style, ..), Some(Level::Map(Some((_, key))))) => {
+                let (key, start) = (*key, start + usize::from(style != ScalarStyle::Plain));
+                let name = |level: &Level| match level {
+                    Level::Map(key) => key.as_ref().map(|(key, _)| key.clone()).unwrap_or_default(),
+                    Level::List(position) => position.to_string(),
+                };
+                let (path, range) = (levels.iter().map(name).collect(), start..start + value.len());
+                leaves.push(Leaf { path, range, key, text: value.into_owned() });
+            }
+            (Event::MappingEnd | Event::SequenceEnd, _) => drop(levels.pop()),
+            _ => {}
+        }
+        match levels.last_mut() {
+            Some(Level::Map(key)) => *key = None,
+            Some(Level::List(position)) => *position += 1,
+            None => {}
+        }
+    }
+    Ok(leaves)
+}
+
+/// The value of `source:name.table` for each table that the file defines.
+pub(crate) fn sources(tables: &Tables<'_>, file: usize, text: &str) -> Result<Vec<(String, Value)>, String> {
+    if !text.lines().any(|line| line.trim_start_matches('\u{feff}').starts_with("sources:")) {
+        return Ok(Vec::new());
+    }
+    let (leaves, mut found) = (leaves(text)?, Vec::new());
+    let beside = |name: &Leaf, key: &str| {
+        let above = &name.path[..name.path.len() - 1];
+        leaves.iter().find(|leaf| leaf.path.split_last().is_some_and(|(last, path)| last == key && path == above))
+    };
+    // Sets `key` beside `name`. Flow style has no line to add.
+    let set = |name: &Leaf, key: &str, value: &str| match beside(name, key) {
+        Some(leaf) => {
+            (text.get(leaf.range.clone()) == Some(&leaf.text)).then(|| Edit::replace(leaf.range.clone(), value))
+        }
+        None => {
+            let before = &text[line_start(text, name.key)..name.key];
+            let end = text[name.key..].find(['\r', '\n']).map_or(text.len(), |end| name.key + end);
+            let line = format!("\n{}{key}: {value}", " ".repeat(before.len()));
+            before.chars().all(|c| c == ' ' || c == '-').then(|| Edit::insert(end, Nesting::EndsValue, line))
+        }
+    };
+    let is_name = |leaf: &&Leaf, depth: usize| {
+        leaf.path.len() == depth && leaf.path[0] == "sources" && leaf.path[depth - 1] == "name"
+    };
+    for source in leaves.iter().filter(|leaf| is_name(leaf, 3)) {
+        let schema = &beside(source, "schema").unwrap_or(source).text;
+        let own =
+            leaves.iter().filter(|leaf| is_name(leaf, 5) && leaf.path[1] == source.path[1] && leaf.path[2] == "tables");
+        let own: Vec<(&Leaf, String)> = own
+            .map(|table| (table, format!("{schema}.{}", beside(table, "identifier").unwrap_or(table).text)))
+            .collect();
+        let old = |name: &str| if let Named::Old(table) = tables.find(name, None) { Some(table) } else { None };
+        let schema_of =
+            |table: &TableMapping| tables.new_name(table).rsplit_once('.').map(|(schema, _)| schema.replace('`', ""));
+        let schemas: Vec<Option<String>> = own.iter().map(|(_, name)| old(name).and_then(schema_of)).collect();
+        let common = schemas.first().cloned().flatten().filter(|_| schemas.iter().all(|one| *one == schemas[0]));
+        // The schema is shared, so all tables of a source move together.
+        let edits = common.filter(|_| beside(source, "database").is_none()).and_then(|schema| {
+            let renamed = own
+                .iter()
+                .filter_map(|(leaf, name)| Some((leaf, old(name).filter(|one| one.old.table != one.new.table)?)));
+            let renamed = renamed.map(|(leaf, table)| set(leaf, "identifier", &table.new.table));
+            renamed.chain([set(source, "schema", &schema)]).map(|edit| Some((file, edit?))).collect::<Option<Vec<_>>>()
+        });
+        let why =
+            format!("dbt's source {} has a database, or tables that move elsewhere or stay: split it", source.text);
+        let setting = edits.map_or(Setting::Fixed(why), Setting::By);
+        // A schema that Jinja fills is not known.
+        for (table, text) in own.into_iter().filter(|(_, name)| !name.contains('{')) {
+            found.push((format!("source:{}.{}", source.text, table.text), Value { text, setting: setting.clone() }));
+        }
+    }
+    Ok(found)
+}

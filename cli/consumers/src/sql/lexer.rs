@@ -1,0 +1,191 @@
+//! Splits SQL into tokens as Hive and Spark do, with their positions. Double quotes enclose strings, and a backslash escapes.
+
+use std::ops::Range;
+
+use crate::code::FILLER;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Word,
+    /// A name in backticks.
+    Quoted,
+    Text,
+    Number,
+    Symbol,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Token<'a> {
+    pub(crate) kind: Kind,
+    pub(crate) start: usize,
+    pub(crate) text: &'a str,
+}
+
+/// Positions in a list of tokens.
+pub(crate) type Span = Range<usize>;
+
+const SYMBOLS: [&str; 10] = ["<=>", "<=", ">=", "<>", "!=", "==", "||", "->", "=>", "::"];
+
+impl Token<'_> {
+    pub(crate) fn end(&self) -> usize {
+        self.start + self.text.len()
+    }
+
+    pub(crate) fn range(&self) -> Range<usize> {
+        self.start..self.end()
+    }
+
+    /// Whether it is one of the keywords or symbols, which `|` separates.
+    pub(crate) fn is(&self, words: &str) -> bool {
+        words.split('|').any(|word| self.text.eq_ignore_ascii_case(word))
+    }
+
+    pub(crate) fn is_name(&self) -> bool {
+        matches!(self.kind, Kind::Word | Kind::Quoted)
+    }
+
+    /// Its text without quotes.
+    pub(crate) fn content(&self) -> String {
+        match self.kind {
+            Kind::Quoted => self.text[1..self.text.len() - 1].replace("``", "`"),
+            Kind::Text => self.text[1..self.text.len() - 1].replace(FILLER, ""),
+            _ => self.text.to_owned(),
+        }
+    }
+}
+
+/// The tokens of `range`, or where a quote is not closed.
+pub(crate) fn lex(text: &str, range: Range<usize>) -> Result<Vec<Token<'_>>, usize> {
+    let (mut tokens, mut start) = (Vec::<Token<'_>>::new(), range.start);
+    while let Some(first) = text[start..range.end].chars().next() {
+        let rest = &text[start..range.end];
+        let word = |from: usize| {
+            rest[from..].find(|c: char| !c.is_alphanumeric() && c != '_').map_or(rest.len(), |end| from + end)
+        };
+        let (kind, length) = match first {
+            _ if first.is_whitespace() || first == FILLER => (None, first.len_utf8()),
+            '-' if rest.starts_with("--") => (None, rest.find(['\n', '\r']).unwrap_or(rest.len())),
+            '/' if rest.starts_with("/*") && rest[2..].contains("*/") => (None, rest[2..].find("*/").unwrap_or(0) + 4),
+            '\'' | '"' => (Some(Kind::Text), quoted_length(rest).ok_or(start)?),
+            '`' => (Some(Kind::Quoted), quoted_length(rest).ok_or(start)?),
+            _ if first.is_alphanumeric() || first == '_' => match number_length(rest) {
+                length if length > 0 && word(length) == length => (Some(Kind::Number), length),
+                _ => (Some(Kind::Word), word(0)),
+            },
+            '.' if number_length(rest) > 1
+                && !tokens.last().is_some_and(|last| last.is_name() && last.end() == start) =>
+            {
+                (Some(Kind::Number), number_length(rest))
+            }
+            _ => (
+                Some(Kind::Symbol),
+                SYMBOLS.iter().find(|one| rest.starts_with(**one)).map_or(first.len_utf8(), |one| one.len()),
+            ),
+        };
+        tokens.extend(kind.map(|kind| Token { kind, start, text: &rest[..length] }));
+        start += length;
+    }
+    Ok(tokens)
+}
+
+fn quoted_length(text: &str) -> Option<usize> {
+    let (bytes, mut at) = (text.as_bytes(), 1);
+    loop {
+        match *bytes.get(at)? {
+            b'\\' if bytes[0] != b'`' => at += 2 + usize::from(bytes.get(at + 1) == Some(&(FILLER as u8))),
+            b'`' if bytes[0] == b'`' && bytes.get(at + 1) == Some(&b'`') => at += 2,
+            byte if byte == bytes[0] => return Some(at + 1),
+            _ => at += 1,
+        }
+    }
+}
+
+/// The length of a number with its fraction, exponent and the suffix of its type.
+fn number_length(text: &str) -> usize {
+    let digits = |from: usize| from + text[from..].bytes().take_while(u8::is_ascii_digit).count();
+    let mut end = digits(0);
+    if text[end..].starts_with('.') {
+        end = digits(end + 1);
+    }
+    if !text[..end].contains(|c: char| c.is_ascii_digit()) {
+        return 0;
+    }
+    if text[end..].starts_with(['e', 'E']) {
+        let from = end + 1 + usize::from(text[end + 1..].starts_with(['+', '-']));
+        end = if digits(from) > from { digits(from) } else { end };
+    }
+    let has =
+        |suffix: &&&str| text.get(end..end + suffix.len()).is_some_and(|found| found.eq_ignore_ascii_case(suffix));
+    end + ["bd", "l", "s", "y", "d", "f"].iter().find(has).map_or(0, |suffix| suffix.len())
+}
+
+/// Reads the tokens of one statement from left to right.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Cursor<'a> {
+    pub(crate) tokens: &'a [Token<'a>],
+    pub(crate) at: usize,
+}
+
+impl Cursor<'_> {
+    pub(crate) fn sees(&self, words: &str) -> bool {
+        self.tokens.get(self.at).is_some_and(|token| token.is(words))
+    }
+
+    /// Passes a phrase, whose words blanks separate, if it follows whole.
+    pub(crate) fn eat(&mut self, phrase: &str) -> bool {
+        let mut ahead = *self;
+        let follows = phrase.split(' ').all(|words| {
+            ahead.at += 1;
+            self.tokens.get(ahead.at - 1).is_some_and(|token| token.is(words))
+        });
+        self.at = if follows { ahead.at } else { self.at };
+        follows
+    }
+
+    /// Passes a name with its dots.
+    pub(crate) fn name(&mut self) -> Option<Span> {
+        let start = self.at;
+        loop {
+            self.tokens.get(self.at).filter(|token| token.is_name())?;
+            self.at += 1;
+            if !self.eat(".") {
+                return Some(start..self.at);
+            }
+        }
+    }
+
+    /// Passes brackets, and gives what they enclose.
+    pub(crate) fn group(&mut self) -> Option<Span> {
+        let start = self.at + 1;
+        let end = Self { at: start, ..*self }.find(")").filter(|_| self.sees("("))?;
+        self.at = end + 1;
+        Some(start..end)
+    }
+
+    /// The next of `words` that is not within further brackets, nor a field's name.
+    pub(crate) fn find(&self, words: &str) -> Option<usize> {
+        let mut depth = 0_u32;
+        for (at, token) in self.tokens.iter().enumerate().skip(self.at) {
+            if depth == 0 && token.is(words) && !(token.is_name() && at > 0 && self.tokens[at - 1].is(".")) {
+                return Some(at);
+            }
+            depth = match token.text {
+                "(" | "[" => depth + 1,
+                ")" | "]" => depth.checked_sub(1)?,
+                _ => depth,
+            };
+        }
+        None
+    }
+
+    /// The parts of `span` between its commas.
+    pub(crate) fn items(&self, span: Span) -> Vec<Span> {
+        let (mut items, mut at) = (Vec::new(), span.start);
+        while at < span.end {
+            let end = Self { tokens: &self.tokens[..span.end], at }.find(",").unwrap_or(span.end);
+            items.push(at..end);
+            at = end + 1;
+        }
+        items
+    }
+}

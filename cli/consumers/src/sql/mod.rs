@@ -1,0 +1,205 @@
+//! Finds the tables of a statement, and the edits that make it work on the new ones.
+
+mod columns;
+pub(crate) mod lexer;
+mod parse;
+mod scopes;
+pub(crate) mod statement;
+mod tables;
+pub(crate) mod writes;
+
+use std::collections::{BTreeSet, HashSet};
+use std::ops::Range;
+
+use skein_protocol::consumers::TableMapping;
+
+use crate::code::{Code, Hole};
+use crate::edit::{self, Edit};
+use crate::names::{Named, Tables};
+use crate::repository::variables::Value;
+use lexer::{Kind, Span, Token};
+use statement::{Effect, Statement};
+
+/// What earlier statements of a file have set.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Session {
+    pub(crate) database: Option<String>,
+    /// The names of temporary views, in lower case.
+    pub(crate) temporary: HashSet<String>,
+    /// The value that the file gave to [`writes::MODE`].
+    pub(crate) mode: Option<String>,
+}
+
+/// A statement in its place.
+#[derive(Clone, Copy)]
+pub(crate) struct Site<'a, 'm> {
+    pub(crate) tables: &'a Tables<'m>,
+    pub(crate) code: &'a Code<'a>,
+    pub(crate) tokens: &'a [Token<'a>],
+    pub(crate) session: &'a Session,
+    pub(crate) value: &'a dyn Fn(&Hole) -> Option<Value>,
+}
+
+/// A use of one of the policy's tables.
+#[derive(Debug, Clone)]
+pub(crate) struct Use<'m> {
+    pub(crate) table: &'m TableMapping,
+    /// The bytes of its name.
+    pub(crate) range: Range<usize>,
+    pub(crate) writes: bool,
+    pub(crate) is_moved: bool,
+    /// Whether it stands in a `FROM` clause without an alias.
+    pub(crate) lacks_alias: bool,
+    /// What the edits do.
+    pub(crate) changes: BTreeSet<String>,
+    /// Why it needs a person.
+    pub(crate) obstacles: BTreeSet<String>,
+}
+
+/// The uses of a statement, and its edits.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Rewrite<'m> {
+    pub(crate) uses: Vec<Use<'m>>,
+    pub(crate) edits: Vec<Edit>,
+    /// Edits of the files that set its variables.
+    pub(crate) remote: Vec<(usize, Edit)>,
+    /// The value of [`writes::MODE`] that it needs.
+    pub(crate) mode: Option<&'static str>,
+    /// Whether the statement goes away.
+    pub(crate) is_removed: bool,
+    /// Variables without a value that name tables.
+    pub(crate) open: Vec<Hole>,
+    /// The names of all its tables, also of those that stay.
+    pub(crate) names: Vec<Range<usize>>,
+    /// The starts of the holes that are whole names of tables.
+    pub(crate) whole_names: Vec<usize>,
+}
+
+impl<'m> Use<'m> {
+    pub(crate) fn new(named: Named<'m>, range: Range<usize>, writes: bool) -> Option<Self> {
+        let (table, obstacle) = match named {
+            Named::Old(table) => (table, table.obstacle.clone()),
+            Named::Moved(table) => (table, None),
+            Named::Perhaps(table) => (
+                table,
+                Some(format!("it may be {}, in a database or catalog that is not known: see --database", table.old)),
+            ),
+            Named::Other => return None,
+        };
+        let (is_moved, obstacles) = (matches!(named, Named::Moved(_)), obstacle.into_iter().collect());
+        Some(Self { table, range, writes, is_moved, lacks_alias: false, changes: BTreeSet::new(), obstacles })
+    }
+
+    pub(crate) fn change(&mut self, what: impl Into<String>) {
+        self.changes.insert(what.into());
+    }
+
+    pub(crate) fn refuse(&mut self, why: impl Into<String>) {
+        self.obstacles.insert(why.into());
+    }
+}
+
+impl Rewrite<'_> {
+    pub(crate) fn is_held(&self) -> bool {
+        self.uses.iter().any(|one| !one.obstacles.is_empty())
+    }
+
+    /// Holds all uses of old tables, unless one has a reason already.
+    pub(crate) fn hold(&mut self, why: &str) {
+        if !self.is_held() {
+            self.uses.iter_mut().filter(|one| !one.is_moved).for_each(|one| one.refuse(why));
+        }
+    }
+}
+
+impl<'m> Site<'_, 'm> {
+    pub(crate) fn bytes(&self, span: &Span) -> Range<usize> {
+        self.tokens[span.start].start..self.tokens[span.end - 1].end()
+    }
+
+    /// Tokens as the file has them, for use in an edit.
+    fn copy(&self, span: &Span) -> String {
+        edit::copied(&self.code.original[self.bytes(span)])
+    }
+
+    fn has_hole(&self, token: usize) -> bool {
+        !self.code.holes_in(&self.tokens[token].range()).is_empty()
+    }
+
+    fn expanded(&self, range: Range<usize>) -> Result<String, &Hole> {
+        self.code.expanded(range, |hole| (self.value)(hole).map(|value| value.text))
+    }
+
+    pub(crate) fn rewrite(&self, statement: &Statement) -> Rewrite<'m> {
+        let mut rewrite = scopes::reads(*self, statement);
+        for (name, verb) in &statement.targets {
+            writes::rewrite(*self, statement, (name, verb), &mut rewrite);
+        }
+        for token in self.tokens.iter().filter(|token| token.kind == Kind::Text && token.text.contains('/')) {
+            let path = self.expanded(token.range()).unwrap_or_else(|_| token.text.to_owned());
+            if let Some((table, _)) = self.tables.at(path.trim_matches(['"', '\''])) {
+                let writes = self.tokens.iter().any(|token| token.is("DIRECTORY|LOAD"));
+                rewrite.uses.extend(folder_use(table, token.range(), writes));
+            }
+        }
+        if edit::overlap(&rewrite.edits) {
+            rewrite.hold("two of its edits change the same words");
+        }
+        rewrite
+    }
+
+    /// The session after this statement.
+    pub(crate) fn after(&self, statement: &Statement) -> Option<Session> {
+        let mut session = (statement.effect != Effect::None).then(|| self.session.clone())?;
+        let text = |span: &Span| self.expanded(self.bytes(span)).ok().map(|text| text.replace('`', "").to_lowercase());
+        match &statement.effect {
+            Effect::Use(name) => session.database = text(name),
+            Effect::Temporary(name) => session.temporary.extend(text(name)),
+            _ => {
+                let whole = text(&(0..self.tokens.len()))?;
+                let (_, value) = whole.split_once(&writes::MODE.to_lowercase())?;
+                session.mode = value.split_once('=').map(|(_, value)| value.trim().to_owned());
+            }
+        }
+        Some(session)
+    }
+}
+
+/// Code that goes to a table's files.
+pub(crate) fn folder_use(table: &TableMapping, range: Range<usize>, writes: bool) -> Option<Use<'_>> {
+    let mut found = Use::new(Named::Old(table), range, writes)?;
+    found.refuse("it uses the old table's folder: use the table, since Iceberg's folder also keeps replaced rows");
+    Some(found)
+}
+
+/// The tokens of each statement.
+pub(crate) fn statements<'a>(tokens: &'a [Token<'a>]) -> impl Iterator<Item = &'a [Token<'a>]> {
+    tokens.split(|token| token.text == ";").filter(|tokens| !tokens.is_empty())
+}
+
+/// Calls `then` with one statement that stands alone, and has no variables.
+pub(crate) fn alone<'m, T>(
+    tables: &Tables<'m>,
+    (sql, session): (&str, &Session),
+    then: impl FnOnce(Site<'_, 'm>, &Statement) -> T,
+) -> Result<T, String> {
+    let code = Code::new(sql);
+    let tokens = lexer::lex(&code.text, 0..sql.len()).map_err(|_| "a quote is not closed")?;
+    let all: Vec<_> = statements(&tokens).collect();
+    let [tokens] = all.as_slice() else { return Err(format!("it has {} statements; expected one", all.len())) };
+    let statement = statement::read(tokens).map_err(|(_, why)| why)?;
+    Ok(then(Site { tables, code: &code, tokens, session, value: &|_| None }, &statement))
+}
+
+/// A query over the new tables and its uses, or why no rule gives one.
+pub(crate) fn rewritten<'m>(
+    tables: &Tables<'m>,
+    sql: &str,
+    session: &Session,
+) -> Result<(String, Rewrite<'m>), String> {
+    let rewrite = alone(tables, (sql, session), |site, statement| site.rewrite(statement))?;
+    match rewrite.uses.iter().flat_map(|one| &one.obstacles).next() {
+        Some(why) => Err(why.clone()),
+        None => Ok((edit::applied_to_text(sql, &rewrite.edits), rewrite)),
+    }
+}

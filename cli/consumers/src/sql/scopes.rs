@@ -1,0 +1,440 @@
+//! Walks a statement's queries, and knows which tables each part of them sees.
+//!
+//! Columns are edited where they stand. Where that is not certain to keep the meaning, the table is *bridged*: a subquery in its
+//! place gives the old columns, and nothing else of it is edited.
+
+use std::collections::{BTreeSet, HashSet};
+
+use skein_protocol::consumers::OldColumn;
+use sqlparser::ast::{
+    Expr, JoinConstraint, JoinOperator, ObjectName, OrderBy, OrderByKind, Query, Select, SelectItem,
+    SelectItemQualifiedWildcardKind, SetExpr, TableAlias, TableFactor, TableWithJoins, WildcardAdditionalOptions,
+};
+
+use super::lexer::{Cursor, Span};
+use super::parse::token_of;
+use super::statement::{Statement, Verb};
+use super::{Rewrite, Site, Use};
+use crate::edit::{Edit, Nesting};
+use crate::names::{Legacy, has_same_shape, lost_columns, old_shape, quoted};
+
+/// A column that a part of a query sees.
+#[derive(Debug, Clone)]
+pub(super) struct Column<'m> {
+    /// In lower case; empty for an expression without an alias.
+    pub(super) name: String,
+    /// The use and the column whose values it has, also through subqueries.
+    pub(super) origin: Option<(usize, &'m OldColumn)>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct Relation<'m> {
+    /// The name that qualifies its columns, in lower case.
+    pub(super) alias: Option<String>,
+    pub(super) columns: Vec<Column<'m>>,
+    /// Whether it may have further columns.
+    pub(super) is_open: bool,
+    /// Its use, if it is an old table itself.
+    pub(super) table: Option<usize>,
+    /// Whether `*` leaves it out, as the right side of a semi join.
+    is_hidden: bool,
+}
+
+pub(super) struct Walker<'a, 'm> {
+    pub(super) site: Site<'a, 'm>,
+    statement: &'a Statement,
+    pub(super) rewrite: Rewrite<'m>,
+    pub(super) scopes: Vec<Vec<Relation<'m>>>,
+    named_queries: Vec<(String, Relation<'m>)>,
+    /// The starts of the names of the tables that are bridged, and of those that the walk finds must be.
+    bridged: BTreeSet<usize>,
+    to_bridge: BTreeSet<usize>,
+    /// The uses whose names qualify columns.
+    pub(super) qualifying: HashSet<usize>,
+    /// Names without a qualifier. A new column of such a name would capture it.
+    pub(super) unqualified: HashSet<String>,
+    /// Tokens that are dealt with.
+    pub(super) done: HashSet<usize>,
+    /// Whether the next `*` is that of `EXISTS`, and so names no columns.
+    pub(super) is_exists: bool,
+}
+
+/// The reads of a statement, and the table of its `DELETE`, `UPDATE` or `MERGE`.
+pub(super) fn reads<'m>(site: Site<'_, 'm>, statement: &Statement) -> Rewrite<'m> {
+    let mut bridged = BTreeSet::new();
+    loop {
+        let (rewrite, scopes, named_queries, qualifying, unqualified, done) = Default::default();
+        let (to_bridge, is_exists) = (bridged.clone(), false);
+        let mut walker = Walker {
+            site,
+            statement,
+            rewrite,
+            scopes,
+            named_queries,
+            bridged,
+            to_bridge,
+            qualifying,
+            unqualified,
+            done,
+            is_exists,
+        };
+        statement.queries.iter().for_each(|query| drop(walker.query(query)));
+        walker.bridge_captures();
+        if walker.to_bridge == walker.bridged {
+            return walker.finish();
+        }
+        bridged = walker.to_bridge;
+    }
+}
+
+impl<'m> Walker<'_, 'm> {
+    /// Whether the columns of a use are edited where they stand.
+    pub(super) fn is_direct(&self, table: usize) -> bool {
+        !self.bridged.contains(&self.rewrite.uses[table].range.start)
+    }
+
+    pub(super) fn bridge(&mut self, table: usize) {
+        let found = &self.rewrite.uses[table];
+        self.to_bridge.extend((!has_same_shape(found.table)).then_some(found.range.start));
+    }
+
+    /// Bridges the tables among `relations`, all of whose columns are needed.
+    pub(super) fn bridge_whole(&mut self, relations: &[Relation<'m>]) {
+        for table in relations.iter().filter_map(|relation| relation.table) {
+            self.bridge(table);
+            let found = &mut self.rewrite.uses[table];
+            found.obstacles.extend(lost_columns(found.table));
+        }
+    }
+
+    fn bridge_captures(&mut self) {
+        for position in 0..self.rewrite.uses.len() {
+            let Use { table, is_moved, .. } = self.rewrite.uses[position];
+            let is_old = |name: &str| table.columns.iter().any(|old| old.name.eq_ignore_ascii_case(name));
+            let mut added = table.new_columns.iter().filter(|new| !is_old(&new.name));
+            if !is_moved
+                && (self.statement.is_opaque || added.any(|new| self.unqualified.contains(&new.name.to_lowercase())))
+            {
+                self.bridge(position);
+            }
+        }
+    }
+
+    fn finish(mut self) -> Rewrite<'m> {
+        let mut uses = std::mem::take(&mut self.rewrite.uses);
+        for (position, found) in uses.iter_mut().enumerate().filter(|(_, found)| !found.is_moved) {
+            let (table, is_bridged) = (found.table, self.bridged.contains(&found.range.start));
+            let (alias, end) = (format!(" {}", quoted(&table.old.table)), found.range.end);
+            if is_bridged && found.writes {
+                found.refuse("it changes rows of a table whose columns change");
+            } else if is_bridged {
+                found.obstacles.extend(lost_columns(table).filter(|_| self.statement.is_opaque));
+                found.change("a subquery gives the old columns");
+                let begin = format!("(SELECT {} FROM ", old_shape(table, "").join(", "));
+                let finish = format!("){}", if found.lacks_alias { &alias } else { "" });
+                self.rewrite.edits.push(Edit::insert(found.range.start, Nesting::BeginsValue, begin));
+                self.rewrite.edits.push(Edit::insert(end, Nesting::EndsTable, finish));
+            } else if found.lacks_alias && self.qualifying.contains(&position) && table.old.table != table.new.table {
+                let is_renamed = !self.site.tables.keeps_name(table);
+                self.rewrite.edits.extend(is_renamed.then(|| Edit::insert(end, Nesting::EndsTable, alias)));
+            }
+            self.site.rename(found, !found.changes.is_empty(), &mut self.rewrite);
+        }
+        Rewrite { uses, ..self.rewrite }
+    }
+
+    pub(super) fn query(&mut self, query: &Query) -> Relation<'m> {
+        let outer = self.named_queries.len();
+        for named in query.with.iter().flat_map(|with| &with.cte_tables) {
+            let name = named.alias.name.value.to_lowercase();
+            if query.with.as_ref().is_some_and(|with| with.recursive) {
+                self.named_queries.push((name.clone(), Relation { is_open: true, ..Relation::default() }));
+            }
+            let relation = self.query(&named.query);
+            let relation = self.aliased(relation, Some(&named.alias));
+            self.named_queries.push((name, relation));
+        }
+        let relation = self.set(&query.body, query.order_by.as_ref());
+        self.named_queries.truncate(outer);
+        relation
+    }
+
+    /// The order of a set operation names only its outputs, which stay.
+    fn set(&mut self, body: &SetExpr, order: Option<&OrderBy>) -> Relation<'m> {
+        match body {
+            SetExpr::Select(select) => self.select(select, order),
+            SetExpr::Query(query) => self.query(query),
+            SetExpr::SetOperation { left, right, .. } => {
+                let mut relation = self.set(left, None);
+                for (column, other) in relation.columns.iter_mut().zip(self.set(right, None).columns) {
+                    column.origin = column.origin.or(other.origin);
+                }
+                relation
+            }
+            other => {
+                self.expressions(other, &[]);
+                Relation { is_open: true, ..Relation::default() }
+            }
+        }
+    }
+
+    fn select(&mut self, select: &Select, order: Option<&OrderBy>) -> Relation<'m> {
+        let is_exists = std::mem::take(&mut self.is_exists);
+        let (mut relations, mut constraints) = (Vec::new(), Vec::new());
+        select.from.iter().for_each(|from| self.joined(from, &mut relations, &mut constraints));
+        for view in &select.lateral_views {
+            let columns =
+                view.lateral_col_alias.iter().map(|name| Column { name: name.value.to_lowercase(), origin: None });
+            let (alias, is_open) = (last_name(&view.lateral_view_name), view.lateral_col_alias.is_empty());
+            relations.push(Relation { alias, columns: columns.collect(), is_open, ..Relation::default() });
+        }
+        self.scopes.push(relations.clone());
+        let mut merges_columns = false;
+        for constraint in constraints {
+            match constraint {
+                JoinConstraint::On(condition) => self.expressions(condition, &[]),
+                JoinConstraint::Using(names) => {
+                    names.iter().filter_map(last_name).for_each(|name| self.using(&relations, &name))
+                }
+                JoinConstraint::Natural => self.bridge_whole(&relations),
+                JoinConstraint::None => {}
+            }
+            merges_columns |= matches!(constraint, JoinConstraint::Using(_) | JoinConstraint::Natural);
+        }
+        let mut output = Relation::default();
+        relations.retain(|relation| !relation.is_hidden);
+        for item in &select.projection {
+            match item {
+                SelectItem::Wildcard(_) if is_exists => {}
+                SelectItem::Wildcard(star) => self.star(&relations, (None, star), merges_columns, &mut output),
+                SelectItem::QualifiedWildcard(SelectItemQualifiedWildcardKind::ObjectName(name), star) => {
+                    let own: Vec<_> = relations.iter().filter(|one| one.alias == last_name(name)).cloned().collect();
+                    output.is_open |= own.is_empty();
+                    self.star(&own, (Some(name), star), false, &mut output);
+                }
+                SelectItem::UnnamedExpr(expr) => output.columns.push(self.output(expr, None)),
+                SelectItem::ExprWithAlias { expr, alias } => output.columns.push(self.output(expr, Some(alias))),
+                other => {
+                    self.expressions(other, &[]);
+                    output.is_open = true;
+                }
+            }
+        }
+        select.selection.iter().for_each(|condition| self.date_range(condition));
+        self.expressions(&select.selection, &[]);
+        self.expressions(&select.lateral_views, &[]);
+        self.expressions(&select.named_window, &[]);
+        self.expressions(&select.group_by, &[]);
+        self.expressions(&select.having, &output.columns);
+        self.expressions(&select.qualify, &output.columns);
+        let order =
+            order.and_then(|order| if let OrderByKind::Expressions(terms) = &order.kind { Some(terms) } else { None });
+        let terms = order.into_iter().flatten().chain(&select.sort_by).map(|term| &term.expr);
+        for term in terms.chain(&select.cluster_by).chain(&select.distribute_by) {
+            let is_output = |name: &str| output.columns.iter().any(|column| column.name.eq_ignore_ascii_case(name));
+            if matches!(term, Expr::Identifier(name) if is_output(&name.value)) {
+                continue;
+            }
+            let edits = self.rewrite.edits.len();
+            self.expressions(term, &output.columns);
+            // After DISTINCT only outputs can be named.
+            if select.distinct.is_some() && self.rewrite.edits.len() > edits {
+                relations.iter().filter_map(|relation| relation.table).for_each(|table| self.bridge(table));
+            }
+        }
+        self.scopes.pop();
+        output
+    }
+
+    fn using(&mut self, relations: &[Relation<'m>], name: &str) {
+        for relation in relations {
+            let origin = relation.columns.iter().find(|column| column.name == name).and_then(|column| column.origin);
+            if let Some((table, column)) = origin {
+                self.check_values(table, column, false);
+                relation.table.into_iter().filter(|_| !column.stays()).for_each(|table| self.bridge(table));
+            }
+        }
+    }
+
+    fn star(
+        &mut self,
+        relations: &[Relation<'m>],
+        (name, star): (Option<&ObjectName>, &WildcardAdditionalOptions),
+        merges_columns: bool,
+        output: &mut Relation<'m>,
+    ) {
+        output.columns.extend(relations.iter().flat_map(|relation| relation.columns.clone()));
+        output.is_open |= relations.iter().any(|relation| relation.is_open);
+        let tables: Vec<usize> = relations.iter().filter_map(|relation| relation.table).collect();
+        let is_qualified = name.is_some() || relations.len() > 1;
+        self.qualifying.extend(tables.iter().filter(|_| name.is_some()));
+        for table in &tables {
+            let found = &mut self.rewrite.uses[*table];
+            found.obstacles.extend(lost_columns(found.table));
+        }
+        let is_changed = |table: &usize| self.is_direct(*table) && !has_same_shape(self.rewrite.uses[*table].table);
+        let changed: Vec<usize> = tables.into_iter().filter(is_changed).collect();
+        let Some(token) = token_of(star.wildcard_token.0.span).filter(|_| !changed.is_empty()) else { return };
+        let lacks_alias = is_qualified && relations.iter().any(|relation| relation.alias.is_none());
+        if merges_columns || lacks_alias || star.opt_except.is_some() {
+            return self.bridge_whole(relations);
+        }
+        let mut items = Vec::new();
+        for relation in relations {
+            let qualifier = relation.alias.as_ref().filter(|_| is_qualified).map(|alias| format!("{}.", quoted(alias)));
+            let qualifier = qualifier.unwrap_or_default();
+            self.qualifying.extend(relation.table.filter(|_| is_qualified));
+            match relation.table.filter(|table| changed.contains(table)).map(|table| &mut self.rewrite.uses[table]) {
+                Some(found) => {
+                    found.change("* lists the old columns");
+                    items.extend(old_shape(found.table, &qualifier));
+                }
+                None => items.push(format!("{qualifier}*")),
+            }
+        }
+        let first = name.and_then(span_of).map_or(token, |name| name.start);
+        self.rewrite.edits.push(Edit::replace(self.site.bytes(&(first..token + 1)), items.join(", ")));
+    }
+
+    fn joined<'q>(
+        &mut self,
+        from: &'q TableWithJoins,
+        relations: &mut Vec<Relation<'m>>,
+        constraints: &mut Vec<&'q JoinConstraint>,
+    ) {
+        use JoinOperator as J;
+        self.factor(&from.relation, relations, constraints);
+        for join in &from.joins {
+            let first = relations.len();
+            self.factor(&join.relation, relations, constraints);
+            match &join.join_operator {
+                J::Semi(on) | J::LeftSemi(on) | J::Anti(on) | J::LeftAnti(on) => {
+                    relations[first..].iter_mut().for_each(|relation| relation.is_hidden = true);
+                    constraints.push(on);
+                }
+                J::Join(on)
+                | J::Inner(on)
+                | J::Left(on)
+                | J::LeftOuter(on)
+                | J::Right(on)
+                | J::RightOuter(on)
+                | J::FullOuter(on)
+                | J::CrossJoin(on) => constraints.push(on),
+                other => self.opaque(other, relations),
+            }
+        }
+    }
+
+    fn factor<'q>(
+        &mut self,
+        factor: &'q TableFactor,
+        relations: &mut Vec<Relation<'m>>,
+        constraints: &mut Vec<&'q JoinConstraint>,
+    ) {
+        let open = Relation { is_open: true, ..Relation::default() };
+        let (relation, alias) = match factor {
+            TableFactor::Table { name, alias, args: None, .. } => {
+                (self.table(name, alias.is_none()).unwrap_or(open), alias)
+            }
+            TableFactor::Derived { lateral, subquery, alias, .. } => {
+                self.scopes.push(if *lateral { relations.clone() } else { Vec::new() });
+                let relation = self.query(subquery);
+                self.scopes.pop();
+                (relation, alias)
+            }
+            TableFactor::NestedJoin { table_with_joins, alias: None } => {
+                return self.joined(table_with_joins, relations, constraints);
+            }
+            TableFactor::NestedJoin { table_with_joins, alias } => {
+                let mut inner = Vec::new();
+                self.joined(table_with_joins, &mut inner, constraints);
+                self.bridge_whole(&inner);
+                (open, alias)
+            }
+            TableFactor::Pivot { table, alias, .. } | TableFactor::Unpivot { table, alias, .. } => {
+                let mut inner = Vec::new();
+                self.factor(table, &mut inner, constraints);
+                self.bridge_whole(&inner);
+                (open, alias)
+            }
+            TableFactor::Table { alias, .. }
+            | TableFactor::Function { alias, .. }
+            | TableFactor::UNNEST { alias, .. } => {
+                self.scopes.push(relations.clone());
+                self.expressions(factor, &[]);
+                self.scopes.pop();
+                (open, alias)
+            }
+            other => {
+                self.opaque(other, relations);
+                (open, &None)
+            }
+        };
+        let relation = self.aliased(relation, alias.as_ref());
+        relations.push(relation);
+    }
+
+    fn opaque(&mut self, part: &impl sqlparser::ast::Visit, relations: &[Relation<'m>]) {
+        self.bridge_whole(relations);
+        self.expressions(part, &[]);
+    }
+
+    fn aliased(&mut self, mut relation: Relation<'m>, alias: Option<&TableAlias>) -> Relation<'m> {
+        let Some(alias) = alias else { return relation };
+        relation.alias = Some(alias.name.value.to_lowercase());
+        if !alias.columns.is_empty() {
+            self.bridge_whole(std::slice::from_ref(&relation));
+            let origins = relation.columns.iter().filter(|_| !relation.is_open).map(|column| column.origin);
+            let named = alias.columns.iter().zip(origins.chain(std::iter::repeat(None)));
+            relation.columns =
+                named.map(|(column, origin)| Column { name: column.name.value.to_lowercase(), origin }).collect();
+            relation.is_open = false;
+        }
+        relation
+    }
+
+    fn table(&mut self, name: &ObjectName, lacks_alias: bool) -> Option<Relation<'m>> {
+        let (span, site) = (span_of(name)?, self.site);
+        let alias = last_name(name).filter(|_| !site.has_hole(span.end - 1));
+        let alias = alias.map(|name| name.rsplit('.').next().unwrap_or_default().to_owned());
+        let named =
+            self.named_queries.iter().rfind(|(own, _)| span.len() == 1 && Some(own) == last_name(name).as_ref());
+        if let Some((_, relation)) = named {
+            return Some(relation.clone());
+        }
+        let writes =
+            self.statement.targets.iter().any(|(target, verb)| *target == span && matches!(verb, Verb::Change));
+        let other = Relation { alias, is_open: true, ..Relation::default() };
+        let Some(mut found) = site.find(&span, writes, &mut self.rewrite) else { return Some(other) };
+        found.lacks_alias = lacks_alias;
+        let mut after = Cursor { tokens: site.tokens, at: span.end };
+        let is_sampled = after.eat("TABLESAMPLE");
+        if after.eat("( BUCKET") && is_sampled && !found.is_moved {
+            found.refuse("it samples buckets, and Iceberg's hash is another: filter by a hash of the column");
+        }
+        let (table, is_known) = (found.table, !found.is_moved && !found.table.columns.is_empty());
+        // Each branch of a multi-insert has the same `FROM`.
+        let position = self.rewrite.uses.iter().position(|known| known.range == found.range).unwrap_or_else(|| {
+            self.rewrite.uses.push(found);
+            self.rewrite.uses.len() - 1
+        });
+        let columns =
+            table.columns.iter().map(|old| Column { name: old.name.to_lowercase(), origin: Some((position, old)) });
+        let alias = Some(table.old.table.to_lowercase());
+        self.qualifying.extend((!is_known).then_some(position));
+        Some(if is_known {
+            Relation { alias, columns: columns.collect(), table: Some(position), ..Relation::default() }
+        } else {
+            other
+        })
+    }
+}
+
+fn last_name(name: &ObjectName) -> Option<String> {
+    Some(name.0.last()?.as_ident()?.value.to_lowercase())
+}
+
+fn span_of(name: &ObjectName) -> Option<Span> {
+    let token = |part: &sqlparser::ast::ObjectNamePart| token_of(part.as_ident()?.span);
+    Some(token(name.0.first()?)?..token(name.0.last()?)? + 1)
+}

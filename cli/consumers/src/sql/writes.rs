@@ -1,0 +1,281 @@
+//! Rewrites what writes an old table or asks for its partitions, for Spark. Iceberg's overwrites are not Hive's.
+
+use skein_protocol::connection::LegacyEngine;
+use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
+
+use super::lexer::{self, Cursor, Kind, Span};
+use super::statement::{Insert, Statement, Verb};
+use super::{Rewrite, Site, Use};
+use crate::edit::{Edit, Nesting};
+use crate::names::{Legacy, quoted};
+
+/// In `static` mode an overwrite of Iceberg replaces all that its `PARTITION` clause does not exclude; in `dynamic` mode, only
+/// partitions that get rows.
+pub(crate) const MODE: &str = "spark.sql.sources.partitionOverwriteMode";
+
+/// A part of a `PARTITION` clause or of a list of columns.
+struct Part<'m> {
+    column: &'m OldColumn,
+    token: usize,
+    /// The operator and the value, with the column's type.
+    value: Option<(String, String)>,
+}
+
+/// The value of each new column, where `old` gives that of an old one.
+pub(crate) fn new_values(table: &TableMapping, old: impl Fn(&OldColumn) -> String) -> Result<Vec<String>, String> {
+    let padded = |column: &OldColumn| match column.padding() {
+        Some(length) => format!("rpad({}, {length}, ' ')", old(column)),
+        None => old(column),
+    };
+    let value = |new: &skein_protocol::consumers::NewColumn| {
+        let sql =
+            new.sql.as_ref().ok_or_else(|| format!("{} is a keyed hash, whose key the job does not have", new.name))?;
+        let tokens = lexer::lex(sql, 0..sql.len())
+            .map_err(|_| format!("the mapping's SQL for {} has an open quote", new.name))?;
+        let is_column = |at: &usize| tokens[*at].kind == Kind::Quoted && (*at == 0 || !tokens[at - 1].is("."));
+        let (mut text, mut at) = (String::new(), 0);
+        for token in (0..tokens.len()).filter(is_column).map(|at| tokens[at]) {
+            if let Some(column) = table.columns.iter().find(|column| column.name == token.content()) {
+                text += &(sql[at..token.start].to_owned() + &padded(column));
+                at = token.end();
+            }
+        }
+        Ok(text + &sql[at..])
+    };
+    table.new_columns.iter().map(value).collect()
+}
+
+/// The same as select items with the new names.
+pub(crate) fn new_items(table: &TableMapping, old: impl Fn(&OldColumn) -> String) -> Result<Vec<String>, String> {
+    let item = |(value, name): (String, String)| if value == name { value } else { format!("{value} AS {name}") };
+    Ok(new_values(table, old)?
+        .into_iter()
+        .zip(table.new_columns.iter().map(|new| quoted(&new.name)))
+        .map(item)
+        .collect())
+}
+
+/// Whether each old column goes into the new one at its position as it is.
+pub(crate) fn has_same_layout(table: &TableMapping) -> bool {
+    let is_same = |(old, new): (&OldColumn, &skein_protocol::consumers::NewColumn)| {
+        let is_timestamp = old.data_type == "timestamp" && new.data_type == "timestamp_ntz";
+        let is_kept =
+            matches!(old.now, ColumnFate::Kept(_)) || (matches!(old.now, ColumnFate::Cast(_)) && is_timestamp);
+        is_kept && old.successor() == Some(&new.name) && old.padding().is_none()
+    };
+    table.columns.len() == table.new_columns.len() && table.columns.iter().zip(&table.new_columns).all(is_same)
+}
+
+pub(super) fn rewrite<'m>(
+    site: Site<'_, 'm>,
+    statement: &Statement,
+    (name, verb): (&Span, &Verb),
+    rewrite: &mut Rewrite<'m>,
+) {
+    let writes = !matches!(verb, Verb::ShowPartitions(_) | Verb::Analyze | Verb::Same { writes: false });
+    let found = (!matches!(verb, Verb::Change)).then(|| site.find(name, writes, rewrite)).flatten();
+    let Some(mut found) = found else { return };
+    if !found.is_moved && found.obstacles.is_empty() {
+        let mut writer = Writer { site, statement, name, found: &mut found, rewrite };
+        let outcome = match verb {
+            Verb::Manual(why) => Err((*why).to_owned()),
+            Verb::Same { .. } | Verb::Change => Ok(()),
+            _ if site.tables.options.engine == LegacyEngine::Hive => {
+                Err("Hive writes Iceberg's partitions otherwise, and the rules know only Spark".to_owned())
+            }
+            Verb::Insert(insert) => writer.insert(insert),
+            Verb::Delete(specs) => writer.delete(specs),
+            Verb::ShowPartitions(spec) => writer.show_partitions(spec.as_ref()),
+            Verb::Analyze => {
+                writer.found.change("Iceberg keeps its statistics by itself, so the statement is removed");
+                writer.rewrite.is_removed = true;
+                Ok(())
+            }
+        };
+        found.obstacles.extend(outcome.err());
+        if !rewrite.is_removed {
+            let is_edited = !found.changes.is_empty();
+            site.rename(&mut found, is_edited, rewrite);
+        }
+    }
+    rewrite.uses.push(found);
+}
+
+struct Writer<'w, 'a, 'm> {
+    site: Site<'a, 'm>,
+    statement: &'w Statement,
+    name: &'w Span,
+    found: &'w mut Use<'m>,
+    rewrite: &'w mut Rewrite<'m>,
+}
+
+impl<'m> Writer<'_, '_, 'm> {
+    fn parts(&self, list: Option<&Span>) -> Result<Vec<Part<'m>>, String> {
+        let (tokens, table) = (self.site.tokens, self.found.table);
+        let part = |item: Span| {
+            let name = tokens[item.start].content();
+            let column = table.columns.iter().find(|column| column.name.eq_ignore_ascii_case(&name));
+            let column = column
+                .ok_or_else(|| format!("it names a column that {} does not have, or a variable does", table.old))?;
+            let value = (item.len() > 2).then(|| {
+                let (value, first) = (self.site.copy(&(item.start + 2..item.end)), &tokens[item.start + 2]);
+                let value = match (column.cast_type(), first.kind) {
+                    _ if first.content() == "__HIVE_DEFAULT_PARTITION__" || first.is("NULL") => "NULL".to_owned(),
+                    ("string", Kind::Text) => value,
+                    // The value of a partition is its text: `hour=01` is not `'1'`.
+                    ("string", _) => format!("'{value}'"),
+                    ("int", Kind::Number | Kind::Word) => value,
+                    (other, _) => format!("CAST({value} AS {other})"),
+                };
+                (tokens[item.start + 1].text.to_owned(), value)
+            });
+            Ok(Part { column, token: item.start, value })
+        };
+        list.iter().flat_map(|list| Cursor { tokens, at: 0 }.items((*list).clone())).map(part).collect()
+    }
+
+    /// The rows of the new table that were in these partitions.
+    fn condition(parts: &[Part<'m>], qualifier: &str) -> Result<String, String> {
+        let term = |part: &Part<'m>| {
+            let (operator, value) = part.value.as_ref()?;
+            let column = part.column.value(qualifier).filter(|_| !matches!(part.column.now, ColumnFate::Changed(_)));
+            let lost = || {
+                format!("the policy drops or changes {}, so the rows of a partition cannot be found", part.column.name)
+            };
+            Some(column.ok_or_else(lost).map(|column| match (value.as_str(), part.column.padding()) {
+                ("NULL", _) => format!("{column} IS NULL"),
+                (_, Some(_)) => format!("rtrim({column}) {operator} {value}"),
+                _ => format!("{column} {operator} {value}"),
+            }))
+        };
+        Ok(parts.iter().filter_map(term).collect::<Result<Vec<_>, _>>()?.join(" AND "))
+    }
+
+    /// Replaces what stands before the table's name, and what follows it up to the token `end`.
+    fn around(&mut self, before: Option<&str>, after: &str, end: usize) {
+        let (tokens, name) = (self.site.tokens, &self.found.range);
+        self.rewrite
+            .edits
+            .extend(before.map(|before| Edit::replace(tokens[self.statement.verb_at].start..name.start, before)));
+        self.rewrite.edits.push(Edit::replace(name.end..tokens[end - 1].end(), after));
+    }
+
+    fn delete(&mut self, specs: &[Span]) -> Result<(), String> {
+        let each = specs.iter().map(|spec| Self::condition(&self.parts(Some(spec))?, ""));
+        let conditions = each.collect::<Result<Vec<_>, _>>()?;
+        if conditions.iter().any(String::is_empty) {
+            return Err("a partition of it has no value".to_owned());
+        }
+        self.found.change("Iceberg has no partitions to drop, so their rows are deleted");
+        self.around(Some("DELETE FROM "), &format!(" WHERE {}", conditions.join(" OR ")), self.site.tokens.len());
+        Ok(())
+    }
+
+    fn show_partitions(&mut self, spec: Option<&Span>) -> Result<(), String> {
+        let table = self.found.table;
+        let is_whole =
+            table.is_repartitioned || self.site.tables.keeps_name(table) || self.site.has_hole(self.name.end - 1);
+        let (qualifier, suffix) = if is_whole { ("", "") } else { ("`partition`.", ".partitions") };
+        let part = |(position, column): (usize, &OldColumn)| {
+            let value =
+                column.value(qualifier).ok_or_else(|| format!("the policy drops the column {}", column.name))?;
+            let slash = if position > 0 { "/" } else { "" };
+            Ok(format!("'{slash}{}=', coalesce(CAST({value} AS string), '__HIVE_DEFAULT_PARTITION__')", column.name))
+        };
+        let parts = table
+            .columns
+            .iter()
+            .filter(|column| column.partition)
+            .enumerate()
+            .map(part)
+            .collect::<Result<Vec<_>, String>>()?;
+        let condition = Self::condition(&self.parts(spec)?, qualifier)?;
+        let condition = if condition.is_empty() { condition } else { format!(" WHERE {condition}") };
+        self.found.change("Iceberg has no SHOW PARTITIONS, so a query lists them");
+        let select = format!("SELECT DISTINCT concat({}) AS `partition` FROM ", parts.join(", "));
+        self.around(Some(&select), &format!("{suffix}{condition} ORDER BY 1"), self.site.tokens.len());
+        Ok(())
+    }
+
+    fn insert(&mut self, insert: &Insert) -> Result<(), String> {
+        let (table, body) = (self.found.table, self.statement.body.clone().unwrap_or_default());
+        let (partition, listed) = (self.parts(insert.partition.as_ref())?, self.parts(insert.columns.as_ref())?);
+        let fixed = |column: &OldColumn| {
+            partition.iter().find(|part| part.column == column)?.value.as_ref().map(|(_, value)| value)
+        };
+        let keys: Vec<&OldColumn> = table.columns.iter().filter(|column| column.partition).collect();
+        let (is_dynamic, mut merges) = (keys.iter().any(|column| fixed(column).is_none()), false);
+        if insert.overwrites {
+            match (is_dynamic, table.is_repartitioned && !keys.is_empty()) {
+                (true, true) => return Err("it overwrites the partitions that get rows, and the new table has others: delete those rows, then insert".to_owned()),
+                (true, false) => self.mode("dynamic", "in dynamic mode, or it would erase all other partitions"),
+                (false, true) => merges = true,
+                (false, false) if table.partitioning.is_empty() => {}
+                (false, false) => self.mode("static", "in static mode, or old rows would stay when it has none"),
+            }
+        }
+        if table.kept_rows.is_some() {
+            self.found.change("the policy's filter and cleaning do not apply to its rows");
+        }
+        if has_same_layout(table) && (!table.is_repartitioned || (insert.partition.is_none() && !merges)) {
+            for Part { column, token, .. } in partition.iter().chain(&listed) {
+                if let Some(new) = column.successor().filter(|new| !new.eq_ignore_ascii_case(&column.name)) {
+                    self.found.change(format!("{} is {new}", column.name));
+                    self.rewrite.edits.push(Edit::replace(self.site.tokens[*token].range(), quoted(new)));
+                }
+            }
+            return Ok(());
+        }
+        let all = table.columns.iter().filter(|column| fixed(column).is_none());
+        let given: Vec<&OldColumn> =
+            if listed.is_empty() { all.collect() } else { listed.iter().map(|part| part.column).collect() };
+        let value = |column: &OldColumn| match fixed(column) {
+            Some(value) => value.clone(),
+            None if given.contains(&column) => quoted(&column.name),
+            None => format!("CAST(NULL AS {})", column.cast_type()),
+        };
+        // A static overwrite needs its PARTITION clause, whose columns the query leaves out.
+        let clause = keys.iter().filter(|_| insert.overwrites && !is_dynamic && !merges);
+        let clause: Vec<(&str, &Part<'m>)> = clause
+            .filter_map(|key| Some((key.successor()?, partition.iter().find(|part| part.column == *key)?)))
+            .collect();
+        let items = new_items(table, value)?.into_iter().zip(&table.new_columns);
+        let items: Vec<String> =
+            items.filter(|(_, new)| clause.iter().all(|(name, _)| *name != new.name)).map(|(item, _)| item).collect();
+        let names: Vec<String> = given.iter().map(|column| quoted(&column.name)).collect();
+        let (mut begin, mut end) =
+            (format!("SELECT {} FROM (\n", items.join(", ")), format!("\n) AS old_rows({})", names.join(", ")));
+        self.found.change("it gives every column in the new table's order, since an insert goes by position");
+        if merges {
+            self.found.change("it merges, since an overwrite would erase the rest of the new, other partitions");
+            let condition = Self::condition(&partition, "target.")?;
+            begin = format!("USING ({begin}");
+            end += &format!(
+                ") AS source ON false\nWHEN NOT MATCHED THEN INSERT *\nWHEN NOT MATCHED BY SOURCE AND {condition} THEN DELETE"
+            );
+            self.around(Some("MERGE INTO "), " AS target", body.start);
+        } else {
+            let literal = |part: &Part<'m>| {
+                let end = Cursor { tokens: self.site.tokens, at: part.token }.find(",|)").unwrap_or(part.token + 3);
+                self.site.copy(&(part.token + 1..end))
+            };
+            let clause: Vec<String> =
+                clause.iter().map(|(name, part)| format!("{}{}", quoted(name), literal(part))).collect();
+            let clause = if clause.is_empty() { String::new() } else { format!(" PARTITION ({})", clause.join(", ")) };
+            self.around(None, &clause, body.start);
+        }
+        let bytes = self.site.bytes(&body);
+        self.rewrite.edits.extend([
+            Edit::insert(bytes.start, Nesting::BeginsQuery, begin),
+            Edit::insert(bytes.end, Nesting::EndsQuery, end),
+        ]);
+        Ok(())
+    }
+
+    fn mode(&mut self, mode: &'static str, why: &str) {
+        if self.site.session.mode.as_deref() != Some(mode) {
+            self.found.change(format!("it overwrites {why}"));
+            self.rewrite.mode = Some(mode);
+        }
+    }
+}

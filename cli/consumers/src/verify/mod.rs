@@ -1,0 +1,159 @@
+//! Runs old code on the old tables and new code on the new ones, and compares the results.
+//!
+//! Only queries run on real tables. A write to one of the policy's tables runs on scratch copies, and of any other write only its
+//! query runs.
+
+mod results;
+mod steps;
+mod writers;
+
+use anyhow::Result;
+use skein_protocol::connection::LegacyEngine;
+use skein_protocol::consumers::{ConsumerState, ProofLevel};
+
+use crate::names::Tables;
+use crate::{Options, Scan};
+pub(crate) use results::compare;
+pub(crate) use steps::baseline;
+use steps::{Body, Step};
+
+/// Rows of strings and nulls.
+pub type Rows = Vec<Vec<Option<String>>>;
+
+/// A session of the engine.
+pub trait EngineSession {
+    /// Runs a statement. The inner result has its rows if they are wanted, or the engine's reason to refuse it.
+    ///
+    /// # Errors
+    /// When the engine cannot be reached, which says nothing of the statement.
+    fn run(&mut self, sql: &str, wants_rows: bool) -> Result<Result<Rows, String>>;
+}
+
+/// A level, and the evidence for it.
+pub(crate) type Verdict = (ProofLevel, String);
+
+/// Where code is verified.
+pub struct Verifier<'a> {
+    /// What the scans were made with.
+    pub options: &'a Options,
+    /// Opens a session.
+    pub connect: &'a dyn Fn() -> Result<Box<dyn EngineSession>>,
+    /// The database for scratch tables, in the old catalog and in the new one. Without it no writer runs.
+    pub scratch: Option<&'a str>,
+    /// Is told each file before it is verified.
+    pub progress: &'a dyn Fn(&str),
+}
+
+/// The sessions of the old code and of the new.
+pub(crate) struct Sessions {
+    pub(crate) sides: [Box<dyn EngineSession>; 2],
+    pub(crate) engine: LegacyEngine,
+}
+
+impl Verifier<'_> {
+    pub(crate) fn open(&self) -> Result<Sessions> {
+        let mut sides = [(self.connect)()?, (self.connect)()?];
+        for (side, database) in sides.iter_mut().flat_map(|side| Some((side, self.options.database.as_ref()?))) {
+            let used = side.run(&format!("USE {}", crate::names::quoted(database)), false)?;
+            used.map_err(|why| anyhow::anyhow!("the engine does not know the database {database}: {why}"))?;
+        }
+        Ok(Sessions { sides, engine: self.options.engine })
+    }
+
+    /// Gives a level to each use of `old` that is changed in `new`, in both scans.
+    ///
+    /// # Errors
+    /// When the engine cannot be reached, or a scratch table cannot be removed.
+    pub fn verify(&self, old: &mut Scan, new: &mut Scan) -> Result<()> {
+        let (tables, mut clean) = (Tables::of(self.options), None);
+        let is_left =
+            |scan: &Scan, step: &Step<'_>| step.findings.iter().any(|at| scan.uses[*at].consumer.state.is_left());
+        for (name, script) in std::mem::take(&mut old.scripts) {
+            let Some(other) = new.scripts.get(&name).filter(|_| script.iter().any(|one| !one.findings.is_empty()))
+            else {
+                continue;
+            };
+            (self.progress)(&name);
+            let (before, after) = (steps::of(&tables, &script, true), steps::of(&tables, other, false));
+            if before.len() != after.len() {
+                let why = format!(
+                    "the old file has {} queries and writes and the new one {}, so they cannot be paired",
+                    before.len(),
+                    after.len()
+                );
+                before
+                    .iter()
+                    .filter(|step| {
+                        step.findings.iter().any(|at| old.uses[*at].consumer.state == ConsumerState::NeedsEdit)
+                    })
+                    .collect::<Vec<_>>()
+                    .into_iter()
+                    .for_each(|step| note(old, step, &(ProofLevel::Parses, why.clone())));
+                after.iter().for_each(|step| note(new, step, &(ProofLevel::Parses, why.clone())));
+                continue;
+            }
+            let mut sessions = clean.take().map_or_else(|| self.open(), Ok)?;
+            let mut broken = None;
+            for (before, after) in before.iter().zip(&after) {
+                for (session, step) in sessions.sides.iter_mut().zip([before, after]) {
+                    for statement in &step.setup {
+                        broken = broken.or(session.run(statement, false)?.err());
+                    }
+                }
+                let is_changed = is_left(old, before)
+                    || before.findings.iter().any(|at| old.uses[*at].consumer.state == ConsumerState::Fine);
+                if is_changed && !is_left(new, after) {
+                    let verdict = match (self.step(&tables, &mut sessions, before, after)?, &broken) {
+                        ((ProofLevel::SameResult, _), Some(why)) => {
+                            (ProofLevel::Binds, format!("an earlier statement of the file fails: {why}"))
+                        }
+                        (verdict, _) => verdict,
+                    };
+                    note(old, before, &verdict);
+                    note(new, after, &verdict);
+                }
+            }
+            let is_plain = |step: &Step<'_>| step.setup.is_empty() && !matches!(step.body, Body::Writes(..));
+            clean = before.iter().chain(&after).all(is_plain).then_some(sessions);
+        }
+        // Calls of DataFrames and sensors are no SQL. Their files were read again without a fault.
+        for one in old
+            .uses
+            .iter_mut()
+            .filter(|one| one.consumer.state == ConsumerState::NeedsEdit && one.consumer.level.is_none())
+        {
+            (one.consumer.level, one.evidence) =
+                (Some(ProofLevel::Parses), Some("it is no query or write that the engine could compare".to_owned()));
+        }
+        Ok(())
+    }
+
+    fn step(
+        &self,
+        tables: &Tables<'_>,
+        sessions: &mut Sessions,
+        before: &Step<'_>,
+        after: &Step<'_>,
+    ) -> Result<Verdict> {
+        Ok(match (&before.body, &after.body) {
+            (Body::Unknown(why), _) | (_, Body::Unknown(why)) => (ProofLevel::Parses, why.clone()),
+            (Body::Listing(old), Body::Query(new) | Body::Listing(new)) => {
+                results::compare_listings(sessions, [old, new])?
+            }
+            (Body::Query(old), Body::Query(new)) => compare(sessions, [old, new])?,
+            (Body::Writes(table, old), Body::Writes(same, new)) if table.old == same.old => match self.scratch {
+                Some(scratch) if sessions.engine == LegacyEngine::Spark => {
+                    writers::compare(tables, sessions, (table, scratch), [old, new])?
+                }
+                _ => (ProofLevel::Parses, "writers run only on Spark, and on scratch tables: see --scratch".to_owned()),
+            },
+            _ => (ProofLevel::Differs, "the new statement does not write what the old one writes".to_owned()),
+        })
+    }
+}
+
+fn note(scan: &mut Scan, step: &Step<'_>, (level, evidence): &Verdict) {
+    for at in &step.findings {
+        (scan.uses[*at].consumer.level, scan.uses[*at].evidence) = (Some(*level), Some(evidence.clone()));
+    }
+}

@@ -1,0 +1,214 @@
+//! Compares the results of two queries by columns, types, counts and sums of row hashes. No row leaves the engine.
+
+use anyhow::Result;
+use skein_protocol::connection::LegacyEngine;
+use skein_protocol::consumers::ProofLevel;
+use skein_protocol::expr::quote_identifier;
+
+use super::{EngineSession, Sessions, Verdict};
+use crate::sql::lexer::{self, Kind};
+
+/// Functions that give another value each time.
+const NONDETERMINISTIC: &str = "rand|randn|random|uuid|shuffle|now|current_timestamp|monotonically_increasing_id|tablesample|input_file_name|spark_partition_id";
+/// Hive cannot describe a query, so the result is kept in this temporary table.
+const RESULT: &str = "skein_result";
+/// Most rows that a session fetches.
+const MAX_LISTED: usize = 10_000;
+
+/// Names and types.
+type Columns = Vec<(String, String)>;
+
+/// The count, the checksum, and the number of rows that have a value other than null and 0.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Digest(Vec<Option<String>>);
+
+impl Digest {
+    fn figure(&self, position: usize) -> &str {
+        self.0.get(position).and_then(Option::as_deref).unwrap_or("0")
+    }
+
+    pub(super) fn rows(&self) -> &str {
+        self.figure(0)
+    }
+
+    /// Aggregates over no rows give one row, too.
+    pub(super) fn is_empty(&self) -> bool {
+        self.figure(2) == "0"
+    }
+}
+
+impl std::fmt::Display for Digest {
+    fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(
+            to,
+            "{} {} with the checksum {}",
+            self.rows(),
+            if self.rows() == "1" { "row" } else { "rows" },
+            self.figure(1)
+        )
+    }
+}
+
+fn describe(session: &mut dyn EngineSession, engine: LegacyEngine, query: &str) -> Result<Result<Columns, String>> {
+    let statements = match engine {
+        LegacyEngine::Spark => vec![format!("DESCRIBE QUERY {query}")],
+        LegacyEngine::Hive => vec![format!("CREATE TEMPORARY TABLE {RESULT} AS {query}"), format!("DESCRIBE {RESULT}")],
+    };
+    let mut rows = Vec::new();
+    for statement in &statements {
+        match session.run(statement, statement.starts_with("DESCRIBE"))? {
+            Ok(found) => rows = found,
+            Err(why) => return Ok(Err(why)),
+        }
+    }
+    let cell =
+        |row: &[Option<String>], at: usize| row.get(at).cloned().flatten().unwrap_or_default().trim().to_lowercase();
+    Ok(Ok(rows.iter().map(|row| (cell(row, 0), cell(row, 1))).collect()))
+}
+
+/// The query of a [`Digest`] over `from`, which has these columns.
+pub(super) fn digest_query<'a>(from: &str, columns: impl Iterator<Item = (String, &'a str)>) -> String {
+    let (values, filled): (Vec<String>, Vec<String>) = columns
+        .map(|(value, data_type)| {
+            // Sums of floating-point numbers depend on the order of the rows, which another layout changes.
+            let text = if matches!(data_type, "double" | "float") {
+                format!("printf('%.9e', {value} + 0.0D)")
+            } else {
+                format!("CAST({value} AS string)")
+            };
+            (
+                format!("IF({value} IS NULL, '-', concat(length({text}), ':', {text}))"),
+                format!("NOT coalesce(CAST({value} AS string), '0') RLIKE '^0([.]0*)?$'"),
+            )
+        })
+        .unzip();
+    let hash = format!("CAST(conv(substr(md5(concat({})), 1, 15), 16, 10) AS decimal(38,0))", values.join(", "));
+    format!(
+        "SELECT CAST(count(*) AS string), CAST(sum({hash}) AS string), CAST(sum(IF({}, 1, 0)) AS string) FROM {from}",
+        filled.join(" OR ")
+    )
+}
+
+pub(super) fn digest(session: &mut dyn EngineSession, query: &str) -> Result<Result<Digest, String>> {
+    Ok(session
+        .run(query, true)?
+        .and_then(|mut rows| rows.pop().map(Digest).ok_or_else(|| "the engine gives no row".to_owned())))
+}
+
+/// A type without what the migration widens.
+fn widened(data_type: &str) -> String {
+    let is_nested = data_type.contains('<');
+    let word = |word: &str| match word {
+        "tinyint" | "smallint" => "int".to_owned(),
+        "timestamp_ntz" if is_nested => "timestamp".to_owned(),
+        _ if word.starts_with("char(") || word.starts_with("varchar(") => "string".to_owned(),
+        _ => word.to_owned(),
+    };
+    data_type.split(['<', '>', ':', ',']).map(word).collect::<Vec<_>>().join(",")
+}
+
+fn column_difference(old: &Columns, new: &Columns) -> Option<String> {
+    // An expression without an alias is named after its text, which the rewrite changes.
+    let is_name =
+        |name: &str| name.chars().all(|c| c.is_alphanumeric() || c == '_' || c == ' ') && !name.starts_with("case ");
+    let differs = |(old, new): &(&(String, String), &(String, String))| {
+        (old.0 != new.0 && is_name(&old.0)) || widened(&old.1) != widened(&new.1)
+    };
+    match old.iter().zip(new).find(differs) {
+        _ if old.len() != new.len() => {
+            Some(format!("the old code gives {} columns, and the new code {}", old.len(), new.len()))
+        }
+        Some((old, new)) => Some(format!("the column {} {} is now {} {}", old.0, old.1, new.0, new.1)),
+        None => None,
+    }
+}
+
+/// The function of `sql` that gives another value each time.
+pub(super) fn nondeterminism(sql: &str) -> Option<String> {
+    let tokens = lexer::lex(sql, 0..sql.len()).ok()?;
+    let is_call =
+        |at: &usize| tokens[*at].is("current_timestamp") || tokens.get(at + 1).is_some_and(|next| next.is("("));
+    let call = (0..tokens.len())
+        .filter(is_call)
+        .map(|at| tokens[at])
+        .find(|token| token.kind == Kind::Word && token.is(NONDETERMINISTIC))?;
+    Some(format!("it uses {}, so its results prove nothing", call.text.to_lowercase()))
+}
+
+pub(crate) fn compare(sessions: &mut Sessions, queries: [&String; 2]) -> Result<Verdict> {
+    let verdict = compared(sessions, queries);
+    for side in sessions.sides.iter_mut().filter(|_| sessions.engine == LegacyEngine::Hive) {
+        // The name is dropped only while it is that of the temporary table.
+        let is_ours = side
+            .run(&format!("SHOW CREATE TABLE {RESULT}"), true)?
+            .is_ok_and(|rows| rows.iter().flatten().flatten().next().is_some_and(|line| line.contains("TEMPORARY")));
+        if is_ours {
+            side.run(&format!("DROP TABLE {RESULT}"), false)?.map_err(anyhow::Error::msg)?;
+        }
+    }
+    verdict
+}
+
+fn compared(Sessions { sides: [before, after], engine }: &mut Sessions, [old, new]: [&String; 2]) -> Result<Verdict> {
+    let (old_columns, new_columns) =
+        match (describe(&mut **before, *engine, old)?, describe(&mut **after, *engine, new)?) {
+            (Ok(old), Ok(new)) => (old, new),
+            (Ok(_), Err(why)) => return Ok((ProofLevel::Differs, format!("the engine refuses the new code: {why}"))),
+            (Err(why), Ok(_)) => return Ok((ProofLevel::Binds, format!("the engine refuses the old code: {why}"))),
+            (Err(why), Err(_)) => {
+                return Ok((ProofLevel::Parses, format!("the engine refuses the old code too: {why}")));
+            }
+        };
+    if let Some(why) = column_difference(&old_columns, &new_columns) {
+        return Ok((ProofLevel::Differs, why));
+    }
+    if let Some(why) = nondeterminism(old).or_else(|| nondeterminism(new)) {
+        return Ok((ProofLevel::Binds, why));
+    }
+    let summed = |query: &str, columns: &Columns| {
+        let name = |(position, (name, _)): (usize, &(String, String))| {
+            if *engine == LegacyEngine::Hive { quote_identifier(name) } else { format!("c{position}") }
+        };
+        let names: Vec<String> = columns.iter().enumerate().map(name).collect();
+        let from = if *engine == LegacyEngine::Hive {
+            RESULT.to_owned()
+        } else {
+            format!("({query}) AS result({})", names.join(", "))
+        };
+        digest_query(&from, names.into_iter().zip(columns.iter().map(|(_, data_type)| data_type.as_str())))
+    };
+    let (old, new) = (summed(old, &old_columns), summed(new, &new_columns));
+    Ok(match (digest(&mut **before, &old)?, digest(&mut **after, &new)?) {
+        (Err(why), _) => (ProofLevel::Binds, format!("the old code fails: {why}")),
+        (_, Err(why)) => (ProofLevel::Differs, format!("the new code fails: {why}")),
+        (Ok(one), Ok(other)) if one == other && one.is_empty() => {
+            (ProofLevel::Binds, "both results are empty, which proves nothing".to_owned())
+        }
+        (Ok(one), Ok(other)) if one == other => (ProofLevel::SameResult, format!("both give {one}")),
+        (Ok(one), Ok(_)) if digest(&mut **before, &old)?.is_ok_and(|again| again != one) => {
+            (ProofLevel::Binds, "the old code gives another result each time, which proves nothing".to_owned())
+        }
+        (Ok(one), Ok(other)) => (ProofLevel::Differs, format!("the old code gives {one}, and the new code {other}")),
+    })
+}
+
+pub(super) fn compare_listings(
+    Sessions { sides: [before, after], .. }: &mut Sessions,
+    [old, new]: [&String; 2],
+) -> Result<Verdict> {
+    // As a subquery, the new code cannot be anything but a query.
+    Ok(match (before.run(old, true)?, after.run(&format!("SELECT * FROM ({new}) AS listing"), true)?) {
+        (Err(why), _) => (ProofLevel::Parses, format!("the old code fails: {why}")),
+        (_, Err(why)) => (ProofLevel::Differs, format!("the new code fails: {why}")),
+        (Ok(old), Ok(_)) if old.is_empty() || old.len() >= MAX_LISTED => {
+            (ProofLevel::Binds, "there are no partitions, or too many to compare".to_owned())
+        }
+        (Ok(old), Ok(new)) if old.len() == new.len() && old.iter().all(|row| new.contains(row)) => {
+            (ProofLevel::SameResult, format!("both list the same {} partitions", old.len()))
+        }
+        (Ok(old), Ok(new)) => (
+            ProofLevel::Differs,
+            format!("the old code lists {} partitions, and the new code {} or others", old.len(), new.len()),
+        ),
+    })
+}

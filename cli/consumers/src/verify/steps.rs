@@ -1,0 +1,171 @@
+//! Turns the statements of a file into what may be run. Nothing else reaches the engine.
+
+use skein_protocol::connection::LegacyEngine;
+use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
+
+use crate::edit::{Edit, Nesting, applied_to_text};
+use crate::names::{Legacy, Tables, quoted};
+use crate::scan::Runnable;
+use crate::sql::statement::{Effect, Statement, Verb};
+use crate::sql::writes::MODE;
+use crate::sql::{self, Session, Site, Use};
+
+/// Stands for the scratch table in a write. It is no valid name, so a statement with it cannot run by mistake.
+pub(super) const SCRATCH: &str = "\u{4}";
+/// The table that a mapping's query of the kept rows reads.
+const SOURCE: &str = "skein_source";
+
+#[derive(Debug)]
+pub(super) struct Write {
+    pub(super) mode: Option<String>,
+    pub(super) sql: String,
+    /// The same with no rows to insert, and the query of those rows.
+    pub(super) without_input: String,
+    pub(super) input: Option<String>,
+}
+
+#[derive(Debug)]
+pub(super) enum Body<'m> {
+    Query(String),
+    /// `SHOW PARTITIONS`, which cannot be a subquery.
+    Listing(String),
+    /// Writes to one table that follow each other. A person may have made two of one.
+    Writes(&'m TableMapping, Vec<Write>),
+    /// Why it cannot be run.
+    Unknown(String),
+}
+
+#[derive(Debug)]
+pub(super) struct Step<'m> {
+    /// Settings and temporary views since the last step.
+    pub(super) setup: Vec<String>,
+    pub(super) body: Body<'m>,
+    pub(super) findings: Vec<usize>,
+}
+
+/// The edits that let old code see its tables with the rows and values that the policy changes on purpose.
+pub(crate) fn baseline(uses: &[Use<'_>]) -> Vec<Edit> {
+    let mut edits = Vec::new();
+    for Use { table, range, lacks_alias, .. } in uses.iter().filter(|one| !one.is_moved && !one.writes) {
+        let value = |column: &OldColumn| {
+            let new = table.new_columns.iter().find(|new| Some(new.name.as_str()) == column.successor());
+            let is_trimmed = column.padding().is_some()
+                && new.and_then(|new| new.sql.as_ref()).is_some_and(|sql| sql.starts_with("rtrim("));
+            match new.filter(|_| is_trimmed || matches!(column.now, ColumnFate::Changed(_))) {
+                Some(new) => new.sql.as_ref().map(|sql| format!("{sql} AS {}", quoted(&column.name))),
+                None => Some(quoted(&column.name)),
+            }
+        };
+        // A keyed hash cannot be computed here. Without its column, a query that needs it does not bind.
+        let items: Vec<String> = table.columns.iter().filter_map(value).collect();
+        if table.kept_rows.is_none()
+            && items.iter().cloned().eq(table.columns.iter().map(|column| quoted(&column.name)))
+        {
+            continue;
+        }
+        let rows = table.kept_rows.as_ref().map_or_else(|| SOURCE.to_owned(), |rows| format!("({rows}) AS kept_rows"));
+        let (before, after) = rows
+            .split_once(&format!("FROM {SOURCE}"))
+            .map_or((String::new(), ""), |(before, after)| (format!("{before}FROM "), after));
+        let alias = if *lacks_alias { quoted(&table.old.table) } else { String::new() };
+        edits.push(Edit::insert(
+            range.start,
+            Nesting::BeginsValue,
+            format!("(SELECT {} FROM {before}", items.join(", ")),
+        ));
+        edits.push(Edit::insert(range.end, Nesting::EndsTable, format!("{after}) {alias}")));
+    }
+    edits
+}
+
+pub(super) fn of<'m>(tables: &Tables<'m>, script: &[Runnable], is_old: bool) -> Vec<Step<'m>> {
+    let mut session = Session { database: tables.options.database.clone(), ..Session::default() };
+    let (mut steps, mut setup) = (Vec::<Step<'m>>::new(), Vec::new());
+    for Runnable { sql, findings } in script {
+        let read = |site: Site<'_, 'm>, statement: &Statement| (part(site, statement, is_old), site.after(statement));
+        let read = sql.clone().and_then(|sql| sql::alone(tables, (&sql, &session), read));
+        let ((body, later), after) =
+            read.unwrap_or_else(|why| (((!findings.is_empty()).then_some(Body::Unknown(why)), None), None));
+        session = after.unwrap_or(session);
+        match (body, steps.last_mut().filter(|_| setup.is_empty())) {
+            (Some(Body::Writes(table, more)), Some(Step { body: Body::Writes(last, writes), findings: known, .. }))
+                if table.old == last.old =>
+            {
+                writes.extend(more);
+                known.extend(findings.clone());
+            }
+            (Some(body), _) => {
+                steps.push(Step { setup: std::mem::take(&mut setup), body, findings: findings.clone().collect() })
+            }
+            (None, _) => {}
+        }
+        setup.extend(later);
+    }
+    steps
+}
+
+/// What is compared of a statement, and what it sets up for later ones.
+fn part<'m>(site: Site<'_, 'm>, statement: &Statement, is_old: bool) -> (Option<Body<'m>>, Option<String>) {
+    let (text, tokens, uses) = (site.code.original, site.tokens, site.rewrite(statement).uses);
+    let written = uses.iter().find(|one| one.writes).map(|one| one.table);
+    let (own, others): (Vec<_>, Vec<_>) =
+        uses.iter().cloned().partition(|one| written.is_some_and(|table| table.old == one.table.old));
+    let mut edits = if is_old && !statement.queries.is_empty() { baseline(&others) } else { Vec::new() };
+    for one in &own {
+        let name = text[one.range.clone()].rsplit('.').next().unwrap_or_default();
+        edits.push(Edit::replace(
+            one.range.clone(),
+            if one.lacks_alias { format!("{SCRATCH} AS {name}") } else { SCRATCH.to_owned() },
+        ));
+    }
+    let edited = |range: std::ops::Range<usize>| {
+        let within = edits.iter().filter(|edit| range.start <= edit.start && edit.end <= range.end).cloned();
+        let cuts = [Edit::replace(0..range.start, ""), Edit::replace(range.end..text.len(), "")];
+        applied_to_text(text, &within.chain(cuts.into_iter().filter(|cut| cut.start < cut.end)).collect::<Vec<_>>())
+    };
+    let with = (statement.verb_at > 0 && tokens[0].is("WITH")).then(|| edited(site.bytes(&(0..statement.verb_at))));
+    let body = statement.body.as_ref().filter(|body| !body.is_empty()).map(|body| site.bytes(body));
+    let query = body.clone().map(&edited).map(|body| with.map_or(body.clone(), |with| format!("{with} ({body})")));
+    if let Some(table) = written {
+        // These verbs write the one table that they name, and that name is replaced.
+        let is_plain = tokens[statement.verb_at].is("INSERT|DELETE|UPDATE|MERGE|TRUNCATE") && !tokens[0].is("EXPLAIN");
+        let is_safe = matches!(statement.targets.as_slice(), [(name, verb)]
+            if (is_plain || matches!(verb, Verb::Delete(_))) && own.iter().any(|one| one.range == site.bytes(name)));
+        if !is_safe || own.iter().any(|one| text[one.range.clone()].contains('/')) {
+            return (Some(Body::Unknown("it cannot run on a scratch table".to_owned())), None);
+        }
+        let sql = applied_to_text(text, &edits);
+        let empty = body.into_iter().flat_map(|body| {
+            [
+                Edit::insert(body.start, Nesting::BeginsQuery, "SELECT * FROM ("),
+                Edit::insert(body.end, Nesting::EndsQuery, ") AS no_rows WHERE false"),
+            ]
+        });
+        let without_input = applied_to_text(text, &edits.iter().cloned().chain(empty).collect::<Vec<_>>());
+        return (
+            Some(Body::Writes(
+                table,
+                vec![Write { mode: site.session.mode.clone(), sql, without_input, input: query }],
+            )),
+            None,
+        );
+    }
+    let later = match &statement.effect {
+        Effect::Use(_) => Some(text.to_owned()),
+        Effect::Set => Some(text.to_owned())
+            .filter(|text| tokens.get(1).is_some_and(|key| key.is("spark|hive|TIME")) && !text.contains(MODE)),
+        Effect::Temporary(name) => query.as_ref().map(|query| {
+            let kind = if site.tables.options.engine == LegacyEngine::Spark {
+                "OR REPLACE TEMPORARY VIEW"
+            } else {
+                "TEMPORARY TABLE"
+            };
+            let mut after = sql::lexer::Cursor { tokens, at: name.end };
+            let end = if after.group().is_some() && after.sees("AS") { after.at } else { name.end };
+            format!("CREATE {kind} {} AS {query}", &text[site.bytes(&(name.start..end))])
+        }),
+        Effect::None => None,
+    };
+    let is_listing = matches!(statement.targets.as_slice(), [(_, Verb::ShowPartitions(_))]);
+    (if is_listing { Some(Body::Listing(text.to_owned())) } else { query.map(Body::Query) }, later)
+}

@@ -1,0 +1,169 @@
+//! A view is a consumer too: its query is rewritten, verified, and created over the new tables after the views that it reads.
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use serde::Serialize;
+use skein_protocol::consumers::{Consumer, ConsumerState, ProofLevel, TableMapping, ViewMapping};
+use skein_protocol::ids::TableName;
+
+use crate::Options;
+use crate::edit::{Edit, applied_to_text};
+use crate::names::{Tables, lost_columns, old_shape, quoted};
+use crate::sql::{self, Session};
+use crate::verify::{Verifier, baseline, compare};
+
+/// One view over the new tables.
+#[derive(Debug, Clone, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct NewView {
+    /// The old view.
+    pub view: TableName,
+    /// The statement that creates it; null if it needs a person.
+    pub statement: Option<String>,
+    /// How far its query is proved.
+    pub level: Option<ProofLevel>,
+    /// Whether the engine has created it.
+    pub is_created: bool,
+    /// The evidence, or what is in its way.
+    pub note: String,
+    /// The policy's tables and views that it reads.
+    pub reads: Vec<TableName>,
+}
+
+impl NewView {
+    /// It as a consumer of each table that it reads.
+    pub fn consumers(&self) -> impl Iterator<Item = Consumer> {
+        let state = match (&self.statement, self.is_created) {
+            (None, _) => ConsumerState::NeedsPerson,
+            (_, false) => ConsumerState::NeedsEdit,
+            (_, true) => ConsumerState::Moved,
+        };
+        self.reads.iter().map(move |table| {
+            let (table, file, note) = (table.clone(), format!("view {}", self.view), self.note.clone());
+            Consumer { table, file, line: 1, writes: false, state, level: self.level, by_model: false, note }
+        })
+    }
+}
+
+/// The policy's views, each after those that it reads. With a verifier they are verified, and created if `creates` and they bind.
+///
+/// # Errors
+/// When the engine cannot be reached.
+pub fn migrate(options: &Options, verifier: Option<&Verifier<'_>>, creates: bool) -> Result<Vec<NewView>> {
+    let mut all = options.clone();
+    let as_table = |view: &ViewMapping| TableMapping::of_names(view.old.clone(), view.new.clone(), None);
+    all.mapping.tables.extend(options.mapping.views.iter().map(as_table));
+    let (tables, with_views) = (Tables::of(options), Tables::of(&all));
+    let mut sessions = verifier.map(Verifier::open).transpose()?;
+    let mut waiting: BTreeMap<&TableName, _> =
+        options.mapping.views.iter().map(|view| (&view.old, (view, query(&with_views, view)))).collect();
+    let mut done: Vec<NewView> = Vec::new();
+    loop {
+        let is_ready = |(_, query): &(_, Result<(String, Vec<TableName>), String>)| {
+            query.iter().flat_map(|(_, reads)| reads).all(|read| !waiting.contains_key(read))
+        };
+        let ready = waiting.iter().find(|(_, one)| is_ready(one)).map(|(name, _)| *name);
+        let Some((view, query)) = ready.or(waiting.keys().next().copied()).and_then(|name| waiting.remove(name)) else {
+            return Ok(done);
+        };
+        let reads = query.as_ref().map_or_else(|_| view.definition.reads.clone(), |(_, reads)| reads.clone());
+        let stuck = done.iter().find(|other| reads.contains(&other.view) && other.statement.is_none());
+        let query = match stuck {
+            _ if ready.is_none() => Err("it reads itself, through other views".to_owned()),
+            Some(other) => Err(format!("it reads {}, which needs a person", other.view)),
+            None => query.map(|(query, _)| query),
+        };
+        let columns = view.definition.columns.iter().map(|name| quoted(name)).collect::<Vec<_>>().join(", ");
+        let columns = if columns.is_empty() { columns } else { format!(" ({columns})") };
+        // Under its old name it must replace the old view. Elsewhere nothing is replaced.
+        let (table, note) = (as_table(view), query.clone().err().unwrap_or_default());
+        let verb = if tables.keeps_name(&table) { "CREATE OR REPLACE VIEW" } else { "CREATE VIEW IF NOT EXISTS" };
+        let statement =
+            query.as_ref().ok().map(|query| format!("{verb} {}{columns} AS\n{query}", tables.new_name(&table)));
+        let mut new = NewView { view: view.old.clone(), statement, level: None, is_created: false, note, reads };
+        if let (Some(sessions), Some(statement), Ok(query)) = (&mut sessions, new.statement.clone(), &query) {
+            // The views that it reads have their own proofs, so both sides read the old ones.
+            let old = qualified(&tables, view).and_then(|old| {
+                let changed = sql::alone(&tables, (&old, &Session::default()), |site, statement| {
+                    baseline(&site.rewrite(statement).uses)
+                })?;
+                Ok([applied_to_text(&old, &changed), sql::rewritten(&tables, &old, &Session::default())?.0])
+            });
+            let (level, note) =
+                old.map_or_else(|why| Ok((ProofLevel::Parses, why)), |[old, new]| compare(sessions, [&old, &new]))?;
+            (new.level, new.note) = (Some(level), note);
+            new.statement.take_if(|_| level == ProofLevel::Differs);
+            if creates && level >= ProofLevel::Binds {
+                // A view of that name may have been there before.
+                let outcome = match sessions.sides[1].run(&statement, false)? {
+                    Ok(_) => {
+                        let names = if columns.is_empty() { String::new() } else { format!("AS wanted{columns}") };
+                        let (level, why) = compare(
+                            sessions,
+                            [
+                                &format!("SELECT * FROM ({query}) {names}"),
+                                &format!("SELECT * FROM {}", tables.new_name(&table)),
+                            ],
+                        )?;
+                        if level == ProofLevel::Differs {
+                            Err(format!("a view of its name gives other rows: {why}"))
+                        } else {
+                            Ok(())
+                        }
+                    }
+                    Err(why) => Err(why),
+                };
+                new.is_created = outcome.is_ok();
+                new.note.extend(outcome.err().map(|why| format!("; it is not created: {why}")));
+            }
+        }
+        done.push(new);
+    }
+}
+
+/// A view's query with a database for each table, since the new view has another one.
+fn qualified(tables: &Tables<'_>, ViewMapping { definition, .. }: &ViewMapping) -> Result<String, String> {
+    let session = Session { database: Some(definition.database.clone()), ..Session::default() };
+    let edits = sql::alone(tables, (&definition.query, &session), |site, statement| {
+        let missing = |name: &std::ops::Range<usize>| match definition.query[name.clone()].matches('.').count() {
+            0 => Some(
+                tables
+                    .legacy_catalog()
+                    .into_iter()
+                    .chain([definition.database.as_str()])
+                    .map(|part| quoted(part) + ".")
+                    .collect(),
+            ),
+            1 => tables.legacy_catalog().map(|catalog| format!("{catalog}.")),
+            _ => None,
+        };
+        let names = site.rewrite(statement).names;
+        names.iter().filter_map(|name| Some(Edit::replace(name.start..name.start, missing(name)?))).collect::<Vec<_>>()
+    })?;
+    Ok(applied_to_text(&definition.query, &edits))
+}
+
+fn query(tables: &Tables<'_>, view: &ViewMapping) -> Result<(String, Vec<TableName>), String> {
+    let (query, rewrite) = sql::rewritten(tables, &qualified(tables, view)?, &Session::default())?;
+    let reads: std::collections::BTreeSet<TableName> = rewrite.uses.iter().map(|one| one.table.old.clone()).collect();
+    Ok((query.trim_end_matches([';', ' ', '\n']).to_owned(), reads.into_iter().collect()))
+}
+
+/// For each table, the statement of a view under its old name that shows its old columns, or a comment on why there is none.
+#[must_use]
+pub fn bridges(options: &Options) -> Vec<String> {
+    let tables = Tables::of(options);
+    let bridge = |table: &TableMapping| match table
+        .obstacle
+        .clone()
+        .or_else(|| lost_columns(table).map(|_| "the policy drops columns".to_owned()))
+    {
+        Some(why) => format!("-- {}: {why}", table.old).replace(['\n', '\r'], " "),
+        None => {
+            let name = format!("{}.{}", quoted(&table.old.database), quoted(&table.old.table));
+            format!("CREATE VIEW {name} AS SELECT {} FROM {};", old_shape(table, "").join(", "), tables.new_name(table))
+        }
+    };
+    options.mapping.tables.iter().filter(|table| !tables.keeps_name(table)).map(bridge).collect()
+}

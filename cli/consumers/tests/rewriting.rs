@@ -1,0 +1,240 @@
+//! Scans and rewrites of files in memory. `tests/suite/metastore/consumers.rs` runs such code on Spark.
+
+use serde_json::json;
+use skein_consumers::{File, Files, Options, Scan};
+use skein_protocol::consumers::ConsumerState;
+use skein_protocol::random::Random;
+
+/// `music.plays` has `song` renamed and a column added, `music.towns` keeps its columns, and `music.people` loses `ssn`.
+fn options() -> Options {
+    let old = |name: &str, now: &str| json!({ "name": name, "type": "string", "partition": name == "dt", "now": { "kept": now } });
+    let new = |name: &str, sql: &str| json!({ "name": name, "type": "string", "sql": sql });
+    let tables = json!([
+        {
+            "old": "music.plays", "new": "music_v2.plays", "location": "hdfs://nn/hive/plays", "partitioning": ["`dt`"],
+            "columns": [old("id", "id"), old("song", "title"), old("dt", "dt")],
+            "newColumns": [new("id", "`id`"), new("title", "`song`"), new("note", "''"), new("dt", "`dt`")],
+        },
+        {
+            "old": "music.towns", "new": "music_v2.cities", "partitioning": ["`dt`"],
+            "columns": [old("id", "id"), old("dt", "dt")], "newColumns": [new("id", "`id`"), new("dt", "`dt`")],
+        },
+        {
+            "old": "music.people", "new": "music_v2.people", "newColumns": [new("id", "`id`")],
+            "columns": [old("id", "id"), { "name": "ssn", "type": "string", "now": "dropped" }],
+        },
+    ]);
+    Options::new(
+        serde_json::from_value(json!({ "policy": "p", "catalog": "lake", "tables": tables })).expect("it is a mapping"),
+    )
+}
+
+fn files(all: &[(&str, &str)]) -> Files {
+    Files {
+        read: all.iter().map(|(name, text)| File::new(name, *text).expect("it is code")).collect(),
+        unread: Vec::new(),
+    }
+}
+
+/// The scan and the new texts, after checking that a second run changes nothing.
+#[track_caller]
+fn rewrite_with(options: &Options, all: &[(&str, &str)]) -> (Scan, Vec<String>) {
+    let texts = |files: &Files| {
+        files.read.iter().map(|file| String::from_utf8_lossy(&file.bytes).into_owned()).collect::<Vec<_>>()
+    };
+    let scan = Scan::of(&files(all), options);
+    let new = scan.rewritten(&files(all));
+    let again = Scan::of(&new, options);
+    assert_eq!(texts(&again.rewritten(&new)), texts(&new), "the second run");
+    assert!(again.unread.len() <= scan.unread.len(), "{:?} in {:?}", again.unread, texts(&new));
+    (scan, texts(&new))
+}
+
+#[track_caller]
+fn becomes(name: &str, cases: &[(&str, &str)]) {
+    let wrong = cases.iter().filter_map(|(old, new)| {
+        let (scan, found) = rewrite_with(&options(), &[(name, old)]);
+        (found[0] != *new || !scan.unread.is_empty())
+            .then(|| format!("{old}\nbecomes\n{}\n{:?}\n\n", found[0], scan.unread))
+    });
+    let wrong: String = wrong.collect();
+    assert!(wrong.is_empty(), "{wrong}");
+}
+
+const QUERIES: [(&str, &str); 13] = [
+    (
+        "select Song, -- song\r\n 'song' from MUSIC.plays order by song",
+        "select title AS Song, -- song\r\n 'song' from lake.music_v2.plays order by song",
+    ),
+    ("USE music; SELECT * FROM plays", "USE music; SELECT id, title AS song, dt FROM lake.music_v2.plays"),
+    ("SELECT towns.id FROM `music`.`towns`", "SELECT towns.id FROM lake.music_v2.cities towns"),
+    ("SELECT music.plays.song FROM music.plays", "SELECT plays.title AS song FROM lake.music_v2.plays"),
+    ("SELECT max(song) FROM music.plays p, other o", "SELECT max(p.title) FROM lake.music_v2.plays p, other o"),
+    (
+        "WITH w AS (SELECT song FROM music.plays) SELECT song, s.song, transform(a, song -> song) FROM w, other s",
+        "WITH w AS (SELECT title AS song FROM lake.music_v2.plays) SELECT song, s.song, transform(a, song -> song) FROM w, other s",
+    ),
+    (
+        "USE music; WITH plays AS (SELECT 1 AS song) SELECT song FROM plays",
+        "USE music; WITH plays AS (SELECT 1 AS song) SELECT song FROM plays",
+    ),
+    (
+        "SELECT song FROM music.plays JOIN other USING (song)",
+        "SELECT song FROM (SELECT id, title AS song, dt FROM lake.music_v2.plays) plays JOIN other USING (song)",
+    ),
+    (
+        "SELECT note FROM music.plays p JOIN other o ON p.song = o.x",
+        "SELECT note FROM (SELECT id, title AS song, dt FROM lake.music_v2.plays) p JOIN other o ON p.song = o.x",
+    ),
+    (
+        "SELECT id FROM music.plays WHERE ${filter}",
+        "SELECT id FROM (SELECT id, title AS song, dt FROM lake.music_v2.plays) plays WHERE ${filter}",
+    ),
+    (
+        "SET hivevar:db=music;\nSELECT id FROM ${hivevar:db}.plays",
+        "SET hivevar:db=music;\nSELECT id FROM lake.${hivevar:db}_v2.plays",
+    ),
+    (
+        "FROM music.plays INSERT INTO a SELECT song INSERT INTO b SELECT id WHERE song > ''",
+        "FROM lake.music_v2.plays INSERT INTO a SELECT title AS song INSERT INTO b SELECT id WHERE title > ''",
+    ),
+    (
+        "SELECT 1;\n  SELECT ssn FROM music.people, music.towns;",
+        "SELECT 1;\n  -- skein: the policy drops the column ssn\n  SELECT ssn FROM music.people, music.towns;",
+    ),
+];
+
+const PYTHON: [(&str, &str); 8] = [
+    (
+        "spark.sql(f\"SELECT song FROM music.plays \"\n  f'WHERE dt = \"{day}\"')",
+        "spark.sql(f\"SELECT title AS song FROM lake.music_v2.plays \"\n  f'WHERE dt = \"{day}\"')",
+    ),
+    (
+        "T = 'music.plays'\nq = 'SELECT song FROM ' + T + ' LIMIT 1'",
+        "T = 'lake.music_v2.plays'\nq = 'SELECT title AS song FROM ' + T + ' LIMIT 1'",
+    ),
+    ("T = 'music.towns'\nq = 'SELECT id FROM %s' % T", "T = 'lake.music_v2.cities'\nq = 'SELECT id FROM %s' % T"),
+    (
+        "spark.table('music.plays').count()",
+        "spark.table('lake.music_v2.plays').selectExpr(\"id\", \"title AS song\", \"dt\").count()",
+    ),
+    (
+        "spark.read.parquet('/hive/plays/')",
+        "spark.read.table(\"lake.music_v2.plays\").selectExpr(\"id\", \"title AS song\", \"dt\")",
+    ),
+    (
+        "df.write.insertInto('music.towns', overwrite=True)",
+        "df.toDF(\"id\", \"dt\").writeTo('lake.music_v2.cities').overwritePartitions()",
+    ),
+    (
+        "def f():\n    spark.sql('INSERT OVERWRITE music.towns SELECT 1, 2')\n",
+        "def f():\n    spark.sql(\"SET spark.sql.sources.partitionOverwriteMode=dynamic\")\n    spark.sql('INSERT OVERWRITE lake.music_v2.cities SELECT 1, 2')\n    spark.sql(\"RESET spark.sql.sources.partitionOverwriteMode\")\n",
+    ),
+    (
+        "s = HivePartitionSensor(task_id='a', schema='music', table='plays', partition=\"dt='{{ ds }}'\")",
+        "from airflow.providers.common.sql.sensors.sql import SqlSensor\ns = SqlSensor(task_id='a', conn_id=\"hiveserver2_default\", sql=\"SELECT 1 FROM lake.music_v2.plays WHERE dt='{{ ds }}' LIMIT 1\")",
+    ),
+];
+
+#[test]
+fn columns_are_edited_where_they_stand_and_a_subquery_bridges_what_is_uncertain() {
+    becomes("a.sql", &QUERIES);
+}
+
+#[test]
+fn sql_in_strings_dataframes_and_sensors_are_rewritten() {
+    becomes("a.py", &PYTHON);
+    let scala = "val t = \"music.plays\"\nspark.sql(s\"\"\"SELECT song\n  |FROM $t\"\"\".stripMargin) // 'music.towns'";
+    becomes("A.scala", &[(scala, &scala.replace("\"music", "\"lake.music_v2").replace("song", "title AS song"))]);
+}
+
+#[test]
+fn a_variable_is_changed_where_its_job_sets_it_and_only_if_all_that_use_it_can_move() {
+    let (script, other) = (("jobs/a.hql", "SELECT song FROM ${source}"), ("b.sh", "hive -f b.hql -d source=x.y"));
+    for (name, settings) in [
+        ("run.sh", "hive -f a.hql --hivevar source=music.plays\n"),
+        ("jobs/job.properties", "source = music.plays\r\n"),
+        ("job.yaml", "script: a.hql\nvars: { source: \"music.plays\" }\n"),
+        ("dag.py", "Job(sql='jobs/a.hql', params={'source': 'music.plays'})"),
+        ("site.xml", "<name>source</name>\n<value>music.plays</value>"),
+    ] {
+        let (_, new) = rewrite_with(&options(), &[script, (name, settings), other, ("b.hql", script.1)]);
+        assert_eq!(
+            new,
+            ["SELECT title AS song FROM ${source}", &settings.replace("music.", "lake.music_v2."), other.1, script.1]
+        );
+    }
+    let (scan, new) =
+        rewrite_with(&options(), &[script, ("c.hql", "MSCK REPAIR TABLE ${source}"), (".env", "source=music.plays")]);
+    assert_eq!((scan.count(ConsumerState::NeedsPerson), new[2].as_str()), (2, "source=music.plays"));
+}
+
+#[test]
+fn a_source_of_dbt_moves_in_its_definition() {
+    let sources = "sources:\n  - name: music # ours\n    tables:\n      - name: plays\n      - name: towns\n";
+    let model = "{{ config(materialized='view') }}\nselect song from {{ source('music', 'plays') }} {# song #}";
+    let (_, new) = rewrite_with(&options(), &[("models/sources.yml", sources), ("models/top.sql", model)]);
+    let moved = sources.replace("ours\n", "ours\n    schema: lake.music_v2\n") + "        identifier: cities\n";
+    assert_eq!(new, [moved, model.replace("select song", "select title AS song")]);
+}
+
+#[test]
+fn what_is_not_understood_is_listed_and_what_is_unsure_needs_a_person() {
+    for (name, text, unread, people) in [
+        ("a.sql", "SELECT FROM WHERE (", 1, 0),
+        ("a.sql", "SELECT 1 FROM ${unknown}", 1, 0),
+        ("a.sql", "FROBNICATE music.plays", 1, 1),
+        ("a.sql", "SELECT 1 FROM plays", 0, 1),
+        ("a.sql", "SELECT 1 FROM parquet.`/hive/plays/dt=1`", 0, 1),
+        ("a.py", "x = 'open", 1, 0),
+        ("a.py", "'''Reads music.plays.'''\nhelper(db + '.plays', 'music.towns')", 0, 2),
+        ("a.ipynb", "\"select * from music.plays\"", 0, 1),
+    ] {
+        let (scan, _) = rewrite_with(&options(), &[(name, text)]);
+        assert_eq!((scan.unread_files(), scan.count(ConsumerState::NeedsPerson)), (unread, people), "{text}");
+    }
+}
+
+#[test]
+fn a_table_that_keeps_its_name_is_marked_once_its_statement_is_edited() {
+    let mut options = options();
+    options.mapping.keeps_names = true;
+    let (scan, new) = rewrite_with(&options, &[("a.sql", "SELECT id FROM music.towns; SELECT song FROM music.plays")]);
+    assert_eq!(new[0], "SELECT id FROM music.towns; SELECT title AS song FROM music.plays /* iceberg */");
+    assert_eq!(scan.count(ConsumerState::Fine), 1);
+}
+
+#[test]
+fn bytes_that_are_no_utf8_and_a_byte_order_mark_stay() {
+    let text = |name: &str| [b"\xef\xbb\xbf-- gr\xf6\xdfe\r\nSELECT id FROM ", name.as_bytes(), b"\r\n"].concat();
+    let files = Files { read: vec![File::new("a.sql", text("music.plays")).unwrap()], unread: Vec::new() };
+    assert_eq!(Scan::of(&files, &options()).rewritten(&files).read[0].bytes, text("lake.music_v2.plays"));
+}
+
+#[test]
+fn whatever_a_file_holds_the_scan_ends_and_a_file_without_uses_stays_as_it_is() {
+    const PIECES: &str = "'|\"|`|\\|(|)|{|}|{{|}}|${|$|%|%s|é|\u{feff}|;|,|.|=|+|/*|--|\n|\"\"\"| f| s|*| PARTITION (| INSERT | FROM | AS |1e| WITH | MERGE INTO | DROP |.format(|.write.| music.plays ";
+    let (mut random, pieces, options) = (Random(41), PIECES.split('|').collect::<Vec<_>>(), options());
+    let writes = "INSERT OVERWRITE TABLE music.plays PARTITION (dt='a') SELECT 1, 2; ALTER TABLE music.plays DROP PARTITION (dt<'b'); SHOW PARTITIONS music.plays";
+    let seeds: Vec<&str> = QUERIES
+        .iter()
+        .chain(&PYTHON)
+        .map(|(old, _)| *old)
+        .chain([writes, "sources:\n  - name: music\n    tables: [{ name: plays }]"])
+        .collect();
+    for _ in 0..if std::env::var("SKEIN_TEST_SIZE").is_ok_and(|size| size == "full") { 40_000 } else { 1_500 } {
+        let mut text = random.pick(&seeds).to_owned();
+        for _ in 0..=random.below(3) {
+            let start = text.floor_char_boundary(random.place(text.len() + 1));
+            let end = text.floor_char_boundary(start + random.place(6));
+            text.replace_range(start..end, random.pick(&pieces));
+        }
+        let files = files(&["a.sql", "a.py", "a.scala", "a.yml"].map(|name| (name, text.as_str())));
+        let scanned = std::panic::catch_unwind(|| {
+            let scan = Scan::of(&files, &options);
+            (scan.uses.is_empty(), scan.rewritten(&files))
+        });
+        let (is_unused, new) = scanned.unwrap_or_else(|_| panic!("{text:?}"));
+        assert!(!is_unused || new.read.iter().all(|file| file.bytes == text.as_bytes()), "{text:?}");
+    }
+}

@@ -1,0 +1,143 @@
+//! Arguments of `skein consumers`.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand, ValueEnum};
+
+/// What to do about the code that uses a policy's tables.
+#[derive(Debug, Subcommand)]
+pub(crate) enum ConsumersCommand {
+    /// Find the readers and writers of a policy's tables. Exit code 2 if some use old tables or are not understood.
+    Scan {
+        #[command(flatten)]
+        code: CodeArgs,
+        /// Print SARIF, for code scanning.
+        #[arg(long)]
+        sarif: bool,
+        /// Leave out what this earlier output of `scan -o json` has, so that only new uses count.
+        #[arg(long, value_name = "FILE", conflicts_with = "report")]
+        baseline: Option<PathBuf>,
+    },
+    /// Edit them in place, for the new tables.
+    Rewrite {
+        #[command(flatten)]
+        code: CodeArgs,
+        /// Print the edits as a diff, and change no file.
+        #[arg(long)]
+        diff: bool,
+    },
+    /// Run old and new code on the engine, and compare the results. Exit code 0 only if all are the same.
+    #[command(mut_arg("hiveserver2", |server| server.required(true)))]
+    Verify {
+        #[command(flatten)]
+        code: CodeArgs,
+        #[command(flatten)]
+        engine: EngineArgs,
+        /// The files are rewritten already, and this git revision has the old code. Otherwise Skein's own edits are tried.
+        #[arg(long, value_name = "REVISION")]
+        since: Option<String>,
+    },
+    /// Open or update one pull request for each repository. The token is taken from SKEIN_FORGE_TOKEN.
+    PullRequests {
+        /// URLs of repositories of one forge, or files with one URL a line.
+        #[arg(required = true, value_name = "URL|FILE")]
+        repositories: Vec<String>,
+        /// The forge's software; known for github.com and gitlab.com.
+        #[arg(long)]
+        forge: Option<ForgeName>,
+        #[command(flatten)]
+        tables: TablesArgs,
+        #[command(flatten)]
+        engine: EngineArgs,
+    },
+    /// Print the statements that create the policy's views over the new tables, in order.
+    Views {
+        #[command(flatten)]
+        tables: TablesArgs,
+        #[command(flatten)]
+        engine: EngineArgs,
+        /// Create each view whose query binds and does not differ.
+        #[arg(long, requires = "hiveserver2")]
+        create: bool,
+        /// Print views under the tables' old names instead, for readers that cannot move.
+        #[arg(long, conflicts_with = "hiveserver2")]
+        bridges: bool,
+    },
+    /// Print the old and new names, columns and partitions as JSON, for --mapping.
+    Mapping(TablesArgs),
+    /// Show the last scan of each repository.
+    List {
+        /// The policy.
+        #[arg(long)]
+        policy: String,
+        /// First forget this repository.
+        #[arg(long, value_name = "NAME")]
+        forget: Option<String>,
+    },
+}
+
+/// Which code to read.
+#[derive(Debug, Args)]
+pub(crate) struct CodeArgs {
+    /// Files and folders.
+    #[arg(required = true, value_name = "PATH")]
+    pub(crate) paths: Vec<PathBuf>,
+    #[command(flatten)]
+    pub(crate) tables: TablesArgs,
+    /// Record the findings on the node, as those of the repository of this name.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) report: Option<String>,
+}
+
+/// Which tables move, and how the code names them.
+#[derive(Debug, Default, Args)]
+pub(crate) struct TablesArgs {
+    /// An applied policy, or a policy's file.
+    #[arg(long, required_unless_present = "mapping", conflicts_with = "mapping")]
+    pub(crate) policy: Option<String>,
+    /// The output of `skein consumers mapping`, so that no node is needed.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) mapping: Option<PathBuf>,
+    /// The name of the target's catalog in Spark; by default that of its connection.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) catalog: Option<String>,
+    /// The database of names that have none.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) database: Option<String>,
+    /// The value of a variable. Can be repeated.
+    #[arg(long = "var", value_name = "NAME=VALUE", value_parser = variable)]
+    pub(crate) variables: Vec<(String, String)>,
+    /// The code runs on Hive, and not on Spark.
+    #[arg(long)]
+    pub(crate) hive: bool,
+    /// Send no statement to the node's model.
+    #[arg(long)]
+    pub(crate) no_model: bool,
+}
+
+/// Where code is verified.
+#[derive(Debug, Args)]
+pub(crate) struct EngineArgs {
+    /// HiveServer2 or Spark's Thrift server, or a YAML file with the keys of a connection to it. A password is taken from
+    /// SKEIN_HIVESERVER2_PASSWORD.
+    #[arg(long, value_name = "HOST:PORT|FILE")]
+    pub(crate) hiveserver2: Option<String>,
+    /// A database that exists in the old catalog and in the new one. Writers run on copies there.
+    #[arg(long, value_name = "DATABASE", requires = "hiveserver2")]
+    pub(crate) scratch: Option<String>,
+    /// How long one statement may take.
+    #[arg(long, value_name = "SECONDS", default_value_t = 3600)]
+    pub(crate) timeout: u64,
+}
+
+/// The software of a forge.
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub(crate) enum ForgeName {
+    Github,
+    Gitlab,
+    Gitea,
+}
+
+fn variable(text: &str) -> Result<(String, String), &'static str> {
+    text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or("expected NAME=VALUE")
+}

@@ -1,0 +1,228 @@
+//! `consumers`: find, rewrite and verify the code that uses a policy's tables.
+
+mod engine;
+mod pulls;
+mod show;
+
+use std::path::Path;
+
+use anyhow::{Context, Result, anyhow, bail};
+use skein_consumers::verify::Verifier;
+use skein_consumers::{Files, Options, Scan, report, views};
+use skein_protocol::connection::LegacyEngine;
+use skein_protocol::consumers::{
+    ConsumerState, ConsumersReport, Mapping, ProofLevel, RepositoryScan, ScannedRepository, TableMapping,
+};
+use skein_protocol::plan::Planned;
+
+use crate::args::{CodeArgs, ConsumersCommand, Format, TablesArgs};
+use crate::client::Client;
+use crate::exit::Exit;
+use crate::input;
+use crate::output::{self, note};
+
+/// The name under which the views are recorded, as if they were a repository.
+const VIEWS: &str = "views of the source";
+
+/// The tables that move, and the node that knows of them.
+struct Tables {
+    options: Options,
+    client: Option<Client>,
+    /// Whether they are those of an applied policy.
+    is_applied: bool,
+}
+
+impl Tables {
+    fn of(client: impl Fn() -> Result<Client>, arguments: &TablesArgs) -> Result<Self> {
+        let client = arguments.policy.as_ref().map(|_| client()).transpose()?;
+        let is_applied = arguments.policy.as_ref().is_some_and(|policy| !Path::new(policy).is_file());
+        let mut mapping: Mapping = match (&client, &arguments.policy, &arguments.mapping) {
+            (Some(client), Some(name), _) if is_applied => client.get(&format!("/v1/policies/{name}/mapping"), &[])?,
+            (Some(client), Some(file), _) => planned(client, Path::new(file))?,
+            (.., file) => read_json(
+                file.as_deref().context("neither --policy nor --mapping is given")?,
+                "skein consumers mapping",
+            )?,
+        };
+        mapping.has_model &= is_applied && !arguments.no_model;
+        mapping.catalog = arguments.catalog.clone().unwrap_or(mapping.catalog);
+        let engine = if arguments.hive { LegacyEngine::Hive } else { LegacyEngine::Spark };
+        let (database, variables) = (arguments.database.clone(), arguments.variables.iter().cloned().collect());
+        Ok(Self { options: Options { mapping, engine, database, variables }, client, is_applied })
+    }
+
+    fn path(&self, last: &str) -> String {
+        format!("/v1/policies/{}/{last}", self.options.mapping.policy)
+    }
+
+    fn scan_to_edit(&self, files: &Files) -> Result<Scan> {
+        match self.client.as_ref().filter(|_| self.options.mapping.has_model) {
+            Some(client) => {
+                Scan::with_model(files, &self.options, &|question| client.post(&self.path("rewrites"), question))
+            }
+            None => Ok(Scan::of(files, &self.options)),
+        }
+    }
+
+    fn report(&self, repository: Option<&String>, scan: impl FnOnce() -> RepositoryScan) -> Result<()> {
+        let (Some(repository), Some(client)) = (repository.cloned(), &self.client) else { return Ok(()) };
+        client
+            .post::<Option<ScannedRepository>>(
+                &self.path("consumers"),
+                &ConsumersReport { repository, scan: Some(scan()) },
+            )
+            .map(drop)
+    }
+}
+
+fn read_json<T: serde::de::DeserializeOwned>(file: &Path, command: &str) -> Result<T> {
+    let bytes = std::fs::read(file).with_context(|| format!("{} cannot be read", file.display()))?;
+    let json = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
+    serde_json::from_slice(json).map_err(|error| {
+        anyhow!("{} cannot be used: {error}\nnext: write it with `{command}`, as UTF-8", file.display())
+    })
+}
+
+/// The mapping of a policy that is not applied.
+fn planned(client: &Client, file: &Path) -> Result<Mapping> {
+    let document = input::read_policy(file)?;
+    let (planned, ..) = super::plan::planned(client, &document)?;
+    let policy = skein_protocol::policy::parse(&document)
+        .map_err(|_| anyhow!("{} has errors\nnext: run `skein lint`", file.display()))?;
+    let tables = planned.into_iter().flat_map(|one| match one.planned {
+        Planned::Ready(plan) => TableMapping::of(&plan),
+        Planned::Refused(refusal) => {
+            let why =
+                format!("{} is refused, so its new columns are not known; `skein plan` says why", refusal.dataset);
+            vec![TableMapping::of_names(refusal.dataset.clone(), refusal.target.unwrap_or(refusal.dataset), Some(why))]
+        }
+    });
+    let (catalog, keeps_names) =
+        (policy.spec.target.connection.0, policy.spec.cutover.is_some_and(|cutover| cutover.rename));
+    Ok(Mapping { policy: policy.metadata.name, catalog, keeps_names, tables: tables.collect(), ..Mapping::default() })
+}
+
+pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersCommand, format: Format) -> Result<Exit> {
+    let read = |code: &CodeArgs| {
+        let (files, tables) = (Files::read(Path::new(""), &code.paths)?, Tables::of(&client, &code.tables)?);
+        if code.report.is_some() && !tables.is_applied {
+            bail!("--report needs an applied policy\nnext: give its name with --policy");
+        }
+        Ok((files, tables))
+    };
+    match command {
+        ConsumersCommand::Scan { code, sarif, baseline } => {
+            let (files, tables) = read(code)?;
+            let mut scan = Scan::of(&files, &tables.options);
+            tables.report(code.report.as_ref(), || scan.recorded(None))?;
+            if let Some(file) = baseline {
+                let earlier = read_json(file, "skein consumers scan -o json")?;
+                scan.leave_out(&earlier).map_err(|why| anyhow!("{} is no scan: {why}", file.display()))?;
+            }
+            if *sarif {
+                output::line(&scan.sarif())?
+            } else {
+                show::scan(&scan, format)?
+            }
+            let is_clean = scan.unread.is_empty() && !scan.uses.iter().any(|one| one.consumer.state.is_left());
+            Ok(if is_clean { Exit::Success } else { Exit::Changes })
+        }
+        ConsumersCommand::Rewrite { code, diff } => {
+            let (files, tables) = read(code)?;
+            let scan = tables.scan_to_edit(&files)?;
+            let new = scan.rewritten(&files);
+            if *diff {
+                output::print(&report::diff(&files, &new))?;
+            } else {
+                report::changed(&files, &new).try_for_each(|(_, file)| file.save())?;
+                show::scan(&scan, format)?;
+            }
+            tables.report(code.report.as_ref(), || scan.recorded(None))?;
+            let changed = output::counted(report::changed(&files, &new).count() as u64, "file", "files");
+            note!(
+                "{changed} {}; {} left to a person",
+                if *diff { "would change" } else { "changed" },
+                scan.count(ConsumerState::NeedsPerson)
+            );
+            Ok(Exit::Success)
+        }
+        ConsumersCommand::Verify { code, engine, since } => {
+            let (files, tables) = read(code)?;
+            let verified = |verifier: Option<&Verifier<'_>>| {
+                verify(&tables, &files, since.as_deref(), verifier.context("no engine is named")?)
+            };
+            let (old, new) = engine::with_verifier(engine, &tables.options, verified)?;
+            tables.report(code.report.as_ref(), || if since.is_some() { &new } else { &old }.recorded(None))?;
+            show::scan(&old, format)?;
+            let mut left = old.uses.iter().filter(|one| one.consumer.state != ConsumerState::Moved).peekable();
+            if left.peek().is_none() {
+                bail!(
+                    "the old code has no use of an old table, so nothing was compared\nnext: if it is rewritten already, give --since REVISION"
+                );
+            }
+            let is_proved = old.unread.is_empty() && left.all(|one| one.consumer.level == Some(ProofLevel::SameResult));
+            Ok(if is_proved { Exit::Success } else { Exit::NotCommitted })
+        }
+        ConsumersCommand::PullRequests { repositories, forge, tables, engine } => {
+            let (forge, tables) = (pulls::forge(repositories, *forge)?, Tables::of(&client, tables)?);
+            engine::with_verifier(engine, &tables.options, |verifier| pulls::run(&tables, &forge, verifier, format))
+        }
+        ConsumersCommand::Views { tables, bridges: true, .. } => {
+            let bridges = views::bridges(&Tables::of(&client, tables)?.options);
+            output::print(&bridges.into_iter().map(|line| line + "\n").collect::<String>()).map(|()| Exit::Success)
+        }
+        ConsumersCommand::Views { tables, engine, create, .. } => {
+            let tables = Tables::of(&client, tables)?;
+            let views = engine::with_verifier(engine, &tables.options, |verifier| {
+                views::migrate(&tables.options, verifier, *create)
+            })?;
+            let name = (tables.is_applied && *create).then(|| VIEWS.to_owned());
+            tables.report(name.as_ref(), || {
+                report::recorded(views.iter().flat_map(views::NewView::consumers), 0, None)
+            })?;
+            show::views(&views, format)?;
+            let is_done = views.iter().all(|view| view.statement.is_some() && view.is_created == *create);
+            Ok(if is_done { Exit::Success } else { Exit::NotCommitted })
+        }
+        ConsumersCommand::Mapping(tables) => {
+            output::document(Format::Json, &Tables::of(&client, tables)?.options.mapping).map(|_| Exit::Success)
+        }
+        ConsumersCommand::List { policy, forget } => {
+            let (client, path) = (client()?, format!("/v1/policies/{policy}/consumers"));
+            if let Some(repository) = forget.clone() {
+                client.post::<Option<ScannedRepository>>(&path, &ConsumersReport { repository, scan: None })?;
+            }
+            show::repositories(&client.get::<Vec<ScannedRepository>>(&path, &[])?, format).map(|()| Exit::Success)
+        }
+    }
+}
+
+/// The scans of the old code and of the new, with the levels that were reached.
+fn verify(tables: &Tables, files: &Files, since: Option<&str>, verifier: &Verifier<'_>) -> Result<(Scan, Scan)> {
+    let (mut old, mut new) = match since {
+        Some(revision) => (Scan::of(&files.at_revision(revision)?, &tables.options), Scan::of(files, &tables.options)),
+        None => {
+            let old = tables.scan_to_edit(files)?;
+            let new = Scan::of(&old.rewritten(files), &tables.options);
+            (old, new)
+        }
+    };
+    verifier.verify(&mut old, &mut new)?;
+    old.unread.extend(
+        new.unread
+            .iter()
+            .filter(|one| !old.unread.iter().any(|known| known.file == one.file))
+            .cloned()
+            .collect::<Vec<_>>(),
+    );
+    Ok((old, new))
+}
+
+/// Scans the demonstration's repository, records and shows what it finds.
+pub(crate) fn demonstrate(client: &Client, policy: &str, folder: &Path) -> Result<()> {
+    let tables =
+        Tables::of(|| Ok(client.clone()), &TablesArgs { policy: Some(policy.to_owned()), ..TablesArgs::default() })?;
+    let scan = Scan::of(&Files::read(folder, &[".".into()])?, &tables.options);
+    tables.report(Some(&"consumers".to_owned()), || scan.recorded(None))?;
+    show::scan(&scan, Format::Table)
+}

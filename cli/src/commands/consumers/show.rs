@@ -1,0 +1,112 @@
+//! Scans, views and repositories in a terminal.
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use skein_consumers::views::NewView;
+use skein_consumers::{Finding, Scan};
+use skein_protocol::consumers::{ConsumerState, ProofLevel, ScannedRepository};
+
+use crate::args::Format;
+use crate::output::{self, Table, counted, field, one_line};
+
+const STATES: [ConsumerState; 4] =
+    [ConsumerState::NeedsEdit, ConsumerState::NeedsPerson, ConsumerState::Fine, ConsumerState::Moved];
+
+pub(super) fn scan(scan: &Scan, format: Format) -> Result<()> {
+    if output::document(format, scan)? {
+        return Ok(());
+    }
+    let (mut text, mut levels) = (String::new(), BTreeMap::<ProofLevel, usize>::new());
+    for Finding { consumer: one, evidence } in scan.uses.iter().filter(|one| one.consumer.state != ConsumerState::Moved)
+    {
+        let (place, access) = (
+            output::bold(&one_line(&format!("{}:{}", one.file, one.line))),
+            if one.writes { "writes" } else { "reads" },
+        );
+        text += &format!(
+            "{place}  {access} {}: {}{}\n",
+            one_line(&one.table.to_string()),
+            one.state.name(),
+            if one.by_model { ", by a model" } else { "" }
+        );
+        let proof = one.level.zip(evidence.as_ref()).map(|(level, evidence)| format!("{}: {evidence}", level.name()));
+        let notes = one.note.split("; ").filter(|note| !note.is_empty()).chain(proof.as_deref());
+        text.extend(notes.map(|note| field("", 2, &one_line(note))));
+        one.level.into_iter().for_each(|level| *levels.entry(level).or_default() += 1);
+    }
+    for one in &scan.unread {
+        text += &format!(
+            "{}  not understood\n{}",
+            output::bold(&one_line(&format!("{}:{}", one.file, one.line))),
+            field("", 2, &one_line(&one.why))
+        );
+    }
+    let states = STATES.map(|state| format!("{}: {}", state.name(), scan.count(state))).join(", ");
+    let (uses, files) = (counted(scan.uses.len() as u64, "use", "uses"), counted(scan.files as u64, "file", "files"));
+    let mut summary = format!("{uses} in {files} ({states}); files not understood: {}\n", scan.unread_files());
+    if !levels.is_empty() {
+        summary += &format!(
+            "verified: {}\n",
+            levels
+                .iter()
+                .rev()
+                .map(|(level, count)| format!("{}: {count}", level.name()))
+                .collect::<Vec<_>>()
+                .join(", ")
+        );
+    }
+    output::print(&format!("{text}{}{}", if text.is_empty() { "" } else { "\n" }, output::fitted(&summary)))
+}
+
+/// Prints a script of the statements that are left to run.
+pub(super) fn views(views: &[NewView], format: Format) -> Result<()> {
+    if output::document(format, &views)? {
+        return Ok(());
+    }
+    let one = |view: &NewView| {
+        let state = match (&view.statement, view.is_created) {
+            (None, _) => "needs a person",
+            (_, true) => "created",
+            (_, false) => view.level.map_or("not verified", ProofLevel::name),
+        };
+        let statement =
+            view.statement.as_ref().filter(|_| !view.is_created).map(|statement| format!("{statement}\n;\n"));
+        format!(
+            "-- {}\n{}\n",
+            one_line(format!("{}: {state}. {}", view.view, view.note).trim_end()),
+            statement.unwrap_or_default()
+        )
+    };
+    output::print(&if views.is_empty() {
+        "-- The policy selects no views.\n".to_owned()
+    } else {
+        views.iter().map(one).collect()
+    })
+}
+
+pub(super) fn repositories(repositories: &[ScannedRepository], format: Format) -> Result<()> {
+    if output::document(format, &repositories)? {
+        return Ok(());
+    }
+    let mut table =
+        Table::new(&["REPOSITORY", "SCANNED", ">EDITS", ">PEOPLE", ">FINE", ">MOVED", ">UNREAD", "~PULL REQUEST"]);
+    for ScannedRepository { repository, at_millis, scan } in repositories {
+        let counts = STATES.map(|state| scan.consumers.iter().filter(|one| one.state == state).count().to_string());
+        let pull = scan
+            .pull_request
+            .as_ref()
+            .map(|pull| format!("{} ({})", one_line(&pull.url), pull.state.name()))
+            .unwrap_or_default();
+        let cells = [one_line(repository), output::time(*at_millis)]
+            .into_iter()
+            .chain(counts)
+            .chain([scan.unread_files.to_string(), pull]);
+        table.row(cells.map(Into::into).collect());
+    }
+    output::print(&if repositories.is_empty() {
+        "No scan is recorded for this policy.\n".to_owned()
+    } else {
+        table.render()
+    })
+}

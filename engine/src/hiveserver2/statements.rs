@@ -1,0 +1,38 @@
+//! A session for statements that the caller writes.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use skein_model::connection::{HiveServer2, LegacyEngine};
+
+use super::error::ServerError;
+use super::session::{QueryDeadline, Rows, Session};
+use crate::batch::Cancel;
+
+/// An open session with a HiveServer2 or Spark's Thrift server.
+pub struct SqlSession(Session);
+
+impl SqlSession {
+    /// Opens it, and tells which engine answers.
+    ///
+    /// # Errors
+    /// Why it cannot be opened.
+    pub fn open(config: &HiveServer2) -> Result<(Self, LegacyEngine), String> {
+        let mut session = Session::open(config, &Arc::default()).map_err(|error| error.to_string())?;
+        let (engine, _) = session.engine().map_err(|error| error.to_string())?;
+        Ok((Self(session), config.engine.unwrap_or(engine)))
+    }
+
+    /// Runs a statement. The inner result has its rows of strings if they are wanted, or the engine's reason to refuse it.
+    ///
+    /// # Errors
+    /// When the server does not answer, or not in time.
+    pub fn run(&mut self, sql: &str, wants_rows: bool, limit: Duration) -> Result<Result<Rows, String>, String> {
+        let (cancel, until) = (Cancel::default(), Instant::now() + limit);
+        match self.0.execute(sql, wants_rows, QueryDeadline { until, seconds: limit.as_secs(), cancel: &cancel }) {
+            Ok(rows) => Ok(Ok(rows)),
+            Err(ServerError::Refused { why, .. }) => Ok(Err(why)),
+            Err(error) => Err(error.to_string()),
+        }
+    }
+}

@@ -1,0 +1,152 @@
+//! Consumers: what a policy changes for them, what scans found, and the model's rewrites.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::{Path, State};
+use axum::{Extension, Json};
+use futures::stream::{self, StreamExt};
+use skein_protocol::access::Permission;
+use skein_protocol::consumers::{
+    ConsumersReport, Mapping, RewriteQuestion, RewriteReply, ScannedRepository, TableMapping, ViewMapping,
+};
+use skein_protocol::ids::{ConnectionName, PolicyName, TableName};
+use skein_protocol::ledger::{Answer, Entry, Migration};
+use skein_protocol::plan::Plan;
+use skein_protocol::problem::{Code, Problem};
+
+use super::migrations::tasks::table;
+use super::policies;
+use crate::api::Api;
+use crate::api::error::ApiError;
+use crate::api::request::auth::Caller;
+use crate::api::request::extract::json;
+use crate::core::Core;
+
+const READ_AT_ONCE: usize = 8;
+/// Most bytes of a question to the model.
+const MAX_QUESTION_BYTES: usize = 64 << 10;
+
+/// The name of a policy that the caller sees, and may operate if `operation` says what for.
+fn policy(api: &Api, caller: &Caller, name: String, operation: Option<&str>) -> Result<PolicyName, ApiError> {
+    let name = PolicyName(name);
+    let team = policies::detail(&api.core, &caller.rights, &name)?.row.owner;
+    operation.map(|what| caller.rights_in(&team, Permission::Operate, what)).transpose()?;
+    Ok(name)
+}
+
+pub(crate) async fn mapping(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<Mapping>, ApiError> {
+    let (core, name) = (&api.core, policy(&api, &caller, name, None)?);
+    let found = core.ledger.read(|state| {
+        let record = state.policies().get(&name)?;
+        // A table's newest migration counts.
+        let all = record.migrations.iter().filter_map(|id| state.migration(*id));
+        let newest: BTreeMap<&TableName, &Migration> = all.map(|one| (&one.dataset, one)).collect();
+        Some((core.parsed_policy(record)?.spec.clone(), newest.into_values().cloned().collect::<Vec<_>>()))
+    });
+    let unreadable = || Problem::new(Code::Internal, "the mapping", "its policy does not read back", "report this bug");
+    let (spec, migrations) = found.ok_or_else(unreadable)?;
+    let mut mapping = Mapping {
+        policy: name,
+        catalog: spec.target.connection.0,
+        keeps_names: spec.cutover.is_some_and(|cutover| cutover.rename),
+        has_model: core.model.is_some(),
+        ..Mapping::default()
+    };
+    let each = stream::iter(migrations).map(|migration| mapped(core, &spec.source.connection, migration));
+    let mut each = each.buffered(READ_AT_ONCE);
+    while let Some(found) = each.next().await {
+        let (tables, view) = found?;
+        mapping.tables.extend(tables);
+        mapping.views.extend(view);
+    }
+    Ok(Json(mapping))
+}
+
+async fn mapped(
+    core: &Core,
+    source: &ConnectionName,
+    migration: Migration,
+) -> Result<(Vec<TableMapping>, Option<ViewMapping>), ApiError> {
+    if let Some(summary) = migration.plan.as_deref().or(migration.first_publication().map(|first| &first.plan)) {
+        return Ok((TableMapping::of(&core.document::<Plan>("the plan", summary.hash).await?), None));
+    }
+    let (old, new) = (migration.dataset.clone(), migration.target.clone());
+    if migration.problem.as_ref().is_some_and(|problem| problem.code == Code::NotATable) {
+        let inspection = core.act(|plane| plane.inspect_alone(source.clone(), old.clone())).await;
+        if let Some(definition) = inspection.map_err(|failure| failure.problem)?.view {
+            return Ok((Vec::new(), Some(ViewMapping { old, new, definition })));
+        }
+    }
+    let why = format!("{old} has no plan, so its new columns are not known; `skein show {old}` says why");
+    let unplanned = migration.datasets().map(|old| TableMapping::of_names(old.clone(), new.clone(), Some(why.clone())));
+    Ok((unplanned.collect(), None))
+}
+
+pub(crate) async fn of_policy(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<Vec<ScannedRepository>>, ApiError> {
+    let name = policy(&api, &caller, name, None)?;
+    Ok(Json(api.core.ledger.read(|state| state.repositories(&name).cloned().collect())))
+}
+
+pub(crate) async fn report(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<Option<ScannedRepository>>, ApiError> {
+    let policy = policy(&api, &caller, name, Some("reporting consumers"))?;
+    let report: ConsumersReport = json(body).await?;
+    let repository = report.repository.clone();
+    let entry = Entry::ConsumersReported { policy: policy.clone(), report };
+    match api.core.ledger.propose(entry, &caller.name).await?.1 {
+        Answer::Refused(problem) => Err(problem.into()),
+        Answer::Unchanged => Err(ApiError::not_found(format!("repository {repository}"), "list the consumers")),
+        _ => Ok(Json(
+            api.core.ledger.read(|state| state.repositories(&policy).find(|one| one.repository == repository).cloned()),
+        )),
+    }
+}
+
+pub(crate) async fn show(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<Vec<ScannedRepository>>, ApiError> {
+    of_table(&api, &caller, &name).map(Json)
+}
+
+/// The repositories that use a table.
+///
+/// # Errors
+/// When the caller sees no such table.
+pub fn of_table(api: &Api, caller: &Caller, name: &str) -> Result<Vec<ScannedRepository>, ApiError> {
+    let (migration, _) = table(api, caller, name, "the consumers")?;
+    Ok(api.core.ledger.read(|state| state.consumers_of(&migration)))
+}
+
+pub(crate) async fn rewrite(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<RewriteReply>, ApiError> {
+    policy(&api, &caller, name, Some("asking the model"))?;
+    let question = serde_json::json!(json::<RewriteQuestion>(body).await?).to_string();
+    let declined = |cannot: String| RewriteReply { cannot, ..RewriteReply::default() };
+    Ok(Json(match &api.core.model {
+        None => declined("the node has no model".to_owned()),
+        Some(_) if question.len() > MAX_QUESTION_BYTES => {
+            declined(format!("the statement and its tables exceed {MAX_QUESTION_BYTES} bytes"))
+        }
+        Some(model) => model.rewrite(&*api.core, question).await.unwrap_or_else(declined),
+    }))
+}

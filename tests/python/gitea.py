@@ -1,0 +1,117 @@
+#!/usr/bin/env python3
+"""A real Gitea for as long as standard input is open, and a front that speaks the pull request APIs of GitHub and GitLab.
+
+  gitea.py DIR | --install      (needs micromamba)
+
+The front is a stand-in, written from those forges' documents. It passes git's own requests on unchanged.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import sys
+import threading
+import time
+from http.client import HTTPConnection
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any
+from urllib.parse import parse_qsl, unquote, urlsplit
+
+from service import announce, free_ports
+
+VERSION = "1.25.5"
+(PORT,) = free_ports(1)
+
+
+def program() -> Path:
+    prefix = Path(os.environ.get("SKEIN_CACHE", Path.home() / ".cache/skein")) / f"gitea-{VERSION}"
+    if not (prefix / "bin/gitea").exists():
+        subprocess.run(["micromamba", "create", "-qy", "-p", prefix, "-c", "conda-forge", f"gitea={VERSION}"], check=True, stdout=sys.stderr)
+    return prefix / "bin/gitea"
+
+
+def as_gitlab(pull: dict[str, Any]) -> dict[str, Any]:
+    state = "merged" if pull["merged"] else {"open": "opened"}.get(pull["state"], "closed")
+    return {"iid": pull["number"], "web_url": pull["html_url"], "description": pull["body"], "state": state,
+            "source_project_id": 1, "target_project_id": 1}
+
+
+class Front(BaseHTTPRequestHandler):
+    def answer(self) -> None:
+        url, method, body = urlsplit(self.path), self.command, self.rfile.read(int(self.headers.get("content-length", 0)))
+        query, path = dict(parse_qsl(url.query)), self.path
+        headers = {name: value for name, value in self.headers.items() if name.lower() != "content-length"}
+        gitlab = re.fullmatch(r"/api/v4/projects/([^/]+)/merge_requests(/\d+)?", url.path)
+        if gitlab:
+            names = {"source_branch": "head", "target_branch": "base", "title": "title", "description": "body"}
+            body = json.dumps({names[key]: value for key, value in json.loads(body or b"{}").items()}).encode()
+            path, method = f"/api/v1/repos/{unquote(gitlab[1])}/pulls{gitlab[2] or ''}?state=all", {"PUT": "PATCH", "PATCH": "PUT"}.get(method, method)
+        connection = HTTPConnection("127.0.0.1", PORT)
+        connection.request(method, path.replace("/api/v3/", "/api/v1/"), body, headers)
+        response = connection.getresponse()
+        content = response.read()
+        if url.path.startswith("/api/") and response.status < 300:
+            found, shape = json.loads(content), as_gitlab if gitlab else dict
+            branch = query.get("source_branch") or query.get("head", "").removeprefix("team:")
+            content = json.dumps([shape(one) for one in found if one["head"]["label"] == branch] if method == "GET" else shape(found)).encode()
+        self.send_response(response.status)
+        for name in ("content-type", "content-encoding", "www-authenticate"):
+            if value := response.getheader(name):
+                self.send_header(name, value)
+        self.send_header("content-length", str(len(content)))
+        self.end_headers()
+        self.wfile.write(content)
+
+    do_GET = do_POST = do_PUT = do_PATCH = answer
+
+    def log_message(self, format: str, *args: object) -> None:
+        pass
+
+
+def main(folder: Path) -> None:
+    (folder / "app.ini").write_text(f"""WORK_PATH = {folder}
+I_AM_BEING_UNSAFE_RUNNING_AS_ROOT = true
+[server]
+HTTP_ADDR = 127.0.0.1
+HTTP_PORT = {PORT}
+ROOT_URL = http://127.0.0.1:{PORT}/
+DISABLE_SSH = true
+OFFLINE_MODE = true
+[database]
+DB_TYPE = sqlite3
+SQLITE_JOURNAL_MODE = WAL
+[security]
+INSTALL_LOCK = true
+[cron.update_checker]
+ENABLED = false
+""")
+    gitea, log = [str(program()), "--config", str(folder / "app.ini")], folder / "gitea.log"
+    environment = {**os.environ, "USER": os.environ.get("USER", "tester"), "HOME": str(folder)}
+    user = ["--username", "team"]
+    for arguments in (["migrate"], ["admin", "user", "create", *user, "--random-password", "--email", "team@example.org", "--must-change-password=false"],
+                      ["admin", "user", "generate-access-token", *user, "--scopes", "all", "--raw"]):
+        token = subprocess.check_output([*gitea, *arguments], env=environment, text=True).strip().rpartition("\n")[2]
+    with open(log, "wb") as file:
+        child = subprocess.Popen([*gitea, "web"], env=environment, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
+    try:
+        while b"Starting new Web server" not in log.read_bytes():
+            if child.poll() is not None:
+                sys.exit("Gitea does not come up:\n" + log.read_text(errors="replace")[-4000:])
+            time.sleep(0.1)
+        front = ThreadingHTTPServer(("127.0.0.1", 0), Front)
+        threading.Thread(target=front.serve_forever, daemon=True).start()
+        announce({"url": f"http://127.0.0.1:{PORT}", "front": f"http://127.0.0.1:{front.server_port}", "token": token})
+    finally:
+        child.kill()
+        child.wait()
+
+
+if __name__ == "__main__":
+    if sys.argv[1] == "--install":
+        program()
+    else:
+        main(Path(sys.argv[1]))

@@ -1,0 +1,107 @@
+//! Pull requests on a real Gitea. `tests/python/gitea.py` also puts the APIs of GitHub and GitLab before it, as they are documented.
+
+use std::sync::LazyLock;
+
+use serde_json::{Value, json};
+use skein_tests::{Node, Service, sized};
+
+use super::{WRITER, migrated, shell};
+
+static GITEA: LazyLock<Service> = LazyLock::new(|| Service::start("gitea"));
+
+fn call(method: &str, path: &str, body: &Value) -> Value {
+    let request = ureq::http::Request::builder().method(method).uri(format!("{}/api/v1/{path}", GITEA.text("url")));
+    let request = request
+        .header("authorization", format!("token {}", GITEA.text("token")))
+        .header("content-type", "application/json");
+    ureq::run(request.body(body.to_string()).expect("it is a request"))
+        .map_or_else(|error| json!(error.to_string()), |mut answer| answer.body_mut().read_json().unwrap_or_default())
+}
+
+fn commit(repository: &str, branch: &str, file: &str, text: &str) {
+    use base64::Engine;
+    let content = base64::engine::general_purpose::STANDARD.encode(text);
+    let answer = call(
+        "POST",
+        &format!("repos/team/{repository}/contents/{file}"),
+        &json!({ "content": content, "branch": branch }),
+    );
+    assert!(answer["commit"].is_object(), "{answer}");
+}
+
+/// Makes repositories with a writer, and gives their URLs at `front`.
+fn repositories(front: &str, prefix: &str, count: usize) -> String {
+    let url = |number: usize| {
+        call(
+            "POST",
+            "user/repos",
+            &json!({ "name": format!("{prefix}{number}"), "private": true, "auto_init": true, "default_branch": "trunk" }),
+        );
+        commit(&format!("{prefix}{number}"), "trunk", "load.sql", WRITER);
+        format!("{}/team/{prefix}{number}.git", GITEA.text(front))
+    };
+    (0..count).map(url).collect::<Vec<_>>().join(" ")
+}
+
+/// What was done for each repository. A wrapper of git notes its arguments.
+fn deliver(node: &Node, forge: &str, urls: &str) -> Vec<Value> {
+    let (folder, token) = (tempfile::tempdir().expect("it can be made"), GITEA.text("token"));
+    std::fs::write(folder.path().join("token"), token).expect("it can be written");
+    let wrapper = "printf '#!/bin/sh\\necho \"$@\" >>%s/arguments\\nexec %s \"$@\"\\n' \"$PWD\" \"$(command -v git)\" >git && chmod +x git";
+    let command = format!(
+        "PATH=$PWD:$PATH SKEIN_FORGE_TOKEN=$(cat token) skein consumers pull-requests {urls} --forge {forge} --policy music -o json"
+    );
+    let answer = shell(node, folder.path(), &format!("{wrapper} && {command}")).ended_with(0);
+    let read = |path: std::path::PathBuf| std::fs::read_to_string(path).expect("it was written");
+    for text in [
+        &answer.stdout,
+        &answer.stderr,
+        &node.log(),
+        &read(folder.path().join("arguments")),
+        &read(GITEA.folder().join("gitea.log")),
+    ] {
+        assert!(!text.contains(token) && !text.contains("Basic "), "{text}");
+    }
+    answer.json().as_array().expect("it is a list").iter().map(|row| row["done"].clone()).collect()
+}
+
+#[test]
+fn each_repository_gets_one_pull_request_and_its_merge_shows_with_the_table() {
+    let ((_world, node), count) = (migrated(), sized(3, 20));
+    let urls = repositories("url", "jobs", count);
+    assert_eq!(deliver(&node, "gitea", &urls), vec!["opened"; count]);
+    assert_eq!(deliver(&node, "gitea", &urls), vec!["unchanged"; count]);
+    let merge = || {
+        call("POST", "repos/team/jobs0/pulls/1/merge", &json!({ "Do": "squash", "delete_branch_after_merge": true }))
+    };
+    skein_tests::until("Gitea has checked the pull request", || merge().is_null().then_some(()));
+    commit("jobs1", "trunk", "read.sql", "SELECT song FROM music.plays");
+    commit("jobs2", "skein/music", "own.sql", "SELECT 1");
+    assert_eq!(deliver(&node, "gitea", &urls)[..3], ["nothingToEdit", "updated", "leftToPeople"]);
+    for number in 0..count {
+        let pulls = call("GET", &format!("repos/team/jobs{number}/pulls?state=all"), &Value::Null);
+        assert_eq!((pulls.as_array().unwrap().len(), pulls[0]["merged"] == true), (1, number == 0));
+        assert!(pulls[0]["body"].as_str().unwrap().contains("`load.sql:1` | writes `music.plays`"), "{pulls}");
+    }
+    let script = "curl -fsS -H \"Authorization: Bearer $(cat $SKEIN_TOKEN_FILE)\" $SKEIN_SERVER/v1/migrations/music.plays/consumers";
+    let scan = shell(&node, GITEA.folder(), script).ended_with(0).json()[0]["scan"].take();
+    assert_eq!(json!([scan["pullRequest"]["state"], scan["consumers"][0]["state"]]), json!(["merged", "moved"]));
+}
+
+#[test]
+fn github_and_gitlab_are_asked_in_their_own_words() {
+    let (_world, node) = migrated();
+    for forge in ["github", "gitlab"] {
+        let url = repositories("front", forge, 1);
+        assert_eq!([deliver(&node, forge, &url), deliver(&node, forge, &url)], [["opened"], ["unchanged"]]);
+        commit(&format!("{forge}0"), "trunk", "read.sql", "SELECT song FROM music.plays");
+        assert_eq!(deliver(&node, forge, &url), ["updated"]);
+        call("PATCH", &format!("repos/team/{forge}0/pulls/1"), &json!({ "state": "closed" }));
+        assert_eq!(deliver(&node, forge, &url), ["leftToPeople"]);
+    }
+    let refused = node
+        .cli
+        .run(&["consumers", "pull-requests", "http://me:secret@127.0.0.1:1/a/b", "--policy", "music"])
+        .ended_with(1);
+    assert!(refused.stderr.contains("SKEIN_FORGE_TOKEN") && !refused.stderr.contains("secret"), "{}", refused.stderr);
+}

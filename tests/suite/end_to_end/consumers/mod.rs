@@ -1,0 +1,79 @@
+//! `skein consumers` without an engine: scans for CI, the cut-over's question, and pull requests.
+
+mod forges;
+
+use std::path::Path;
+
+use serde_json::{Value, json};
+use skein_tests::{Answer, Node, World, policy, run};
+
+const WRITER: &str = "INSERT INTO music.plays SELECT 1, 'a';\n";
+
+/// A published table, whose `song` is `title` now.
+fn migrated() -> (World, Node) {
+    let world = World::with(&[("music.db/plays/0", "SELECT 1 AS id, 'a' AS song")]);
+    let node = world.start();
+    node.cli.migrate(&policy("music", "music.*", "schema: { rename: [{ from: song, to: title }] }"));
+    (world, node)
+}
+
+fn shell(node: &Node, folder: &Path, script: &str) -> Answer {
+    let mut shell = node.cli.shell(script);
+    shell.current_dir(folder).env("COLUMNS", "10000");
+    run(shell, "")
+}
+
+#[test]
+fn a_repositorys_ci_forbids_only_new_uses_and_needs_no_node() {
+    let ((world, node), repository) = (migrated(), tempfile::tempdir().unwrap());
+    let sh =
+        |script: &str| shell(&node, repository.path(), &script.replace("{out}", &world.root().display().to_string()));
+    sh("echo 'SELECT song FROM music.plays' >'a b.sql'; skein consumers mapping --policy music >{out}/mapping.json")
+        .ended_with(0);
+    let scan = "SKEIN_SERVER=http://127.0.0.1:1 skein consumers scan . --mapping {out}/mapping.json";
+    sh(&format!("{scan} -o json >{{out}}/known.json")).ended_with(2);
+    sh(&format!("{scan} --baseline {{out}}/known.json")).ended_with(0);
+    let sarif =
+        sh(&format!("echo 'SELECT id FROM music.plays' >'c d.sql'; {scan} --baseline {{out}}/known.json --sarif"))
+            .ended_with(2)
+            .json();
+    let results = sarif["runs"][0]["results"].as_array().unwrap();
+    assert_eq!(
+        results
+            .iter()
+            .map(|one| &one["locations"][0]["physicalLocation"]["artifactLocation"]["uri"])
+            .collect::<Vec<_>>(),
+        ["c%20d.sql"]
+    );
+    let diff = sh("skein consumers rewrite . --policy music --diff && cat 'a b.sql'").ended_with(0).stdout;
+    assert!(
+        diff.contains("+SELECT title AS song FROM lake.music.plays\n")
+            && diff.ends_with("\nSELECT song FROM music.plays\n"),
+        "{diff}"
+    );
+    sh(&format!("skein consumers rewrite . --policy music && {scan}")).ended_with(0);
+}
+
+#[test]
+fn a_cutover_names_the_writers_that_have_not_moved_and_needs_an_override() {
+    let ((_world, node), repository) = (migrated(), tempfile::tempdir().unwrap());
+    std::fs::write(repository.path().join("load.sql"), WRITER).unwrap();
+    let report =
+        |verb: &str| shell(&node, repository.path(), &format!("skein consumers {verb} . --policy music --report jobs"));
+    let cutover = |more: &[&str]| node.cli.run(&[&["cutover", "--policy", "music", "--yes"], more].concat());
+    report("scan").ended_with(2);
+    assert!(cutover(&[]).ended_with(1).stdout.contains("jobs: load.sql:1 (music.plays)"));
+    cutover(&["--ignore-writers"]).ended_with(3);
+    assert!(node.cli.document(&["audit", "list"]).to_string().contains("writers have not moved: jobs: load.sql:1"));
+    cutover(&["--abort"]).ended_with(0);
+    report("rewrite").ended_with(0);
+    cutover(&["--dry-run"]).ended_with(1);
+    report("scan").ended_with(0);
+    cutover(&["--dry-run"]).ended_with(0);
+    let list =
+        |more: &[&str]| -> Value { node.cli.document(&[&["consumers", "list", "--policy", "music"], more].concat()) };
+    assert_eq!(
+        (&list(&[])[0]["scan"]["consumers"][0]["state"], list(&["--forget", "jobs"])),
+        (&json!("moved"), json!([]))
+    );
+}

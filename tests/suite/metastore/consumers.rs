@@ -1,0 +1,312 @@
+//! Consumers on real Spark with Iceberg: the harm of code that only gets the new name, and the proof of Skein's rewrite.
+
+use std::sync::LazyLock;
+
+use serde_json::{Value, json};
+use skein_tests::{Answer, Node, World, run, sized};
+
+use crate::site::Metastore;
+
+const TABLES: [&str; 12] = [
+    "CREATE DATABASE shop LOCATION 'file:{folder}/warehouse/shop.db'",
+    "CREATE DATABASE scratch LOCATION 'file:{folder}/warehouse/scratch.db'",
+    "CREATE TABLE shop.plain (id INT, what STRING) PARTITIONED BY (dt STRING) STORED AS PARQUET",
+    "INSERT INTO shop.plain VALUES (1, 'a', 'a'), (2, 'b', 'b')",
+    "CREATE TABLE shop.daily (id INT) PARTITIONED BY (day DATE) STORED AS PARQUET",
+    "INSERT INTO shop.daily VALUES (1, DATE '2024-01-01'), (2, DATE '2024-01-02')",
+    "CREATE TABLE shop.wide (id INT, song STRING, code CHAR(5), at TIMESTAMP, tiny TINYINT) PARTITIONED BY (dt STRING) STORED AS PARQUET",
+    "INSERT INTO shop.wide VALUES (1, 'x', 'ab', TIMESTAMP '2024-01-01 12:00:00', 127, 'a'), (2, 'y', 'abc', NULL, 1, 'b')",
+    "CREATE TABLE shop.parts (id INT, gone INT) PARTITIONED BY (year INT, month INT, day INT) STORED AS PARQUET",
+    "INSERT INTO shop.parts VALUES (1, 0, 2024, 1, 31), (2, 0, 2024, 2, 1), (2, 0, 2024, 2, 1)",
+    "CREATE VIEW shop.v_inner AS SELECT song, id FROM shop.wide WHERE code = 'ab'",
+    "CREATE VIEW shop.v_first (name) AS SELECT song FROM shop.v_inner JOIN shop.plain USING (id)",
+];
+/// Name, tables, partitioning and rules.
+const POLICIES: [[&str; 4]; 3] = [
+    [
+        "shop",
+        "shop.plain, shop.wide, 'shop.v_*'",
+        "keep",
+        "exceptions: [{ datasets: [shop.wide], schema: { rename: [{ from: song, to: title }], add: [{ name: note, type: string, default: '' }] } }]",
+    ],
+    ["daily", "shop.daily", "[{ column: day, transform: month }]", ""],
+    [
+        "parts",
+        "shop.parts",
+        "[{ column: date, transform: month }]",
+        "clean: [{ dropDuplicates: exact }]\n  schema: { compute: [{ name: date, sql: 'make_date(year, month, day)' }], drop: [year, month, day, gone] }",
+    ],
+];
+
+/// The policy, the old code, what a hasty rewrite changes besides the name, the harm that shows, and the scan's warning.
+/// The small size takes the first three.
+const REWRITES: [(&str, &str, [&str; 2], &str, &str); 16] = [
+    (
+        "shop",
+        "INSERT OVERWRITE TABLE shop.plain PARTITION (dt) SELECT 9, 'z', 'a'",
+        ["", ""],
+        "the new one 1 row",
+        "erase all other partitions",
+    ),
+    ("shop", "SELECT id FROM shop.wide WHERE code = 'ab'", ["", ""], "the new code 0 rows", "without its padding"),
+    ("shop", "SELECT * FROM shop.wide", ["", ""], "gives 6 columns, and the new code 7", "lists the old columns"),
+    (
+        "shop",
+        "SET spark.sql.sources.partitionOverwriteMode=dynamic;\nINSERT OVERWRITE TABLE shop.plain PARTITION (dt='a') SELECT 9, 'z'",
+        ["", ""],
+        "a run with empty input",
+        "old rows would stay",
+    ),
+    (
+        "daily",
+        "SET spark.sql.sources.partitionOverwriteMode=dynamic;\nINSERT OVERWRITE TABLE shop.daily PARTITION (day='2024-01-01') SELECT 9",
+        ["PARTITION (day='2024-01-01') SELECT 9", "SELECT 9, DATE '2024-01-01'"],
+        "the new one 1 row",
+        "it merges",
+    ),
+    (
+        "shop",
+        "INSERT INTO shop.wide SELECT 3, 'z', 'ab', NULL, 1, 'c'",
+        ["'ab', NULL, 1,", "'ab   ', NULL, 1, '',"],
+        "after one run",
+        "by position",
+    ),
+    (
+        "shop",
+        "INSERT OVERWRITE shop.wide PARTITION (dt='a') SELECT 3, 'z', 'ab', TIMESTAMP '2024-01-01', 1",
+        ["", ""],
+        "fails",
+        "by position",
+    ),
+    (
+        "shop",
+        "ALTER TABLE shop.plain DROP IF EXISTS PARTITION (dt='a')",
+        ["", ""],
+        "the new code fails",
+        "rows are deleted",
+    ),
+    ("shop", "TRUNCATE TABLE shop.plain PARTITION (dt='a')", ["", ""], "the new code fails", "rows are deleted"),
+    ("shop", "SHOW PARTITIONS shop.plain", ["", ""], "the new code fails", "a query lists them"),
+    ("shop", "SELECT CAST(at AS bigint) AS seconds, hour(at) AS h FROM shop.wide", ["", ""], "", "has no zone"),
+    (
+        "shop",
+        "SELECT song, count(*) AS n FROM shop.wide GROUP BY song",
+        ["", ""],
+        "refuses the new code",
+        "song is title",
+    ),
+    (
+        "shop",
+        "SELECT song FROM shop.wide JOIN shop.plain USING (id)",
+        ["song", "title"],
+        "the column song string is now title",
+        "song is title",
+    ),
+    (
+        "shop",
+        "SELECT a.id FROM shop.wide a JOIN (SELECT 'x' AS song) b USING (song)",
+        ["USING (song)", ""],
+        "the new code 2 rows",
+        "a subquery",
+    ),
+    (
+        "parts",
+        "SELECT id, day FROM shop.parts WHERE year = 2024 AND month = 1",
+        [
+            "day FROM skein.shop_v2.parts WHERE year = 2024 AND month = 1",
+            "day(date) AS day FROM skein.shop_v2.parts WHERE date BETWEEN '2024-01-01' AND '2024-02-01'",
+        ],
+        "the new code 2 rows",
+        "a range of date",
+    ),
+    (
+        "parts",
+        "SELECT count(*) AS n FROM shop.parts WHERE month = 2",
+        ["month = 2", "date >= '2024-01-31'"],
+        "the old code gives 1 row",
+        "month is month(",
+    ),
+];
+
+struct Shop {
+    node: Node,
+    world: World,
+    /// A connection to Spark whose sessions know the lake as `skein`.
+    engine: Value,
+}
+
+static SHOP: LazyLock<Shop> = LazyLock::new(|| {
+    let (spark, world) = (Metastore::shared(), World::empty());
+    TABLES.iter().for_each(|statement| spark.run(statement));
+    let node = spark.node(&world);
+    for [name, tables, partitioning, rules] in POLICIES {
+        node.cli.apply(&format!(
+            "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: {{ name: {name}, owner: team-music }}\nspec:
+  source: {{ connection: legacy, include: [{tables}] }}
+  target: {{ connection: lake, name: 'shop_v2.{{table}}', partitioning: {partitioning} }}
+  approval: {{ required: false }}\n  {rules}\n"
+        ));
+    }
+    let mut engine = json!({ "address": spark.engine()["address"], "settings": {} });
+    for (key, value) in [
+        ("", "org.apache.iceberg.spark.SparkCatalog".to_owned()),
+        (".type", "jdbc".to_owned()),
+        (".uri", format!("jdbc:sqlite:{}", world.catalog().display())),
+        (".warehouse", format!("file://{}", world.lake().display())),
+        (".jdbc.schema-version", "V1".to_owned()),
+        (".cache-enabled", "false".to_owned()),
+    ] {
+        engine["settings"][format!("spark.sql.catalog.skein{key}")] = value.into();
+    }
+    std::fs::write(world.root().join("spark.yaml"), engine.to_string()).expect("it can be written");
+    Shop { node, world, engine }
+});
+
+impl Shop {
+    /// Runs a script in a new repository, whose last commit has `old` as `file`.
+    fn in_repository(&self, policy: &str, (file, old): (&str, &str), script: &str) -> Answer {
+        let folder = tempfile::tempdir_in(self.world.root()).expect("it can be made");
+        std::fs::write(folder.path().join(file), old).expect("it can be written");
+        let script = script.replace("{policy}", &format!("--policy {policy} --catalog skein -o json"));
+        let script = script.replace("{engine}", "--hiveserver2 ../spark.yaml --scratch scratch");
+        let mut shell = self.node.cli.shell(&format!(
+            "git init -q && git add . && git -c user.name=t -c user.email=t@example.org commit -qm t && {script}"
+        ));
+        shell.current_dir(folder.path());
+        run(shell, "")
+    }
+
+    /// What Spark says to each statement: `{"Ok": rows}` or `{"Err": why}`.
+    fn ask(&self, statements: &[&str]) -> Vec<Value> {
+        let lines = statements.iter().map(|sql| format!("{}\n", json!([sql, sql.starts_with("SELECT")])));
+        let answer =
+            run(self.node.cli.shell("skein-node sql 300"), &format!("{}\n{}", self.engine, lines.collect::<String>()));
+        answer
+            .ended_with(0)
+            .stdout
+            .lines()
+            .skip(1)
+            .map(|line| serde_json::from_str(line).expect("it is JSON"))
+            .collect()
+    }
+}
+
+#[test]
+fn code_that_only_gets_the_new_name_is_caught_and_the_rewritten_code_gives_the_same_result() {
+    let mut wrong = Vec::new();
+    for (policy, old, [from, to], harm, warning) in REWRITES.into_iter().take(sized(3, usize::MAX)) {
+        let right = SHOP.in_repository(policy, ("a.sql", old), "skein consumers verify . {policy} {engine}");
+        let hasty = old.replace("shop.", "skein.shop_v2.").replacen(from, to, 1);
+        let script =
+            format!("cat >a.sql <<'END'\n{hasty}\nEND\nskein consumers verify . --since HEAD {{policy}} {{engine}}");
+        let caught = SHOP.in_repository(policy, ("a.sql", old), &script);
+        if right.code != 0
+            || !right.stdout.contains(warning)
+            || !caught.stdout.contains("\"differs\"")
+            || !caught.stdout.contains(harm)
+        {
+            wrong.push(format!("{old}\n{right:?}\n{caught:?}"));
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
+    assert_eq!(SHOP.ask(&["SELECT CAST(count(*) AS string) FROM skein.shop_v2.plain"]), [json!({ "Ok": [["2"]] })]);
+}
+
+#[test]
+fn what_no_rule_can_rewrite_breaks_on_iceberg_and_is_left_to_a_person() {
+    let folder = format!("{}/warehouse/shop.db/plain", Metastore::shared().folder().display());
+    for (policy, old, warning) in [
+        ("shop", "MSCK REPAIR TABLE shop.plain".to_owned(), "staging table"),
+        ("shop", "ALTER TABLE shop.plain ADD PARTITION (dt='c')".to_owned(), "staging table"),
+        ("shop", "LOAD DATA INPATH '/none' INTO TABLE shop.plain PARTITION (dt='c')".to_owned(), "staging table"),
+        ("shop", "ANALYZE TABLE shop.plain COMPUTE STATISTICS".to_owned(), "is removed"),
+        ("parts", "SELECT gone FROM shop.parts".to_owned(), "drops the column gone"),
+        ("shop", "SELECT what FROM shop.plain TABLESAMPLE (BUCKET 1 OUT OF 2 ON id)".to_owned(), "samples buckets"),
+    ] {
+        assert!(SHOP.ask(&[&old.replace("shop.", "skein.shop_v2.")])[0]["Err"].is_string(), "{old}");
+        let scan = SHOP.in_repository(policy, ("a.sql", &old), "skein consumers scan . {policy}").ended_with(2);
+        assert!(scan.stdout.contains(warning), "{}", scan.stdout);
+    }
+    let sum = "SELECT CAST(max(tiny + tiny) AS string) FROM shop.wide WHERE id = 1";
+    assert_eq!(
+        SHOP.ask(&[sum, &sum.replace("shop.", "skein.shop_v2.")]),
+        [json!({ "Ok": [["-2"]] }), json!({ "Ok": [["254"]] })]
+    );
+    assert!(
+        SHOP.in_repository("shop", ("a.sql", sum), "skein consumers scan . {policy}").stdout.contains("overflowed")
+    );
+    for (old, evidence) in [
+        (format!("SELECT what FROM parquet.`{folder}`"), "both give 2 rows"),
+        ("SELECT id FROM shop.plain WHERE id < 0".to_owned(), "both results are empty"),
+        ("SELECT rand() AS r FROM shop.plain".to_owned(), "uses rand"),
+    ] {
+        let verified = SHOP.in_repository("shop", ("a.sql", &old), "skein consumers verify . {policy} {engine}");
+        assert!(verified.stdout.contains(evidence) && (verified.code == 0) == old.contains("parquet"), "{verified:?}");
+    }
+}
+
+#[test]
+fn dataframes_that_overwrite_keep_other_partitions_and_the_layout_once_they_are_rewritten() {
+    let facts = [
+        "SELECT concat_ws(',', sort_array(collect_list(CAST(id AS string)))) FROM skein.copies.plain",
+        "SELECT CAST(count(*) AS string) FROM parquet.`{lake}/copies/plain/data` WHERE id = 1",
+        "SELECT CAST(count(partition.dt) AS string) FROM skein.copies.plain.partitions",
+    ]
+    .map(|sql| sql.replace("{lake}", &SHOP.world.lake().display().to_string()));
+    let after = |code: &str| {
+        let create = "CREATE OR REPLACE TABLE skein.copies.plain USING iceberg PARTITIONED BY (dt) AS SELECT * FROM skein.shop_v2.plain";
+        assert_eq!(SHOP.ask(&[create]), [json!({ "Ok": [] })]);
+        let session = format!("for pair in {}.items(): spark.conf.set(*pair)", SHOP.engine["settings"]);
+        let code = code.replace("shop_v2", "copies");
+        Metastore::shared()
+            .run(&format!("!python {session}\ndf = spark.sql(\"SELECT 9 AS id, 'z' AS what, 'a' AS dt\")\n{code}"));
+        SHOP.ask(&facts.each_ref().map(String::as_str))
+            .into_iter()
+            .map(|answer| answer["Ok"][0][0].clone())
+            .collect::<Vec<_>>()
+    };
+    let rewritten = |old: &str| {
+        SHOP.in_repository("shop", ("a.py", old), "skein consumers rewrite . {policy} >/dev/null && cat a.py")
+            .ended_with(0)
+            .stdout
+    };
+    let (insert, save) = (
+        "df.write.insertInto('shop.plain', overwrite=True)",
+        "df.write.format('iceberg').mode('overwrite').saveAsTable('shop.plain')",
+    );
+    let harm = after(&insert.replace("shop.", "skein.shop_v2."));
+    assert_eq!(
+        (&harm[0], &harm[1]),
+        (&json!("9"), &json!("1")),
+        "b is erased, and the folder still shows a replaced row"
+    );
+    assert_eq!(after(&rewritten(insert))[0], "2,9");
+    assert_eq!(after(&save.replace("shop.", "skein.shop_v2."))[2], Value::Null, "it is unpartitioned");
+    let right = after(&rewritten(save));
+    assert_eq!((&right[0], &right[2]), (&json!("9"), &json!("1")));
+}
+
+#[test]
+fn views_are_verified_and_created_in_the_order_in_which_they_read_each_other() {
+    let views = SHOP
+        .in_repository("shop", ("a.sql", ""), "skein consumers views --create {policy} --hiveserver2 ../spark.yaml")
+        .ended_with(0)
+        .json();
+    let facts = |view: &Value| json!([view["view"], view["level"], view["isCreated"]]);
+    assert_eq!(
+        [facts(&views[0]), facts(&views[1])],
+        ["shop.v_inner", "shop.v_first"].map(|name| json!([name, "sameResult", true]))
+    );
+    let bridges =
+        SHOP.in_repository("shop", ("a.sql", ""), "skein consumers views --bridges {policy}").ended_with(0).stdout;
+    let bridge =
+        bridges.lines().find(|line| line.contains("shop.wide")).unwrap().replace("shop.wide", "scratch.bridge");
+    let answers = SHOP.ask(&[
+        "SELECT name FROM skein.shop_v2.v_first",
+        &bridge,
+        "SELECT min(song) FROM scratch.bridge",
+        "INSERT INTO scratch.bridge SELECT * FROM shop.wide",
+    ]);
+    assert_eq!((&answers[0], &answers[2]), (&json!({ "Ok": [["x"]] }), &json!({ "Ok": [["x"]] })));
+    assert!(answers[3]["Err"].is_string(), "a bridge serves only readers");
+}
