@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 import socket
 import threading
+import time
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -33,9 +34,10 @@ def sizes(start: bytes) -> tuple[int, int]:
 
 
 class Proxy:
-    """Passes connections on to a port, until the process ends."""
+    """Passes connections on to a port, until the process ends. Each request is held for `delay` seconds first."""
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, delay: float = 0.0) -> None:
+        self.delay = delay
         self.requests: Counter[str] = Counter()
         self.passed = self.in_flight = self.most_in_flight = 0
         self.lock = threading.Lock()
@@ -56,7 +58,10 @@ class Proxy:
             while data := source.recv(1 << 18):
                 with self.lock:
                     self.passed += len(data)
+                    begins = note == self.asked and not (exchange.method and exchange.left is None)
                     note(exchange, data)
+                if begins and self.delay:
+                    time.sleep(self.delay)
                 sink.sendall(data)
             sink.shutdown(socket.SHUT_WR)
         except OSError:

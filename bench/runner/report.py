@@ -15,19 +15,21 @@ import platform
 from pathlib import Path
 
 from documents import Json
-from works import PEERS, SKEIN, SKEIN_UNVALIDATED, WORKS, Result, Work
+from works import PEERS, SKEIN, SKEIN_ADOPT, SKEIN_UNVALIDATED, SPARK_SNAPSHOT, WORKS, Result, Work
 
 # One run for each work and contestant.
 Shown = dict[tuple[str, str], Result]
 
 MIB = 1 << 20
-# The goals and gates: work, what, against whom, at most.
-CPU_GOALS = [
-    ("A-copy", "polars", 1.0),
-    ("A-clean", None, 0.55),
-    ("B-clean", None, 0.25),
+# The goals: work, who, what, against whom (None: the best peer), at most.
+GOALS = [
+    ("A-copy", SKEIN, "CPU", "polars", 0.75),
+    ("A-copy", SKEIN, "wall", "polars", 0.75),
+    ("A-copy", SKEIN_ADOPT, "CPU", "polars", 0.3),
+    ("A-clean", SKEIN, "CPU", None, 0.5),
+    ("B-copy", SKEIN_ADOPT, "wall", SPARK_SNAPSHOT, 0.1),
+    ("B-clean", SKEIN, "CPU", None, 0.25),
 ]
-WALL_GOALS = [("A-copy", "polars", 0.75)]
 MOST_VALIDATION_RATIO = 1.25
 # Of all cores.
 MOST_IDLE_SHARE = 0.1
@@ -72,7 +74,7 @@ def work_table(shown: Shown, work: Work) -> list[str]:
             "| | CPU s | wall s | peak MiB | written MiB | output MiB | files | fsyncs | CPU / best peer | result |",
             "|---|---|---|---|---|---|---|---|---|---|"]
     best = best_peer(shown, work.name)
-    for contestant in (SKEIN, SKEIN_UNVALIDATED, *PEERS):
+    for contestant in (SKEIN, SKEIN_ADOPT, SKEIN_UNVALIDATED, *PEERS, SPARK_SNAPSHOT):
         result = shown.get((work.name, contestant))
         if result is None:
             continue
@@ -94,23 +96,18 @@ def work_table(shown: Shown, work: Work) -> list[str]:
 def goals(shown: Shown) -> list[Json]:
     """Every goal and gate that these results can answer."""
     out: list[Json] = []
-    for work, whom, most in CPU_GOALS:
-        mine = shown.get((work, SKEIN))
-        other = shown.get((work, whom)) if whom else best_peer(shown, work)
+    for work, who, what, whom, most in GOALS:
+        mine, other = shown.get((work, who)), shown.get((work, whom)) if whom else best_peer(shown, work)
         if mine and other:
-            out.append({"what": f"{work}: CPU against {other.contestant}", "found": mine.cpu_seconds / other.cpu_seconds,
-                        "most": most, "kind": "goal"})
-    for work, whom, most in WALL_GOALS:
-        mine, other = shown.get((work, SKEIN)), shown.get((work, whom))
-        if mine and other:
-            out.append({"what": f"{work}: wall against {whom}", "found": mine.wall_seconds / other.wall_seconds, "most": most, "kind": "goal"})
+            found = mine.cpu_seconds / other.cpu_seconds if what == "CPU" else mine.wall_seconds / other.wall_seconds
+            out.append({"what": f"{work}: {what} of {who} against {other.contestant}", "found": found, "most": most, "kind": "goal"})
     for (work, contestant), result in shown.items():
         if contestant == SKEIN:
             if result.cores_busy is not None:
                 out.append({"what": f"{work}: idle share of the cores after the first second ({result.cores_busy:.2f} busy)",
                             "found": 1 - result.cores_busy / len(os.sched_getaffinity(0)), "most": MOST_IDLE_SHARE, "kind": "goal"})
-            out.append({"what": f"{work}: peak memory in MiB", "found": result.peak_bytes / MIB, "most": MOST_PEAK_BYTES / MIB,
-                        "kind": "gate"})
+            out.append({"what": f"{work}: peak memory of node and workers in MiB", "found": (result.total_peak_bytes or result.peak_bytes) / MIB,
+                        "most": MOST_PEAK_BYTES / MIB, "kind": "gate"})
             without = shown.get((work, SKEIN_UNVALIDATED))
             if without:
                 out.append({"what": f"{work}: CPU with validation against without", "found": result.cpu_seconds / without.cpu_seconds,

@@ -39,16 +39,17 @@ class Settings:
 
     isolation: str | None = None
     slots: int | None = None
+    strategy: str = "auto"
     # Keys of the target's connection.
     lake: Json = field(default_factory=dict)
 
 
-def policy(clean: bool, validate: bool) -> Json:
+def policy(clean: bool, validate: bool, strategy: str = "auto") -> Json:
     """The work as a policy. YAML is a superset of JSON, so JSON it is."""
     spec: Json = {
         "source": {"connection": "legacy", "include": ["*.*"]},
         "target": {"connection": "lake", "name": "{database}.{table}", "partitioning": "keep"},
-        "strategy": "auto",
+        "strategy": strategy,
         "approval": {"required": False},
     }
     if clean:
@@ -139,9 +140,10 @@ def run(binaries: Binaries, source: Path | Json, out: Path, *, clean: bool, vali
     """One measured run. The clock runs from the start of the node to its end."""
     out.mkdir(parents=True)
     document = out / "policy.yaml"
-    document.write_text(json.dumps(policy(clean, validate), indent=1))
+    settings = settings or Settings()
+    document.write_text(json.dumps(policy(clean, validate, settings.strategy), indent=1))
     started = time.monotonic()
-    fleet = Fleet(binaries, source, out, sync_summary, settings or Settings())
+    fleet = Fleet(binaries, source, out, sync_summary, settings)
     sampler = measure.Sampler(fleet.node.child.pid)
     try:
         fleet.await_ready()

@@ -13,7 +13,7 @@ import json
 import os
 import shutil
 import subprocess
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
 import measure
@@ -22,8 +22,10 @@ from documents import Json
 
 BENCH = Path(__file__).resolve().parents[1]
 READERS = BENCH.parent / "tests" / "python"
-PEERS = ("polars", "duckdb", "pyiceberg")
+PEERS = ("polars", "duckdb", "pyiceberg", "spark")
 SKEIN = "skein"
+# The two that copy nothing, and so take part only where rows stay as they are.
+SKEIN_ADOPT, SPARK_SNAPSHOT = "skein-adopt", "spark-snapshot"
 # The same run with nothing compared: what validation costs.
 SKEIN_UNVALIDATED = "skein-unvalidated"
 
@@ -111,14 +113,15 @@ class Bench:
         shutil.rmtree(out, ignore_errors=True)
         measure.settle(source)
         result = Result(work.name, contestant)
-        if contestant in (SKEIN, SKEIN_UNVALIDATED):
+        if contestant in (SKEIN, SKEIN_UNVALIDATED, SKEIN_ADOPT):
             assert self.binaries is not None
-            ran = skein.run(self.binaries, source, out, clean=work.clean, validate=contestant == SKEIN, sync_summary=summary,
-                            settings=self.settings)
+            ran = skein.run(self.binaries, source, out, clean=work.clean, validate=contestant != SKEIN_UNVALIDATED, sync_summary=summary,
+                            settings=replace(self.settings, strategy="adopt" if contestant == SKEIN_ADOPT else "auto"))
             result.total_peak_bytes, result.cores_busy = ran["total_peak_bytes"], ran["cores_busy"]
             cost, result.wall_seconds = ran["cost"], ran["wall_seconds"]
         else:
-            command = [self.python, str(BENCH / "peers" / f"{contestant}_peer.py"), "--source", str(source), "--out", str(out)]
+            peer, *mode = contestant.split("-")
+            command = [self.python, str(BENCH / "peers" / f"{peer}_peer.py"), *(f"--{one}" for one in mode), "--source", str(source), "--out", str(out)]
             environment = {**os.environ, "PYTHONDONTWRITEBYTECODE": "1", "PYTHONWARNINGS": "ignore"}
             output, cost, result.wall_seconds = measure.run(
                 command + (["--clean"] if work.clean else []), self.scratch / "peer.log", sync_summary=summary, env=environment)

@@ -6,7 +6,7 @@ use skein_protocol::api::Action;
 use crate::args::{Arguments, Command, Format};
 use crate::client::{Client, sessions};
 use crate::commands::fleet::{messages, node};
-use crate::commands::migrations::finish::{cutover, retire, rollback, verify};
+use crate::commands::migrations::finish::{cutover, detach, retire, rollback, verify};
 use crate::commands::migrations::{
     act, anomalies, approvals, decide, lineage, list, logs, quarantine, rounds, show, view,
 };
@@ -82,6 +82,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
         Command::Cutover(arguments) => cutover::run(&client()?, &arguments, format),
         Command::Cutovers { number: Some(number), wait } => cutover::show(&client()?, number, wait, format),
         Command::Cutovers { number: None, .. } => cutover::list(&client()?, format),
+        Command::Detach { choice, reason } => detach::run(&client()?, &choice, &reason, format),
         Command::Retire(arguments) => retire::run(&client()?, &arguments, format),
         Command::Sync { choice, wait } => rounds::sync(&client()?, &choice, wait, format),
         Command::Rounds { migration, limit } => rounds::list(&client()?, &migration, limit, format),

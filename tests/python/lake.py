@@ -66,6 +66,7 @@ def described(catalog_file: Path, tables: iceberg_target.PyIcebergTables) -> dic
             ],
             "refs": sorted(table.metadata.refs),
             "files": referred(table),
+            "data_files": [local_path(task.file.file_path) for task in table.scan().plan_files()],
         }
     return out
 

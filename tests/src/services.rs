@@ -43,7 +43,7 @@ impl Service {
         command.arg(readers::folder().join("service.py")).arg(kind);
         if kind == "gitea" {
             command = Command::new(python);
-            command.arg(readers::folder().join("gitea.py"));
+            command.arg(readers::folder().join("forges/gitea.py"));
         }
         if kind == "data_catalogs" {
             command = Command::new(readers::environment("SKEIN_TEST_DATAHUB", "data_catalogs/requirements.txt"));

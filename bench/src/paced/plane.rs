@@ -152,6 +152,7 @@ impl Parts {
             absent_columns: Default::default(),
             inputs: Default::default(),
             view: None,
+            adoption: Default::default(),
         })
     }
 
@@ -172,6 +173,7 @@ impl Parts {
             bytes: text.len() as u64,
             content: rows::content(text.as_bytes()),
             partition: Vec::new(),
+            adopted: None,
         };
         Ok(BatchResult {
             files: vec![file],

@@ -300,6 +300,14 @@ pub(crate) enum Command {
         #[arg(long, default_value_t = 20)]
         limit: u32,
     },
+    /// Copy the files that adopted tables share with their sources.
+    Detach {
+        #[command(flatten)]
+        choice: Choice,
+        /// The reason, for the migration's history.
+        #[arg(long, default_value = "")]
+        reason: String,
+    },
     /// Show the partitions of a table that are unlike its history, or mark them as expected.
     Anomalies(AnomaliesArgs),
     /// Find, rewrite and verify the code that uses a policy's tables, and open its pull requests.

@@ -14,6 +14,7 @@ use crate::output::{self, Table};
 /// The manual's pages by topic. They are in the program because an installed one has no checkout beside it.
 pub(crate) const PAGES: &[(&str, &str)] = &[
     ("access", include_str!("../../../docs/access/README.md")),
+    ("adopt", include_str!("../../../docs/rules/adopt.md")),
     ("agent", include_str!("../../../docs/agent/README.md")),
     ("alternatives", include_str!("../../../docs/start/alternatives.md")),
     ("anomalies", include_str!("../../../docs/proof/anomalies.md")),

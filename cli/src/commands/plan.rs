@@ -179,6 +179,12 @@ pub(crate) fn summary(totals: &PlanTotals) -> String {
         text.push_str(&format!(", {unchanged} for which nothing changes"));
     }
     text.push('\n');
+    if totals.adoptable_bytes > 0 {
+        text.push_str(&format!(
+            "`strategy: adopt` would not copy {}; see `skein docs adopt`\n",
+            output::bytes(totals.adoptable_bytes)
+        ));
+    }
     text
 }
 

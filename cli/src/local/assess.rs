@@ -99,6 +99,9 @@ fn render(assessment: &Assessment) -> String {
         counted(totals.partitions, "partition", "partitions"),
         statuses.collect::<Vec<_>>().join(", ")
     ));
+    if totals.adoptable_bytes > 0 {
+        text += &output::fitted(&format!("`strategy: adopt` would not copy {}\n", bytes(totals.adoptable_bytes)));
+    }
     let has_owners = assessment.tables.iter().any(|table| table.owner.is_some());
     for (name, all) in [
         ("DATABASE", &assessment.databases[..]),

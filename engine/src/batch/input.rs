@@ -27,6 +27,8 @@ pub(crate) struct Place {
 /// The record batches of a batch's inputs, those of one partition together.
 pub(crate) struct Sources<'a> {
     work: &'a Work<'a>,
+    /// They open the next inputs ahead.
+    files: crate::files::Files,
     texts: TextForm,
     inputs: std::vec::IntoIter<BatchInput>,
     reader: Option<(InputReader, Place)>,
@@ -34,6 +36,8 @@ pub(crate) struct Sources<'a> {
     pub(super) footer_rows: Option<u64>,
     /// How values were read, by column of the source.
     pub(super) readings: Readings,
+    /// In a batch that adopts, the first file whose values Hive shows otherwise than it stores them.
+    pub(super) misread: Option<u32>,
 }
 
 impl<'a> Sources<'a> {
@@ -51,7 +55,21 @@ impl<'a> Sources<'a> {
                 .then(one.file.cmp(&other.file))
                 .then(one.row_groups.cmp(&other.row_groups))
         });
-        Self { work, texts, inputs: inputs.into_iter(), reader: None, footer_rows: Some(0), readings: Readings::new() }
+        let location = |input: &BatchInput| {
+            let (table, own) = work.plan().table_of(input.file)?;
+            Some(crate::source::location_of(table, table.files.get(own as usize)?))
+        };
+        let (files, readings) = (work.files.reading(inputs.iter().filter_map(location)), Readings::new());
+        Self {
+            work,
+            files,
+            texts,
+            inputs: inputs.into_iter(),
+            reader: None,
+            footer_rows: Some(0),
+            readings,
+            misread: None,
+        }
     }
 
     /// The next record batch that has rows.
@@ -91,13 +109,9 @@ impl<'a> Sources<'a> {
         }
         let (table, own) =
             plan.table_of(input.file).ok_or_else(|| internal("reading a batch", "the plan has no such file"))?;
-        let reader = read_input_as(
-            self.work.files,
-            table,
-            &BatchInput { file: own, ..input },
-            self.work.batch_rows,
-            self.texts,
-        )?;
+        let mut reader =
+            read_input_as(&self.files, table, &BatchInput { file: own, ..input }, self.work.batch_rows, self.texts)?;
+        self.note_misread(&mut reader, input.file);
         self.footer_rows = self.footer_rows.zip(reader.footer_rows()).map(|(sum, rows)| sum + rows);
         let file = plan
             .source
@@ -122,8 +136,15 @@ impl<'a> Sources<'a> {
         Ok(())
     }
 
+    fn note_misread(&mut self, reader: &mut InputReader, file: u32) {
+        if self.work.adopts() && !reader.is_as_stored() {
+            self.misread.get_or_insert(file);
+        }
+    }
+
     fn close(&mut self) {
-        let Some((reader, _)) = self.reader.take() else { return };
+        let Some((mut reader, place)) = self.reader.take() else { return };
+        self.note_misread(&mut reader, place.file);
         for (column, reading) in reader.unparsable() {
             let plan = self.work.plan();
             let united = plan

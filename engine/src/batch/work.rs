@@ -120,6 +120,11 @@ impl<'a> Work<'a> {
         self.plan().batch(self.request.batch).ok_or_else(|| self.absent())
     }
 
+    /// Whether the batch adopts its files.
+    pub(super) fn adopts(&self) -> bool {
+        self.request.batch.batch.0 < self.plan().strategy.adopting_batches
+    }
+
     /// The working memory, bytes.
     #[must_use]
     pub fn memory(&self) -> usize {

@@ -18,6 +18,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use folders::Folders;
 
+mod ahead;
 mod aws;
 mod connector;
 mod environment;
@@ -33,6 +34,7 @@ mod unsynced;
 mod vended;
 mod writer;
 
+pub(crate) use ahead::side_by_side;
 pub(crate) use aws::AwsSigner;
 pub(crate) use environment::identity;
 pub(crate) use hdfs::{Hdfs, unfinished_name};
@@ -58,6 +60,8 @@ pub struct Files {
     hdfs: Arc<Hdfs>,
     /// Present if new files are kept in memory.
     memory: Option<Arc<memory::MemoryFiles>>,
+    /// Present if the next files to be opened are known.
+    ahead: Option<Arc<ahead::Ahead>>,
 }
 
 /// What lies in a folder of staged files.
@@ -95,6 +99,7 @@ impl Files {
             objects,
             hdfs: Arc::default(),
             memory: None,
+            ahead: None,
         }
     }
 
@@ -168,6 +173,9 @@ impl Files {
         if let Some(file) = self.memory.as_ref().and_then(|memory| memory.get(location)) {
             return Ok(Opened::remote(file));
         }
+        if let Some(opened) = self.ahead.as_ref().and_then(|ahead| ahead.open(self, location)) {
+            return opened;
+        }
         if is_hdfs(location) {
             return Ok(Opened::remote(self.hdfs.open(location)?));
         }
@@ -208,8 +216,12 @@ impl Files {
     /// # Errors
     /// As [`Files::open`].
     pub fn hash(&self, location: &str) -> io::Result<(u64, Sum128)> {
-        let mut from = self.open(location)?.from(0);
         let mut hasher = Box::new(Xxh3::new());
+        if is_object(location) && !is_hdfs(location) && self.memory.is_none() {
+            let bytes = self.objects.stream(&self.objects.object(location)?, |chunk| hasher.update(chunk))?;
+            return Ok((bytes, Sum128(hasher.digest128())));
+        }
+        let mut from = self.open(location)?.reading_ahead().from(0);
         let mut buffer = vec![0; HASH_BUFFER_BYTES];
         let mut bytes = 0;
         loop {
@@ -311,24 +323,26 @@ impl Files {
         self.write_new_set(&[(location, bytes)])
     }
 
-    /// Like [`Files::write_new`] for several files, which get their names one after the other. Each folder is forced
+    /// Like [`Files::write_new`] for several files, which get their names in any order. Each folder is forced
     /// to the disk once, at the end.
     ///
     /// # Errors
-    /// As [`Files::write_new`]; the files before the one that failed keep their names.
+    /// As [`Files::write_new`]; the files that were written keep their names.
     pub fn write_new_set(&self, set: &[(&str, &[u8])]) -> io::Result<()> {
-        let mut folders = Vec::new();
-        for (location, bytes) in set {
+        let (remote, own): (Vec<(&str, &[u8])>, Vec<_>) =
+            set.iter().copied().partition(|(location, _)| is_object(location));
+        let upload = |(location, bytes): &(&str, &[u8])| {
             if is_hdfs(location) {
                 let mut writer = self.hdfs.create(location)?;
-                writer.append(bytes)?;
-                writer.finish()?;
-                continue;
+                return writer.append(bytes).and_then(|()| writer.finish());
             }
-            if is_object(location) {
-                self.objects.create_or_equal(&self.objects.object(location)?, bytes.to_vec())?;
-                continue;
-            }
+            self.objects.create_or_equal(&self.objects.object(location)?, bytes.to_vec())
+        };
+        side_by_side(remote.first().map_or("", |(location, _)| location), &remote, upload)
+            .into_iter()
+            .collect::<io::Result<()>>()?;
+        let mut folders = Vec::new();
+        for (location, bytes) in own {
             let path = local(location)?;
             self.name_complete_file(&path, bytes)?;
             let folder = folder_of(&path)?.to_owned();

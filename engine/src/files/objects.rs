@@ -160,6 +160,33 @@ impl ObjectStores {
         self.wait(async { object.store.get_opts(&object.key, options).await?.bytes().await })
     }
 
+    /// What the store says of an object, and up to `most` of its last bytes, in one request where the store can do that.
+    pub(super) fn tail(&self, object: &Object, most: u64) -> io::Result<(ObjectMeta, Bytes)> {
+        let options = GetOptions { range: Some(GetRange::Suffix(most)), ..GetOptions::default() };
+        self.wait(async {
+            match object.store.get_opts(&object.key, options).await {
+                Ok(found) => Ok((found.meta.clone(), found.bytes().await?)),
+                // Azure knows no such range, and an empty object has none.
+                Err(error)
+                    if matches!(error, object_store::Error::NotSupported { .. })
+                        || error.to_string().to_lowercase().contains("range") =>
+                {
+                    Ok((object.store.head(&object.key).await?, Bytes::new()))
+                }
+                Err(error) => Err(error),
+            }
+        })
+    }
+
+    /// Passes all bytes of an object to `take`, and counts them.
+    pub(super) fn stream(&self, object: &Object, mut take: impl FnMut(&[u8])) -> io::Result<u64> {
+        let count = |bytes: u64, chunk: Bytes| {
+            take(&chunk);
+            std::future::ready(Ok(bytes + chunk.len() as u64))
+        };
+        self.wait(async { object.store.get(&object.key).await?.into_stream().try_fold(0, count).await })
+    }
+
     /// All bytes of an object.
     pub(super) fn read(&self, object: &Object) -> io::Result<Bytes> {
         self.wait(async { object.store.get(&object.key).await?.bytes().await })

@@ -18,6 +18,10 @@ use super::objects::{Object, ObjectStores};
 const BLOCK_BYTES: u64 = 2 * 1024 * 1024;
 /// Blocks of one object that are kept: readers of Parquet go on in many columns side by side.
 const MAX_BLOCKS: usize = 24;
+/// The end of an object comes with the request that opens it: the footer, or all of a small file.
+const TAIL_BYTES: u64 = 256 * 1024;
+/// A file that is read whole is fetched at once if it has at most so many blocks.
+const EAGER_BLOCKS: u64 = 4;
 /// Requests for more than this do not go through the blocks.
 const DIRECT_BYTES: u64 = 4 * 1024 * 1024;
 /// Bytes read at once for the header of a Parquet page. The page itself is read apart.
@@ -28,6 +32,8 @@ const HEADER_BYTES: usize = 1024;
 pub struct Opened {
     kind: Kind,
     length: u64,
+    /// Whether the next block is fetched while one is read.
+    reads_ahead: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -66,9 +72,14 @@ impl Ranges for ObjectRanges {
 #[derive(Debug)]
 struct Remote {
     file: Box<dyn Ranges>,
+    /// Its last bytes. Blocks end where they begin.
+    tail: Bytes,
     /// Latest last.
-    blocks: Mutex<VecDeque<(u64, Bytes)>>,
+    blocks: Mutex<VecDeque<(u64, Arc<Block>)>>,
 }
+
+/// It is locked while it is fetched, and empty after a failure.
+type Block = Mutex<Option<Bytes>>;
 
 impl Opened {
     /// A file.
@@ -77,18 +88,34 @@ impl Opened {
     /// When its length cannot be told.
     pub fn local(file: File) -> io::Result<Self> {
         let length = file.metadata()?.len();
-        Ok(Self { kind: Kind::Local(Arc::new(file)), length })
+        Ok(Self { kind: Kind::Local(Arc::new(file)), length, reads_ahead: false })
     }
 
     pub(super) fn object(stores: Arc<ObjectStores>, object: Object) -> io::Result<Self> {
-        let found = stores.head(&object)?;
+        let (found, tail) = stores.tail(&object, TAIL_BYTES)?;
         let stat = Stat::of(&found);
-        Ok(Self::remote(ObjectRanges { stores, object, tag: found.e_tag, stat }))
+        Ok(Self::with_tail(ObjectRanges { stores, object, tag: found.e_tag, stat }, tail))
     }
 
     pub(super) fn remote(file: impl Ranges) -> Self {
+        Self::with_tail(file, Bytes::new())
+    }
+
+    fn with_tail(file: impl Ranges, tail: Bytes) -> Self {
         let length = file.stat().bytes;
-        Self { kind: Kind::Object(Arc::new(Remote { file: Box::new(file), blocks: Mutex::default() })), length }
+        let remote = Remote { file: Box::new(file), tail, blocks: Mutex::default() };
+        Self { kind: Kind::Object(Arc::new(remote)), length, reads_ahead: false }
+    }
+
+    /// The same for a caller that goes on reading where it is.
+    #[must_use]
+    pub(super) fn reading_ahead(self) -> Self {
+        if let Kind::Object(remote) = &self.kind
+            && self.length <= EAGER_BLOCKS * BLOCK_BYTES
+        {
+            (0..EAGER_BLOCKS).for_each(|block| remote.fetch_ahead(block * BLOCK_BYTES));
+        }
+        Self { reads_ahead: true, ..self }
     }
 
     /// Length in bytes when it was opened.
@@ -118,10 +145,10 @@ impl Opened {
                     return Ok(0);
                 }
                 let wanted = (buffer.len() as u64).min(self.length - at);
-                let bytes = if wanted > DIRECT_BYTES {
+                let bytes = if wanted > DIRECT_BYTES && !self.reads_ahead {
                     remote.fetch(at, at + wanted)?
                 } else {
-                    remote.block(at, self.length)?
+                    remote.bytes_at(at, self.reads_ahead)?
                 };
                 let read = bytes.len().min(buffer.len());
                 buffer[..read].copy_from_slice(&bytes[..read]);
@@ -164,27 +191,49 @@ impl Remote {
         Err(io::Error::new(io::ErrorKind::UnexpectedEof, why))
     }
 
-    /// What is left at `at` of the block that has it.
-    fn block(&self, at: u64, length: u64) -> io::Result<Bytes> {
-        let start = at - at % BLOCK_BYTES;
-        let within = usize::try_from(at - start).expect("a block fits into memory");
-        let kept = || {
-            let mut blocks = self.blocks.lock().unwrap_or_else(PoisonError::into_inner);
-            let position = blocks.iter().position(|(known, _)| *known == start)?;
-            let block = blocks.remove(position)?;
-            blocks.push_back(block.clone());
-            Some(block.1)
-        };
-        if let Some(block) = kept() {
-            return Ok(block.slice(within..));
+    fn tail_start(&self) -> u64 {
+        self.file.stat().bytes.saturating_sub(self.tail.len() as u64)
+    }
+
+    /// What is left at `at` of the tail or the block that has it.
+    fn bytes_at(self: &Arc<Self>, at: u64, reads_ahead: bool) -> io::Result<Bytes> {
+        let within = |start: u64| usize::try_from(at - start).expect("a block fits into memory");
+        if at >= self.tail_start() {
+            return Ok(self.tail.slice(within(self.tail_start())..));
         }
-        let block = self.fetch(start, (start + BLOCK_BYTES).min(length))?;
+        let start = at - at % BLOCK_BYTES;
+        let (block, _) = self.block(start);
+        if reads_ahead {
+            self.fetch_ahead(start + BLOCK_BYTES);
+        }
+        Ok(self.filled(start, &block)?.slice(within(start)..))
+    }
+
+    /// The block at `start`, and whether it is new.
+    fn block(&self, start: u64) -> (Arc<Block>, bool) {
         let mut blocks = self.blocks.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = blocks.iter().position(|(known, _)| *known == start).and_then(|position| blocks.remove(position));
+        let (is_new, (_, block)) = (known.is_none(), known.unwrap_or_default());
         if blocks.len() == MAX_BLOCKS {
             blocks.pop_front();
         }
-        blocks.push_back((start, block.clone()));
-        Ok(block.slice(within..))
+        blocks.push_back((start, Arc::clone(&block)));
+        (block, is_new)
+    }
+
+    fn filled(&self, start: u64, block: &Block) -> io::Result<Bytes> {
+        match &mut *block.lock().unwrap_or_else(PoisonError::into_inner) {
+            Some(bytes) => Ok(bytes.clone()),
+            empty => Ok(empty.insert(self.fetch(start, (start + BLOCK_BYTES).min(self.tail_start()))?).clone()),
+        }
+    }
+
+    fn fetch_ahead(self: &Arc<Self>, start: u64) {
+        if let Some((block, true)) = (start < self.tail_start()).then(|| self.block(start)) {
+            let remote = Arc::clone(self);
+            // If this fails, the reader fetches the block itself, and gets the error.
+            drop(std::thread::Builder::new().spawn(move || drop(remote.filled(start, &block))));
+        }
     }
 }
 

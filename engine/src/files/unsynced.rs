@@ -1,14 +1,17 @@
 //! Complete files that are not durable yet. Their writer forces them to the disk together, while it does other work.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::fs::File;
 use std::io;
 use std::path::PathBuf;
 
 use super::Files;
+use super::ahead::joined;
 
 /// Files that wait at most: each holds a descriptor.
 const MAX_WAITING: usize = 32;
+/// Uploads that run beside the writer: each holds at most one part.
+const MAX_UPLOADS: usize = 3;
 
 /// Files, and their folders, that nothing may rely on before [`Unsynced::sync`].
 #[derive(Debug)]
@@ -17,12 +20,13 @@ pub struct Unsynced {
     files: Files,
     waiting: Vec<File>,
     folders: BTreeSet<PathBuf>,
+    uploads: VecDeque<std::thread::JoinHandle<io::Result<()>>>,
 }
 
 impl Unsynced {
     /// None yet.
     pub fn new(files: &Files) -> Self {
-        Self { files: files.clone(), waiting: Vec::new(), folders: BTreeSet::new() }
+        Self { files: files.clone(), waiting: Vec::new(), folders: BTreeSet::new(), uploads: VecDeque::new() }
     }
 
     pub(super) fn add(&mut self, file: File, folder: PathBuf) -> io::Result<()> {
@@ -31,18 +35,35 @@ impl Unsynced {
         if self.waiting.len() < MAX_WAITING { Ok(()) } else { self.sync_files() }
     }
 
+    pub(super) fn upload(&mut self, upload: impl FnOnce() -> io::Result<()> + Send + 'static) -> io::Result<()> {
+        if self.uploads.len() == MAX_UPLOADS {
+            self.uploads.pop_front().map_or(Ok(()), joined)?;
+        }
+        self.uploads.push_back(std::thread::Builder::new().name("upload".to_owned()).spawn(upload)?);
+        Ok(())
+    }
+
+    /// Waits until all objects can be read.
+    ///
+    /// # Errors
+    /// When the store has refused one.
+    pub fn await_uploads(&mut self) -> io::Result<()> {
+        std::iter::from_fn(|| self.uploads.pop_front()).try_for_each(joined)
+    }
+
     /// Forces all files and their names to the disk.
     ///
     /// # Errors
     /// When the disk refuses; nothing may rely on any of the files then.
     pub fn sync(mut self) -> io::Result<()> {
+        self.await_uploads()?;
         self.sync_files()?;
         self.folders.iter().try_for_each(|folder| self.files.sync_folder(folder))
     }
 
     /// Runs `work` while another thread runs [`Unsynced::sync`]; returns both results when both have ended.
     pub fn sync_during<T>(self, work: impl FnOnce() -> T) -> (T, io::Result<()>) {
-        if self.folders.is_empty() {
+        if self.folders.is_empty() && self.uploads.is_empty() {
             return (work(), Ok(()));
         }
         std::thread::scope(|scope| {
@@ -56,5 +77,12 @@ impl Unsynced {
 
     fn sync_files(&mut self) -> io::Result<()> {
         self.waiting.drain(..).try_for_each(|file| self.files.sync(&file))
+    }
+}
+
+impl Drop for Unsynced {
+    /// No upload outlasts its batch, or it could come after the collection of its garbage. The batch has failed already.
+    fn drop(&mut self) {
+        self.uploads.drain(..).for_each(|upload| drop(upload.join()));
     }
 }

@@ -77,7 +77,7 @@ impl StagedWriter {
         Ok(finished)
     }
 
-    /// Like [`StagedWriter::finish`], but a local file is durable only after [`Unsynced::sync`].
+    /// Like [`StagedWriter::finish`], but it is durable only after [`Unsynced::sync`].
     ///
     /// # Errors
     /// As [`StagedWriter::finish`].
@@ -88,7 +88,12 @@ impl StagedWriter {
                 let (opened, _) = file.take().ok_or_else(finished_before)?.into_parts();
                 unsynced.add(opened, folder_of(path)?.to_owned())?;
             }
-            To::Object(upload) => upload.finish()?,
+            To::Object(_) => {
+                let sent = To::Memory { location: self.place(), bytes: Vec::new() };
+                if let To::Object(mut upload) = std::mem::replace(&mut self.to, sent) {
+                    unsynced.upload(move || upload.finish())?;
+                }
+            }
             To::Hdfs(writer) => writer.finish()?,
             To::Memory { location, bytes } => {
                 self.files.memory.iter().for_each(|memory| memory.put(location.clone(), std::mem::take(bytes)));

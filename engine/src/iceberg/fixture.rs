@@ -110,7 +110,7 @@ pub(crate) fn plan(mut target: PlanTarget, warehouse: &Path) -> Plan {
             reading: Default::default(),
         },
         target,
-        strategy: Strategy { kind: StrategyKind::Copy, reason: String::new() },
+        strategy: Strategy::new(StrategyKind::Copy, ""),
         rules: Vec::new(),
         stages: Vec::new(),
         checks: PlannedChecks {
@@ -243,7 +243,7 @@ pub(crate) fn write(files: &Files, plan: &Plan, batch_no: u32, batch: &RecordBat
         }
         let (bytes, content) = writer.into_inner().unwrap().finish().unwrap();
         let rows = rows.num_rows() as u64;
-        StagedFile { location: path, kind: StagedKind::Data, rows, bytes, content, partition }
+        StagedFile { location: path, kind: StagedKind::Data, rows, bytes, content, partition, adopted: None }
     });
     written.collect()
 }

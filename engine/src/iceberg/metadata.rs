@@ -115,6 +115,9 @@ fn properties(part: &MetadataPart<'_>) -> Map<String, Value> {
     set("skein.migration", plan.migration.to_string());
     set("skein.run", part.run.to_string());
     set("skein.source", plan.source.dataset.to_string());
+    if plan.strategy.kind == skein_model::plan::StrategyKind::Adopt {
+        super::adopted::properties(&part.shape.schema).into_iter().for_each(|(name, value)| drop(set(name, value)));
+    }
     if part.tombstone {
         set(TOMBSTONE_PROPERTY, "true".to_owned());
     }

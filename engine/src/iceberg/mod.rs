@@ -7,6 +7,7 @@
 //! witness. It is byte for byte the same for the same request, which iceberg-rust's writers cannot promise (their
 //! Avro files carry a random marker and maps in random order), and it is durable before it has a name.
 
+pub(crate) mod adopted;
 pub mod catalog;
 pub mod collect;
 pub mod names;

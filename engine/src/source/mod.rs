@@ -64,6 +64,14 @@ pub fn table_locations(
     MetastoreTables { config, glue: None }.locations(|name| include.iter().any(|pattern| pattern.matches(name)))
 }
 
+/// The absolute location of a file of a plan's source.
+pub(crate) fn location_of(
+    source: &skein_model::plan::PlanSource,
+    file: &skein_model::inspection::SourceFile,
+) -> String {
+    location::places::place_of(&source.location, &file.path).to_string_lossy().into_owned()
+}
+
 /// A connection of kind `hive-files`, `hive-metastore` or `glue`.
 #[derive(Debug)]
 pub struct HiveSource {
@@ -206,6 +214,10 @@ impl HiveSource {
             partitioning: Vec::new(),
             documentation: seen.documentation,
             absent_columns: seen.absent_columns,
+            adoption: skein_model::inspection::Adoptability {
+                owns_files: described.is_some_and(|table| table.owns_files()),
+                misread: seen.misread,
+            },
             view: described.filter(|table| table.is_view()).map(|view| description::views::definition(dataset, view)),
             problems,
             notes,

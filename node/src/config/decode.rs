@@ -51,6 +51,7 @@ struct NodeSection {
     data_dir: Option<String>,
     #[serde(default)]
     slots: Option<usize>,
+    small_tables: Option<u8>,
     #[serde(default)]
     batch_memory: Option<Bytes>,
     #[serde(default)]
@@ -83,6 +84,9 @@ enum Bytes {
     Number(u64),
     Text(String),
 }
+
+/// A small table mostly waits for its store and for the ledger.
+const SMALL_TABLES_PER_SLOT: usize = 4;
 
 /// Reads a configuration. `slots` is what a node has unless configured otherwise; `lookup` tells what a reference
 /// stands for.
@@ -176,6 +180,10 @@ fn decode(
         api: listening(given, listen, &mut errors),
         data_dir: data_dir(node.data_dir, &mut errors),
         slots: slots_within(node.slots, slots, &mut errors),
+        // An operator who sets the slots has counted the processes.
+        small_tables: node
+            .small_tables
+            .map_or(if node.slots.is_some() { 0 } else { SMALL_TABLES_PER_SLOT * slots }, usize::from),
         batch_memory_bytes: batch_memory(node.batch_memory.as_ref(), &mut errors),
         tombstone_millis: tombstone(node.tombstone_seconds, &connections, &mut errors),
         outgoing_proxy: node.outgoing_proxy.inspect(|proxy| check_proxy(proxy, &mut errors)),

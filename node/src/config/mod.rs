@@ -78,6 +78,8 @@ pub struct Config {
     pub data_dir: String,
     /// Batches and final work at once.
     pub slots: usize,
+    /// How many steps of small tables run beside the slots.
+    pub small_tables: usize,
     /// Most working memory of a batch, bytes.
     pub batch_memory_bytes: u64,
     /// How long a tombstone stands.
@@ -163,6 +165,7 @@ impl Config {
             api: Listening::default(),
             data_dir: "/nowhere".to_owned(),
             slots: 2,
+            small_tables: 0,
             batch_memory_bytes: DEFAULT_BATCH_MEMORY_BYTES,
             tombstone_millis: TOMBSTONE_MILLIS,
             connections: Connections::new(),

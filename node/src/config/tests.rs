@@ -56,7 +56,10 @@ fn what_is_not_written_has_its_default() {
     let api = Listening { tls: Some(TlsConfig::default()), ..Listening::default() };
     let listen = DEFAULT_LISTEN.parse().unwrap();
     let agent = super::AgentConfig { background: true, model: None };
-    assert_eq!(config, Config { listen, api, agent, data_dir: "/d".to_owned(), slots: 5, ..Config::for_tests() });
+    assert_eq!(
+        config,
+        Config { listen, api, agent, data_dir: "/d".to_owned(), slots: 5, small_tables: 20, ..Config::for_tests() }
+    );
     assert_eq!(config.warnings().len(), 1, "no connections");
 }
 

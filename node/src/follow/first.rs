@@ -19,8 +19,9 @@ use crate::core::Core;
 
 /// The outcome of planning a first copy.
 pub(crate) enum FirstPlan {
-    /// A plan or a refusal. The approval is present if it is of rules: for a followed table, or an upsert.
-    Made(Planned, Option<RulesApproval>),
+    /// A plan or a refusal. The approval is present if it is of rules: for a followed table, or an upsert. The number is
+    /// of the bytes that adopting would not copy.
+    Made(Planned, Option<RulesApproval>, u64),
     /// The source is being written: try again at this time.
     Wait(u64, String),
 }
@@ -45,7 +46,13 @@ pub(crate) async fn plan(
     let Some(Ok((follow, listing))) = listed else {
         let (inspection, of) = (subject.inspect(core, &policy, false).await?, policy.clone());
         let deletes = inspection.inputs.existing.as_ref().map(|table| table.deletes.clone()).unwrap_or_default();
-        let planned = core.compute(move || planner::plan(&of, id, generation, &target, &inspection)).await?;
+        let plan = move || {
+            let planned = planner::plan(&of, id, generation, &target, &inspection);
+            let adoptable =
+                if let Planned::Ready(plan) = &planned { planner::adoption::saving(plan, &inspection) } else { 0 };
+            (planned, adoptable)
+        };
+        let (planned, adoptable) = core.compute(plan).await?;
         // An inspection names every problem of a table that cannot be listed. If it finds none, a writer was in the way.
         return match (planned, listed) {
             (Planned::Ready(_), Some(Err(failure))) => {
@@ -54,9 +61,9 @@ pub(crate) async fn plan(
             (planned, _) => Ok(match tried(core, policy, planned, deletes).await? {
                 Planned::Ready(plan) => {
                     let approval = change::approval(&plan);
-                    FirstPlan::Made(Planned::Ready(plan), approval)
+                    FirstPlan::Made(Planned::Ready(plan), approval, adoptable)
                 }
-                refused @ Planned::Refused(_) => FirstPlan::Made(refused, None),
+                refused @ Planned::Refused(_) => FirstPlan::Made(refused, None, 0),
             }),
         };
     };
@@ -76,7 +83,7 @@ pub(crate) async fn plan(
     let of = policy.clone();
     let plan = move || first::plan(&of, (id, generation, &target), (&listing, busy), inspection);
     Ok(match core.compute(plan).await?.filter(|_| !has_moved) {
-        Some((planned, approval)) => FirstPlan::Made(tried(core, policy, planned, Vec::new()).await?, approval),
+        Some((planned, approval)) => FirstPlan::Made(tried(core, policy, planned, Vec::new()).await?, approval, 0),
         None => {
             FirstPlan::Wait(core.now() + follow.settle.millis(), "the source changed while it was inspected".to_owned())
         }

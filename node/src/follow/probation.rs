@@ -127,9 +127,30 @@ pub(crate) async fn retirement(
 ) -> Result<(SourceEntry, Option<SourceListing>, Retirement), Failure> {
     let entry = entry(core, table, known, EntryChange::Read).await?;
     let listing = if entry == SourceEntry::Missing { None } else { Some(list_source(core, table, known.1).await?) };
-    let retirement =
+    let mut retirement =
         retire::retirement(known.1, listing.as_ref().unwrap_or(&SourceListing::default()), &source_name(table), entry);
+    retirement.shared_files = shared_files(core, known).await?;
+    if retirement.shared_files > 0 {
+        retirement.commands.clear();
+        retirement.drop.take_if(|_| entry != SourceEntry::KeepsFiles);
+    }
     Ok((entry, listing, retirement))
+}
+
+/// How many adopted files the table still has. Its writers may have rewritten them; where that cannot be told, all count.
+async fn shared_files(core: &Core, (published, index): (&Published, &TableIndex)) -> Result<u64, Failure> {
+    let mut shared: std::collections::BTreeSet<&String> =
+        index.files().filter(|file| index.is_shared(file)).map(|file| &file.location).collect();
+    if !shared.is_empty()
+        && let Some(head) = published.head(core).await?
+    {
+        super::published::survey(core, (index, &head), false)
+            .await?
+            .missing
+            .iter()
+            .for_each(|gone| _ = shared.remove(gone));
+    }
+    Ok(shared.len() as u64)
 }
 
 /// The entry for changes of the source that nobody has been alerted to.

@@ -161,6 +161,9 @@ pub struct StagedFile {
     pub content: crate::evidence::Sum128,
     /// Iceberg partition values in the order of the plan's partition fields (Iceberg's JSON single-value form); data files only.
     pub partition: Vec<serde_json::Value>,
+    /// Present if it is a file of the source. Its `content` is 0 then: its identity in the plan vouches for it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub adopted: Option<Vec<crate::inspection::AdoptedColumn>>,
 }
 
 /// A finished batch.

@@ -72,6 +72,9 @@ pub struct PlannedDataset {
     pub hash: Option<Hash256>,
     /// Estimated seconds of one slot.
     pub estimated_seconds: u64,
+    /// Bytes that `strategy: adopt` would not copy.
+    #[serde(default)]
+    pub adoptable_bytes: u64,
 }
 
 /// The query of a preview.
@@ -178,6 +181,9 @@ pub struct PlanTotals {
     /// The same estimate in milliseconds.
     #[serde(default)]
     pub millis: u64,
+    /// Bytes that `strategy: adopt` would not copy.
+    #[serde(default)]
+    pub adoptable_bytes: u64,
 }
 
 /// Why a policy is applied; the query of `POST /v1/policies`.

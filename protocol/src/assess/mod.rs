@@ -88,6 +88,9 @@ pub struct TableGroup {
     pub files: u64,
     /// Small data files.
     pub small_files: u64,
+    /// Bytes that `strategy: adopt` would not copy.
+    #[serde(default)]
+    pub adoptable_bytes: u64,
     /// Partitions that have files.
     pub partitions: u64,
 }
@@ -119,6 +122,7 @@ impl TableGroup {
         self.active += u64::from(table.is_active);
         self.bytes += table.bytes;
         self.files += table.files;
+        self.adoptable_bytes += table.adoptable_bytes;
         self.small_files += table.small_files;
         self.partitions += table.partitions;
     }

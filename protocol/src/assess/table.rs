@@ -75,6 +75,9 @@ pub struct AssessedTable {
     pub files: u64,
     /// Data files below 8 MiB, unless the table has only one file.
     pub small_files: u64,
+    /// Bytes that `strategy: adopt` would not copy.
+    #[serde(default)]
+    pub adoptable_bytes: u64,
     /// Partitions that have files.
     pub partitions: u64,
     /// Rows, if every file counts them.
@@ -135,6 +138,7 @@ impl AssessedTable {
             bytes: 0,
             files: 0,
             small_files: 0,
+            adoptable_bytes: 0,
             partitions: 0,
             rows: None,
             last_write_millis: None,
@@ -166,6 +170,7 @@ impl AssessedTable {
             batches: planned
                 .as_ref()
                 .map_or(0, |plan| plan.stages.iter().map(|stage| stage.batches.len() as u64).sum::<u64>().max(1)),
+            adoptable_bytes: planned.as_ref().map_or(0, |plan| crate::planner::adoption::saving(plan, inspection)),
             problem: planned.err(),
             format: inspection.format.as_ref().map(|format| format.name().to_owned()),
             location: inspection.location.clone(),

@@ -46,7 +46,9 @@ fn a_table_is_active_until_it_has_missed_two_of_its_writes_or_a_week() {
 
 #[test]
 fn views_come_after_their_tables_and_shared_folders_last() {
-    let view = |name: &str, reads: &[&str]| table(name, &[], json!({ "viewReads": reads }));
+    let view = |name: &str, reads: &[&str]| {
+        table(name, &[], json!({ "view": { "query": "", "database": "a", "columns": [], "reads": reads } }))
+    };
     let assessment = assessed(vec![
         table("a.old", &[400 * DAY], Value::Null),
         table("a.old_too", &[400 * DAY], Value::Null),

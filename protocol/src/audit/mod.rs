@@ -62,6 +62,7 @@ actions! {
     /** Anomalies were marked as expected. */ AnomalyExpected = "anomaly_expected",
     /** They are raised again. */ AnomalyUnexpected = "anomaly_unexpected",
     /** The scan of a repository was recorded, or forgotten. */ ConsumersReported = "consumers_reported",
+    /** Adopted files were to be copied. */ Detached = "detached",
 }
 
 /// One change, and who made it.

@@ -86,6 +86,14 @@ impl TableIndex {
         self.groups.iter().flat_map(|group| &group.files)
     }
 
+    /// Whether a data file is one of the source's, which the table has adopted.
+    #[must_use]
+    pub fn is_shared(&self, file: &TargetFile) -> bool {
+        let path = |location: &'_ str| location.split_once("://").map_or(location, |(_, path)| path).to_owned();
+        let is_adopting = self.rules.strategy.kind == crate::plan::StrategyKind::Adopt;
+        is_adopting && !path(&file.location).starts_with(&format!("{}/", path(&self.rules.target.location)))
+    }
+
     /// The groups with these ids.
     pub fn groups_of(&self, ids: &[GroupId]) -> impl Iterator<Item = &FileGroup> + use<'_> {
         let ids: BTreeSet<GroupId> = ids.iter().copied().collect();
@@ -180,6 +188,6 @@ fn target_file(file: &StagedFile) -> TargetFile {
         rows: file.rows,
         bytes: file.bytes,
         partition,
-        content: Some(file.content),
+        content: file.adopted.is_none().then_some(file.content),
     }
 }

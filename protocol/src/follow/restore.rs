@@ -312,6 +312,7 @@ pub(super) fn exchanged(
         bytes: file.bytes,
         content: file.content.unwrap_or_default(),
         partition: serde_json::from_str(&file.partition).unwrap_or_default(),
+        adopted: None,
     });
     let staged: Vec<StagedFile> = staged.collect();
     if defects::is(Defect::RollbackKeepsFiles) && !staged.is_empty() {

@@ -58,6 +58,7 @@ pub fn retirement(index: &TableIndex, listing: &SourceListing, name: &TableName,
         bytes,
         drop,
         commands,
+        shared_files: 0,
         retired_at: None,
         is_dropped: false,
     }

@@ -52,7 +52,7 @@ pub(super) fn of(plan: &Plan) -> Plan {
         script: String::new(),
         policy: plan.policy.clone(),
         target: plan.target.clone(),
-        strategy: plan.strategy.clone(),
+        strategy: crate::plan::Strategy { adopting_batches: 0, ..plan.strategy.clone() },
         rules: plan.rules.clone(),
         undo: plan.undo.clone(),
         masking: plan.masking.clone(),

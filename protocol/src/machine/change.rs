@@ -167,7 +167,15 @@ impl FileDelta {
             let partition = serde_json::from_str(&file.partition)
                 .map_err(|error| format!("the partition of {}: {error}", file.location))?;
             let (location, content) = (file.location.clone(), file.content.unwrap_or_default());
-            Ok(StagedFile { location, kind: StagedKind::Data, rows: file.rows, bytes: file.bytes, content, partition })
+            Ok(StagedFile {
+                location,
+                kind: StagedKind::Data,
+                rows: file.rows,
+                bytes: file.bytes,
+                content,
+                partition,
+                adopted: None,
+            })
         });
         Ok(Self { added: restored.collect::<Result<_, String>>()?, removed })
     }

@@ -7,7 +7,7 @@ use crate::follow::{FileId, Partition, coupling};
 use crate::hash::Hash256;
 use crate::inspection::SourceFormat;
 use crate::ledger::entry::{BatchTotals, KeptBatch};
-use crate::plan::{Batch, BatchInput, Plan, PlanTarget, PlannedChecks};
+use crate::plan::{Batch, BatchInput, Plan, PlanTarget, PlannedChecks, StrategyKind};
 
 /// Cuts `plan` again so that its last stage ends with the batches of `earlier` that are still right, and returns those.
 /// `results` are of the earlier plan's last stage.
@@ -72,6 +72,7 @@ fn does_the_same(plan: &Plan, earlier: &Plan) -> bool {
         == (&before.columns, &before.location, &earlier.rules, earlier.dialect)
         && plan.without_rounds().or(earlier.without_rounds()).is_none()
         && plan.masking == earlier.masking
+        && ![plan.strategy.kind, earlier.strategy.kind].contains(&StrategyKind::Adopt)
         && (plan.anomalies.is_none_or(|planned| !planned.pauses) || earlier.anomalies.is_some())
         && plan.follow.is_some() == earlier.follow.is_some()
         && target(plan) == target(earlier)

@@ -3,6 +3,7 @@
 //! In: [`Policy`], [`Inspection`]. Out: [`Planned`]. Pure: the same input gives the same plan, byte for byte.
 //! Not here: inspecting (the engine), estimates of time (`machine::outcome`), approval.
 
+pub mod adoption;
 pub mod carry;
 mod columns;
 mod conversion;
@@ -212,6 +213,12 @@ pub fn plan(
         plan.undo =
             format!("skein rollback {dataset} commits the reverse of this change to {target}; other commits stay");
     }
+    if policy.spec.strategy == policy::Strategy::Adopt
+        && let Err(problem) = adoption::adopt(&mut plan, inspection)
+    {
+        let (problems, notes) = (vec![problem.of(dataset)], plan.notes);
+        return Planned::Refused(Refusal { dataset: dataset.clone(), target: Some(target.clone()), problems, notes });
+    }
     plan.anomalies = crate::anomaly::planned(policy, &plan, false);
     note_kind(&mut plan, policy);
     // A plan without expressions names no dialect, so that it has the form of every release.
@@ -309,7 +316,7 @@ fn strategy(policy: &Policy, inspection: &Inspection, columns: &Columns, has_rul
                 0,
                 format!("{} tables become one ({})", names.len(), crate::shown::shortened(&names.join(", "), 400)),
             );
-            Ok(Strategy { kind: StrategyKind::Merge, reason: reasons.join(", ") })
+            Ok(Strategy::new(StrategyKind::Merge, reasons.join(", ")))
         }
         policy::Strategy::Copy if !copies => Err(Problem::new(
             Code::RuleInapplicable,
@@ -318,13 +325,13 @@ fn strategy(policy: &Policy, inspection: &Inspection, columns: &Columns, has_rul
             "remove these rules or choose the strategy auto",
         )),
         policy::Strategy::Transform if copies => {
-            Ok(Strategy { kind: StrategyKind::Transform, reason: "the policy asks for it".to_owned() })
+            Ok(Strategy::new(StrategyKind::Transform, "the policy asks for it".to_owned()))
         }
-        _ if copies => Ok(Strategy {
-            kind: StrategyKind::Copy,
-            reason: "no rule changes or removes anything; rows go as they are into new files".to_owned(),
-        }),
-        _ => Ok(Strategy { kind: StrategyKind::Transform, reason: reasons.join(", ") }),
+        _ if copies => Ok(Strategy::new(
+            StrategyKind::Copy,
+            "no rule changes or removes anything; rows go as they are into new files".to_owned(),
+        )),
+        _ => Ok(Strategy::new(StrategyKind::Transform, reasons.join(", "))),
     }
 }
 

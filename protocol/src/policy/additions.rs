@@ -49,6 +49,7 @@ impl Policy {
             ("rejects", spec.rejects.is_some()),
             ("examples", !spec.examples.is_empty()),
             ("strategy: merge", spec.strategy == super::Strategy::Merge),
+            ("strategy: adopt", spec.strategy == super::Strategy::Adopt),
             ("target.ifExists", spec.target.if_exists.is_some()),
             ("validate.rows", !spec.validate.rows.is_empty()),
         ];

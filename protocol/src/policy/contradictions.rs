@@ -326,8 +326,14 @@ impl Finder<'_> {
 
     fn strategy(&mut self) {
         let spec = &self.policy.spec;
-        if spec.strategy != Strategy::Copy {
-            return;
+        let name = match spec.strategy {
+            Strategy::Copy => "copy",
+            Strategy::Adopt => "adopt",
+            _ => return,
+        };
+        if spec.strategy == Strategy::Adopt && spec.follow.is_some() {
+            let message = "a writer that overwrites a partition would delete files that the adopted table reads";
+            self.say(Path::of("spec.follow"), message, Some("leave the strategy out, so that the table is copied"));
         }
         let rows =
             [("filter", spec.filter.is_some()), ("clean", !spec.clean.is_empty()), ("rejects", spec.rejects.is_some())];
@@ -338,7 +344,7 @@ impl Finder<'_> {
         against.extend((spec.schema.types.char == CharRule::Trim).then(|| "`schema.types.char`".to_owned()));
         if !against.is_empty() {
             let message =
-                format!("`copy` leaves rows and values as they are, and {} would change them", against.join(", "));
+                format!("`{name}` leaves rows and values as they are, and {} would change them", against.join(", "));
             self.say(Path::of("spec.strategy"), message, Some("leave the strategy out, or take the rules out"));
         }
     }

@@ -164,6 +164,8 @@ choice! {
         Transform = "transform",
         /** All selected tables with the same target name become one table. */
         Merge = "merge",
+        /** Parquet files become the table's where they are, with proof. `auto` never chooses it. */
+        Adopt = "adopt",
     } default Auto
 }
 

@@ -178,6 +178,7 @@ impl Warehouse {
         };
         Inspection {
             view: None,
+            adoption: Default::default(),
             dataset: migration.dataset.clone(),
             connection: "legacy".into(),
             location: format!("/warehouse/{}.db/{}", migration.dataset.database, migration.dataset.table),
@@ -237,6 +238,7 @@ impl Warehouse {
         let files = match evidence.found.rows {
             0 => Vec::new(),
             rows => vec![StagedFile {
+                adopted: None,
                 location: String::new(),
                 kind: StagedKind::Data,
                 rows,

@@ -29,7 +29,7 @@ const FORWARDED: { method: 'get' | 'post'; path: RegExp; permission: BasicPermis
   { method: 'get', path: /^\/connections(\/[\w-]+\/tables)?$/, permission: skeinApplyPermission, slow: true },
   { method: 'post', path: /^\/connections\/[\w-]+\/assessment$/, permission: skeinApplyPermission, slow: true },
   { method: 'post', path: /^\/actions\/preview$/, permission: skeinReadPermission },
-  { method: 'post', path: /^\/(actions|sync|verify|revert|retire)$/, permission: skeinOperatePermission },
+  { method: 'post', path: /^\/(actions|sync|verify|revert|retire|detach)$/, permission: skeinOperatePermission },
   { method: 'get', path: /^\/(reports|cutovers\/\d+)$/, permission: skeinReadPermission, slow: true },
   {
     method: 'post',

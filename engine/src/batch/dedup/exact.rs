@@ -6,7 +6,7 @@
 //!
 //! A row is found by its `row128`, an XXH3-128 of an injective encoding. Whether it equals the row that was found is then
 //! looked up in the rows themselves while these are in memory: the rows of a partition are held until half of the
-//! batch's memory is taken. Beyond that, equal 128-bit hashes alone decide: among 10^9 rows that no adversary made, two
+//! batch's memory, or 48 MiB, is taken. Beyond that, equal 128-bit hashes alone decide: among 10^9 rows that no adversary made, two
 //! different ones share a hash with a chance of about 10^-21. How many rows were compared in which way is
 //! part of the evidence. Two unequal rows with one hash, should they ever be met, stop the batch: no row is dropped for them.
 
@@ -25,6 +25,8 @@ use crate::failure::internal;
 
 /// Part of a batch's memory that held rows may take.
 const HELD_SHARE: usize = 2;
+/// Most bytes of held rows, whatever memory there is.
+const MAX_HELD_BYTES: usize = 48 << 20;
 /// Rows whose places in the set are fetched before any of them is entered: the set is larger than a processor's cache, and
 /// fetches that do not wait for each other overlap.
 const FETCHED_TOGETHER: usize = 64;
@@ -63,7 +65,7 @@ impl Duplicates {
             held: Vec::new(),
             held_from: Vec::new(),
             held_bytes: 0,
-            held_most: work.memory() / HELD_SHARE,
+            held_most: (work.memory() / HELD_SHARE).min(MAX_HELD_BYTES),
             repeated: Vec::new(),
             comparer,
             compared: 0,

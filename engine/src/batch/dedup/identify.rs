@@ -22,6 +22,8 @@ use crate::dictionaries::TextForm;
 use crate::failure::internal;
 use crate::transform::unbroken;
 
+/// Most bytes of waiting identities, whatever memory there is.
+const MAX_WAITING_BYTES: usize = 16 << 20;
 /// Part of a batch's memory that waiting identities may take before they are written.
 const WAITING_SHARE: usize = 4;
 
@@ -142,7 +144,7 @@ impl<'a> Identifier<'a> {
             self.ranges[range as usize].0.push(row128, place.file, place.row + row as u64, key);
         }
         self.waiting = self.ranges.iter().map(|(waiting, _)| waiting.bytes()).sum();
-        if self.waiting > self.work.memory() / WAITING_SHARE {
+        if self.waiting > (self.work.memory() / WAITING_SHARE).min(MAX_WAITING_BYTES) {
             self.flush()?;
         }
         Ok(())

@@ -68,7 +68,15 @@ impl ScratchWriter {
         let sink = sink.map_err(|error| of_error("writing a scratch file", &self.place, &error, Code::Internal))?;
         let (bytes, content) = sink.finish().map_err(|error| of_io("writing a scratch file", &self.place, &error))?;
         Counters::add(&work.counters.bytes_written, bytes);
-        Ok(StagedFile { location: self.place, kind, rows: self.rows, bytes, content, partition: Vec::new() })
+        Ok(StagedFile {
+            location: self.place,
+            kind,
+            rows: self.rows,
+            bytes,
+            content,
+            partition: Vec::new(),
+            adopted: None,
+        })
     }
 }
 

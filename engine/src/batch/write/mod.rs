@@ -3,6 +3,7 @@
 //! In: source files, and duplicate rows from a stage before. Out: staged data files and the batch's evidence. Holds: which
 //! sums are computed once because they are the same. Not here: the pass (`rows`), files (`sink`), reading (`read_back`).
 
+mod adopt;
 mod expected;
 mod extremes;
 mod layout;
@@ -47,13 +48,18 @@ pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
     if work.plan().reads_target(work.batch()?) {
         return rewrite(work);
     }
+    let unadopted = match work.adopts().then(|| adopt::adopt(work)).transpose()? {
+        Some(Ok(result)) => return Ok(result),
+        other => other.and_then(Result::err),
+    };
     let Written { files, unsynced, passed, expected, partitions, rejects, profiles } = write_files(work)?;
     let verify = || unsynced.sync_during(|| prove(work, &files, passed, expected));
     let (evidence, synced) = Counters::time(&work.counters.verify_micros, verify);
     if let Err(error) = synced {
         return Err(of_io("writing data files", &work.path(0)?, &error));
     }
-    let (evidence, sums) = evidence?;
+    let (mut evidence, sums) = evidence?;
+    evidence.rules.extend(unadopted);
     let share = |(file, partition): (&StagedFile, Partition)| FileShare { partition, sum: sums[&file.location] };
     let follow = work.plan().follow.as_ref().map(|_| files.iter().zip(partitions).map(share).collect());
     Ok(BatchResult { files, evidence, follow, rejects, profiles, ..BatchResult::default() })
@@ -134,7 +140,7 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
 pub(super) fn prove(
     work: &Work<'_>,
     files: &[StagedFile],
-    passed: RowPassTotals<'_>,
+    mut passed: RowPassTotals<'_>,
     expected: Expected,
 ) -> Result<(BatchEvidence, BTreeMap<String, Sum128>), Failure> {
     let plan = work.plan();
@@ -143,14 +149,13 @@ pub(super) fn prove(
     let exact = plan.rules.iter().find(|rule| rule.rule == Rule::DropExactDuplicates);
     // Over several batches, equal rows may be in different ones: the resolving stage has the check then.
     let exact = exact.filter(|_| work.request.batch.stage.0 == 0 && summed && layout.target_tells_source_apart());
-    let found = if summed || plan.checks.nulls || plan.checks.min_max {
+    let mut found = if summed || plan.checks.nulls || plan.checks.min_max {
         read_back::read_back(work, files, &layout, summed, exact.is_some())?
     } else {
         read_back::count(work, files, &expected)?
     };
-    let mut rules = passed.checks;
     if let (Some(rule), Some(distinct)) = (exact, found.distinct) {
-        rules.push(RuleCheck {
+        passed.checks.push(RuleCheck {
             rule: rule.id.clone(),
             checked: format!(
                 "each of {} rows in the files is different from all others of its partition",
@@ -162,7 +167,17 @@ pub(super) fn prove(
     }
     let differs = summed && (expected.rows != found.rows || expected.lossless != found.lossless);
     let first_difference = if differs { read_back::first_difference(work, files, &layout)? } else { None };
-    let evidence = BatchEvidence {
+    let sums = std::mem::take(&mut found.file_sums);
+    Ok((evidence(work, passed, (&expected, found), first_difference)?, sums))
+}
+
+fn evidence(
+    work: &Work<'_>,
+    passed: RowPassTotals<'_>,
+    (expected, found): (&Expected, Found<'_>),
+    first_difference: Option<skein_model::evidence::Difference>,
+) -> Result<BatchEvidence, Failure> {
+    Ok(BatchEvidence {
         footer_rows: passed.footer_rows,
         source: passed.source,
         removed: passed.removed,
@@ -171,16 +186,15 @@ pub(super) fn prove(
         lossless_target: found.lossless,
         expected: expected.rows,
         found: found.rows,
-        columns: columns(work, &expected, &found, &passed.readings)
+        columns: columns(work, expected, &found, &passed.readings)
             .map_err(|error| internal("comparing columns", error.to_string()))?,
         spark: passed.spark,
         sources: passed.sources,
-        rules,
+        rules: passed.checks,
         first_difference,
-        summed,
+        summed: is_summed(work),
         witness: passed.witness.zip(found.witness).map(|(source, table)| source.join(table)),
-    };
-    Ok((evidence, found.file_sums))
+    })
 }
 
 fn columns(

@@ -68,9 +68,11 @@ pub(crate) fn read_back<'a>(
     let mut told_apart: Vec<u128> = Vec::new();
     let evolved = EvolvedHasher::new(&schema, &plan.target.field_ids()).map_err(|error| refused(work, error))?;
     let mut evolved = Some(evolved).filter(EvolvedHasher::has_added);
+    let ahead = work.files.reading(ordered.iter().map(|file| file.location.clone()));
+    let reading = Work { files: &ahead, ..*work };
     for (at, file) in ordered.iter().enumerate() {
         let (before, mut own) = (found.rows.sum.0, RowSum::default());
-        for batch in Reading::at(work, &file.location)? {
+        for batch in Reading::at(&reading, &file.location)? {
             let batch = batch?;
             let rows = batch.num_rows();
             found.columns.add(batch.columns()).map_err(|error| internal("looking at columns", error.to_string()))?;

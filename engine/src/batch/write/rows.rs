@@ -85,6 +85,7 @@ pub(crate) struct RowPassTotals<'a> {
     pub(crate) witness: Option<WitnessRows<'a>>,
     pub(crate) checks: Vec<RuleCheck>,
     pub(crate) readings: Readings,
+    pub(crate) misread: Option<u32>,
     pub(crate) sources: Vec<SourceEvidence>,
 }
 
@@ -351,6 +352,7 @@ impl<'a> RowPass<'a> {
             witness: self.witness,
             checks,
             readings: sources.readings,
+            misread: sources.misread,
         }
     }
 }

@@ -151,6 +151,7 @@ impl<'a> Sink<'a> {
     /// Ends all files; those that have rows, in the order of their numbers. They can be read, but are not durable yet.
     pub(crate) fn finish(mut self) -> Result<(Vec<StagedFile>, Unsynced), Failure> {
         self.close_all()?;
+        self.unsynced.await_uploads().map_err(|error| of_io("writing a data file", &self.target.location, &error))?;
         self.done.sort_by_key(|(number, _)| *number);
         Ok((self.done.into_iter().map(|(_, file)| file).collect(), self.unsynced))
     }
@@ -250,8 +251,10 @@ impl<'a> Sink<'a> {
             sink.finish_into(&mut self.unsynced).map_err(|error| of_io("writing a data file", &place, &error))?;
         Counters::add(&self.work.counters.rows_written, rows);
         Counters::add(&self.work.counters.bytes_written, bytes);
-        self.done
-            .push((number, StagedFile { location: place, kind: StagedKind::Data, rows, bytes, content, partition }));
+        self.done.push((
+            number,
+            StagedFile { location: place, kind: StagedKind::Data, rows, bytes, content, partition, adopted: None },
+        ));
         Ok(())
     }
 }

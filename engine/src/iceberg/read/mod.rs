@@ -237,7 +237,7 @@ fn compare_files(
             differences.add(format!("{}: the ledger has it twice", file.location));
         }
     }
-    let mut compared = 0;
+    let mut compared = Vec::new();
     for listed in contents.files() {
         let Some(file) = recorded.remove(&listed.location) else {
             differences.add(format!(
@@ -252,17 +252,20 @@ fn compare_files(
             let expected = format!("{} bytes, {} rows, partition {partition:?}", file.bytes, file.rows);
             differences.add(format!("{}: the manifests say {found}; the ledger says {expected}", listed.location));
         }
-        compared += 1;
-        if let Some(sentence) = compare_with_disk(from, file, request.plan.checks.final_checksum)? {
-            differences.add(sentence);
-        }
+        compared.push(file);
+    }
+    // Adopted files are compared with the plan when the source is listed again.
+    let written: Vec<&StagedFile> = compared.iter().copied().filter(|file| file.adopted.is_none()).collect();
+    let compare = |file: &&StagedFile| compare_with_disk(from, file, request.plan.checks.final_checksum);
+    for sentence in crate::files::side_by_side(&request.plan.target.location, &written, compare) {
+        sentence?.into_iter().for_each(|sentence| differences.add(sentence));
     }
     let mut missing: Vec<&StagedFile> = recorded.into_values().collect();
     missing.sort_by(|one, other| one.location.cmp(&other.location));
     missing
         .iter()
         .for_each(|file| differences.add(format!("{}: the ledger has it, the manifests do not", file.location)));
-    Ok(compared)
+    Ok(compared.len() as u64)
 }
 
 fn compare_with_disk(from: &Files, file: &StagedFile, content: bool) -> Result<Option<String>, Failure> {

@@ -2,7 +2,8 @@
 //!
 //! In: a metadata location. Out: batches over the table's columns. Holds: [`Scan`]. Not here: filters, SQL.
 //!
-//! Columns are found by their field ids, as Iceberg demands, whatever they are called in the files. Reading blocks.
+//! Columns are found by their field ids, as Iceberg demands, whatever they are called in the files; those of
+//! adopted files by the name mapping. Reading blocks.
 
 use std::sync::Arc;
 use std::vec::IntoIter;
@@ -17,6 +18,7 @@ use parquet::schema::types::SchemaDescriptor;
 use skein_model::data_plane::Failure;
 use skein_model::problem::Code;
 
+use super::super::adopted::NameMapping;
 use super::super::schema::plan_type;
 use super::Contents;
 use crate::failure;
@@ -32,6 +34,7 @@ pub struct Scan {
     from: Files,
     schema: SchemaRef,
     ids: Vec<i32>,
+    mapping: Option<NameMapping>,
     files: IntoIter<String>,
     current: Option<Opened>,
     failed: bool,
@@ -43,6 +46,8 @@ struct Opened {
     reader: ParquetRecordBatchReader,
     /// For each column of the scan its position in the reader's batches.
     positions: Vec<Option<usize>>,
+    /// For each column that the file lacks, one row with its value, unless that is null.
+    constants: Vec<Option<ArrayRef>>,
 }
 
 impl Scan {
@@ -85,6 +90,7 @@ impl Scan {
             from: from.clone(),
             schema,
             ids: chosen.iter().map(|field| field.id).collect(),
+            mapping: NameMapping::of(metadata),
             files: files.into_iter(),
             current: None,
             failed: false,
@@ -102,7 +108,7 @@ impl Scan {
             if let Some(opened) = &mut self.current {
                 if let Some(batch) = opened.reader.next() {
                     let batch = batch.map_err(|error| unreadable(&opened.location, &error))?;
-                    return arrange(&self.schema, &opened.positions, &batch)
+                    return arrange(&self.schema, opened, &batch)
                         .map(Some)
                         .map_err(|error| unreadable(&opened.location, &error));
                 }
@@ -113,11 +119,24 @@ impl Scan {
         }
     }
 
-    fn opened(&self, location: String) -> Result<Opened, Failure> {
+    fn opened(&mut self, location: String) -> Result<Opened, Failure> {
         let file =
             self.from.open(&location).map_err(|error| failure::of_io("reading a staged file", &location, &error))?;
-        let builder = ParquetRecordBatchReaderBuilder::try_new(file).map_err(|error| unreadable(&location, &error))?;
-        let roots = roots(builder.parquet_schema(), &self.ids);
+        let builder = ParquetRecordBatchReaderBuilder::try_new_with_options(
+            file,
+            parquet::arrow::arrow_reader::ArrowReaderOptions::new().with_skip_arrow_metadata(self.mapping.is_some()),
+        )
+        .map_err(|error| unreadable(&location, &error))?;
+        let (mut roots, mut constants) = (roots(builder.parquet_schema(), &self.ids), vec![None; self.ids.len()]);
+        let stored = builder.parquet_schema().root_schema().get_fields();
+        if let Some(mapping) =
+            self.mapping.as_mut().filter(|_| !stored.iter().any(|column| column.get_basic_info().has_id()))
+        {
+            for (at, (id, field)) in self.ids.iter().zip(self.schema.fields()).enumerate() {
+                roots[at] = stored.iter().position(|column| mapping.is_called(*id, column.name()));
+                constants[at] = mapping.constant(&self.from, &location, (*id, field.data_type()))?;
+            }
+        }
         let mask = ProjectionMask::roots(builder.parquet_schema(), roots.iter().flatten().copied());
         let reader = builder
             .with_projection(mask)
@@ -128,7 +147,7 @@ impl Scan {
         let mut order: Vec<usize> = roots.iter().flatten().copied().collect();
         order.sort_unstable();
         let positions = roots.iter().map(|root| root.and_then(|root| order.binary_search(&root).ok())).collect();
-        Ok(Opened { location, reader, positions })
+        Ok(Opened { location, reader, positions, constants })
     }
 }
 
@@ -155,20 +174,26 @@ fn roots(file: &SchemaDescriptor, ids: &[i32]) -> Vec<Option<usize>> {
         .collect()
 }
 
-/// A batch over the scan's columns; a column that the file does not have is null.
+/// A batch over the scan's columns; a column that the file does not have is its constant.
 fn arrange(
     schema: &SchemaRef,
-    positions: &[Option<usize>],
+    Opened { positions, constants, .. }: &Opened,
     batch: &RecordBatch,
 ) -> Result<RecordBatch, arrow::error::ArrowError> {
-    let columns = schema.fields().iter().zip(positions).map(|(field, position)| match position {
-        Some(position) if batch.column(*position).data_type() == field.data_type() => {
-            Ok(batch.column(*position).clone())
-        }
-        // The same values: only the labels of nested fields and the spelling of UTC differ.
-        Some(position) => cast(batch.column(*position), field.data_type()),
-        None => Ok(new_null_array(field.data_type(), batch.num_rows())),
-    });
+    let columns =
+        schema.fields().iter().zip(positions).zip(constants).map(|((field, position), constant)| match position {
+            Some(position) if batch.column(*position).data_type() == field.data_type() => {
+                Ok(batch.column(*position).clone())
+            }
+            // The same values: only the labels of nested fields and the spelling of UTC differ.
+            Some(position) => cast(batch.column(*position), field.data_type()),
+            None => match constant {
+                Some(value) => {
+                    arrow::compute::take(value, &arrow::array::UInt32Array::from(vec![0; batch.num_rows()]), None)
+                }
+                None => Ok(new_null_array(field.data_type(), batch.num_rows())),
+            },
+        });
     let columns: Vec<ArrayRef> = columns.collect::<Result<_, _>>()?;
     let options = arrow::array::RecordBatchOptions::new().with_row_count(Some(batch.num_rows()));
     RecordBatch::try_new_with_options(schema.clone(), columns, &options)

@@ -140,7 +140,8 @@ pub(super) fn write_metadata_files(files: &Files, set: &[(String, Vec<u8>)]) -> 
 }
 
 pub(super) fn entries(files: &Files, shape: &TableShape, chunk: &[StagedFile]) -> Result<Vec<Entry>, Failure> {
-    chunk.iter().map(|file| entry(files, shape, file)).collect()
+    let opened = chunk.iter().find(|file| file.adopted.is_none()).map_or("", |file| &file.location);
+    crate::files::side_by_side(opened, chunk, |file| entry(files, shape, file)).into_iter().collect()
 }
 
 pub(super) fn write_manifest(
@@ -165,7 +166,21 @@ fn entry(files: &Files, shape: &TableShape, file: &StagedFile) -> Result<Entry, 
         return Err(failure::internal("staging a table", format!("{} holds no rows of the target", file.location)));
     }
     let place = table_place(&file.location)?;
-    let opened = files.open(&place).map_err(|error| match error.kind() {
+    let statistics = match &file.adopted {
+        Some(columns) => super::adopted::statistics(file.rows, columns),
+        None => of_footer(files, shape, file, &place)?,
+    };
+    let (location, partition) = (files.published(&place), partition_of(shape, file)?);
+    Ok(Entry { location, bytes: file.bytes, partition, statistics, history: None })
+}
+
+fn of_footer(
+    files: &Files,
+    shape: &TableShape,
+    file: &StagedFile,
+    place: &str,
+) -> Result<statistics::FileStatistics, Failure> {
+    let opened = files.open(place).map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => changed(file, "it is missing"),
         _ => failure::of_io("looking at a staged file", &file.location, &error),
     })?;
@@ -178,13 +193,7 @@ fn entry(files: &Files, shape: &TableShape, file: &StagedFile) -> Result<Entry, 
     if statistics.rows != file.rows {
         return Err(changed(file, &format!("it has {} rows instead of {}", statistics.rows, file.rows)));
     }
-    Ok(Entry {
-        location: files.published(&place),
-        bytes: file.bytes,
-        partition: partition_of(shape, file)?,
-        statistics,
-        history: None,
-    })
+    Ok(statistics)
 }
 
 /// The partition of a staged file as values.

@@ -99,6 +99,13 @@ pub(crate) struct TableDescription {
 }
 
 impl TableDescription {
+    /// Whether dropping it deletes its files.
+    pub(crate) fn owns_files(&self) -> bool {
+        let purges =
+            self.properties.get("external.table.purge").is_some_and(|value| value.eq_ignore_ascii_case("true"));
+        purges || self.kind.to_ascii_uppercase().contains("MANAGED")
+    }
+
     /// The same columns in a partition's own format. Statistics are the whole table's, so there are none.
     pub(super) fn with_format(&self, own: &OwnFormat) -> Self {
         let mut properties = metastore::without_statistics(&self.properties);

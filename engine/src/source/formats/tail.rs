@@ -28,13 +28,15 @@ pub(crate) struct Tail {
     pub(crate) avro: Option<Arc<avro_schema::Type>>,
     /// Whether it holds the events of a transactional table; the columns are those of their rows then.
     pub(crate) events: bool,
+    /// Why no Iceberg table can have this Parquet file, whatever its columns are.
+    pub(crate) unadoptable: Option<&'static str>,
 }
 
 impl Tail {
     /// A file of these parts.
     pub(crate) fn of_groups(row_groups: Vec<u64>, schema: Arc<FileSchema>, calendar: WriterCalendar) -> Self {
         let rows = row_groups.iter().fold(0_u64, |sum, rows| sum.saturating_add(*rows));
-        Self { rows, row_groups, schema, calendar, avro: None, events: false }
+        Self { rows, row_groups, schema, calendar, avro: None, events: false, unadoptable: None }
     }
 
     /// The same, if the file holds `events` exactly where they are expected. Hive writes empty buckets as plain files.

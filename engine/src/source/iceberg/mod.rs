@@ -142,6 +142,7 @@ impl IcebergSource {
             partitioning: Vec::new(),
             documentation: Default::default(),
             view: None,
+            adoption: Default::default(),
             absent_columns: Default::default(),
             problems: Vec::new(),
             notes: Vec::new(),

@@ -52,6 +52,7 @@ pub(super) struct Seen {
     pub(super) other_formats: Vec<OtherFormat>,
     pub(super) documentation: Documentation,
     pub(super) absent_columns: BTreeMap<String, Vec<u32>>,
+    pub(super) misread: BTreeMap<String, Vec<skein_model::follow::Partition>>,
 }
 
 impl Seen {
@@ -66,6 +67,7 @@ impl Seen {
             other_formats: Vec::new(),
             documentation: Documentation::default(),
             absent_columns: BTreeMap::new(),
+            misread: BTreeMap::new(),
         }
     }
 }
@@ -350,6 +352,8 @@ impl Inspector<'_> {
         for column in unreadable.into_iter().filter(|_| tails.known.len() == listing.files.len()) {
             self.expect_only_nulls(&column, &planned, &columns, listing, &seen.files, findings);
         }
+        seen.misread =
+            columns::adoption::misread(Some(&planned), (&columns, keys), &seen.files, tails.by_file(listing));
         seen.format = Some(planned);
         metastore::compare_statistics(table, seen.files.iter().map(|file| file.rows), findings);
         Some(columns)
@@ -481,6 +485,12 @@ impl Inspector<'_> {
         });
         seen.files = tails.files(&listing);
         seen.absent_columns = tails.absent(columns.iter().map(|(name, _)| name.as_str()));
+        seen.misread = columns::adoption::misread(
+            seen.format.as_ref(),
+            (&columns, &listing.keys),
+            &seen.files,
+            tails.by_file(&listing),
+        );
         seen.columns = with_partitions(columns, keys);
     }
 }

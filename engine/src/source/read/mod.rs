@@ -2,7 +2,7 @@
 //!
 //! In: a plan, one of its files. Out: [`InputReader`], a blocking iterator of record batches. Not here: rules, sums.
 //!
-//! The file is held against the plan's fingerprint before it is opened and after its last row; an object also whenever some of it
+//! The file is held against the plan's fingerprint before it is opened and after its last row; an object whenever some of it
 //! is fetched.
 
 pub(crate) mod converted;
@@ -66,12 +66,19 @@ pub(super) trait Decode: Send {
 
     /// How the values were read so far, column by column.
     fn unparsable(&self) -> Vec<ColumnReading>;
+
+    /// As [`InputReader::is_as_stored`].
+    fn is_as_stored(&mut self) -> bool {
+        false
+    }
 }
 
 /// Readers of files that name their columns and count their rows: batches are as large as they were told on opening.
 macro_rules! decode {
-    ($reader:ty) => {
+    ($reader:ty $(, $more:item)?) => {
         impl Decode for $reader {
+            $($more)?
+
             fn next_batch(&mut self, _: usize) -> Result<Option<RecordBatch>, DecodeFailure> {
                 <$reader>::next_batch(self)
             }
@@ -87,7 +94,12 @@ macro_rules! decode {
     };
 }
 
-decode!(ParquetReader);
+decode!(
+    ParquetReader,
+    fn is_as_stored(&mut self) -> bool {
+        Self::is_as_stored(self)
+    }
+);
 decode!(OrcReader);
 decode!(AvroReader);
 
@@ -261,11 +273,19 @@ impl InputReader {
         names.zip(self.decoder.unparsable()).collect()
     }
 
+    /// Whether every value since the first call of this is as a Parquet file stores it.
+    pub(crate) fn is_as_stored(&mut self) -> bool {
+        self.decoder.is_as_stored()
+    }
+
     fn read(&mut self) -> Result<Option<RecordBatch>, Failure> {
         let batch = guarded(|| self.decoder.next_batch(self.batch_rows))
             .map_err(|failure| decode_failure(failure, &self.places, &self.path, &self.file, &self.dataset))?;
         let Some(batch) = batch else {
-            verify(&self.places, &self.path, &self.file, &self.dataset)?;
+            // Each request for an object names its entity tag, which HDFS and disks lack.
+            if super::location::places::object(&self.path).is_none() || self.file.version.is_empty() {
+                verify(&self.places, &self.path, &self.file, &self.dataset)?;
+            }
             return Ok(None);
         };
         self.with_partitions(&batch).map(Some)

@@ -38,6 +38,8 @@ pub(crate) struct Adapted {
     /// Values that are not shown as the file has them, column by column.
     unparsable: Vec<ColumnReading>,
     odd_days: OddDays,
+    /// Present if values are compared with those that are stored: whether all have been the same so far.
+    pub(crate) is_as_stored: Option<bool>,
 }
 
 impl Adapted {
@@ -78,8 +80,13 @@ impl Adapted {
         });
         let columns_found = adapted.collect::<Result<_, DecodeFailure>>()?;
         let unparsable = vec![ColumnReading::default(); columns.len()];
-        let adapted =
-            Self { schema: source_schema(columns), columns: columns_found, unparsable, odd_days: reading.odd_days };
+        let adapted = Self {
+            schema: source_schema(columns),
+            columns: columns_found,
+            unparsable,
+            odd_days: reading.odd_days,
+            is_as_stored: None,
+        };
         Ok((adapted, positions))
     }
 
@@ -129,8 +136,9 @@ impl Adapted {
             };
             let array =
                 array.map_err(|error| DecodeFailure::Value(format!("column {:?}: {}", column.name, plain(error))))?;
-            if column.found.is_some() {
+            if let Some((position, _)) = &column.found {
                 self.unparsable[index].fitting += values(&array);
+                self.is_as_stored = self.is_as_stored.map(|so_far| so_far && is_same(batch.column(*position), &array));
             }
             arrays.push(array);
         }
@@ -139,6 +147,13 @@ impl Adapted {
         self.odd_days.refuse(&shown)?;
         Ok(shown)
     }
+}
+
+/// Whether the values are the stored ones, perhaps in a wider type or with other labels.
+fn is_same(stored: &ArrayRef, shown: &ArrayRef) -> bool {
+    let strict = arrow::compute::CastOptions { safe: false, ..Default::default() };
+    std::sync::Arc::ptr_eq(stored, shown)
+        || arrow::compute::cast_with_options(stored, shown.data_type(), &strict).is_ok_and(|stored| *stored == **shown)
 }
 
 /// How many values there are; of nested ones, how many parts.

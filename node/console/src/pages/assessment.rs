@@ -147,6 +147,7 @@ fn whole(assessment: &Assessment, own: Option<&str>) -> Markup {
         p.verdict { (number(totals.count(TableStatus::Ready))) " of " (counted(totals.tables - totals.count(TableStatus::View), "table", "tables")) " can be copied as they are." }
         dl.tiles {
             div { dt { "Data" } dd { (bytes(totals.bytes)) small { "in " (counted(totals.partitions, "partition", "partitions")) } } }
+            div { dt { "Can be adopted" } dd { (bytes(totals.adoptable_bytes)) small { "without a copy" } } }
             div { dt { "Files" } dd { (number(totals.files)) small { (number(totals.small_files)) " below 8 MiB" } } }
             div { dt { "Still written" } dd { (number(totals.active)) small { "tables" } } }
         }

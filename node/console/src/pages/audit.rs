@@ -66,6 +66,7 @@ fn badge(action: Action) -> Markup {
         | Action::CutoverRequested => ("runs", "▶"),
         Action::PlansApproved
         | Action::ConsumersReported
+        | Action::Detached
         | Action::CutoverApproved
         | Action::CutoverConfirmed
         | Action::Retired => ("good", "✓"),

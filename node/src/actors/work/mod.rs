@@ -106,6 +106,8 @@ impl Worker {
 
     async fn perform(&self, job: Job) -> Result<End, JobError> {
         let since = self.core.env.clock.monotonic();
+        let _beside_slots =
+            self.is_small(job).then(|| self.core.waiting.enter(self.core.config.small_tables, &self.core));
         // A publication that has its intent reads nothing, and must be finished or rolled back.
         let end = match (job, self.check_access()) {
             (Job::Prepare, Err(failure)) => self.failed(Work::Prepare, &failure).await,
@@ -137,6 +139,21 @@ impl Worker {
             _ => self.core.metrics.work_took(took),
         }
         end
+    }
+
+    /// Whether a job takes a slot although it has little to compute. One that asks a witness gives its slot up by itself.
+    fn is_small(&self, job: Job) -> bool {
+        const SMALL_BYTES: u64 = 4 << 20;
+        let (core, context) = (&self.core, &self.context);
+        let is_small = |state: &skein_protocol::ledger::State| {
+            let migration = state.migration(context.id)?;
+            Some(
+                migration.plan.as_ref()?.bytes <= SMALL_BYTES
+                    && core.policy_of(migration, state)?.spec.validate.witness.is_none(),
+            )
+        };
+        let is_plain = job != Job::Prepare && self.runner.is_none() && !context.has_round && !context.is_change;
+        core.config.small_tables > 0 && is_plain && core.ledger.read(is_small).unwrap_or(false)
     }
 
     /// Refuses work that the connections' rules no longer allow the policy's team.

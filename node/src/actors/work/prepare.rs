@@ -29,7 +29,7 @@ impl Worker {
         let Migration { id, dataset, merged, target, .. } = migration;
         let subject = Subject { id: *id, dataset: dataset.clone(), merged: merged.clone(), target: target.clone() };
         match first::plan(&self.core, policy, (&subject, generation), Some(migration.changed_at)).await? {
-            FirstPlan::Made(planned, approval) => self.planned(migration, planned, approval).await,
+            FirstPlan::Made(planned, approval, _) => self.planned(migration, planned, approval).await,
             FirstPlan::Wait(until, why) => Ok(Entry::Postponed { fence: self.context.fence, until, why }),
         }
     }

@@ -3,7 +3,6 @@
 pub mod assessments;
 pub mod audit;
 pub mod connections;
-pub mod consumers;
 pub mod events;
 pub mod fleet;
 pub(crate) mod messages;

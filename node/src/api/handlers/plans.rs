@@ -173,6 +173,7 @@ pub fn add(totals: &mut PlanTotals, planned: &PlannedDataset) {
             totals.rows += plan.source_rows().unwrap_or_default();
             totals.uncounted += u32::from(plan.source_rows().is_none());
             totals.bytes += plan.source_bytes();
+            totals.adoptable_bytes += planned.adoptable_bytes;
             totals.millis += estimated_millis(plan);
             totals.seconds = totals.millis.div_ceil(1_000);
         }
@@ -185,11 +186,11 @@ async fn plan_one(core: Arc<Core>, policy: Arc<Policy>, generation: Generation, 
     let refused = |failure: Failure| {
         let problems = vec![failure.problem.of(dataset)];
         let refusal = Refusal { dataset: dataset.clone(), target: Some(target.clone()), problems, notes: Vec::new() };
-        PlannedDataset { planned: Planned::Refused(refusal), hash: None, estimated_seconds: 0 }
+        PlannedDataset { planned: Planned::Refused(refusal), hash: None, estimated_seconds: 0, adoptable_bytes: 0 }
     };
     let problem = match first::plan(&core, policy, (&subject, generation), None).await {
-        Ok(FirstPlan::Made(planned, _)) => match core.compute(move || shown(planned)).await {
-            Ok(planned) => return planned,
+        Ok(FirstPlan::Made(planned, _, adoptable_bytes)) => match core.compute(move || shown(planned)).await {
+            Ok(planned) => return PlannedDataset { adoptable_bytes, ..planned },
             Err(error) => ApiError::from(error).into_problem(),
         },
         Ok(FirstPlan::Wait(_, why)) => {
@@ -209,5 +210,5 @@ pub(crate) fn shown(planned: Planned) -> PlannedDataset {
         }
         Planned::Refused(_) => (None, 0),
     };
-    PlannedDataset { planned, hash, estimated_seconds }
+    PlannedDataset { planned, hash, estimated_seconds, adoptable_bytes: 0 }
 }

@@ -8,8 +8,7 @@ use skein_protocol::consumers::{ConsumersReport, Mapping, RewriteQuestion, Rewri
 use skein_protocol::lineage::DataCatalogRow;
 
 use super::{Route, json};
-use crate::api::handlers::consumers;
-use crate::api::handlers::migrations::{anomalies, lineage};
+use crate::api::handlers::migrations::{anomalies, consumers, lineage};
 
 pub(super) fn of_data() -> Vec<Route> {
     vec![

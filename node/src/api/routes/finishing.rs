@@ -58,6 +58,12 @@ pub(super) fn of_finishing() -> Vec<Route> {
             post(tasks::revert),
         ),
         Route::post(
+            "/v1/detach",
+            "Copy the files that adopted tables share with their sources",
+            of_handovers(),
+            post(tasks::detach),
+        ),
+        Route::post(
             "/v1/retire",
             "Retire the sources of tables whose probation is over",
             of_handovers(),

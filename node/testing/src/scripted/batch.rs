@@ -184,6 +184,7 @@ pub(super) fn write_one(
         bytes: rows * ROW_BYTES,
         content: object.content(),
         partition,
+        adopted: None,
     };
     let BatchRequest { plan, run, epoch, attempt, .. } = request;
     let author = Author { migration: plan.migration, run: *run, epoch: *epoch, attempt: *attempt };

@@ -50,6 +50,7 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
         dataset,
         inputs: Default::default(),
         view: None,
+        adoption: Default::default(),
     })
 }
 

@@ -2,6 +2,9 @@
 //!
 //! In: nothing (plain types). Out: [`Inspection`], the input of `planner`. Not here: how it is found (the engine).
 
+mod adoption;
+pub use adoption::{Adoptability, AdoptedColumn};
+
 mod lines;
 mod reading;
 mod records;
@@ -381,6 +384,9 @@ pub struct Inspection {
     /// For a column, the positions of the files that certainly have no value of it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub absent_columns: BTreeMap<String, Vec<u32>>,
+    /// Whether its files can be adopted.
+    #[serde(default)]
+    pub adoption: Adoptability,
     /// Present if it is a view.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub view: Option<ViewDefinition>,

@@ -10,6 +10,7 @@ mod masking;
 pub mod merge;
 pub mod rejects;
 pub mod source_changes;
+mod strategy;
 pub mod trial;
 pub(crate) mod witness_scope;
 
@@ -27,6 +28,7 @@ use crate::problem::{Code, Problem};
 use crate::types::DataType;
 pub use dialect::Dialect;
 pub use masking::Masking;
+pub use strategy::{Strategy, StrategyKind};
 use witness_scope::Witnessed;
 
 /// Version of the plan's document form.
@@ -266,40 +268,6 @@ impl Conversion {
     #[must_use]
     pub fn keeps_sum(&self) -> bool {
         matches!(self, Self::Same | Self::Widen)
-    }
-}
-
-/// The way in which the data is moved.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct Strategy {
-    /// The strategy.
-    pub kind: StrategyKind,
-    /// Why this one.
-    pub reason: String,
-}
-
-/// The ways in which data can be moved.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub enum StrategyKind {
-    /// Every row as it is, in new files.
-    Copy,
-    /// Rows are filtered, cleaned or changed on the way.
-    Transform,
-    /// Several tables become one.
-    Merge,
-}
-
-impl StrategyKind {
-    /// The kind as people write it.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Copy => "copy",
-            Self::Transform => "transform",
-            Self::Merge => "merge",
-        }
     }
 }
 

@@ -34,11 +34,11 @@ pub struct CutoverDecisionRequest {
     pub reason: String,
 }
 
-/// Asks to revert the hand-over of tables, or to retire their sources.
+/// Asks to revert the hand-over of tables, to retire their sources, or to detach them from those.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct HandoverRequest {
-    /// Migrations whose tables are handed over.
+    /// Migrations whose tables are published.
     pub migrations: Vec<MigrationId>,
     /// Why, for the history.
     pub reason: String,
@@ -240,6 +240,9 @@ pub struct Retirement {
     pub drop: Option<String>,
     /// The shell commands that delete its folders.
     pub commands: Vec<String>,
+    /// Files of it that the new table may still read, because it has adopted them. With any, there are no commands.
+    #[serde(default)]
+    pub shared_files: u64,
     /// When it was retired, milliseconds since 1970.
     pub retired_at: Option<u64>,
     /// Whether Skein has dropped its entry.

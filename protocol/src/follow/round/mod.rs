@@ -89,6 +89,18 @@ impl RoundPlanner {
         self.regrouped.added.extend(change.added);
     }
 
+    /// Makes the round replace all files that the table shares with its source. False if there are none.
+    pub fn detach(&mut self) -> bool {
+        let shared = self.index.groups.iter().filter(|group| group.files.iter().any(|file| self.index.is_shared(file)));
+        self.broken = shared.map(|group| group.id).collect();
+        let mut change = GroupChange::default();
+        self.taint(&self.broken, &mut change);
+        // With equal sums, a round would keep the files that it has.
+        change.added.iter_mut().for_each(|group| group.sum = None);
+        self.regroup(change);
+        !self.broken.is_empty()
+    }
+
     /// The partitions that are listed first.
     #[must_use]
     pub fn listing_scope(&self) -> PartitionScope {
@@ -291,10 +303,18 @@ impl RoundPlanner {
 
     fn planned(&self, inspection: &Inspection) -> Result<Box<Plan>, Box<Refusal>> {
         let approved = &self.index.rules;
-        match planner::plan(&self.policy, approved.migration, self.generation, &approved.target.name, inspection) {
+        // A round copies, also into a table that began with adopted files.
+        let mut policy = std::borrow::Cow::Borrowed(&*self.policy);
+        if policy.spec.strategy == crate::policy::Strategy::Adopt {
+            policy.to_mut().spec.strategy = crate::policy::Strategy::Auto;
+        }
+        match planner::plan(&policy, approved.migration, self.generation, &approved.target.name, inspection) {
             Planned::Refused(refusal) => Err(Box::new(refusal)),
             Planned::Ready(mut plan) => {
                 plan.target.connection = approved.target.connection.clone();
+                if approved.strategy.kind == crate::plan::StrategyKind::Adopt {
+                    plan.strategy = approved.strategy.clone();
+                }
                 Ok(plan)
             }
         }

@@ -308,6 +308,7 @@ fn of_finishing(chance: &mut Random, state: &State) -> Option<Entry> {
     let published: Vec<&Migration> = state.migrations().values().filter(|one| one.is_published()).collect();
     let table = *published.get(chance.below(published.len().max(1) as u64) as usize)?;
     let task = match chance.below(6) {
+        0 if chance.one_in(4) => Task::Detach,
         0 => Task::Verify { depth: Depth::Full, repair: chance.one_in(2) },
         1 => Task::Restore(Restore::default()),
         2 if table.handover().is_some() => {

@@ -52,10 +52,14 @@ impl State {
                 | Task::DropEntry,
                 _,
             ) => refuse("only Skein begins it".to_owned(), "report this bug"),
+            (Task::Detach, _) if migration.is_handed_over() => refuse(
+                "the table is handed over, so Skein no longer commits to it".to_owned(),
+                "in Spark: CALL system.rewrite_data_files(table => '…', options => map('rewrite-all', 'true'))",
+            ),
             (Task::Verify { .. } | Task::Restore(_), _) if migration.is_handed_over() => {
                 Err(handed_over(migration, task.name()))
             }
-            (Task::Verify { .. } | Task::Restore(_), _) => Ok(()),
+            (Task::Verify { .. } | Task::Restore(_) | Task::Detach, _) => Ok(()),
             (_, Some(Handover { retired: Some((at, _)), .. })) => {
                 refuse(format!("it was retired at {}", shown::time(*at)), "nothing: its migration is over")
             }

@@ -33,13 +33,15 @@ pub enum Task {
     Retire,
     /// Drop the source's entry.
     DropEntry,
+    /// Copy the files that it shares with its source.
+    Detach,
 }
 
 impl Task {
     /// Whether its round may commit a snapshot.
     #[must_use]
     pub fn changes_rows(&self) -> bool {
-        matches!(self, Self::Repair(_) | Self::Restore(_) | Self::Release)
+        matches!(self, Self::Repair(_) | Self::Restore(_) | Self::Release | Self::Detach)
     }
 
     /// Its name in messages.
@@ -50,6 +52,7 @@ impl Task {
             Self::Repair(_) => "repair",
             Self::Restore(_) => "partial rollback",
             Self::Release => "release of held partitions",
+            Self::Detach => "detachment",
             Self::HandOver => "hand-over",
             Self::Revert => "revert",
             Self::Retire | Self::DropEntry => "retirement",

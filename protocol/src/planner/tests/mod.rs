@@ -55,6 +55,7 @@ fn inspection() -> Inspection {
         absent_columns: Default::default(),
         inputs: Default::default(),
         view: None,
+        adoption: Default::default(),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Pull requests on a real Gitea. `tests/python/gitea.py` also puts the APIs of GitHub and GitLab before it, as they are documented.
+//! Pull requests on a real Gitea. `tests/python/forges/gitea.py` also puts the APIs of GitHub and GitLab before it, as they are documented.
 
 use std::sync::LazyLock;
 

@@ -1,5 +1,6 @@
 //! Tables after their publication: they are followed, verified, rolled back in part, and handed over.
 
+mod adopting;
 mod cutover;
 mod following;
 mod rollback;

@@ -48,6 +48,11 @@ export function CutoverTab({ row }: { row: MigrationRow }): JSX.Element {
               Cut over
             </Button>
           )}
+          {!handover && row.strategy === 'adopt' && (
+            <Ask verb="Detach" path="/detach" body={body}>
+              <Text as="p">The files that the table shares with its source are copied, in one snapshot.</Text>
+            </Ask>
+          )}
         </div>
       )}
       {isAsked && <Request id={row.id} onClose={() => setAsked(false)} />}
@@ -140,6 +145,9 @@ function Space({ id }: { id: string }): JSX.Element {
           <Text as="p">
             The source has {number(source.files)} files with {bytes(source.bytes)}. Skein deletes none of them.
           </Text>
+          {source.sharedFiles > 0 && (
+            <Text as="p">Do not delete them: the new table has adopted {number(source.sharedFiles)} of them.</Text>
+          )}
           {source.drop && !source.isDropped && <Code>{source.drop}</Code>}
           {source.commands.length > 0 && <Code>{source.commands.join('\n')}</Code>}
         </>

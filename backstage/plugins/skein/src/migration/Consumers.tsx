@@ -26,7 +26,9 @@ export function Consumers({ row }: { row: MigrationRow }): JSX.Element {
         <>
           {repositories.length === 0 && (
             <>
-              <Text as="p">No scan has reported code that uses this table. Scan a repository where it is checked out:</Text>
+              <Text as="p">
+                No scan has reported code that uses this table. Scan a repository where it is checked out:
+              </Text>
               <Code>{`skein consumers scan . --policy ${row.policy} --report NAME`}</Code>
             </>
           )}

@@ -113,8 +113,17 @@ export function PolicyForm({ connections, grants }: { connections: ConnectionRow
           onChange={filter => change({ filter })}
         />
         <ColumnRules rules={draft.columns} onChange={columns => change({ columns })} />
-        <Checkbox isSelected={draft.merge} onChange={merge => change({ merge })}>
+        <Checkbox
+          isSelected={draft.strategy === 'merge'}
+          onChange={on => change({ strategy: on ? 'merge' : undefined })}
+        >
           Merge the tables that get the same new name
+        </Checkbox>
+        <Checkbox
+          isSelected={draft.strategy === 'adopt'}
+          onChange={on => change({ strategy: on ? 'adopt' : undefined })}
+        >
+          Adopt Parquet files without a copy; the source's files must then stay
         </Checkbox>
         <div className={styles.fields}>
           <Choice

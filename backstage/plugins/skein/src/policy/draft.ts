@@ -12,7 +12,7 @@ export type Draft = {
   tables: string[];
   target: string;
   targetName: string;
-  merge: boolean;
+  strategy?: 'merge' | 'adopt';
   ifExists: string;
   upsertKey: string;
   maxRejects: string;
@@ -31,7 +31,6 @@ export function emptyDraft(given: Partial<Draft>): Draft {
     tables: [],
     target: '',
     targetName: '{database}.{table}',
-    merge: false,
     ifExists: 'refuse',
     upsertKey: '',
     maxRejects: '',
@@ -71,7 +70,7 @@ export function toYaml(draft: Draft): string {
         ifExists: draft.ifExists === 'refuse' ? undefined : draft.ifExists,
         upsert: draft.ifExists === 'upsert' ? { key } : undefined,
       },
-      strategy: draft.merge ? 'merge' : undefined,
+      strategy: draft.strategy,
       rejects: draft.maxRejects.trim() ? { maxPercent: numberOr(draft.maxRejects.trim()) } : undefined,
       filter: draft.filter.trim() || undefined,
       clean: draft.dropDuplicates ? [{ dropDuplicates: 'exact' }] : undefined,

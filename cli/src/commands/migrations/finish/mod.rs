@@ -1,6 +1,7 @@
 //! Commands that finish a migration, or undo a part of it.
 
 pub(crate) mod cutover;
+pub(crate) mod detach;
 pub(crate) mod retire;
 pub(crate) mod rollback;
 pub(crate) mod verify;

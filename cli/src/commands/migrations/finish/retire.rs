@@ -43,6 +43,8 @@ fn text(sources: &[Retirement]) -> String {
             .retired_at
             .map_or_else(|| "on probation".to_owned(), |at| format!("retired at {}", output::time(at)));
         let state = if source.is_dropped { state + "; its entry is dropped" } else { state };
+        let state =
+            if source.shared_files > 0 { state + "; keep it: the new table has adopted its files" } else { state };
         table.row(vec![
             source.dataset.to_string().into(),
             output::number(source.files).into(),
@@ -50,7 +52,8 @@ fn text(sources: &[Retirement]) -> String {
             state.into(),
         ]);
     }
-    let bytes = output::bytes(sources.iter().map(|source| source.bytes).sum());
+    let bytes =
+        output::bytes(sources.iter().filter(|source| source.shared_files == 0).map(|source| source.bytes).sum());
     let mut text = format!("{}\n{bytes} can be freed. Skein deletes no source file.\n", table.render());
     let statements: Vec<&String> =
         sources.iter().filter(|source| !source.is_dropped).flat_map(|source| &source.drop).collect();

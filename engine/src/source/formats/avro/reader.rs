@@ -73,7 +73,15 @@ pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, Dec
         let header = Header::read(BufReader::new(watched.from(0)))?;
         let rows = rows(&watched, &header)?;
         let (own, schema) = shapes.shared(header.schema)?;
-        Ok(Tail { rows, row_groups: Vec::new(), schema, calendar: header.calendar, avro: Some(own), events: false })
+        Ok(Tail {
+            rows,
+            row_groups: Vec::new(),
+            schema,
+            calendar: header.calendar,
+            avro: Some(own),
+            events: false,
+            unadoptable: Default::default(),
+        })
     };
     look().map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io))
 }

@@ -14,7 +14,7 @@ use parquet::schema::types::SchemaDescPtr;
 use crate::dictionaries::TextForm;
 use crate::files::Opened;
 use crate::source::formats::tail::{MAX_SHARED_SCHEMAS, Tail};
-use crate::source::schema::calendar::WriterCalendar;
+use crate::source::schema::calendar::{REFORM_DAY, WriterCalendar};
 use crate::source::schema::decoding::{DecodeFailure, guarded};
 use crate::source::schema::file_schema::FileSchema;
 
@@ -57,7 +57,43 @@ pub(crate) fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFail
         .map_err(|_| DecodeFailure::Damaged("a row group has a negative number of rows".to_owned()))?;
     let about = metadata.file_metadata();
     let schema = shapes.shared(about.schema_descr_ptr())?;
-    Ok(Tail::of_groups(row_groups, schema, WriterCalendar::of(about.created_by(), about.key_value_metadata())))
+    let calendar = WriterCalendar::of(about.created_by(), about.key_value_metadata());
+    let unadoptable = guarded(|| unadoptable(&file, &metadata, &calendar))?;
+    Ok(Tail { unadoptable, ..Tail::of_groups(row_groups, schema, calendar) })
+}
+
+fn unadoptable(
+    file: &Opened,
+    metadata: &ParquetMetaData,
+    calendar: &WriterCalendar,
+) -> Result<Option<&'static str>, ParquetError> {
+    use parquet::basic::{Compression as C, ConvertedType, Encoding as E};
+    use parquet::file::statistics::Statistics;
+    let chunks = || metadata.row_groups().iter().flat_map(|group| group.columns());
+    if !chunks().all(|chunk| matches!(chunk.compression(), C::UNCOMPRESSED | C::SNAPPY | C::GZIP(_) | C::ZSTD(_))) {
+        return Ok(Some("not every reader knows a file's compression"));
+    }
+    let is_rare = |encoding| {
+        matches!(
+            encoding,
+            E::DELTA_BINARY_PACKED | E::DELTA_LENGTH_BYTE_ARRAY | E::DELTA_BYTE_ARRAY | E::BYTE_STREAM_SPLIT
+        )
+    };
+    if chunks().flat_map(|chunk| chunk.encodings()).any(is_rare) {
+        return Ok(Some("not every reader knows a file's encodings"));
+    }
+    if !calendar.julian_dates || !chunks().any(|chunk| chunk.column_descr().converted_type() == ConvertedType::DATE) {
+        return Ok(None);
+    }
+    // Only here are the statistics needed.
+    let footer = ParquetMetaDataReader::new().parse_and_finish(file)?;
+    let mut dates = footer
+        .row_groups()
+        .iter()
+        .flat_map(|group| group.columns())
+        .filter(|chunk| chunk.column_descr().converted_type() == ConvertedType::DATE);
+    let is_old = dates.any(|chunk| matches!(chunk.statistics(), Some(Statistics::Int32(days)) if days.min_opt().is_some_and(|day| *day < REFORM_DAY)));
+    Ok(is_old.then_some("a file counts days before 1582 in the Julian calendar"))
 }
 
 /// A file's metadata, without statistics. The encodings of its pages tell which columns can keep their dictionary.

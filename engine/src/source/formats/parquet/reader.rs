@@ -139,6 +139,11 @@ impl ParquetReader {
         self.adapted.unparsable().to_vec()
     }
 
+    /// Begins to compare the values that it gives with those that are stored, and tells whether all have been the same since.
+    pub(crate) fn is_as_stored(&mut self) -> bool {
+        *self.adapted.is_as_stored.get_or_insert(true) && self.repaired.is_none()
+    }
+
     /// The next batch; `None` at the end.
     pub(crate) fn next_batch(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
         let batch = match self.decode() {

@@ -385,5 +385,6 @@ impl Differences {
     }
 }
 
+pub(super) mod adoption;
 #[cfg(test)]
 mod tests;

@@ -35,6 +35,11 @@ pub(crate) fn of_verb(verb: &str) -> Option<(Task, &'static str, Option<&'static
             let does = "The source counts again, and writers must go back to it. This is refused if the new table has writes of its own.";
             (Task::Revert, "Revert", Some(does))
         }
+        "detach" => (
+            Task::Detach,
+            "Detach",
+            Some("The files that the table shares with its source are copied, in one snapshot."),
+        ),
         "retire" => {
             let does = "Late writes are no longer noticed, and the hand-over cannot be reverted. The source's entry is dropped if its \
                         connection allows that. No source file is deleted.";

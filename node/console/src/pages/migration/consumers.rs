@@ -6,7 +6,7 @@ use axum::Extension;
 use axum::extract::{Path, State};
 use maud::{Markup, html};
 use skein_node::api::Api;
-use skein_node::api::handlers::consumers as handlers;
+use skein_node::api::handlers::migrations::consumers as handlers;
 use skein_protocol::consumers::{ProofLevel, ScannedRepository};
 
 use super::Subject;

@@ -131,7 +131,10 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
                 verbs.extend([("retire", "Retire", ""), ("revert", "Revert", "danger")])
             }
             None if is_committed && !is_cutting_over && subject.detail.without_rounds.is_none() => {
-                verbs.extend([("sync", "Sync now", ""), ("cutover", "Cut over", "")])
+                verbs.extend([("sync", "Sync now", ""), ("cutover", "Cut over", "")]);
+                verbs.extend(
+                    (subject.detail.row.strategy.as_deref() == Some("adopt")).then_some(("detach", "Detach", "")),
+                );
             }
             _ => {}
         }

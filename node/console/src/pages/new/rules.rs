@@ -146,7 +146,11 @@ pub(super) fn example(sheet: &Sheet, sample: Option<&TableName>) -> Markup {
 }
 
 fn combined(sheet: &Sheet) -> Markup {
-    let strategies = [("auto", "each becomes a table"), ("merge", "those with one new name are merged")];
+    let strategies = [
+        ("auto", "each becomes a table"),
+        ("merge", "those with one new name are merged"),
+        ("adopt", "each adopts its Parquet files, which must then stay"),
+    ];
     let modes = [
         ("refuse", "refuse it"),
         ("append", "append the rows"),
@@ -164,7 +168,7 @@ fn combined(sheet: &Sheet) -> Markup {
         }
     };
     let says = sheet.says(&["spec.strategy", "spec.target.ifExists", "spec.target.upsert", "spec.target.originColumn"]);
-    folded("Merge", "many tables into one, or into one that exists", says, content)
+    folded("Merge or adopt", "many tables into one, into one that exists, or without a copy", says, content)
 }
 
 fn columns(sheet: &Sheet, known: &Known) -> Markup {

@@ -44,11 +44,21 @@ impl Worker {
             // The release is recorded even if the source has gone back to the same files.
             (planner.index.held, planner.is_base_new) = (BTreeSet::new(), true);
         }
+        let detaches = migration.open_task() == Some(&Task::Detach);
+        let refused =
+            |why: &str, next: &str| Ok(self.task_refused(Problem::new(Code::WrongPhase, "the detachment", why, next)));
+        if detaches && !planner.detach() {
+            return refused("the table shares no file with its source", "nothing");
+        }
         let planner = Arc::new(planner);
         let closed = |behind| Entry::RoundClosed { fence, recorded: None, behind: Some(behind) };
         match self.plan_from_source(&planner).await? {
             RoundPlanning::Ready(plan, approval) => self.planned(migration, Planned::Ready(plan), Some(approval)).await,
             RoundPlanning::Refused(refusal) => self.planned(migration, Planned::Refused(refusal), None).await,
+            RoundPlanning::Nothing(_) if detaches => refused(
+                "a partition with shared files is held or being written",
+                "resume the table, or wait for the writer",
+            ),
             RoundPlanning::Nothing(behind) => Ok(closed(behind)),
             RoundPlanning::NeedsAll => Err(Failure::permanent(defect("a complete inspection was not enough")).into()),
         }

@@ -4,6 +4,7 @@ pub mod actions;
 pub mod anomalies;
 pub mod approvals;
 pub mod bulk;
+pub mod consumers;
 pub mod cutovers;
 pub mod lineage;
 pub(crate) mod logs;

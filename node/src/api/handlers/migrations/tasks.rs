@@ -58,6 +58,15 @@ pub(crate) async fn revert(
     request(&api, &caller, migrations, Task::Revert, &reason).await.map(Json)
 }
 
+pub(crate) async fn detach(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    body: Body,
+) -> Result<Json<ActionAnswer>, ApiError> {
+    let HandoverRequest { migrations, reason } = json(body).await?;
+    request(&api, &caller, migrations, Task::Detach, &reason).await.map(Json)
+}
+
 pub(crate) async fn retire(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,

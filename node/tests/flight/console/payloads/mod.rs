@@ -104,6 +104,7 @@ fn requests(site: &Site) -> Vec<(&'static str, Value)> {
         ("/v1/cutovers", json!({ "migrations": [id], "reason": "x" })),
         ("/v1/cutovers/{number}/decision", json!({ "decision": "abort", "reason": "x" })),
         ("/v1/revert", json!({ "migrations": [id], "reason": "x" })),
+        ("/v1/detach", json!({ "migrations": [id], "reason": "x" })),
         ("/v1/retire", json!({ "migrations": [id], "reason": "x" })),
         ("/v1/actions/preview", json!({ "action": "pause", "migrations": [id], "filter": filter })),
         (

@@ -112,6 +112,7 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
                 Task::Verify { repair: false, .. } => return (Vec::new(), ""),
                 Task::Restore(_) => Action::PartlyRolledBack,
                 Task::Revert => Action::Reverted,
+                Task::Detach => Action::Detached,
                 Task::Retire => Action::Retired,
                 _ => Action::RepairRequested,
             };

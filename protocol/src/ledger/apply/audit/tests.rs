@@ -37,7 +37,7 @@ fn waiting(scenario: &mut Scenario, policy: &str, table: &str) -> (MigrationId, 
     (id, scenario.migration(id).plan.as_ref().unwrap().hash)
 }
 
-/// The actions of random logs, which go as far as retirements. Each has its reason.
+/// The actions of random logs, which go as far as retirements. Each has its reason, but a scan needs none.
 fn recorded_by_chance() -> BTreeSet<&'static str> {
     let mut actions = BTreeSet::new();
     for log in 1..=12 {
@@ -53,7 +53,7 @@ fn recorded_by_chance() -> BTreeSet<&'static str> {
                     .audit()
                     .recent()
                     .last()
-                    .filter(|record| record.reason == "chance")
+                    .filter(|record| record.reason == "chance" || record.action == Action::ConsumersReported)
                     .map(|record| record.action.as_str()),
             );
         }

@@ -16,10 +16,10 @@ use skein_protocol::ledger::{Answer, Entry, Migration};
 use skein_protocol::plan::Plan;
 use skein_protocol::problem::{Code, Problem};
 
-use super::migrations::tasks::table;
-use super::policies;
+use super::tasks::table;
 use crate::api::Api;
 use crate::api::error::ApiError;
+use crate::api::handlers::policies;
 use crate::api::request::auth::Caller;
 use crate::api::request::extract::json;
 use crate::core::Core;

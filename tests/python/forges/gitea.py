@@ -21,7 +21,9 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qsl, unquote, urlsplit
 
-from service import announce, free_ports
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+
+from service import announce, free_ports  # noqa: E402
 
 VERSION = "1.25.5"
 (PORT,) = free_ports(1)

@@ -1,0 +1,36 @@
+//! Whether a source's files can be an Iceberg table's where they are.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::follow::Partition;
+
+/// What the footers of a Parquet table say about adopting its files.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Adoptability {
+    /// Whether dropping the table or one of its partitions deletes the files.
+    pub owns_files: bool,
+    /// The partitions with a file that Iceberg's readers would misread, by the reason.
+    pub misread: BTreeMap<String, Vec<Partition>>,
+}
+
+/// What the rows of an adopted file say of one column. Its footer knows no field ids, and is not trusted.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AdoptedColumn {
+    /// The field's id.
+    pub id: i32,
+    /// Null values.
+    pub nulls: u64,
+    /// Values that are no numbers, for floats.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub nans: Option<u64>,
+    /// The lower bound, in Iceberg's binary form.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lower: Option<Vec<u8>>,
+    /// The upper bound.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upper: Option<Vec<u8>>,
+}

@@ -1,0 +1,119 @@
+//! `strategy: adopt`: which partitions keep their files, and which are copied because Iceberg's readers would misread them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::stages;
+use crate::follow::{Partition, partition_name};
+use crate::inspection::{Inspection, SourceFile, SourceFormat};
+use crate::partitioning::Transform;
+use crate::plan::{Origin, Plan, Stage, StageKind, Strategy, StrategyKind};
+use crate::problem::{Code, Problem};
+use crate::shown;
+
+/// How many partitions a note names for one reason.
+const NAMED: usize = 10;
+
+/// Why the table cannot share files with its source at all.
+fn obstacle(plan: &Plan, inspection: &Inspection) -> Option<&'static str> {
+    let (source, target) = (&plan.source, &plan.target);
+    let is_same = |(old, new): (&crate::inspection::SourceColumn, &crate::plan::TargetColumn)| matches!(&new.origin, Origin::Source { column } if *column == old.name && *column == new.name);
+    let keys =
+        source.columns.iter().filter(|column| column.partition).map(|column| (&column.name, Transform::Identity));
+    let reasons = [
+        (
+            inspection.adoption.owns_files,
+            "the table is managed or purges its files, so dropping it or a partition would delete shared ones",
+        ),
+        (
+            source.columns.len() != target.columns.len() || !source.columns.iter().zip(&target.columns).all(is_same),
+            "the policy changes its columns",
+        ),
+        (
+            !keys.eq(target.partitioning.iter().map(|field| (&field.column, field.transform))),
+            "the policy changes its partitioning",
+        ),
+        (!target.sort.is_empty(), "the policy sorts its rows"),
+        (
+            plan.strategy.kind != StrategyKind::Copy || plan.without_rounds().is_some(),
+            "the policy changes its rows, or has other rows in the target",
+        ),
+    ];
+    reasons.into_iter().find_map(|(holds, why)| holds.then_some(why))
+}
+
+/// The partitions that are copied, by the reason.
+fn copied(inspection: &Inspection) -> BTreeMap<String, BTreeSet<&Partition>> {
+    let mut copied: BTreeMap<String, BTreeSet<&Partition>> = BTreeMap::new();
+    let (all, others) = (&inspection.files, &inspection.other_formats);
+    let own = inspection.format.iter().filter(|format| !matches!(format, SourceFormat::Parquet(_)));
+    let other = others
+        .iter()
+        .flat_map(|other| other.files.iter().filter_map(|file| Some((&other.format, all.get(*file as usize)?))));
+    for (format, file) in own.flat_map(|format| all.iter().map(move |file| (format, file))).chain(other) {
+        let why = match format {
+            SourceFormat::Parquet(_) => "they are described otherwise than the table".to_owned(),
+            other => format!("their files are {}, and only Hive's Parquet is adopted", other.name()),
+        };
+        copied.entry(why).or_default().insert(&file.partition);
+    }
+    // Readers take these characters in a location for parts of a URL or a pattern.
+    for file in all
+        .iter()
+        .filter(|file| [&file.path, &inspection.location].iter().any(|path| path.contains(['%', '#', '?', '*', '['])))
+    {
+        copied.entry("a file's path has one of % # ? * [".to_owned()).or_default().insert(&file.partition);
+    }
+    for (why, partitions) in &inspection.adoption.misread {
+        copied.entry(why.clone()).or_default().extend(partitions);
+    }
+    copied
+}
+
+/// The bytes that adopting would not copy, for a plan that copies.
+#[must_use]
+pub fn saving(plan: &Plan, inspection: &Inspection) -> u64 {
+    if obstacle(plan, inspection).is_some() {
+        return 0;
+    }
+    let copied: BTreeSet<&Partition> = copied(inspection).into_values().flatten().collect();
+    inspection.files.iter().filter(|file| !copied.contains(&file.partition)).map(|file| file.bytes).sum()
+}
+
+/// Makes a plan that copies into one that adopts.
+pub(super) fn adopt(plan: &mut Plan, inspection: &Inspection) -> Result<(), Problem> {
+    if let Some(why) = obstacle(plan, inspection) {
+        let next = "choose the strategy auto for it, which copies; a managed table can be made external first";
+        return Err(Problem::new(Code::RuleInapplicable, "strategy adopt", why, next));
+    }
+    let (saved, reasons) = (saving(plan, inspection), copied(inspection));
+    for (why, partitions) in &reasons {
+        let mut names: Vec<String> =
+            partitions.iter().take(NAMED).map(|one| partition_name(&inspection.columns, one)).collect();
+        names.extend(
+            partitions.len().checked_sub(NAMED).filter(|more| *more > 0).map(|more| format!("and {more} more")),
+        );
+        plan.notes.push(format!("copied, because {why}: {}", names.join(", ")));
+    }
+    if saved == 0 {
+        "no file can be adopted, so all rows go into new files".clone_into(&mut plan.strategy.reason);
+        return Ok(());
+    }
+    let copied: BTreeSet<&Partition> = reasons.into_values().flatten().collect();
+    let is_copied = |file: &SourceFile| copied.contains(&file.partition);
+    let mut batches = stages::cut_some(&inspection.files, |file| !is_copied(file), false);
+    let adopting_batches = u32::try_from(batches.len()).expect("a table has fewer than 2^32 files");
+    batches.extend(stages::cut_some(&inspection.files, is_copied, true));
+    plan.stages = vec![Stage { kind: StageKind::Write, batches }];
+    let reason = format!(
+        "{} of {} stay where they are, and are read to prove them",
+        shown::bytes(saved),
+        shown::bytes(plan.source_bytes())
+    );
+    plan.strategy = Strategy { kind: StrategyKind::Adopt, reason, adopting_batches };
+    plan.notes.push(format!(
+        "the new table shares files with the source: {} must stay, and none of its partitions may be overwritten, until `skein detach` has copied them",
+        plan.source.location
+    ));
+    plan.notes.push("gc.enabled is false, so Spark refuses expire_snapshots, remove_orphan_files and DROP … PURGE; pyiceberg's purge_table ignores that, and deletes the source's files".to_owned());
+    Ok(())
+}
