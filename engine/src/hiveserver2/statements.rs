@@ -23,15 +23,16 @@ impl SqlSession {
         Ok((Self(session), config.engine.unwrap_or(engine)))
     }
 
-    /// Runs a statement. The inner result has its rows of strings if they are wanted, or the engine's reason to refuse it.
+    /// Runs a statement. The inner result has its rows of strings if they are wanted, or why it is refused or cancelled.
     ///
     /// # Errors
-    /// When the server does not answer, or not in time.
+    /// When the server does not answer.
     pub fn run(&mut self, sql: &str, wants_rows: bool, limit: Duration) -> Result<Result<Rows, String>, String> {
         let (cancel, until) = (Cancel::default(), Instant::now() + limit);
         match self.0.execute(sql, wants_rows, QueryDeadline { until, seconds: limit.as_secs(), cancel: &cancel }) {
             Ok(rows) => Ok(Ok(rows)),
             Err(ServerError::Refused { why, .. }) => Ok(Err(why)),
+            Err(late @ ServerError::Late { .. }) => Ok(Err(late.to_string())),
             Err(error) => Err(error.to_string()),
         }
     }

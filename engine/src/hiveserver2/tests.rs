@@ -201,6 +201,16 @@ fn a_query_that_takes_too_long_is_cancelled() {
 }
 
 #[test]
+fn a_statement_that_takes_too_long_fails_alone_and_leaves_its_session_open() {
+    let (address, calls) = serve(true, Query::Lasts);
+    let (mut session, _) = crate::SqlSession::open(&config(address, true)).unwrap();
+    let why = session.run("SELECT 1", true, std::time::Duration::from_secs(1)).unwrap().unwrap_err();
+    assert!(why.contains("did not answer within 1 s"), "{why}");
+    drop(session);
+    assert!(names(&calls).ends_with(&["CancelOperation", "CloseOperation", "CloseSession"].map(str::to_owned)));
+}
+
+#[test]
 fn an_engine_that_nobody_reaches_is_given_up_in_time() {
     let nobody = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let failure = ask(config(nobody, true), 1).unwrap_err();

@@ -53,6 +53,8 @@ impl WorkerProcess {
         }
         // A group of its own: a terminal's interrupt is for the node, which lets its work come to an end.
         command.args(&program.arguments).process_group(0).kill_on_drop(true);
+        // glibc would give each thread that fetches ahead an arena, which keeps the blocks that were freed.
+        command.env("MALLOC_ARENA_MAX", "1");
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
         let (Some(orders), Some(reports), Some(errors)) =
             (child.stdin.take(), child.stdout.take(), child.stderr.take())

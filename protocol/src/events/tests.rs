@@ -35,7 +35,10 @@ fn shown(state: &State) -> BTreeMap<MigrationId, (Phase, u64)> {
 #[test]
 fn whatever_changes_a_migration_is_an_event_that_names_it_with_its_phase() {
     let mut kinds = BTreeSet::new();
-    for log in 1..=20 {
+    for log in 1..=200 {
+        if log > 12 && kinds.contains(&EventKind::NameReleased) {
+            break;
+        }
         let (mut chance, mut state, mut founding) = (Random(log), State::default(), founding());
         for index in 1..3_000 {
             let entry = founding.next().unwrap_or_else(|| entry(&mut chance, &state));

@@ -26,7 +26,8 @@ fn files_that_iceberg_reads_as_hive_does_stay_and_the_other_partitions_are_copie
     world.write(&[("music.db/plays/dt=4/a", &rows(400, "").replace("AS title", "AS \"Title\""))]);
     write(&world, &[("dt=5/a", 0)], ", 1 AS dropped");
     let columns = json!({ "id": "bigint", "title": "string" });
-    let table = json!({ "columns": columns, "partition_columns": { "dt": "string" }, "location": "warehouse/music.db/plays" });
+    let table =
+        json!({ "columns": columns, "partition_columns": { "dt": "string" }, "location": "warehouse/music.db/plays" });
     world.describe(&json!({ "database": "music", "tables": { "plays": table } }));
     let (node, source) = (world.start(), contents(&world.warehouse()));
     let copying = node.cli.run_with(&["plan", "-"], &policy("music", "music.*", "")).ended_with(2).stdout;
