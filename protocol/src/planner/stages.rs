@@ -13,12 +13,10 @@ const LEAST_BATCH_BYTES: u64 = 32 << 20;
 const MOST_BATCH_BYTES: u64 = 256 << 20;
 /// A large source is cut into about this many batches at least.
 const BATCHES_PER_SOURCE: u64 = 64;
-/// Most rows of a partition whose duplicates one batch finds. It remembers about 24 bytes of each, so this fits into half of 48 MiB.
-const MOST_REMEMBERED_ROWS: u64 = 1 << 20;
-/// Most rows of a batch of whole partitions.
-const MOST_GROUPED_ROWS: u64 = 8 << 20;
+/// Most rows whose identities one batch remembers at once, 16 bytes each in a hash set: about 300 MB.
+const MOST_REMEMBERED_ROWS: u64 = 8 << 20;
 /// Rows of identities in one range, sorted in memory: about 50 bytes each.
-const ROWS_PER_RANGE: u64 = 1 << 19;
+const ROWS_PER_RANGE: u64 = 2 << 20;
 /// Bytes of a row in formats that do not tell their rows; low, so that rows are over-estimated.
 const BYTES_PER_UNCOUNTED_ROW: u64 = 24;
 /// Most ranges: each is an open file of every identifying batch.
@@ -92,7 +90,7 @@ fn partitions(files: &[SourceFile]) -> Vec<Vec<(u32, &SourceFile)>> {
     groups
 }
 
-/// Whole partitions, put together up to the size of a batch.
+/// Whole partitions, put together up to the size of a batch and the number of rows that it can remember.
 fn group(partitions: &[Vec<(u32, &SourceFile)>], files: &[SourceFile]) -> Vec<Batch> {
     let most = batch_bytes(files);
     let mut batches = Vec::new();
@@ -100,7 +98,7 @@ fn group(partitions: &[Vec<(u32, &SourceFile)>], files: &[SourceFile]) -> Vec<Ba
     for partition in partitions {
         let bytes: u64 = partition.iter().map(|(_, file)| file.bytes).sum();
         let rows: u64 = partition.iter().map(|(_, file)| self::rows(file)).sum();
-        if open.bytes > 0 && (open.bytes + bytes > most || open.estimated + rows > MOST_GROUPED_ROWS) {
+        if open.bytes > 0 && (open.bytes + bytes > most || open.estimated + rows > MOST_REMEMBERED_ROWS) {
             batches.push(std::mem::take(&mut open).build());
         }
         for (position, file) in partition {
@@ -253,8 +251,8 @@ mod tests {
         assert_eq!(stages(&small, &[rule(keep)]).0.len(), 3);
         let large = [file("f", "p", 1 << 31, &[1 << 20; 20])];
         let (staged, note) = stages(&large, &[rule(Rule::DropExactDuplicates)]);
-        assert_eq!(staged[0].kind, StageKind::Identify { ranges: 40 });
-        assert_eq!(staged[1].batches.len(), 40);
+        assert_eq!(staged[0].kind, StageKind::Identify { ranges: 10 });
+        assert_eq!(staged[1].batches.len(), 10);
         assert!(note.is_some());
         assert_eq!(stages(&large, &[]).0.len(), 1);
     }

@@ -277,7 +277,7 @@ impl Warehouse {
         let kept = RowSum { rows: rows - copies, sum: Sum128(source.sum.0.wrapping_sub(removed.sum.0)) };
         let expected = RowSum { rows: kept.rows, sum: sum(3) };
         let mut found = expected;
-        if self.setting.torn == Some(number) && part == 0 {
+        if self.setting.torn == Some(number) && id.batch.0 == 0 {
             found.rows -= 1;
         }
         let column = |name: &str| ColumnEvidence { column: name.to_owned(), ..ColumnEvidence::default() };
