@@ -22,7 +22,7 @@ use skein_protocol::consumers::Mapping;
 pub use repository::files::{File, Files};
 pub use scan::{Finding, Scan, Unread};
 
-/// What the code does not say by itself.
+/// Settings of a scan that the scanned code does not state.
 #[derive(Debug, Clone)]
 pub struct Options {
     /// The policy's tables before and after.

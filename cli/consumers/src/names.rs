@@ -46,7 +46,7 @@ impl<'a> Tables<'a> {
         }
     }
 
-    /// What `name` means while `database` is the current one.
+    /// Resolves `name` while `database` is the current one.
     pub(crate) fn find(&self, name: &str, database: Option<&str>) -> Named<'a> {
         let mut name = name.replace(['`', ' '], "").to_lowercase();
         if !name.contains('.') {
@@ -128,7 +128,7 @@ pub(crate) fn quoted(name: &str) -> String {
     if is_plain { name.to_owned() } else { quote_identifier(name) }
 }
 
-/// What code needs to know of a column of the source.
+/// The facts about a source column that rewrites need.
 pub(crate) trait Legacy {
     /// Its type in a cast.
     fn cast_type(&self) -> &str;

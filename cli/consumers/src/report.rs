@@ -11,7 +11,7 @@ use crate::{File, Files, Finding, Scan};
 /// Most uses, and most unread files, that a description lists. Forges limit its length.
 const MAX_LISTED: usize = 100;
 
-/// What the node keeps.
+/// The part of a scan that the node stores.
 #[must_use]
 pub fn recorded(
     consumers: impl IntoIterator<Item = Consumer>,
@@ -25,7 +25,7 @@ pub fn recorded(
 }
 
 impl Scan {
-    /// What the node keeps of it.
+    /// The part of a scan that the node stores.of it.
     #[must_use]
     pub fn recorded(&self, pull_request: Option<PullRequest>) -> RepositoryScan {
         recorded(self.uses.iter().map(|one| one.consumer.clone()), self.unread_files(), pull_request)

@@ -25,7 +25,7 @@ pub enum ForgeKind {
 pub struct Repository {
     /// Scheme, host and port.
     pub origin: String,
-    /// What follows, without `.git`.
+    /// The repository's path on the forge, without `.git`.
     pub path: String,
 }
 

@@ -14,7 +14,7 @@ use git::{AUTHOR, Git};
 /// The environment variable with the forge's token.
 pub const TOKEN_VARIABLE: &str = "SKEIN_FORGE_TOKEN";
 
-/// What was done for a repository.
+/// The outcome for one repository.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Delivery {
