@@ -75,7 +75,10 @@ pub(super) fn feature(statistic: Statistic, profile: &PartitionProfile, column: 
     let (value, least, chance) = match statistic {
         Statistic::Rows => (figure.max(1.0).ln(), 0.04, 0.0),
         Statistic::Nulls => share(profile.rows as f32),
-        Statistic::Distinct => (figure.clamp(1.0, MANY_VALUES).ln(), 0.1, 0.0),
+        // Among few rows, rare values come and go.
+        Statistic::Distinct => (figure.clamp(1.0, MANY_VALUES).ln(), 0.1, 2.0 / values.sqrt()),
+        // No such string comes by chance, however few rows there are.
+        Statistic::Garbled => share(f32::INFINITY),
         Statistic::Spread | Statistic::Magnitude if column.zeros >= 1.0 => return Feature::ABSENT,
         Statistic::Spread | Statistic::Magnitude => {
             let others = (values * (1.0 - column.zeros)).max(1.0);

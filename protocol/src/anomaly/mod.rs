@@ -1,5 +1,6 @@
 //! Scores partitions against their table's history, and decides whether a finding holds a publication.
 
+mod dips;
 mod features;
 pub mod history;
 mod model;

@@ -4,7 +4,7 @@
 //! Each deviation is measured against the largest usual one of its figure. `bench/anomalies` measures every change of a constant.
 
 use super::features::{self, Feature};
-use super::{ColumnProfile, MIN_HISTORY, PartitionProfile, Pattern, Signal, Statistic, ValueKind};
+use super::{ColumnProfile, MIN_HISTORY, PartitionProfile, Pattern, Signal, Statistic, ValueKind, dips};
 
 /// Earlier partitions among which neighbours are chosen.
 pub(super) const WINDOW: usize = 42;
@@ -40,6 +40,7 @@ pub(super) struct Model<'a> {
     limit: f32,
     /// Too few rows have a limit of their own: they are the commonest fault, and the hardest to tell from a holiday.
     rows_limit: f32,
+    dips: Vec<f32>,
 }
 
 impl<'a> Model<'a> {
@@ -53,7 +54,7 @@ impl<'a> Model<'a> {
             tracks.extend(statistics.map(|(kind, one)| Track::of(series, Some((name, *id, kind)), one)));
         }
         let neighbours = neighbours(&tracks, series.len());
-        let mut model = Self { series, tracks, neighbours, limit: 0.0, rows_limit: 0.0 };
+        let mut model = Self { series, tracks, neighbours, limit: 0.0, rows_limit: 0.0, dips: dips::scores(series) };
         let weekdays: Vec<Vec<usize>> = (0..series.len()).map(|at| model.comparable(Statistic::Rows, at)).collect();
         for track in &mut model.tracks {
             track.score(if track.column.is_none() { &weekdays } else { &model.neighbours });
@@ -69,8 +70,10 @@ impl<'a> Model<'a> {
 
     /// The odd figures of a partition, the oddest first. `is_filling` says that its day is not over.
     pub(super) fn signals(&self, at: usize, is_filling: bool) -> Vec<Signal> {
-        let score =
-            |track: &Track<'_>| track.scores[at] / if track.lacks_rows(at) { self.rows_limit } else { self.limit };
+        let score = |track: &Track<'_>| match track.lacks_rows(at) {
+            true => (track.scores[at] / self.rows_limit).max(self.dips[at]),
+            false => track.scores[at] / self.limit,
+        };
         let mut odd: Vec<&Track<'_>> = self.tracks.iter().filter(|track| score(track) > 1.0).collect();
         let has_other_rows = odd.first().is_some_and(|track| track.column.is_none());
         odd.retain(|track| {
@@ -208,21 +211,21 @@ fn neighbours(tracks: &[Track<'_>], length: usize) -> Vec<Vec<usize>> {
 }
 
 /// The score above which a partition is a finding: all that are far above the rest, and a `share` of the next highest.
-fn limit(scores: &[f32], least: f32, share: f32) -> f32 {
+pub(super) fn limit(scores: &[f32], least: f32, share: f32) -> f32 {
     let far = (3.5 * quantile(scores, 0.97)).clamp(least, LIMITS.1);
     let moderate = scores.partition_point(|score| *score < far);
     let position = moderate.checked_sub(1 + (share * scores.len() as f32) as usize);
     position.map_or(least, |position| scores[position].max(least))
 }
 
-fn sorted(values: impl Iterator<Item = f32>) -> Vec<f32> {
+pub(super) fn sorted(values: impl Iterator<Item = f32>) -> Vec<f32> {
     let mut values: Vec<f32> = values.filter(|value| !value.is_nan()).collect();
     values.sort_unstable_by(f32::total_cmp);
     values
 }
 
 /// Never the greatest of several values, so that no partition sets its own scale.
-fn quantile(sorted: &[f32], share: f32) -> f32 {
+pub(super) fn quantile(sorted: &[f32], share: f32) -> f32 {
     sorted.get((sorted.len().saturating_sub(1) as f32 * share) as usize).copied().unwrap_or(0.0)
 }
 

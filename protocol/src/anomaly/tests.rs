@@ -60,6 +60,28 @@ fn weekends_growth_and_other_series_are_no_findings_and_a_fault_is_one_wherever_
 }
 
 #[test]
+fn half_of_the_rows_are_missed_where_counts_vary_and_a_lasting_drop_is_one_finding() {
+    let named = |profiles: &[PartitionProfile], at: usize| {
+        let name = partition_name(&plan(profiles).source.columns, &profiles[at].partition);
+        scored(profiles, &[]).findings.iter().any(|finding| finding.partition == name)
+    };
+    let mut found = 0;
+    for seed in 0..20 {
+        let (mut profiles, mut random) = (shops(seed, 300, 1), Random(seed));
+        profiles.iter_mut().for_each(|profile| profile.rows = profile.rows * (72 + random.below(57)) / 100);
+        assert!(scored(&profiles, &[]).findings.len() <= 4, "seed {seed}");
+        let at = random.place(profiles.len());
+        profiles[at].rows /= 2;
+        found += usize::from(named(&profiles, at));
+    }
+    assert!(found >= 16, "{found} of 20");
+
+    let mut profiles = shops(1, 300, 1);
+    profiles[150..].iter_mut().for_each(|profile| profile.rows /= 10);
+    assert!(named(&profiles, 150) && (140..160).all(|at| at == 150 || !named(&profiles, at)));
+}
+
+#[test]
 fn a_short_series_and_a_day_that_still_fills_are_not_judged_by_their_rows() {
     assert_eq!(scored(&shops(1, 14, 1), &[]), Scoring { unscored: 14, ..Scoring::default() });
     let (history, new) = (shops(1, 40, 1), [profile((40, 0), 100, 21.0)]);

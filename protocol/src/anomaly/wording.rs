@@ -69,7 +69,7 @@ fn subject(pattern: &Pattern) -> String {
         Statistic::Rows => return "the number of rows".to_owned(),
         Statistic::Nulls => "share of nulls in",
         Statistic::Zeros => "share of zeros in",
-        Statistic::Empty => "share of empty strings in",
+        Statistic::Empty => "share of empty or placeholder strings in",
         Statistic::Commonest => "share of the commonest value in",
         Statistic::Distinct => "number of distinct values in",
         Statistic::Mean => "mean of",

@@ -130,8 +130,8 @@ impl ColumnSample {
             ArrowType::Utf8 => {
                 let texts = rows.zip(array.as_string::<i32>()).filter_map(|(priority, text)| Some((priority, text?)));
                 values.extend(texts.map(|(priority, text)| {
-                    let (number, hash, is_ascii) =
-                        (text.len() as f32, xxh3_64(text.as_bytes()) as u32, text.is_ascii());
+                    let length = if is_placeholder(text) { 0 } else { text.len() };
+                    let (number, hash, is_ascii) = (length as f32, xxh3_64(text.as_bytes()) as u32, text.is_ascii());
                     Sampled { priority, number, hash, is_ascii, is_garbled: !is_ascii && is_garbled(text) }
                 }));
             }
@@ -209,6 +209,13 @@ fn moments(numbers: impl Iterator<Item = f32>) -> (f32, f32) {
     });
     let mean: f64 = sum / count;
     ((first + mean) as f32, (squares / count - mean * mean).max(0.0).sqrt() as f32)
+}
+
+/// Whether a string is one that writers put in place of a missing value. It counts as empty.
+fn is_placeholder(text: &str) -> bool {
+    const WORDS: [&str; 11] =
+        ["-", "?", "\\N", "n/a", "nan", "null", "none", "unknown", "missing", "default", "undefined"];
+    text.len() <= 9 && WORDS.iter().any(|word| word.eq_ignore_ascii_case(text))
 }
 
 /// Whether a string has U+FFFD, or what the first two bytes of a UTF-8 character become in Latin-1 or Windows-1252.

@@ -126,7 +126,7 @@ pub enum Statistic {
     Nulls,
     /// Share of zeros, or of false.
     Zeros,
-    /// Share of empty strings.
+    /// Share of empty strings, and of placeholders such as `unknown`.
     Empty,
     /// Share of the commonest value.
     Commonest,
