@@ -1,23 +1,23 @@
 //! Exact duplicates within a batch: the first of equal rows is kept.
 //!
-//! In: rows with their `row128`, in the order of files and rows. Out: which rows repeat an earlier one of their partition.
-//! Holds: the set of hashes of one partition of the source, and as many of its rows as the memory allows. Not here:
-//! duplicates that may lie in any batch (`identify`, `resolve`).
-//!
 //! A row is found by its `row128`, an XXH3-128 of an injective encoding. Whether it equals the row that was found is then
 //! looked up in the rows themselves while these are in memory: the rows of a partition are held until half of the
-//! batch's memory, or 48 MiB, is taken. Beyond that, equal 128-bit hashes alone decide: among 10^9 rows that no adversary made, two
+//! batch's memory, or 32 MiB, is taken. Beyond that, equal 128-bit hashes alone decide: among 10^9 rows that no adversary made, two
 //! different ones share a hash with a chance of about 10^-21. How many rows were compared in which way is
 //! part of the evidence. Two unequal rows with one hash, should they ever be met, stop the batch: no row is dropped for them.
+//!
+//! A partition with more rows than the set may hold is read twice: the first pass finds the repeated rows through a temporary file.
 
 use std::hint::black_box;
 
 use arrow::array::RecordBatch;
+use arrow::buffer::BooleanBuffer;
 use hashbrown::HashTable;
 use skein_model::data_plane::Failure;
 use skein_model::evidence::RuleCheck;
 
 use super::distinct::distinct;
+use super::spill::{SpilledHashes, hashes_in_memory};
 use crate::batch::work::Work;
 use crate::checksum::RowComparer;
 use crate::dictionaries;
@@ -26,7 +26,7 @@ use crate::failure::internal;
 /// Part of a batch's memory that held rows may take.
 const HELD_SHARE: usize = 2;
 /// Most bytes of held rows, whatever memory there is.
-const MAX_HELD_BYTES: usize = 48 << 20;
+const MAX_HELD_BYTES: usize = 32 << 20;
 /// Rows whose places in the set are fetched before any of them is entered: the set is larger than a processor's cache, and
 /// fetches that do not wait for each other overlap.
 const FETCHED_TOGETHER: usize = 64;
@@ -53,6 +53,48 @@ pub(crate) struct Duplicates {
     by_hash_alone: u64,
     kept: u64,
     distinct: u64,
+    most_hashes: usize,
+    /// Rows that the partition's footers promise, and rows of it that have passed.
+    promised_rows: usize,
+    passed_rows: usize,
+    /// Present once the partition has turned out too large for the set.
+    second_pass: Option<SecondPass>,
+}
+
+/// The first pass over a partition that is too large for the set.
+#[derive(Debug)]
+pub(crate) struct FirstPass {
+    hashes: SpilledHashes,
+    rows: usize,
+    /// The second pass begins at this row.
+    from: usize,
+    digest: u64,
+}
+
+#[derive(Debug)]
+struct SecondPass {
+    repeats: BooleanBuffer,
+    kept: SpilledHashes,
+    /// Of the hashes in their order, in each pass. Rows are dropped by their numbers, so both must have seen the same.
+    digests: (u64, u64),
+}
+
+fn digest(before: u64, hashes: &[u128]) -> u64 {
+    hashes
+        .iter()
+        .fold(before, |digest, hash| (digest ^ *hash as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15).rotate_left(29))
+}
+
+impl FirstPass {
+    /// Takes in the hashes of the partition's next rows, of which those that are `wanted` pass the filter.
+    pub(crate) fn add(&mut self, hashes: &[u128], wanted: impl Fn(usize) -> bool) -> Result<(), Failure> {
+        for (row, hash) in hashes.iter().enumerate().filter(|(row, _)| wanted(*row)) {
+            self.hashes.push(*hash, self.rows + row)?;
+        }
+        self.digest = digest(self.digest, hashes.get(self.from.saturating_sub(self.rows)..).unwrap_or_default());
+        self.rows += hashes.len();
+        Ok(())
+    }
 }
 
 impl Duplicates {
@@ -72,27 +114,61 @@ impl Duplicates {
             by_hash_alone: 0,
             kept: 0,
             distinct: 0,
+            most_hashes: hashes_in_memory(work),
+            promised_rows: 0,
+            passed_rows: 0,
+            second_pass: None,
         }
     }
 
     /// A partition of about `rows` rows begins: rows of another one cannot equal its rows, their partition columns differ.
-    pub(crate) fn begin_partition(&mut self, rows: u64) {
-        self.end_partition();
+    pub(crate) fn begin_partition(&mut self, rows: u64) -> Result<(), Failure> {
+        self.end_partition()?;
         // A hint: footers may lie, and memory is not taken for what is not there.
-        let rows = usize::try_from(rows).unwrap_or(0).min(self.held_most / size_of::<u128>());
-        self.hashes.reserve(rows);
-        self.places.reserve(rows, |_| 0);
+        self.promised_rows = usize::try_from(rows).unwrap_or(usize::MAX);
+        if self.promised_rows <= self.most_hashes {
+            self.hashes.reserve(self.promised_rows);
+            self.places.reserve(self.promised_rows, |_| 0);
+        }
+        Ok(())
+    }
+
+    /// A first pass over the whole partition, if the set has no room for `rows` more. It ends with [`Self::begin_second_pass`].
+    pub(crate) fn first_pass(&self, rows: usize) -> Result<Option<FirstPass>, Failure> {
+        if self.second_pass.is_some() || self.promised_rows.max(self.hashes.len() + rows) <= self.most_hashes {
+            return Ok(None);
+        }
+        Ok(Some(FirstPass { hashes: SpilledHashes::new()?, rows: 0, from: self.passed_rows, digest: 0 }))
+    }
+
+    /// From here to the partition's end, the `first` pass says which rows are repeated.
+    pub(crate) fn begin_second_pass(&mut self, first: FirstPass) -> Result<(), Failure> {
+        let mut kept = SpilledHashes::new()?;
+        kept.extend(&self.hashes)?;
+        self.kept += self.hashes.len() as u64;
+        (self.hashes, self.places, self.held) = Default::default();
+        let repeats = first.hashes.repeats(first.rows)?;
+        self.second_pass = Some(SecondPass { repeats, kept, digests: (first.digest, 0) });
+        Ok(())
     }
 
     /// Counts how many different rows the partition has kept, from the list and not from the set, and forgets it.
-    pub(crate) fn end_partition(&mut self) {
+    pub(crate) fn end_partition(&mut self) -> Result<(), Failure> {
+        if let Some(SecondPass { kept, digests, .. }) = self.second_pass.take() {
+            if digests.0 != digests.1 {
+                return Err(internal("dropping duplicates", "two reads of one partition gave different rows"));
+            }
+            self.distinct += kept.distinct()?;
+        }
         self.kept += self.hashes.len() as u64;
         self.distinct += distinct(&self.hashes);
+        self.passed_rows = 0;
         self.hashes.clear();
         self.places.clear();
         self.held.clear();
         self.held_from.clear();
         self.held_bytes = 0;
+        Ok(())
     }
 
     /// The rows of the present batch that repeat an earlier one, among those that are `wanted`. `hashes` has one for each row.
@@ -100,7 +176,23 @@ impl Duplicates {
         &mut self,
         hashes: &[u128],
         wanted: impl Fn(usize) -> bool,
-    ) -> impl Iterator<Item = usize> {
+    ) -> Result<Vec<usize>, Failure> {
+        let before = self.passed_rows;
+        self.passed_rows += hashes.len();
+        if let Some(SecondPass { repeats, kept, digests }) = &mut self.second_pass {
+            digests.1 = digest(digests.1, hashes);
+            let mut repeated = Vec::new();
+            for (row, hash) in hashes.iter().enumerate().filter(|(row, _)| wanted(*row)) {
+                if before + row < repeats.len() && repeats.value(before + row) {
+                    repeated.push(row);
+                } else {
+                    kept.push(*hash, 0)?;
+                    self.kept += 1;
+                }
+            }
+            self.by_hash_alone += repeated.len() as u64;
+            return Ok(repeated);
+        }
         for (first, hashes) in (0..).step_by(FETCHED_TOGETHER).zip(hashes.chunks(FETCHED_TOGETHER)) {
             for hash in hashes {
                 black_box(self.places.find(*hash as u64, |_| true));
@@ -109,7 +201,7 @@ impl Duplicates {
                 self.enter(row, *hash);
             }
         }
-        self.repeated.iter().map(|(row, _)| *row as usize)
+        Ok(self.repeated.iter().map(|(row, _)| *row as usize).collect())
     }
 
     /// Notes the row `row` of the present batch as kept, or as repeated.
@@ -134,6 +226,9 @@ impl Duplicates {
     /// After the rows of `batch` were looked up: `kept` are those that were first. Holds them, and compares the others
     /// with what they repeat.
     pub(crate) fn end_batch(&mut self, batch: &RecordBatch, kept: &RecordBatch) -> Result<(), Failure> {
+        if self.second_pass.is_some() {
+            return Ok(());
+        }
         let from = self.hashes.len() - kept.num_rows();
         let contiguous =
             self.held_from.last().map_or(0, |last| last + self.held.last().map_or(0, RecordBatch::num_rows)) == from;

@@ -1,9 +1,9 @@
 //! Finds duplicate rows.
 //!
-//! `exact` does it within one batch. Where duplicates may lie in different batches, two stages come before the writing:
+//! `exact` does it within one batch, with `spill` for large partitions. Where duplicates may lie in different batches, two stages come before the writing:
 //! `identify` writes the key of each row, `resolve` chooses the rows to drop, and `duplicate_rows` reads that choice.
 
-pub(crate) mod distinct;
+mod distinct;
 pub(crate) mod duplicate_rows;
 pub(crate) mod exact;
 pub(crate) mod identify;
@@ -12,3 +12,4 @@ pub(crate) mod matching;
 pub(crate) mod order;
 pub(crate) mod resolve;
 mod scratch;
+pub(crate) mod spill;

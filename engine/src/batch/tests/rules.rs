@@ -67,6 +67,32 @@ fn exact_duplicates_are_dropped_within_their_partition_and_across_its_files() {
 }
 
 #[test]
+fn a_partition_too_large_for_memory_keeps_the_same_rows_whether_its_size_is_known_or_not() {
+    let mut warehouse = Warehouse::new();
+    warehouse.batch_rows = 4096;
+    // One value fills several blocks of its range.
+    let n = Int64Array::from_iter_values((0..30_000).map(|n| if n % 9 == 0 { 7 } else { n * n % 20_011 }));
+    let rows = table(vec![("n", Arc::new(n) as ArrayRef)]);
+    warehouse
+        .add("p=1/a", &rows)
+        .add("p=1/b", &rows.slice(100, 5000))
+        .add("p=2/a", &rows.slice(0, 50))
+        .add("p=3/a", &rows);
+    let plan = warehouse.plan("  filter: \"n % 5 > 0\"\n  clean: [{ dropDuplicates: exact }]");
+    let in_memory = warehouse.run(plan.clone());
+    let mut uncounted = plan.clone();
+    uncounted.source.files.iter_mut().for_each(|file| file.rows = None);
+    warehouse.memory_bytes = 128 * 7000;
+    for plan in [plan, uncounted] {
+        let ran = warehouse.run(plan);
+        assert_eq!(rows_of(&ran.files), rows_of(&in_memory.files));
+        let (evidence, expected) = (&ran.results[0].evidence, &in_memory.results[0].evidence);
+        assert_eq!((&evidence.source, &evidence.removed), (&expected.source, &expected.removed));
+        assert!(evidence.rules.iter().all(|rule| rule.holds && !rule.checked.contains(" 0 by row128 alone")));
+    }
+}
+
+#[test]
 fn nan_equals_nan_and_minus_zero_is_no_zero() {
     let warehouse = Warehouse::new();
     let other_nan = f64::from_bits(0x7FF8_0000_0000_0001);

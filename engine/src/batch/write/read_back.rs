@@ -19,7 +19,7 @@ use super::extremes::Columns;
 use super::layout::Layout;
 use super::rows::{RowPass, add};
 use super::witness::WitnessRows;
-use crate::batch::dedup::distinct::distinct;
+use crate::batch::dedup::spill::DistinctHashes;
 use crate::batch::failures::{changed, refused};
 use crate::batch::work::{Counters, Work};
 use crate::checksum::{EvolvedHasher, RowHasher};
@@ -65,7 +65,7 @@ pub(crate) fn read_back<'a>(
     // Equal rows have equal partitions: what is told apart is held for one partition at a time.
     let mut ordered: Vec<&StagedFile> = files.iter().collect();
     ordered.sort_by_cached_key(|file| serde_json::Value::Array(file.partition.clone()).to_string());
-    let mut told_apart: Vec<u128> = Vec::new();
+    let mut told_apart = DistinctHashes::default();
     let evolved = EvolvedHasher::new(&schema, &plan.target.field_ids()).map_err(|error| refused(work, error))?;
     let mut evolved = Some(evolved).filter(EvolvedHasher::has_added);
     let ahead = work.files.reading(ordered.iter().map(|file| file.location.clone()));
@@ -96,7 +96,7 @@ pub(crate) fn read_back<'a>(
                 .try_for_each(|hasher| hasher.add(&batch, &mut own))
                 .map_err(|error| refused(work, error))?;
             if telling_apart {
-                told_apart.extend_from_slice(&hashes);
+                told_apart.extend(work, &hashes)?;
             }
         }
         if plan.follow.is_some() {
@@ -104,8 +104,8 @@ pub(crate) fn read_back<'a>(
             found.file_sums.insert(file.location.clone(), sum);
         }
         if ordered.get(at + 1).is_none_or(|next| next.partition != file.partition) {
-            found.distinct = found.distinct.map(|sum| sum + distinct(&told_apart));
-            told_apart.clear();
+            let distinct = told_apart.take()?;
+            found.distinct = found.distinct.map(|sum| sum + distinct);
         }
     }
     Counters::add(&work.counters.rows_read_back, found.rows.rows);

@@ -20,7 +20,7 @@ use crate::batch::dedup::duplicate_rows::DuplicateRows;
 use crate::batch::dedup::exact::Duplicates;
 use crate::batch::failures::{placed, refused};
 use crate::batch::input::{Place, Readings, Sources};
-use crate::batch::work::Work;
+use crate::batch::work::{Counters, Work};
 use crate::checksum::{RowComparer, RowHasher, SparkHasher};
 use crate::dictionaries::TextForm;
 use crate::failure::internal;
@@ -147,7 +147,7 @@ impl<'a> RowPass<'a> {
         let texts = if self.transform.filter().is_some() { TextForm::Plain } else { TextForm::Dictionary };
         let mut sources = Sources::new(self.work, texts)?;
         while let Some((batch, place)) = sources.next()? {
-            self.begin(place);
+            self.begin(place, batch.num_rows(), texts)?;
             let before = [self.source, self.kept];
             self.pass(&batch, place, &mut take, &mut reject)?;
             let plan = self.work.plan();
@@ -163,20 +163,31 @@ impl<'a> RowPass<'a> {
                 }
             }
         }
-        Ok(self.passed(sources))
+        self.passed(sources)
     }
 
-    /// Tells the search for duplicates when a partition begins.
-    fn begin(&mut self, place: Place) {
-        let files = &self.work.plan().source.files;
+    /// Prepares the search for duplicates for `rows` rows at `place`: a partition may begin, or be too large for its memory.
+    fn begin(&mut self, place: Place, rows: usize, texts: TextForm) -> Result<(), Failure> {
+        let (work, files) = (self.work, &self.work.plan().source.files);
         let partition = |file: u32| files.get(file as usize).map(|file| &file.partition);
-        let Removal::Here(duplicates) = &mut self.removal else { return };
-        if self.partition.is_none_or(|before| partition(before) != partition(place.file)) {
-            let here = self.work.request.plan.batch(self.work.request.batch).map_or(&[][..], |batch| &batch.inputs);
-            let here = here.iter().filter(|input| partition(input.file) == partition(place.file));
-            duplicates.begin_partition(here.filter_map(|input| files.get(input.file as usize)?.rows).sum());
+        let Removal::Here(duplicates) = &mut self.removal else { return Ok(()) };
+        let inputs = work.batch()?.inputs.iter().filter(|input| partition(input.file) == partition(place.file));
+        if self.partition.replace(place.file).is_none_or(|before| partition(before) != partition(place.file)) {
+            duplicates
+                .begin_partition(inputs.clone().filter_map(|input| files.get(input.file as usize)?.rows).sum())?;
         }
-        self.partition = Some(place.file);
+        let Some(mut first) = duplicates.first_pass(rows)? else { return Ok(()) };
+        // Progress counts each row once.
+        let uncounted = Work { counters: &Counters::default(), ..*work };
+        let mut sources = Sources::of(&uncounted, inputs.cloned().collect(), texts);
+        while let Some((batch, place)) = sources.next()? {
+            self.hasher.hash(&batch, &mut self.hashes).map_err(|error| refused(work, error))?;
+            let mask = self.transform.filter().map(|(_, filter)| filter.mask(&batch)).transpose();
+            let mask = mask.map_err(|error| placed(work, error, place, None))?;
+            first.add(&self.hashes, |row| mask.as_ref().is_none_or(|mask| mask.values().value(row)))?;
+        }
+        files.get(place.file as usize).into_iter().for_each(|file| work.progress.reading(0, &file.path));
+        duplicates.begin_second_pass(first)
     }
 
     fn pass(
@@ -279,8 +290,8 @@ impl<'a> RowPass<'a> {
             Removal::Here(duplicates) => {
                 let rule =
                     self.work.plan().rules.iter().position(|rule| rule.id == duplicates.rule).unwrap_or(usize::MAX);
-                let repeated = duplicates.find_repeated(&self.hashes, |row| stays(keep, row));
-                gone.extend(repeated.map(|row| (row, rule)));
+                let repeated = duplicates.find_repeated(&self.hashes, |row| stays(keep, row))?;
+                gone.extend(repeated.into_iter().map(|row| (row, rule)));
             }
             Removal::Before(duplicates) => {
                 for duplicate in duplicates.of(place.file, place.row, place.row + rows as u64) {
@@ -323,7 +334,7 @@ impl<'a> RowPass<'a> {
         Ok(())
     }
 
-    fn passed(mut self, sources: Sources<'_>) -> RowPassTotals<'a> {
+    fn passed(mut self, sources: Sources<'_>) -> Result<RowPassTotals<'a>, Failure> {
         let rules = &self.work.plan().rules;
         let mut checks = Vec::new();
         if let Some((rule, _)) = self.transform.filter() {
@@ -336,13 +347,13 @@ impl<'a> RowPass<'a> {
             });
         }
         if let Removal::Here(duplicates) = &mut self.removal {
-            duplicates.end_partition();
+            duplicates.end_partition()?;
             checks.extend(duplicates.checks());
         }
         let removed = rules.iter().zip(self.removed).map(|(rule, rows)| Removed { rule: rule.id.clone(), rows });
         let rejected =
             self.work.plan().rejects.as_ref().map(|_| Removed { rule: REJECTS.to_owned(), rows: self.rejected });
-        RowPassTotals {
+        Ok(RowPassTotals {
             sources: self.sources,
             footer_rows: sources.footer_rows,
             source: self.source,
@@ -353,7 +364,7 @@ impl<'a> RowPass<'a> {
             checks,
             readings: sources.readings,
             misread: sources.misread,
-        }
+        })
     }
 }
 
