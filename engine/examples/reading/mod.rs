@@ -3,7 +3,7 @@
 use anyhow::{Result, bail};
 use skein_engine::batch::BATCH_ROWS;
 use skein_engine::files::Files;
-use skein_engine::source::{HiveSource, read_input};
+use skein_engine::source::{HiveSource, location_of, read_input};
 use skein_model::ids::{Generation, MigrationId, TableName};
 use skein_model::inspection::TargetState;
 use skein_model::plan::{Plan, Planned};
@@ -25,8 +25,11 @@ pub(crate) fn plan(source: &HiveSource, dataset: &TableName) -> Result<Plan> {
 
 pub(crate) fn read(files: &Files, plan: &Plan) -> Result<usize> {
     let mut rows = 0;
-    for input in plan.stages[0].batches.iter().flat_map(|batch| &batch.inputs) {
-        for batch in read_input(files, plan, input, BATCH_ROWS)? {
+    let inputs = plan.stages[0].batches.iter().flat_map(|batch| &batch.inputs);
+    let files =
+        files.reading(inputs.clone().map(|input| location_of(&plan.source, &plan.source.files[input.file as usize])));
+    for input in inputs {
+        for batch in read_input(&files, plan, input, BATCH_ROWS)? {
             rows += batch?.num_rows();
         }
     }

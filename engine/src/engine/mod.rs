@@ -55,6 +55,9 @@ pub use serve::serve;
 
 /// Folders that are tried for one table: as many runs may have broken off.
 const MOST_FOLDERS: usize = 8;
+/// Bytes of small objects that a node remembers for its validations, and a batch of its uploads.
+const VALIDATED_BYTES: u64 = 16 << 20;
+const UPLOADED_BYTES: u64 = 4 << 20;
 
 /// Moves bytes between the connections of one node.
 #[derive(Debug)]
@@ -64,6 +67,8 @@ pub struct Engine {
     targets: BTreeMap<ConnectionName, Result<Arc<Target>, Failure>>,
     legacy: BTreeMap<ConnectionName, Arc<LegacyServer>>,
     files: Files,
+    /// The same for a validation and the publication after it, which read a small table's objects several times.
+    validating: Files,
     fsyncs: Arc<AtomicU64>,
     counters: Arc<Counters>,
     settings: EngineSettings,
@@ -95,6 +100,7 @@ impl Engine {
         }
         let hdfs = Hdfs::new(Arc::clone(&runtime), connections.values(), settings.shared_folder.clone());
         let files = Files::with_objects(Arc::clone(&fsyncs), Arc::new(objects)).with_hdfs(hdfs);
+        let validating = files.remembering(VALIDATED_BYTES);
         let (mut sources, mut targets, mut legacy) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         for (name, connection) in connections.clone() {
             match connection {
@@ -111,7 +117,7 @@ impl Engine {
                     sources.insert(name, Ok(Arc::new(Source::Hive(source))));
                 }
                 Connection::Iceberg(config) => {
-                    let catalog = catalog::of(&config, &files, &runtime);
+                    let catalog = catalog::of(&config, &validating, &runtime);
                     let source = catalog.clone().map(|catalog| {
                         let source = IcebergSource::new(name.clone(), &config, catalog, files.clone());
                         Arc::new(Source::Iceberg(source))
@@ -126,7 +132,19 @@ impl Engine {
             }
         }
         let (counters, progress) = (Arc::default(), ReadProgress::default());
-        Self { connections, sources, targets, legacy, files, fsyncs, counters, settings, progress, workers: None }
+        Self {
+            connections,
+            sources,
+            targets,
+            legacy,
+            files,
+            validating,
+            fsyncs,
+            counters,
+            settings,
+            progress,
+            workers: None,
+        }
     }
 
     /// An engine over `connections` that decodes foreign files in processes that run `program`: what ends a decoder fails
@@ -397,7 +415,10 @@ impl DataPlane for Engine {
         }
         let keys = self.settings.masking_keys.clone();
         let counted = Arc::new(Counters::default());
-        let (files, counters, batch_rows) = (self.files.clone(), Arc::clone(&counted), self.settings.batch_rows);
+        // The final checksum compares each object in the store with the hash of the bytes that were sent.
+        let is_hashed_later = request.plan.checks.final_checksum;
+        let files = if is_hashed_later { self.files.remembering_uploads(UPLOADED_BYTES) } else { self.files.clone() };
+        let (counters, batch_rows) = (Arc::clone(&counted), self.settings.batch_rows);
         let target = self.target(&request.plan.target.connection)?;
         let progress = self.progress.clone();
         let witness = request.plan.checks.witness.as_ref();
@@ -417,12 +438,12 @@ impl DataPlane for Engine {
     }
 
     async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
-        let files = self.files.clone();
+        let files = self.validating.clone();
         blocking("staging a table", move |_| stage::stage(&files, &request)).await
     }
 
     async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure> {
-        let from = self.files.clone();
+        let from = self.validating.clone();
         blocking("reading a staged table", move |cancel| {
             let mut reading = read::read_staged(&from, &request)?;
             let ReadRequest { plan, table, memory_bytes, .. } = request;

@@ -43,8 +43,9 @@ pub(super) fn joined<T>(thread: JoinHandle<T>) -> T {
 impl Files {
     /// The same files for a caller that opens these, in this order, and reads them whole.
     #[must_use]
-    pub(crate) fn reading(&self, locations: impl IntoIterator<Item = String>) -> Self {
-        let remote: VecDeque<_> = locations.into_iter().filter(|one| is_object(one)).map(|one| (one, None)).collect();
+    pub fn reading(&self, locations: impl IntoIterator<Item = String>) -> Self {
+        let remote = locations.into_iter().filter(|one| is_object(one) && self.recall(one).is_none());
+        let remote: VecDeque<_> = remote.map(|one| (one, None)).collect();
         Self {
             ahead: (!remote.is_empty() && self.memory.is_none()).then(|| Arc::new(Ahead(Mutex::new(remote)))),
             ..self.clone()

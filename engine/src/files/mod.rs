@@ -62,6 +62,9 @@ pub struct Files {
     memory: Option<Arc<memory::MemoryFiles>>,
     /// Present if the next files to be opened are known.
     ahead: Option<Arc<ahead::Ahead>>,
+    /// Present if small objects are fetched only once.
+    recent: Option<Arc<memory::RecentObjects>>,
+    remembers_uploads: bool,
 }
 
 /// What lies in a folder of staged files.
@@ -100,6 +103,8 @@ impl Files {
             hdfs: Arc::default(),
             memory: None,
             ahead: None,
+            recent: None,
+            remembers_uploads: false,
         }
     }
 
@@ -180,7 +185,8 @@ impl Files {
             return Ok(Opened::remote(self.hdfs.open(location)?));
         }
         if is_object(location) {
-            return Opened::object(Arc::clone(&self.objects), self.objects.object(location)?);
+            let fetch = || Opened::object(Arc::clone(&self.objects), self.objects.object(location)?);
+            return self.recall(location).map_or_else(|| fetch().inspect(|opened| self.remember(location, opened)), Ok);
         }
         Opened::local(File::open(local(location)?)?)
     }
@@ -190,12 +196,14 @@ impl Files {
     /// # Errors
     /// As [`Files::open`].
     pub fn read(&self, location: &str) -> io::Result<Vec<u8>> {
-        if is_hdfs(location) {
+        if is_hdfs(location) || self.recall(location).is_some() {
             let mut bytes = Vec::new();
             return self.open(location)?.from(0).read_to_end(&mut bytes).map(|_| bytes);
         }
         if is_object(location) {
-            return self.objects.read(&self.objects.object(location)?).map(Into::into);
+            let bytes = self.objects.read(&self.objects.object(location)?)?;
+            self.remember_bytes(location, &bytes);
+            return Ok(bytes.into());
         }
         fs::read(local(location)?)
     }
@@ -217,12 +225,13 @@ impl Files {
     /// As [`Files::open`].
     pub fn hash(&self, location: &str) -> io::Result<(u64, Sum128)> {
         let mut hasher = Box::new(Xxh3::new());
-        if is_object(location) && !is_hdfs(location) && self.memory.is_none() {
+        if is_object(location) && !is_hdfs(location) && self.memory.is_none() && self.recall(location).is_none() {
             let bytes = self.objects.stream(&self.objects.object(location)?, |chunk| hasher.update(chunk))?;
             return Ok((bytes, Sum128(hasher.digest128())));
         }
-        let mut from = self.open(location)?.reading_ahead().from(0);
-        let mut buffer = vec![0; HASH_BUFFER_BYTES];
+        let opened = self.open(location)?.reading_ahead();
+        let mut buffer = vec![0; usize::try_from(opened.length()).unwrap_or(usize::MAX).clamp(1, HASH_BUFFER_BYTES)];
+        let mut from = opened.from(0);
         let mut bytes = 0;
         loop {
             match from.read(&mut buffer) {

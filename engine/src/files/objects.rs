@@ -160,7 +160,7 @@ impl ObjectStores {
         self.wait(async { object.store.get_opts(&object.key, options).await?.bytes().await })
     }
 
-    /// What the store says of an object, and up to `most` of its last bytes, in one request where the store can do that.
+    /// An object's metadata, and up to `most` of its last bytes, in one request where the store can do that.
     pub(super) fn tail(&self, object: &Object, most: u64) -> io::Result<(ObjectMeta, Bytes)> {
         let options = GetOptions { range: Some(GetRange::Suffix(most)), ..GetOptions::default() };
         self.wait(async {

@@ -19,7 +19,7 @@ const BLOCK_BYTES: u64 = 2 * 1024 * 1024;
 /// Blocks of one object that are kept: readers of Parquet go on in many columns side by side.
 const MAX_BLOCKS: usize = 24;
 /// The end of an object comes with the request that opens it: the footer, or all of a small file.
-const TAIL_BYTES: u64 = 256 * 1024;
+pub(super) const TAIL_BYTES: u64 = 256 * 1024;
 /// A file that is read whole is fetched at once if it has at most so many blocks.
 const EAGER_BLOCKS: u64 = 4;
 /// Requests for more than this do not go through the blocks.
@@ -101,7 +101,7 @@ impl Opened {
         Self::with_tail(file, Bytes::new())
     }
 
-    fn with_tail(file: impl Ranges, tail: Bytes) -> Self {
+    pub(super) fn with_tail(file: impl Ranges, tail: Bytes) -> Self {
         let length = file.stat().bytes;
         let remote = Remote { file: Box::new(file), tail, blocks: Mutex::default() };
         Self { kind: Kind::Object(Arc::new(remote)), length, reads_ahead: false }
@@ -195,7 +195,7 @@ impl Remote {
         self.file.stat().bytes.saturating_sub(self.tail.len() as u64)
     }
 
-    /// What is left at `at` of the tail or the block that has it.
+    /// The rest, from `at` on, of the tail or the block that has it.
     fn bytes_at(self: &Arc<Self>, at: u64, reads_ahead: bool) -> io::Result<Bytes> {
         let within = |start: u64| usize::try_from(at - start).expect("a block fits into memory");
         if at >= self.tail_start() {
@@ -269,6 +269,11 @@ impl ChunkReader for Opened {
         // Checked before anything is allocated: a damaged footer may promise any length.
         if start.checked_add(length as u64).is_none_or(|end| end > self.length) {
             return Err(ParquetError::EOF(format!("{length} bytes at {start} are wanted of {}", self.length)));
+        }
+        if let Kind::Object(remote) = &self.kind
+            && let Some(from) = start.checked_sub(remote.tail_start()).and_then(|from| usize::try_from(from).ok())
+        {
+            return Ok(remote.tail.slice(from..from + length));
         }
         let mut bytes = vec![0; length];
         self.read_exact_at(&mut bytes, start)?;

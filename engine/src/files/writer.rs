@@ -91,6 +91,9 @@ impl StagedWriter {
             To::Object(_) => {
                 let sent = To::Memory { location: self.place(), bytes: Vec::new() };
                 if let To::Object(mut upload) = std::mem::replace(&mut self.to, sent) {
+                    if self.files.remembers_uploads && upload.parts.is_none() {
+                        self.files.remember_bytes(&upload.object.location, &upload.waiting.0);
+                    }
                     unsynced.upload(move || upload.finish())?;
                 }
             }

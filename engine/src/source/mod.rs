@@ -65,10 +65,8 @@ pub fn table_locations(
 }
 
 /// The absolute location of a file of a plan's source.
-pub(crate) fn location_of(
-    source: &skein_model::plan::PlanSource,
-    file: &skein_model::inspection::SourceFile,
-) -> String {
+#[must_use]
+pub fn location_of(source: &skein_model::plan::PlanSource, file: &skein_model::inspection::SourceFile) -> String {
     location::places::place_of(&source.location, &file.path).to_string_lossy().into_owned()
 }
 
@@ -369,10 +367,12 @@ impl HiveSource {
         Ok(self.layout.get_or_init(|| found))
     }
 
+    /// The roots for one call: they remember what a store has answered.
     fn roots(&self) -> Roots {
+        let places = self.places.for_one_inspection();
         match &self.origin {
-            Origin::Files { config, .. } => Roots::of(config, &self.places),
-            Origin::Metastore(metastore) => Roots::of_metastore(&metastore.config, &self.places),
+            Origin::Files { config, .. } => Roots::of(config, &places),
+            Origin::Metastore(metastore) => Roots::of_metastore(&metastore.config, &places),
         }
     }
 
@@ -411,7 +411,7 @@ impl HiveSource {
             ));
         };
         let warehouse = Path::new(&config.warehouse);
-        let folder = self.layout(config).and_then(|layout| layout.folder_of(&self.places, warehouse, dataset));
+        let folder = self.layout(config).and_then(|layout| layout.folder_of(roots.places(), warehouse, dataset));
         match folder.map_err(|error| unreadable(warehouse, &error))? {
             Some(folder) => roots.resolve(&folder),
             None if described.is_some() => {

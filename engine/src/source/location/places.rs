@@ -8,18 +8,29 @@ use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Component, Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
 
-use skein_model::connection::{in_store, is_object};
+use skein_model::connection::{in_store, is_hdfs, is_object};
 
 use super::fingerprint::Identity;
 use super::tree::Tree;
-use crate::files::{Files, ListedFolder, Opened};
+use crate::files::{Files, ListedFolder, Opened, Stat};
 
 /// The ways to look at places: of a machine and of the stores that its connections name.
 #[derive(Debug, Clone)]
 pub(crate) struct Places {
     files: Files,
+    /// Present within one inspection: the last folder that was listed to its end.
+    listed: Option<Arc<Mutex<Option<ListedObjects>>>>,
 }
+
+/// A folder in a store, and all objects below it.
+type ListedObjects = (String, Vec<(String, Stat)>);
+
+/// Fewer objects than a store lists in one answer.
+const ONE_PAGE: usize = 900;
+/// Bytes of small objects that an inspection remembers: the first file is opened for its format, and again for its footer.
+const INSPECTED_BYTES: u64 = 4 << 20;
 
 /// Something in a folder.
 #[derive(Debug)]
@@ -34,7 +45,7 @@ pub(crate) struct Entry {
 
 impl From<Files> for Places {
     fn from(files: Files) -> Self {
-        Self { files }
+        Self { files, listed: None }
     }
 }
 
@@ -57,7 +68,25 @@ impl Places {
     /// The places of this machine alone.
     #[cfg(test)]
     pub(crate) fn local() -> Self {
-        Self { files: Files::new(std::sync::Arc::default()) }
+        Files::new(Arc::default()).into()
+    }
+
+    /// The same places for one inspection, which asks a store only once about a small table.
+    pub(crate) fn for_one_inspection(&self) -> Self {
+        Self { files: self.files.remembering(INSPECTED_BYTES), listed: Some(Arc::default()) }
+    }
+
+    /// As [`Files::list_below`].
+    fn list_below(&self, location: &str, most: usize) -> io::Result<Vec<(String, Stat)>> {
+        let Some(listed) = &self.listed else { return self.files.list_below(location, most) };
+        let mut listed = listed.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, found)) = listed.as_ref().filter(|(folder, _)| folder == location) {
+            return Ok(found.iter().take(most).cloned().collect());
+        }
+        let mut found = self.files.list_below(location, most.max(ONE_PAGE))?;
+        *listed = (found.len() < ONE_PAGE).then(|| (location.to_owned(), found.clone()));
+        found.truncate(most);
+        Ok(found)
     }
 
     /// Opens a file, links followed.
@@ -87,7 +116,8 @@ impl Places {
     /// Whether anything is there.
     pub(crate) fn exists(&self, place: &Path) -> io::Result<bool> {
         match object(place) {
-            Some(location) => self.files.has_folder(location),
+            Some(location) if is_hdfs(location) => self.files.has_folder(location),
+            Some(location) => Ok(!self.list_below(location, 1)?.is_empty()),
             None => place.try_exists(),
         }
     }
@@ -146,7 +176,7 @@ impl Places {
     /// A table's folder with everything below it, which must be fewer than `most` objects.
     pub(crate) fn tree(&self, folder: &Path, most: usize) -> io::Result<Tree> {
         match object(folder) {
-            Some(location) => Ok(Tree::of_objects(location, complete(self.files.list_below(location, most)?, most)?)),
+            Some(location) => Ok(Tree::of_objects(location, complete(self.list_below(location, most)?, most)?)),
             None => Ok(Tree::Disk),
         }
     }
