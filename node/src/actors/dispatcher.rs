@@ -171,10 +171,12 @@ impl DispatcherState {
 
     fn limits(&self) -> Limits {
         let guests = usize::try_from(self.core.fleet.guests.taken()).unwrap_or(usize::MAX);
+        let (slots, waiting) = (self.core.config.slots, self.core.waiting.count());
         Limits {
             node: self.core.node,
             // What waits for a legacy engine is counted as busy, and is not.
-            slots: (self.core.config.slots + self.core.waiting.count()).saturating_sub(guests),
+            slots: (slots + waiting).saturating_sub(guests),
+            slots_without_preparations: waiting.saturating_sub(slots.div_ceil(2)),
             connections: self.core.config.connection_limits.clone(),
             ..Limits::default()
         }

@@ -86,7 +86,7 @@ enum Bytes {
 }
 
 /// A small table mostly waits for its store and for the ledger.
-const SMALL_TABLES_PER_SLOT: usize = 4;
+const SMALL_TABLES_PER_SLOT: usize = 8;
 
 /// Reads a configuration. `slots` is what a node has unless configured otherwise; `lookup` tells what a reference
 /// stands for.

@@ -39,6 +39,8 @@ pub struct Limits {
     pub node: NodeId,
     /// Batches and final work.
     pub slots: usize,
+    /// Those of the slots that bring no preparations with them. Each preparation takes a process.
+    pub slots_without_preparations: usize,
     /// The node is being left: it ends what stands between an intent and its publication, and begins nothing else.
     pub draining: bool,
     /// Most batches at once over the whole fleet that read from, or write to, a connection.
@@ -48,6 +50,12 @@ pub struct Limits {
     pub begin: BTreeMap<ConnectionName, u32>,
     /// Most batches that failed before and may begin again now, where retries are rationed.
     pub retries: Option<u32>,
+}
+
+impl Limits {
+    fn preparing_slots(&self) -> usize {
+        self.slots.saturating_sub(self.slots_without_preparations)
+    }
 }
 
 /// What runs at the moment and is not visible in the ledger: work that is not a batch.
@@ -158,7 +166,7 @@ impl<'a> Round<'a> {
         now: u64,
         owns: &'a dyn Fn(&Migration) -> bool,
     ) -> Self {
-        let most = limits.slots * PREPARATIONS_PER_SLOT;
+        let most = limits.preparing_slots() * PREPARATIONS_PER_SLOT;
         let beyond = limits.slots * CATALOG_CALLS_PER_SLOT;
         Self {
             state,

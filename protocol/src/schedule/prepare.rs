@@ -38,7 +38,7 @@ impl<'a> Round<'a> {
 
     /// Whether a connection may be read from by one more preparation.
     fn has_room(&self, source: Option<&ConnectionName>) -> bool {
-        let most = self.limits.slots * PREPARATIONS_OF_A_CONNECTION;
+        let most = self.limits.preparing_slots() * PREPARATIONS_OF_A_CONNECTION;
         source.and_then(|source| self.preparing.get(source)).is_none_or(|count| *count < most)
     }
 

@@ -106,8 +106,11 @@ impl Worker {
 
     async fn perform(&self, job: Job) -> Result<End, JobError> {
         let since = self.core.env.clock.monotonic();
-        let _beside_slots =
-            self.is_small(job).then(|| self.core.waiting.enter(self.core.config.small_tables, &self.core));
+        let (waiting, most) = (&self.core.waiting, self.core.config.small_tables);
+        let _beside_slots = self.is_small(job).then(|| match job {
+            Job::Batch(_) => waiting.enter_batch(most, &self.core),
+            _ => waiting.enter(most, &self.core),
+        });
         // A publication that has its intent reads nothing, and must be finished or rolled back.
         let end = match (job, self.check_access()) {
             (Job::Prepare, Err(failure)) => self.failed(Work::Prepare, &failure).await,
