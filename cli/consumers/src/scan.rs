@@ -25,7 +25,7 @@ const COMMENT: &str = "skein:";
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Finding {
-    /// What the node keeps of it.
+    /// The part of it that the node keeps.
     #[serde(flatten)]
     pub consumer: Consumer,
     /// Why its edit reached its level, and no higher one.

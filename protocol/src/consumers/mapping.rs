@@ -1,4 +1,4 @@
-//! What a policy changes for the code that uses its tables, taken from the plans. Types and SQL are Spark's.
+//! A policy's changes for the code that uses its tables, taken from the plans. Types and SQL are Spark's.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -176,7 +176,7 @@ impl Shop {
         run(shell, "")
     }
 
-    /// What Spark says to each statement: `{"Ok": rows}` or `{"Err": why}`.
+    /// Spark's answer to each statement: `{"Ok": rows}` or `{"Err": why}`.
     fn ask(&self, statements: &[&str]) -> Vec<Value> {
         let lines = statements.iter().map(|sql| format!("{}\n", json!([sql, sql.starts_with("SELECT")])));
         let answer =

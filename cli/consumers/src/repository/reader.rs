@@ -26,7 +26,7 @@ pub(crate) struct Unit<'m> {
     pub(crate) by_model: bool,
 }
 
-/// What one file holds. Places are positions of files and of bytes.
+/// The contents of one file. Places are positions of files and of bytes.
 #[derive(Debug, Default)]
 pub(crate) struct Reading<'m> {
     pub(crate) units: Vec<Unit<'m>>,

@@ -128,7 +128,7 @@ impl<'m> Walker<'_, 'm> {
         hit.is_in_table && self.is_direct(hit.table) && !hit.column.stays()
     }
 
-    /// What goes before the column's new name: the qualifier that it has, or one that keeps other tables from claiming it.
+    /// The prefix of the column's new name: the qualifier that it has, or one that keeps other tables from claiming it.
     fn qualifier(&mut self, hit: Hit<'m>) -> String {
         if hit.token > hit.first {
             return self.site.copy(&(hit.token - 2..hit.token));

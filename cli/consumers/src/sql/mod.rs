@@ -20,7 +20,7 @@ use crate::repository::variables::Value;
 use lexer::{Kind, Span, Token};
 use statement::{Effect, Statement};
 
-/// What earlier statements of a file have set.
+/// The settings of earlier statements of a file.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Session {
     pub(crate) database: Option<String>,
@@ -50,7 +50,7 @@ pub(crate) struct Use<'m> {
     pub(crate) is_moved: bool,
     /// Whether it stands in a `FROM` clause without an alias.
     pub(crate) lacks_alias: bool,
-    /// What the edits do.
+    /// A description of the edits.
     pub(crate) changes: BTreeSet<String>,
     /// Why it needs a person.
     pub(crate) obstacles: BTreeSet<String>,

@@ -9,7 +9,7 @@ use super::parse::{self, Piece, Unparsed};
 const MAX_TOKENS: usize = 200_000;
 const STAGE: &str = "Iceberg has no folders of partitions: put a staging table over the files, and insert from it";
 
-/// What a statement does with a table that it names outside of its queries.
+/// A statement's effect on a table that it names outside of its queries.
 #[derive(Debug, Clone)]
 pub(crate) enum Verb {
     Insert(Insert),
@@ -35,7 +35,7 @@ pub(crate) struct Insert {
     pub(crate) columns: Option<Span>,
 }
 
-/// What a statement does to its session.
+/// A statement's effect on its session.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) enum Effect {
     #[default]

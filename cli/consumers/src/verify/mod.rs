@@ -34,7 +34,7 @@ pub(crate) type Verdict = (ProofLevel, String);
 
 /// Where code is verified.
 pub struct Verifier<'a> {
-    /// What the scans were made with.
+    /// The settings of the scans.
     pub options: &'a Options,
     /// Opens a session.
     pub connect: &'a dyn Fn() -> Result<Box<dyn EngineSession>>,

@@ -104,7 +104,7 @@ pub(super) fn of<'m>(tables: &Tables<'m>, script: &[Runnable], is_old: bool) -> 
     steps
 }
 
-/// What is compared of a statement, and what it sets up for later ones.
+/// A statement's comparison, and its setup for later statements.
 fn part<'m>(site: Site<'_, 'm>, statement: &Statement, is_old: bool) -> (Option<Body<'m>>, Option<String>) {
     let (text, tokens, uses) = (site.code.original, site.tokens, site.rewrite(statement).uses);
     let written = uses.iter().find(|one| one.writes).map(|one| one.table);

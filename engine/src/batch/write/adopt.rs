@@ -26,7 +26,7 @@ use crate::source::location_of;
 /// The name of the check in reports.
 const RULE: &str = "adopt";
 
-/// What the rows of a file say of one column.
+/// Statistics of one column, from a file's rows.
 #[derive(Debug, Clone, Default)]
 struct Column {
     nulls: u64,

@@ -43,7 +43,7 @@ fn repositories(front: &str, prefix: &str, count: usize) -> String {
     (0..count).map(url).collect::<Vec<_>>().join(" ")
 }
 
-/// What was done for each repository. A wrapper of git notes its arguments.
+/// The outcome for each repository. A wrapper of git notes its arguments.
 fn deliver(node: &Node, forge: &str, urls: &str) -> Vec<Value> {
     let (folder, token) = (tempfile::tempdir().expect("it can be made"), GITEA.text("token"));
     std::fs::write(folder.path().join("token"), token).expect("it can be written");
