@@ -157,3 +157,23 @@ pub(crate) fn a_table_whose_answers_to_uploads_are_lost_is_written_once(mut plac
     let reading = lake.read(&table, files);
     assert_eq!((reading.manifest_rows, reading.file_differences.len()), (ROWS, 0));
 }
+
+pub(crate) fn each_small_object_is_fetched_once_and_one_that_the_store_has_changed_is_found(mut place: Place) {
+    let cut = Cut::of(&Place::store_listens(), &["GET /", "HEAD /"]);
+    place.store_through(&cut.address);
+    let lake = Lake::of(&place);
+    let files = lake.batch(1);
+    assert_eq!(cut.requests(), 0, "the batch decodes the bytes that it sent");
+    let table = lake.stage(files.clone(), 1);
+    assert_eq!(lake.read(&table, files.clone()).file_differences, Vec::<String>::new());
+    assert_eq!(cut.requests(), files.len() + 3, "data files, manifest, manifest list and metadata");
+
+    let (store, location) = (lake.files(), &files[0].location);
+    let mut bytes = store.read(location).expect("the store answers");
+    // Parquet's readers do not look at the first bytes.
+    bytes[0] ^= 1;
+    store.remove_object(location).expect("the store answers");
+    store.write_new(location, &bytes).expect("the store answers");
+    let differences = lake.read(&lake.stage(files.clone(), 2), files).file_differences;
+    assert!(matches!(&differences[..], [one] if one.contains("the hash of its content")), "{differences:?}");
+}

@@ -4,7 +4,7 @@ use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering};
 use std::thread;
 
 /// Nothing is to be lost.
@@ -21,6 +21,7 @@ pub(crate) struct Cut {
     /// Where it listens.
     pub(crate) address: String,
     state: Arc<AtomicU8>,
+    requests: Arc<AtomicUsize>,
 }
 
 /// A stream of either kind.
@@ -54,7 +55,8 @@ impl Cut {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
         let address = listener.local_addr().expect("it is bound").to_string();
         let state = Arc::new(AtomicU8::new(IDLE));
-        let (service, shared) = (service.to_owned(), Arc::clone(&state));
+        let requests = Arc::new(AtomicUsize::new(0));
+        let (service, shared) = (service.to_owned(), (Arc::clone(&state), Arc::clone(&requests)));
         thread::spawn(move || {
             for client in listener.incoming() {
                 let Ok(client) = client else { return };
@@ -65,7 +67,12 @@ impl Cut {
                 }
             }
         });
-        Self { address, state }
+        Self { address, state, requests }
+    }
+
+    /// How many requests had one of the words.
+    pub(crate) fn requests(&self) -> usize {
+        self.requests.load(Ordering::SeqCst)
     }
 
     /// The next answer to a request with one of the words is lost.
@@ -79,14 +86,20 @@ impl Cut {
     }
 }
 
-fn pass<S: Stream>(client: TcpStream, service: S, words: &'static [&'static str], state: &Arc<AtomicU8>) {
+fn pass<S: Stream>(
+    client: TcpStream,
+    service: S,
+    words: &'static [&'static str],
+    (state, requests): &(Arc<AtomicU8>, Arc<AtomicUsize>),
+) {
     let (mut from, mut to) = (client.twin().expect("it can be shared"), service.twin().expect("it can be shared"));
-    let there = Arc::clone(state);
+    let (there, requests) = (Arc::clone(state), Arc::clone(requests));
     thread::spawn(move || {
         let mut buffer = vec![0; 1 << 16];
         while let Ok(read @ 1..) = from.read(&mut buffer) {
             let has = |word: &&str| buffer[..read].windows(word.len()).any(|part| part == word.as_bytes());
             if words.iter().any(has) {
+                requests.fetch_add(1, Ordering::SeqCst);
                 let _ = there.compare_exchange(ARMED, PASSED, Ordering::SeqCst, Ordering::SeqCst);
             }
             if to.write_all(&buffer[..read]).is_err() {

@@ -86,6 +86,10 @@ impl Lake {
         Self { engine, runtime, plan, name, target }
     }
 
+    pub(crate) fn files(&self) -> &skein_engine::files::Files {
+        self.engine.files()
+    }
+
     /// Whether the catalog lists the table as one that can be read.
     pub(crate) fn listed(&self) -> bool {
         let request = SelectRequest { connection: "lake".into() };

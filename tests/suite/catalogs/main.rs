@@ -76,6 +76,11 @@ fn a_table_whose_answers_to_uploads_are_lost_is_written_once() {
 }
 
 #[test]
+fn each_small_object_is_fetched_once_and_one_that_the_store_has_changed_is_found() {
+    contract::each_small_object_is_fetched_once_and_one_that_the_store_has_changed_is_found(Place::sqlite_on_s3());
+}
+
+#[test]
 #[ignore = "downloads Nessie and Java 21"]
 fn nessie_keeps_the_contract() {
     for clause in [
