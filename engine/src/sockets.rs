@@ -26,8 +26,14 @@ pub(crate) fn connect(host: &str, port: u16, until: Instant) -> io::Result<TcpSt
 
 /// Reads what there is; an error if there is nothing by `until`.
 pub(crate) fn read(mut stream: &TcpStream, into: &mut [u8], until: Instant) -> io::Result<usize> {
-    stream.set_read_timeout(Some(time_left(until)?))?;
-    stream.read(into).map_err(timed_out)
+    loop {
+        stream.set_read_timeout(Some(time_left(until)?))?;
+        match stream.read(into) {
+            // Any signal interrupts a read with a timeout, and Thrift's buffer would then serve its old bytes again.
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            read => return read.map_err(timed_out),
+        }
+    }
 }
 
 /// Writes what the connection takes; an error if it takes nothing by `until`.

@@ -128,6 +128,11 @@ impl Session {
                 let why = format!("it has more than {MAX_ANSWER_BYTES} bytes, or than its frame");
                 Err(MetastoreError::Malformed { address: address(), call: name, why })
             }
+            Err(thrift::Error::Protocol(error)) => Err(MetastoreError::Malformed {
+                address: address(),
+                call: name,
+                why: format!("{error} ({})", error.message),
+            }),
             Err(error) => Err(MetastoreError::Malformed { address: address(), call: name, why: error.to_string() }),
         }
     }

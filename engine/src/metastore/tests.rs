@@ -281,3 +281,19 @@ fn a_transactional_table_is_refused_at_once_where_the_metastore_only_knows_the_n
     assert!(unimplemented.problem.what.contains("transactional"), "{unimplemented:?}");
     assert_eq!(failure(|call, sequence| exception(call, sequence, 2, "no database")).class, Class::Transient);
 }
+
+#[test]
+fn an_unreadable_answer_stops_a_table_only_if_a_new_connection_gives_one_too() {
+    use skein_model::problem::Code;
+    for (unreadable, code) in [(1, Code::NotFound), (2, Code::FrameInvalid)] {
+        let mut calls = 0;
+        let address = stand_in::start(move |call, sequence| {
+            calls += 1;
+            Reaction::Send(if calls <= unreadable { vec![0; 8] } else { exception(call, sequence, 2, "no such table") })
+        });
+        let files = crate::files::Files::new(Default::default());
+        let source = crate::source::HiveSource::of_metastore("legacy".into(), config(&[address]), files);
+        let target = skein_model::inspection::TargetState { location: "/none".to_owned(), occupied_by: None };
+        assert_eq!(source.inspect(&skein_model::ids::TableName::new("db", "t"), target).unwrap_err().code(), code);
+    }
+}

@@ -173,10 +173,16 @@ impl MetastoreTables {
         with_attachments: bool,
         scope: &PartitionScope,
     ) -> Result<Option<Said>, Failure> {
+        let ask = || self.read(self.session()?, dataset, with_attachments, scope).map_err(MetastoreError::into_failure);
         let said = match &self.glue {
             Some(glue) => glue.describe(dataset, scope, self.config.hive_version),
-            None => self.session().and_then(|session| {
-                self.read(session, dataset, with_attachments, scope).map_err(MetastoreError::into_failure)
+            // An unreadable answer stops the table for good, so it counts only if a new connection gives one too.
+            None => ask().or_else(|failure| {
+                if failure.code() != Code::FrameInvalid {
+                    return Err(failure);
+                }
+                tracing::warn!(%dataset, why = failure.problem.why, "asking the metastore again");
+                ask()
             }),
         };
         said.map_err(|failure| Failure { problem: failure.problem.of(dataset), ..failure })
