@@ -73,6 +73,9 @@ impl<'a> Profiler<'a> {
             self.open = Some((partition, day.filter(|day| *day >= self.from_day)));
         }
         let Some((_, Some(day))) = self.open else { return Ok(()) };
+        // Priorities are evenly spread, so rows above this would leave the sample anyway.
+        let enough = (SAMPLE_ROWS as u64 + 64) * u64::from(u32::MAX) / (self.rows + rows.num_rows() as u64).max(1);
+        self.threshold = self.threshold.min(u32::try_from(enough).unwrap_or(u32::MAX));
         let priority = |row: u32| ((self.rows + u64::from(row)).wrapping_mul(GOLDEN) >> 32) as u32;
         let chosen: Vec<u32> = (0..rows.num_rows() as u32).filter(|row| priority(*row) < self.threshold).collect();
         let priorities: Vec<u32> = chosen.iter().map(|row| priority(*row)).collect();
