@@ -281,7 +281,7 @@ fn dataframes_that_overwrite_keep_other_partitions_and_the_layout_once_they_are_
         "b is erased, and the folder still shows a replaced row"
     );
     assert_eq!(after(&rewritten(insert))[0], "2,9");
-    assert_eq!(after(&save.replace("shop.", "skein.shop_v2."))[2], Value::Null, "it is unpartitioned");
+    assert_eq!(after(&save.replace("shop.", "skein.shop_v2."))[2], "0", "it is unpartitioned");
     let right = after(&rewritten(save));
     assert_eq!((&right[0], &right[2]), (&json!("9"), &json!("1")));
 }
