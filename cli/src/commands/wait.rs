@@ -18,6 +18,9 @@ use crate::progress::Progress;
 /// The node is asked often at first, because small tables take a moment.
 const FIRST_INTERVAL: Duration = Duration::from_millis(20);
 const LAST_INTERVAL: Duration = Duration::from_millis(250);
+/// A status costs the node time for each table of the policy, so a large policy is polled less often.
+const INTERVAL_PER_TABLE: Duration = Duration::from_micros(200);
+const LONGEST_INTERVAL: Duration = Duration::from_secs(2);
 /// Migrations that the document lists.
 const LISTED: u32 = 100;
 
@@ -78,7 +81,8 @@ pub(crate) fn until(client: &Client, policy: &str, done: impl Fn(&Status) -> boo
         let unplanned: u32 =
             [Phase::Queued, Phase::Preparation].iter().filter_map(|phase| status.phases.get(phase)).sum();
         progress.show_share(status.batches_done, status.batches + u64::from(unplanned), &line);
-        std::thread::sleep((began.elapsed() / 20).clamp(FIRST_INTERVAL, LAST_INTERVAL));
+        let for_size = (INTERVAL_PER_TABLE * status.phases.values().sum()).min(LONGEST_INTERVAL);
+        std::thread::sleep((began.elapsed() / 20).clamp(FIRST_INTERVAL, LAST_INTERVAL).max(for_size));
     }
 }
 

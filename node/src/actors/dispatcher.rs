@@ -29,6 +29,9 @@ use crate::task::Task;
 /// Longest sleep until a time comes: wall clocks jump.
 const LONGEST_NAP: Duration = Duration::from_secs(60);
 
+/// Above this many jobs for each slot, commits are delayed.
+const CROWDED_JOBS_PER_SLOT: usize = 4;
+
 /// Decides what begins.
 pub(super) struct Dispatcher;
 
@@ -105,6 +108,11 @@ impl Actor for Dispatcher {
                     let now = state.core.now();
                     state.core.ledger.read(|ledger| state.circuit_breakers.ended(ledger, id, batch, now));
                 }
+                // Jobs that shared a commit end together, and one decision starts the successors of all.
+                if state.is_crowded() {
+                    let is_woken = state.awake.swap(true, Ordering::AcqRel);
+                    return Ok(if is_woken { Ok(()) } else { myself.cast(DispatcherMessage::Wake) }?);
+                }
             }
             DispatcherMessage::Steal(thief, response) => return state.give(&thief, response),
             DispatcherMessage::Hold(id) => {
@@ -165,8 +173,16 @@ impl DispatcherState {
             stats.preparations = preparations as u64;
             stats.connections_resting = self.circuit_breakers.resting() as u64;
         });
+        self.core.ledger.delay_commits(self.is_crowded());
         self.tell_load(draining);
         Ok(())
+    }
+
+    /// Whether so many small tables are in flight that the cores have work while some wait for the ledger.
+    fn is_crowded(&self) -> bool {
+        let config = &self.core.config;
+        config.small_tables > 0
+            && self.running.busy() + self.running.preparing.len() > CROWDED_JOBS_PER_SLOT * config.slots
     }
 
     fn limits(&self) -> Limits {

@@ -43,6 +43,8 @@ use waiting::Waiting;
 const SESSION_WAIT: Duration = Duration::from_secs(15);
 /// Meanwhile it looks this often.
 const SESSION_LOOK: Duration = Duration::from_millis(50);
+/// A document up to this size is parsed sooner than another thread wakes.
+const PARSED_IN_PLACE_BYTES: usize = 16 << 10;
 /// Who proposes what a node does by itself.
 pub const ACTOR: &str = "node";
 
@@ -315,6 +317,9 @@ impl Core {
     {
         let bytes = self.ledger.blobs().get(hash).await?;
         let bytes = bytes.ok_or_else(|| bad(what, &format!("its blob {hash} is missing")))?;
+        if bytes.len() <= PARSED_IN_PLACE_BYTES {
+            return serde_json::from_slice(&bytes).map_err(|error| bad(what, &error));
+        }
         self.compute(move || serde_json::from_slice(&bytes)).await?.map_err(|error| bad(what, &error))
     }
 

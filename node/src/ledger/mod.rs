@@ -138,6 +138,11 @@ impl<F: Fold> Ledger<F> {
         self.0.proposer.propose(entry, actor).await
     }
 
+    /// Lets each commit wait a few milliseconds, so that more writes share its sync. That pays only while other work keeps the cores busy.
+    pub(crate) fn delay_commits(&self, delays: bool) {
+        self.0.store.delay_commits(delays);
+    }
+
     /// Looks at the state. Nothing is applied meanwhile: look, take what you need, and return; do not call the ledger
     /// from within.
     pub fn read<R>(&self, look: impl FnOnce(&F) -> R) -> R {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use skein_protocol::ledger::Phase;
 use tokio::time::timeout;
 
-use crate::support::site::{DAWN, Ground, Site, add_tables, policy, runtime};
+use crate::support::site::{DAWN, Ground, Site, add_tables, policy, runtime, table};
 
 /// No start takes longer, in virtual time, unless it hangs.
 const LONG: Duration = Duration::from_secs(3600);
@@ -50,9 +50,10 @@ async fn until_committed(site: &Site) -> bool {
 }
 
 /// A short run whose machine crashes at operation `k`; whether it did, and the operations in all.
-fn run(k: u64) -> (bool, u64) {
-    let ground = Ground::new(100 + k);
-    add_tables(&ground.world, &["a"], 2, 3);
+fn run(k: u64, tables: &[&str], small_tables: usize) -> (bool, u64) {
+    let mut ground = Ground::new(100 + k);
+    ground.config.small_tables = small_tables;
+    add_tables(&ground.world, tables, 2, 3);
     ground.host.storage.crash_at(k);
     let (mut wall, mut crashed) = (DAWN, false);
     for start in 0.. {
@@ -73,8 +74,9 @@ fn run(k: u64) -> (bool, u64) {
             Ended::Crashed => assert!(crashed, "k={k}: the node gave up without a crash"),
         }
     }
-    let name = crate::support::site::table("a");
-    assert_eq!(ground.world.visible(&name), Some(ground.world.source(&name)), "k={k}");
+    for name in tables.iter().map(|name| table(name)) {
+        assert_eq!(ground.world.visible(&name), Some(ground.world.source(&name)), "k={k}");
+    }
     assert_eq!(ground.world.violations(), Vec::<String>::new(), "k={k}");
     (crashed, ground.host.storage.operations())
 }
@@ -82,7 +84,7 @@ fn run(k: u64) -> (bool, u64) {
 fn every(start: u64, step: u64) {
     let mut crashes = 0;
     for k in (start..).step_by(usize::try_from(step).unwrap()) {
-        if !run(k).0 {
+        if !run(k, &["a"], 0).0 {
             break;
         }
         crashes += 1;
@@ -98,4 +100,15 @@ fn a_crash_at_every_even_operation_of_the_disk_loses_nothing() {
 #[test]
 fn a_crash_at_every_odd_operation_of_the_disk_loses_nothing() {
     every(1, 2);
+}
+
+#[test]
+fn many_small_tables_share_commits_and_a_crash_among_them_loses_nothing() {
+    let names: Vec<String> = (0..40).map(|number| format!("t{number}")).collect();
+    let tables: Vec<&str> = names.iter().map(String::as_str).collect();
+    let [(_, alone), (_, together)] = [0, 32].map(|small_tables| run(1 << 20, &tables, small_tables));
+    assert!(2 * together < alone, "{together} operations of the disk instead of {alone}");
+    for tenth in 1..10 {
+        assert!(run(together * tenth / 10, &tables, 32).0, "the crash at {tenth} tenths did not come");
+    }
 }

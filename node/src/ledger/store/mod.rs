@@ -8,6 +8,7 @@ mod tables;
 mod writer;
 
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use redb::{Builder, Database, ReadTransaction, ReadableDatabase, StorageBackend};
@@ -70,6 +71,8 @@ struct Shared {
     committed: Mutex<Option<Vec<u8>>>,
     /// Why a commit failed, once one has.
     broken: watch::Sender<Option<String>>,
+    /// Whether a commit waits for further writes.
+    delays_commits: AtomicBool,
     env: Env,
     metrics: Arc<LedgerMetrics>,
 }
@@ -102,6 +105,7 @@ impl Store {
             database: RwLock::new(Some(database)),
             committed: Mutex::new(None),
             broken: watch::Sender::new(None),
+            delays_commits: AtomicBool::new(false),
             env: env.clone(),
             metrics,
         });
@@ -131,6 +135,10 @@ impl Store {
             Ok(outcome) => outcome.map_err(LedgerError::storage),
             Err(_) => Err(LedgerError::storage(CLOSED)),
         }
+    }
+
+    pub(crate) fn delay_commits(&self, delays: bool) {
+        self.shared.delays_commits.store(delays, Ordering::Relaxed);
     }
 
     /// Notes the committed position; it becomes durable with the next write. Losing it is harmless: the

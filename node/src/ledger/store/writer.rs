@@ -3,7 +3,9 @@
 //! While one commit is being synced, further writes gather; they are the next commit. Writes of one group are
 //! made in the order in which they were queued, so a vote and the entries after it stay in order.
 
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};
+use std::time::Duration;
 
 use skein_protocol::defects::{self, Defect};
 use tokio::sync::mpsc;
@@ -14,6 +16,8 @@ use super::{CLOSED, Done, Order, Queued, Shared, Write, tables};
 const GROUP_WRITES: usize = 1024;
 /// Bytes in one commit, for the same reason; a single larger write (a snapshot) is a group alone.
 const GROUP_BYTES: usize = 16 << 20;
+/// How long a delayed commit waits. A small table writes ten times, so it takes some 50 ms longer while others use the cores.
+const COMMIT_DELAY: Duration = Duration::from_millis(3);
 
 /// Runs until the store is closed or forgotten.
 pub(super) async fn run(shared: Arc<Shared>, mut orders: mpsc::Receiver<Order>) {
@@ -37,6 +41,9 @@ pub(super) async fn run(shared: Arc<Shared>, mut orders: mpsc::Receiver<Order>) 
                 return;
             }
             Order::Write(first) => {
+                if shared.delays_commits.load(Ordering::Relaxed) {
+                    tokio::time::sleep(COMMIT_DELAY).await;
+                }
                 let group = collect(first, &mut orders, &mut held);
                 commit(&shared, group, &mut broken).await;
             }

@@ -6,13 +6,16 @@
 //! The tables are those of pyiceberg's and iceberg-rust's SQL catalogs. The SQL is our own: iceberg-rust's catalog takes
 //! a failed COMMIT for a success.
 use std::path::PathBuf;
+use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use rusqlite::{OptionalExtension, Transaction, TransactionBehavior, params};
 use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
 use skein_model::ids::TableName;
 
 use super::{Catalog, Listed, TABLE_TYPE, of_row};
+use crate::failure::internal;
 use crate::files::Files;
 use crate::iceberg::head;
 
@@ -22,6 +25,16 @@ mod tests;
 
 use connection::{Open, failed, unknown};
 
+/// Least time between two commits of registrations. A commit takes five syncs and locks readers out, so those that arrive meanwhile share one.
+const COMMIT_SPACING: Duration = Duration::from_millis(25);
+
+/// Registrations that wait for the next commit. The caller that added the first makes it.
+#[derive(Debug, Default)]
+struct Registrations {
+    waiting: Vec<(RegisterRequest, SyncSender<Result<Registered, Failure>>)>,
+    last_commit: Option<Instant>,
+}
+
 /// One catalog in one SQLite file.
 #[derive(Debug)]
 pub(super) struct SqliteCatalog {
@@ -29,13 +42,14 @@ pub(super) struct SqliteCatalog {
     path: PathBuf,
     name: String,
     connection: Mutex<Option<Open>>,
+    registrations: Mutex<Registrations>,
 }
 
 impl SqliteCatalog {
     /// The catalog called `name` in the file `path`. Nothing is opened or created yet.
     #[must_use]
     pub(super) fn new(files: Files, path: PathBuf, name: &str) -> Self {
-        Self { files, path, name: name.to_owned(), connection: Mutex::new(None) }
+        Self { files, path, name: name.to_owned(), connection: Mutex::new(None), registrations: Mutex::default() }
     }
 
     /// The metadata location that a name points at; none when it is free. Creates nothing.
@@ -74,6 +88,39 @@ impl SqliteCatalog {
 
     fn slot(&self) -> MutexGuard<'_, Option<Open>> {
         self.connection.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn registrations(&self) -> MutexGuard<'_, Registrations> {
+        self.registrations.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Makes all registrations that wait in one transaction, in their order, and answers after its commit.
+    fn register_waiting(&self) {
+        let next = Registrations { waiting: Vec::new(), last_commit: Some(Instant::now()) };
+        let group = std::mem::replace(&mut *self.registrations(), next).waiting;
+        let outcome: Result<Vec<Registered>, Failure> = self.change(|transaction, has_type| {
+            group.iter().map(|(request, _)| self.register_in(transaction, has_type, request)).collect()
+        });
+        for (position, (_, answer)) in group.into_iter().enumerate() {
+            let own = outcome.as_ref().map(|all| all[position]).map_err(Failure::clone);
+            answer.send(own).expect("each caller waits for its answer");
+        }
+    }
+
+    fn register_in(
+        &self,
+        transaction: &Transaction<'_>,
+        has_type: bool,
+        request: &RegisterRequest,
+    ) -> rusqlite::Result<Registered> {
+        if let Some(tombstone) = &request.replacing
+            && self.update(transaction, &request.name, tombstone, &request.metadata_location)?
+        {
+            return Ok(Registered::Now);
+        }
+        self.ensure_namespace(transaction, &request.name.database)?;
+        let added = self.insert(transaction, has_type, &request.name, &request.metadata_location)?;
+        Ok(if added { Registered::Now } else { Registered::NameTaken })
     }
 
     fn update(
@@ -138,16 +185,21 @@ impl Catalog for SqliteCatalog {
     }
 
     fn register(&self, request: &RegisterRequest) -> Result<Registered, Failure> {
-        self.change(|transaction, has_type| {
-            if let Some(tombstone) = &request.replacing
-                && self.update(transaction, &request.name, tombstone, &request.metadata_location)?
-            {
-                return Ok(Registered::Now);
-            }
-            self.ensure_namespace(transaction, &request.name.database)?;
-            let added = self.insert(transaction, has_type, &request.name, &request.metadata_location)?;
-            Ok(if added { Registered::Now } else { Registered::NameTaken })
-        })
+        let (answer, answered) = sync_channel(1);
+        let (is_first, last_commit) = {
+            let mut registrations = self.registrations();
+            registrations.waiting.push((request.clone(), answer));
+            (registrations.waiting.len() == 1, registrations.last_commit)
+        };
+        if is_first {
+            std::thread::sleep(
+                last_commit.map_or(Duration::ZERO, |last| COMMIT_SPACING.saturating_sub(last.elapsed())),
+            );
+            self.register_waiting();
+        }
+        answered
+            .recv()
+            .unwrap_or_else(|_| Err(internal("registering a table", "the thread that made its commit panicked")))
     }
 
     fn commit(&self, commit: &super::TableCommit<'_>) -> Result<bool, Failure> {

@@ -61,6 +61,24 @@ fn a_name_is_given_once() {
 }
 
 #[test]
+fn registrations_that_share_a_commit_get_their_own_answers() {
+    let Setting { catalog, .. } = setting();
+    let request = |number: usize| RegisterRequest {
+        name: TableName::new("db", format!("t{}", number % 8)),
+        ..register(&format!("/{number}"), None)
+    };
+    let answers = std::thread::scope(|scope| {
+        let catalog = &catalog;
+        let threads: Vec<_> = (0..32).map(|number| scope.spawn(move || catalog.register(&request(number)))).collect();
+        threads.into_iter().map(|thread| thread.join().unwrap().unwrap()).collect::<Vec<_>>()
+    });
+    for (number, answer) in answers.into_iter().enumerate() {
+        let has_the_name = catalog.location(&request(number).name).unwrap().unwrap() == format!("/{number}");
+        assert_eq!(answer == Registered::Now, has_the_name, "{number}");
+    }
+}
+
+#[test]
 fn a_name_moves_only_from_what_is_expected() {
     let Setting { catalog, .. } = setting();
     assert_eq!(catalog.replace(&replace("/one", Some("/two"))).unwrap(), Replaced::Differs { found: None });
