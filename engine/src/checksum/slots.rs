@@ -6,6 +6,7 @@
 //! they reach, so the compiler needs no bounds checks.
 
 use std::hint::select_unpredictable;
+use std::iter::repeat;
 
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -105,9 +106,10 @@ impl Values {
             Data::Bytes(Bytes { store: Store::Small { offsets, .. }, .. }) => {
                 lengths.iter_mut().zip(spans(offsets, first)).for_each(add);
             }
-            Data::Bytes(Bytes { store: Store::Keyed(keyed), .. }) => {
-                lengths.iter_mut().zip(keyed.spans(first)).for_each(add);
-            }
+            Data::Bytes(Bytes { store: Store::Keyed(keyed), .. }) => match keyed.only_span() {
+                Some(span) => lengths.iter_mut().zip(repeat(span)).for_each(add),
+                None => lengths.iter_mut().zip(keyed.spans(first)).for_each(add),
+            },
             _ => {
                 for (row, length) in (first..).zip(lengths) {
                     *length += self.bound(row, row + 1) - self.fixed_bound();
@@ -137,9 +139,10 @@ impl Values {
             Data::Bytes(Bytes { text, store: Store::Small { offsets, data } }) => {
                 slots.put_bytes(row_bytes::tag(*text), spans(offsets, first), data);
             }
-            Data::Bytes(Bytes { text, store: Store::Keyed(keyed) }) => {
-                slots.put_bytes(row_bytes::tag(*text), keyed.spans(first), &keyed.data);
-            }
+            Data::Bytes(Bytes { text, store: Store::Keyed(keyed) }) => match keyed.only_span() {
+                Some(span) => slots.put_bytes(row_bytes::tag(*text), repeat(span), &keyed.data),
+                None => slots.put_bytes(row_bytes::tag(*text), keyed.spans(first), &keyed.data),
+            },
             Data::Null | Data::Bytes(_) | Data::List { .. } | Data::Map { .. } | Data::Struct(_) => {
                 for (row, end) in (first..).zip(slots.ends) {
                     *end = self.encode(row, slots.out, (*end).into()) as Position;

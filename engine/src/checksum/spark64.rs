@@ -8,8 +8,9 @@
 use std::hint::select_unpredictable;
 
 use arrow::array::{ArrayRef, RecordBatch};
-use arrow::buffer::NullBuffer;
+use arrow::buffer::{BooleanBuffer, NullBuffer};
 use arrow::datatypes::Schema;
+use multiversion::multiversion;
 use skein_model::evidence::SparkSum;
 
 use super::error::ChecksumError;
@@ -180,6 +181,9 @@ impl Values {
                 chain_bytes(spans(offsets, 0), data, nulls, hashes);
             }
             Data::Bytes(Bytes { store: Store::Keyed(keyed), .. }) => {
+                if let Some((from, to)) = keyed.only_span().filter(|_| nulls.is_none()) {
+                    return xxh64::chain_constant(&keyed.data[from..to], hashes);
+                }
                 self.prefetch();
                 chain_bytes(keyed.spans(0), &keyed.data, nulls, hashes);
             }
@@ -228,22 +232,17 @@ impl Values {
     }
 }
 
-fn chain_all<T: Copy>(values: &[T], nulls: Option<&NullBuffer>, hashes: &mut [u64], next: impl Fn(T, u64) -> u64) {
-    let rows = hashes.len();
-    let values = &values[..rows];
-    match nulls {
-        None => {
-            for row in 0..rows {
-                hashes[row] = next(values[row], hashes[row]);
-            }
-        }
-        Some(nulls) => {
-            for row in 0..rows {
-                let hashed = next(values[row], hashes[row]);
-                hashes[row] = select_unpredictable(nulls.is_valid(row), hashed, hashes[row]);
-            }
-        }
+/// With AVX2, four rows are multiplied at once. So nulls are hashed too, and their rows are put back afterwards.
+#[multiversion(targets("x86_64+avx2+bmi2"))]
+fn chain_all<T: Copy, F: Fn(T, u64) -> u64>(values: &[T], nulls: Option<&NullBuffer>, hashes: &mut [u64], next: F) {
+    let null_rows = nulls.map(|nulls| !nulls.inner());
+    let null_rows = null_rows.iter().flat_map(BooleanBuffer::set_indices);
+    let kept: Vec<(usize, u64)> = null_rows.filter_map(|row| Some((row, *hashes.get(row)?))).collect();
+    let values = &values[..hashes.len()];
+    for (hash, value) in hashes.iter_mut().zip(values) {
+        *hash = next(*value, *hash);
     }
+    kept.into_iter().for_each(|(row, hash)| hashes[row] = hash);
 }
 
 fn chain_bytes(

@@ -88,6 +88,12 @@ impl Keyed {
         Some(Self { keys: keys.values().clone(), offsets: texts.offsets().clone(), data })
     }
 
+    /// Where the only text begins and ends, if there is just one: partition columns and added constants have that.
+    pub(super) fn only_span(&self) -> Option<(usize, usize)> {
+        let [from, to] = *self.offsets.as_ref() else { return None };
+        Some((from.cast_unsigned() as usize, to.cast_unsigned() as usize))
+    }
+
     /// Where the text of each row from `first` on begins and ends in `data`; that of a null is any text.
     #[inline(always)]
     pub(super) fn spans(&self, first: usize) -> impl Iterator<Item = (usize, usize)> {

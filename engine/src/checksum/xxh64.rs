@@ -5,6 +5,8 @@
 
 use std::hint::select_unpredictable;
 
+use multiversion::multiversion;
+
 const PRIME_1: u64 = 0x9E37_79B1_85EB_CA87;
 const PRIME_2: u64 = 0xC2B2_AE3D_27D4_EB4F;
 const PRIME_3: u64 = 0x1656_67B1_9E37_79F9;
@@ -39,6 +41,33 @@ pub(super) fn of_bytes(bytes: &[u8], seed: u64) -> u64 {
     of_words(words(&window), bytes.len(), seed)
 }
 
+/// Replaces each of `hashes` with the XXH64 of `bytes` that has it as the seed. Each step is taken for all rows at once.
+#[multiversion(targets("x86_64+avx2+bmi2"))]
+pub(super) fn chain_constant(bytes: &[u8], hashes: &mut [u64]) {
+    #[inline(always)]
+    fn each(hashes: &mut [u64], step: impl Fn(u64) -> u64) {
+        for hash in hashes {
+            *hash = step(*hash);
+        }
+    }
+    if bytes.len() >= WINDOW {
+        return each(hashes, |seed| of_bytes(bytes, seed));
+    }
+    each(hashes, |seed| seed.wrapping_add(PRIME_5).wrapping_add(bytes.len() as u64));
+    let (words, rest) = bytes.as_chunks();
+    for word in words {
+        each(hashes, |hash| eight_bytes(hash, u64::from_le_bytes(*word)));
+    }
+    let (halves, rest) = rest.as_chunks();
+    for half in halves {
+        each(hashes, |hash| four_bytes(hash, u32::from_le_bytes(*half)));
+    }
+    for byte in rest {
+        each(hashes, |hash| one_byte(hash, *byte));
+    }
+    each(hashes, avalanche);
+}
+
 /// The bytes of `window` as little-endian words.
 #[inline(always)]
 pub(super) fn words(window: &[u8; WINDOW]) -> [u64; WINDOW / 8] {
@@ -67,11 +96,15 @@ pub(super) fn of_words<const N: usize>(words: [u64; N], length: usize, seed: u64
     hash = select_unpredictable(half, four_bytes(hash, rest as u32), hash);
     rest = select_unpredictable(half, rest >> 32, rest);
     for i in 0..3 {
-        let byte = (hash ^ (rest & 0xFF).wrapping_mul(PRIME_5)).rotate_left(11).wrapping_mul(PRIME_1);
-        hash = select_unpredictable(length & 3 > i, byte, hash);
+        hash = select_unpredictable(length & 3 > i, one_byte(hash, rest as u8), hash);
         rest >>= 8;
     }
     avalanche(hash)
+}
+
+#[inline(always)]
+fn one_byte(hash: u64, byte: u8) -> u64 {
+    (hash ^ u64::from(byte).wrapping_mul(PRIME_5)).rotate_left(11).wrapping_mul(PRIME_1)
 }
 
 #[inline(always)]
@@ -105,6 +138,9 @@ mod tests {
             for end in 0..bytes.len() {
                 let expected = xxhash_rust::xxh64::xxh64(&bytes[..end], seed);
                 assert_eq!(of_bytes(&bytes[..end], seed), expected, "{end}");
+                let mut chained = [seed; 3];
+                chain_constant(&bytes[..end], &mut chained);
+                assert_eq!(chained, [expected; 3], "{end}");
                 if end < WINDOW {
                     assert_eq!(of_words(words(bytes.first_chunk().unwrap()), end, seed), expected, "{end}");
                 }

@@ -128,6 +128,10 @@ impl Chunk {
         let mut count = (array.len() - from).min(JUDGED_AFTER);
         if let Some((keys, texts)) = dictionaries::parts(array) {
             let offsets = texts.value_offsets();
+            let longest = || offsets.windows(2).map(|ends| ends[1].wrapping_sub(ends[0])).max().unwrap_or(0).as_usize();
+            if texts.len() <= count && longest() * count <= PAGE_BYTES {
+                return count;
+            }
             let length = |key: &i32| {
                 offsets
                     .get(key.cast_unsigned() as usize..)

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::iceberg::round;
 use async_trait::async_trait;
-use skein_model::connection::{CheckOptions, CheckStep, Connection, Connections};
+use skein_model::connection::{CheckOptions, CheckStep, Connection, Connections, is_object};
 use skein_model::data_plane::{
     BatchRequest, BatchResult, Class, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable,
     ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable,
@@ -217,6 +217,9 @@ impl Engine {
         let targets = plan.rejects.iter().map(|rejects| &rejects.target).chain([&plan.target]);
         let (files, locations): (_, Vec<String>) =
             (self.files.clone(), targets.map(|target| target.location.clone()).collect());
+        if !locations.iter().any(|location| is_object(location)) {
+            return Ok(Vec::new());
+        }
         blocking("asking for credentials", move |_| {
             let vended = locations.into_iter().map(|location| {
                 let vended =

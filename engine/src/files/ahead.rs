@@ -48,6 +48,7 @@ impl Files {
         let remote: VecDeque<_> = remote.map(|one| (one, None)).collect();
         Self {
             ahead: (!remote.is_empty() && self.memory.is_none()).then(|| Arc::new(Ahead(Mutex::new(remote)))),
+            reads_whole_files: true,
             ..self.clone()
         }
     }

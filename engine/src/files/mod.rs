@@ -65,6 +65,7 @@ pub struct Files {
     /// Present if small objects are fetched only once.
     recent: Option<Arc<memory::RecentObjects>>,
     remembers_uploads: bool,
+    reads_whole_files: bool,
 }
 
 /// What lies in a folder of staged files.
@@ -105,6 +106,7 @@ impl Files {
             ahead: None,
             recent: None,
             remembers_uploads: false,
+            reads_whole_files: false,
         }
     }
 
@@ -188,7 +190,12 @@ impl Files {
             let fetch = || Opened::object(Arc::clone(&self.objects), self.objects.object(location)?);
             return self.recall(location).map_or_else(|| fetch().inspect(|opened| self.remember(location, opened)), Ok);
         }
-        Opened::local(File::open(local(location)?)?)
+        self.open_local(&local(location)?)
+    }
+
+    pub(crate) fn open_local(&self, path: &Path) -> io::Result<Opened> {
+        let opened = Opened::local(File::open(path)?)?;
+        if self.reads_whole_files { opened.loaded_if_small() } else { Ok(opened) }
     }
 
     /// All bytes at `location`.

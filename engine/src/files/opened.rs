@@ -39,6 +39,8 @@ pub struct Opened {
 #[derive(Debug, Clone)]
 enum Kind {
     Local(Arc<File>),
+    /// A small local file that was read at once.
+    Loaded(Bytes),
     Object(Arc<Remote>),
 }
 
@@ -91,6 +93,24 @@ impl Opened {
         Ok(Self { kind: Kind::Local(Arc::new(file)), length, reads_ahead: false })
     }
 
+    /// The same for a caller that reads all of it. Parquet's decoder would make two system calls for each page of a small file.
+    pub(super) fn loaded_if_small(self) -> io::Result<Self> {
+        let (Kind::Local(file), ..=TAIL_BYTES) = (&self.kind, self.length) else { return Ok(self) };
+        let mut bytes = Vec::with_capacity(usize::try_from(self.length).expect("the file is small"));
+        file.as_ref().take(self.length).read_to_end(&mut bytes)?;
+        Ok(Self { kind: Kind::Loaded(bytes.into()), ..self })
+    }
+
+    /// These bytes without a copy, if they are in memory.
+    pub(crate) fn in_memory(&self, start: u64, length: usize) -> Option<Bytes> {
+        let (held, from) = match &self.kind {
+            Kind::Local(_) => return None,
+            Kind::Loaded(bytes) => (bytes, start),
+            Kind::Object(remote) => (&remote.tail, start.checked_sub(remote.tail_start())?),
+        };
+        Some(held.slice_ref(held.get(usize::try_from(from).ok()?..)?.get(..length)?))
+    }
+
     pub(super) fn object(stores: Arc<ObjectStores>, object: Object) -> io::Result<Self> {
         let (found, tail) = stores.tail(&object, TAIL_BYTES)?;
         let stat = Stat::of(&found);
@@ -128,7 +148,7 @@ impl Opened {
     #[must_use]
     pub fn stat(&self) -> Option<&Stat> {
         match &self.kind {
-            Kind::Local(_) => None,
+            Kind::Local(_) | Kind::Loaded(_) => None,
             Kind::Object(remote) => Some(remote.file.stat()),
         }
     }
@@ -140,6 +160,9 @@ impl Opened {
     pub fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
         match &self.kind {
             Kind::Local(file) => std::os::unix::fs::FileExt::read_at(file.as_ref(), buffer, at),
+            Kind::Loaded(bytes) => {
+                usize::try_from(at).ok().and_then(|at| bytes.get(at..)).unwrap_or_default().read(buffer)
+            }
             Kind::Object(remote) => {
                 if at >= self.length || buffer.is_empty() {
                     return Ok(0);
@@ -270,10 +293,8 @@ impl ChunkReader for Opened {
         if start.checked_add(length as u64).is_none_or(|end| end > self.length) {
             return Err(ParquetError::EOF(format!("{length} bytes at {start} are wanted of {}", self.length)));
         }
-        if let Kind::Object(remote) = &self.kind
-            && let Some(from) = start.checked_sub(remote.tail_start()).and_then(|from| usize::try_from(from).ok())
-        {
-            return Ok(remote.tail.slice(from..from + length));
+        if let Some(bytes) = self.in_memory(start, length) {
+            return Ok(bytes);
         }
         let mut bytes = vec![0; length];
         self.read_exact_at(&mut bytes, start)?;

@@ -24,6 +24,23 @@ fn a_finished_file_has_the_length_and_hash_that_a_reader_finds() {
 }
 
 #[test]
+fn a_small_file_that_was_read_at_once_answers_as_one_on_the_disk() {
+    use parquet::file::reader::ChunkReader;
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("small");
+    fs::write(&path, b"0123456789").unwrap();
+    let [on_disk, loaded] = [files(), files().reading([])].map(|files| files.open(text(&path)).unwrap());
+    assert!(on_disk.in_memory(0, 1).is_none() && loaded.in_memory(0, 1).is_some());
+    for (at, length) in [(0, 10), (3, 4), (8, 4), (10, 0), (10, 1), (11, 1), (1 << 40, 1)] {
+        let read = |opened: &Opened| {
+            let mut buffer = vec![0; length];
+            (opened.read_at(&mut buffer, at).unwrap(), buffer, opened.get_bytes(at, length).ok())
+        };
+        assert_eq!(read(&loaded), read(&on_disk), "{length} bytes at {at}");
+    }
+}
+
+#[test]
 fn a_name_that_exists_is_refused_even_as_a_dangling_link() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("taken");

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use skein_model::data_plane::StagedFile;
 use skein_model::plan::Plan;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader, BufWriter};
 use tokio::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command};
 use tokio::task::JoinHandle;
 
@@ -24,18 +24,21 @@ use crate::files::Vended;
 const LAST_WORDS_BYTES: usize = 4 << 10;
 /// Bytes of its words that are passed on at once.
 const WORDS_BYTES: usize = 4 << 10;
-/// How often a worker that was killed is looked for, and how long between two looks: it is gone within milliseconds, unless
+/// How often a worker that was told to end is looked for, and how long between two looks: it is gone within milliseconds, unless
 /// a disk holds it.
 const LOOKS: u32 = 200;
 const BETWEEN_LOOKS: Duration = Duration::from_millis(2);
 /// Most readers that a worker may have beside each other; what a damaged worker says beyond that is not kept.
 const MAX_READERS: usize = 64;
+/// Capacity of a pipe on Linux.
+const PIPE_BYTES: usize = 64 << 10;
 
 /// A running worker.
 #[derive(Debug)]
 pub(super) struct WorkerProcess {
     child: Child,
-    orders: ChildStdin,
+    /// Buffered, so that an order wakes the worker once, with its plan.
+    orders: BufWriter<ChildStdin>,
     reports: BufReader<ChildStdout>,
     words: JoinHandle<String>,
     /// What it was told last. Weak: a plan is not kept in memory for workers that sit idle.
@@ -63,6 +66,7 @@ impl WorkerProcess {
         };
         let words = tokio::spawn(pass_on(errors));
         let (reports, plan, prior) = (BufReader::new(reports), Weak::new(), Weak::new());
+        let orders = BufWriter::with_capacity(PIPE_BYTES, orders);
         let mut worker = Self { child, orders, reports, words, plan, prior, reading: Vec::new() };
         // One that dies at once is found dead by its first order.
         let _ = worker.orders.write_all(begin).await;
@@ -103,6 +107,7 @@ impl WorkerProcess {
     pub(super) async fn follow(&mut self, order: &Order<'_>) -> io::Result<Done> {
         self.reading.clear();
         self.send(order).await?;
+        self.orders.flush().await?;
         loop {
             let message = frame::receive(&mut self.reports).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
             match frame::decode(&message)? {
@@ -123,11 +128,12 @@ impl WorkerProcess {
         self.orders.write_all(&frame).await
     }
 
-    /// Kills it, and waits a moment for its end: then the system counts what it has cost with what this process has.
-    pub(super) fn stop(mut self) {
-        let _ = self.child.start_kill();
+    /// Closes its input, which ends it, and waits a moment: then the system counts its cost with that of this process.
+    pub(super) fn stop(self) {
+        let Self { mut child, orders, .. } = self;
+        drop(orders);
         for _ in 0..LOOKS {
-            if !self.is_alive() {
+            if !matches!(child.try_wait(), Ok(None)) {
                 return;
             }
             std::thread::sleep(BETWEEN_LOOKS);

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use arrow::array::{
-    Array, ArrayRef, ArrowPrimitiveType, AsArray, BinaryArray, BooleanArray, PrimitiveArray, StringArray,
+    Array, ArrayRef, ArrowNativeTypeOp, ArrowPrimitiveType, AsArray, BinaryArray, BooleanArray, PrimitiveArray,
+    StringArray,
 };
 use arrow::compute;
 use arrow::datatypes::{
@@ -12,6 +13,7 @@ use arrow::datatypes::{
 };
 use arrow::error::ArrowError;
 use arrow::util::display::{ArrayFormatter, FormatOptions};
+use multiversion::multiversion;
 
 use crate::dictionaries;
 
@@ -51,10 +53,29 @@ fn text(value: ArrayRef) -> Result<String, ArrowError> {
     Ok(if text.chars().count() > MAX_SHOWN { text.chars().take(MAX_SHOWN).chain(['…']).collect() } else { text })
 }
 
+/// In Arrow's total order. AVX2 is the first common extension that compares 64-bit numbers in vectors.
+#[multiversion(targets("x86_64+avx2+bmi2"))]
+fn least_and_greatest<T: ArrowNativeTypeOp>(values: &[T]) -> Option<[T; 2]> {
+    let (mut least, mut greatest) = (*values.first()?, *values.first()?);
+    for value in values {
+        least = if value.is_lt(least) { *value } else { least };
+        greatest = if value.is_gt(greatest) { *value } else { greatest };
+    }
+    Some([least, greatest])
+}
+
 fn bounds(array: &ArrayRef) -> Option<ArrayRef> {
     fn of<T: ArrowPrimitiveType>(array: &ArrayRef) -> Option<PrimitiveArray<T>> {
         let array = array.as_primitive::<T>();
-        Some(PrimitiveArray::from_iter_values([compute::min(array)?, compute::max(array)?]))
+        let values = array.values();
+        let both = match array.nulls() {
+            None => least_and_greatest(values),
+            Some(nulls) => {
+                let runs = nulls.valid_slices().filter_map(|(from, to)| least_and_greatest(&values[from..to]));
+                least_and_greatest(&runs.flatten().collect::<Vec<_>>())
+            }
+        };
+        both.map(PrimitiveArray::from_iter_values)
     }
     Some(match array.data_type() {
         ArrowType::Boolean => {
@@ -102,5 +123,28 @@ impl Columns {
             *nulls += column.null_count() as u64;
         }
         self.extremes.iter_mut().zip(columns).try_for_each(|(extremes, column)| extremes.add(column))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use arrow::array::Float64Array;
+    use skein_model::random::Random;
+
+    use super::*;
+
+    #[test]
+    fn bounds_are_arrow_s_with_nulls_nans_and_both_zeros() {
+        let (mut random, values) =
+            (Random(5), [None, Some(f64::NAN), Some(-0.0), Some(0.0), Some(-1.5), Some(f64::INFINITY)]);
+        for length in (0..400).map(|round| round % 20) {
+            let array: Float64Array = (0..length).map(|_| values[random.below(6) as usize]).collect();
+            let expected = compute::min(&array)
+                .zip(compute::max(&array))
+                .map(|(least, greatest)| [least, greatest].map(f64::to_bits));
+            let found = bounds(&(Arc::new(array.clone()) as ArrayRef));
+            let found = found.map(|both| [0, 1].map(|row| both.as_primitive::<Float64Type>().value(row).to_bits()));
+            assert_eq!(found, expected, "{array:?}");
+        }
     }
 }

@@ -241,3 +241,18 @@ fn sums_see_swapped_values_and_duplicates_but_no_order() {
     assert_ne!(sum(&[("a", 1), ("a", 1)]).sum, sum(&[]).sum);
     assert_ne!(sum(&[("a", 1), ("a", 1), ("a", 1)]).sum, sum(&[("a", 1)]).sum);
 }
+
+#[test]
+fn a_dictionary_of_one_string_has_the_sums_of_its_rows() {
+    use arrow::array::{DictionaryArray, Int32Array};
+    for length in [0, 3, 10, 31, 32, 33, 200] {
+        for keys in [vec![Some(0); 70], vec![Some(0), None, Some(0)]] {
+            let numbers: ArrayRef = Arc::new((0..keys.len() as i32).collect::<Int32Array>());
+            let keyed: ArrayRef = Arc::new(DictionaryArray::new(Int32Array::from(keys), text(&"x".repeat(length))));
+            let plain = crate::dictionaries::unpack(&keyed).unwrap();
+            let [keyed, plain] = [keyed, plain].map(|column| super::batch(vec![numbers.clone(), column]));
+            assert_eq!(super::row128(&keyed), super::row128(&plain), "{length}");
+            assert_eq!(super::spark64(&keyed), super::spark64(&plain), "{length}");
+        }
+    }
+}

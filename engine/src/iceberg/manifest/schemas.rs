@@ -2,6 +2,8 @@
 //!
 //! In: a table's partition fields. Out: JSON texts. Holds: the fixed parts. Not here: values.
 
+use std::sync::LazyLock;
+
 use iceberg::spec::PrimitiveType;
 use serde_json::{Value, json};
 
@@ -9,6 +11,8 @@ use super::super::schema::TableShape;
 
 /// The schema of a manifest list's records in format version 2.
 const MANIFEST_FILE: &str = r#"{"type":"record","name":"manifest_file","fields":[{"name":"manifest_path","type":"string","field-id":500},{"name":"manifest_length","type":"long","field-id":501},{"name":"partition_spec_id","type":"int","field-id":502},{"name":"content","type":"int","field-id":517},{"name":"sequence_number","type":"long","field-id":515},{"name":"min_sequence_number","type":"long","field-id":516},{"name":"added_snapshot_id","type":"long","field-id":503},{"name":"added_files_count","type":"int","field-id":504},{"name":"existing_files_count","type":"int","field-id":505},{"name":"deleted_files_count","type":"int","field-id":506},{"name":"added_rows_count","type":"long","field-id":512},{"name":"existing_rows_count","type":"long","field-id":513},{"name":"deleted_rows_count","type":"long","field-id":514},{"name":"partitions","type":["null",{"type":"array","items":{"type":"record","name":"r508","fields":[{"name":"contains_null","type":"boolean","field-id":509},{"name":"contains_nan","type":["null","boolean"],"default":null,"field-id":518},{"name":"lower_bound","type":["null","bytes"],"default":null,"field-id":510},{"name":"upper_bound","type":["null","bytes"],"default":null,"field-id":511}]},"element-id":508}],"default":null,"field-id":507},{"name":"key_metadata","type":["null","bytes"],"default":null,"field-id":519}]}"#;
+
+const PARTITION_FIELDS: &str = "PARTITION_FIELDS";
 
 /// The schema of a manifest list's records.
 pub(super) fn manifest_file(shape: &TableShape) -> String {
@@ -21,9 +25,16 @@ pub(super) fn manifest_file(shape: &TableShape) -> String {
 
 /// The schema of a manifest's records.
 pub(super) fn manifest_entry(shape: &TableShape) -> String {
+    static TEMPLATES: LazyLock<[String; 2]> = LazyLock::new(|| [false, true].map(entry_template));
+    let fields = Value::from(partition_fields(shape)).to_string();
+    TEMPLATES[usize::from(shape.has_row_lineage())].replacen(&json!(PARTITION_FIELDS).to_string(), &fields, 1)
+}
+
+/// That schema with [`PARTITION_FIELDS`] in the place of the only part that depends on the table.
+fn entry_template(has_row_lineage: bool) -> String {
     let optional = |name: &str, kind: Value, id: i32| json!({"name": name, "type": ["null", kind], "default": null, "field-id": id});
     let required = |name: &str, kind: Value, id: i32| json!({"name": name, "type": kind, "field-id": id});
-    let partition = json!({"type": "record", "name": "r102", "fields": partition_fields(shape)});
+    let partition = json!({"type": "record", "name": "r102", "fields": PARTITION_FIELDS});
     let mut data_file = vec![
         required("content", json!("int"), 134),
         required("file_path", json!("string"), 100),
@@ -42,7 +53,7 @@ pub(super) fn manifest_entry(shape: &TableShape) -> String {
         optional("equality_ids", json!({"type": "array", "items": "int", "element-id": 136}), 135),
         optional("sort_order_id", json!("int"), 140),
     ];
-    if shape.has_row_lineage() {
+    if has_row_lineage {
         data_file.extend([
             optional("first_row_id", json!("long"), 142),
             optional("referenced_data_file", json!("string"), 143),

@@ -52,6 +52,9 @@ impl Watched {
         // Checked before anything is allocated: a damaged footer may promise any length.
         let wanted =
             usize::try_from(length).ok().filter(|_| end <= self.length()).ok_or_else(|| ends(self.length()))?;
+        if let Some(bytes) = self.file.in_memory(start, wanted) {
+            return Ok(bytes);
+        }
         let mut bytes = vec![0; wanted];
         let mut filled = 0;
         while filled < wanted {

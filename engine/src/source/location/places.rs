@@ -5,7 +5,7 @@
 //! Not here: which places may be looked at (`location`), whole tables (`tree`).
 
 use std::ffi::OsString;
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -93,7 +93,7 @@ impl Places {
     pub(crate) fn open(&self, place: &Path) -> io::Result<Opened> {
         match object(place) {
             Some(location) => self.files.open(location),
-            None => Opened::local(File::open(place)?),
+            None => self.files.open_local(place),
         }
     }
 
