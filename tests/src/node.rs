@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, ChildStdin, Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
@@ -38,6 +38,7 @@ pub struct Options {
 #[derive(Debug)]
 pub struct Node {
     child: Child,
+    _input: Option<ChildStdin>,
     log: PathBuf,
     /// The command line that speaks to it.
     pub cli: Cli,
@@ -67,14 +68,16 @@ impl Node {
         let mut words = options.launcher.iter().map(PathBuf::from).chain([program]);
         let mut command = Command::new(words.next().expect("there is at least the program"));
         command.args(words).arg("--config").arg(config).env("RUST_BACKTRACE", "1");
-        let child = command
-            .stdin(Stdio::null())
+        // A node in a static is never dropped, so it must end with the test program. Released builds lack the flag.
+        command.args(options.binary.is_none().then_some("--attached"));
+        let mut child = command
+            .stdin(Stdio::piped())
             .stdout(file.try_clone().expect("the log can be shared"))
             .stderr(file)
             .spawn()
             .expect("the node starts");
         let cli = Cli { server: format!("http://{listen}"), token_file: Some(data.join("token")) };
-        Self { child, log, cli }
+        Self { _input: child.stdin.take(), child, log, cli }
     }
 
     /// Waits until the node can record facts.
