@@ -49,11 +49,14 @@ async fn until_committed(site: &Site) -> bool {
     }
 }
 
-/// A short run whose machine crashes at operation `k`; whether it did, and the operations in all.
+/// A short run whose machine crashes at operation `k`; whether it did, and the operations in all. Several tables are small ones.
 fn run(k: u64, tables: &[&str], small_tables: usize) -> (bool, u64) {
     let mut ground = Ground::new(100 + k);
     ground.config.small_tables = small_tables;
-    add_tables(&ground.world, tables, 2, 3);
+    match tables {
+        [_] => add_tables(&ground.world, tables, 2, 3),
+        many => many.iter().for_each(|name| ground.world.add_small_table(&table(name), vec![1, 2, 3])),
+    }
     ground.host.storage.crash_at(k);
     let (mut wall, mut crashed) = (DAWN, false);
     for start in 0.. {

@@ -122,6 +122,13 @@ impl Source {
         source
     }
 
+    /// The same table, whose files claim a kibibyte each.
+    pub(super) fn small(mut self) -> Self {
+        let tables = self.files.iter_mut().chain(&mut self.versions).flatten();
+        tables.for_each(|table| table.file.bytes = 1 << 10);
+        self
+    }
+
     /// Its files; nothing while it is gone.
     pub(super) fn files(&self) -> Option<&[SourceTable]> {
         self.files.as_deref()

@@ -67,6 +67,11 @@ impl World {
         self.add_partitioned(table, files, 0);
     }
 
+    /// Adds a table of one file that is small enough to run beside a node's slots.
+    pub fn add_small_table(&self, table: &TableName, rows: Vec<u64>) {
+        self.lock().sources.insert(table.clone(), Source::new(&[rows], 0).small());
+    }
+
     /// Adds a table whose files lie in so many partitions, in turn. Partitions stay apart when duplicates are dropped.
     pub fn add_partitioned(&self, table: &TableName, files: &[Vec<u64>], partitions: u32) {
         self.lock().sources.insert(table.clone(), Source::new(files, partitions));
