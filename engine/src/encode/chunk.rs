@@ -187,7 +187,9 @@ impl Chunk {
         self.nulls += self.page.nulls;
         let distinct = self.dictionary.as_ref().map(Dictionary::len);
         let optional = self.column.max_def_level() > 0;
-        let (compressed, size) = self.page.close(optional, distinct, |bytes| (codec.compress(bytes), bytes.len()));
+        let has_words = distinct.is_none() && matches!(self.physical, Physical::Word64 | Physical::Decimal64);
+        let compress = if has_words { Codec::compress_words } else { Codec::compress };
+        let (compressed, size) = self.page.close(optional, distinct, |bytes| (compress(codec, bytes), bytes.len()));
         let encoding = if distinct.is_some() { Encoding::RLE_DICTIONARY } else { Encoding::PLAIN };
         let page = Page::DataPage {
             buf: Bytes::from(compressed?),
@@ -215,8 +217,9 @@ impl Chunk {
         if let Some(dictionary) = self.former.take().or(self.dictionary.take()) {
             dictionary.add_to(&mut self.bounds);
             let plain = dictionary.page(self.physical);
+            let compress = if self.physical == Physical::Word64 { Codec::compress_words } else { Codec::compress };
             let page = Page::DictionaryPage {
-                buf: Bytes::from(codec.compress(&plain)?),
+                buf: Bytes::from(compress(codec, &plain)?),
                 num_values: u32::try_from(dictionary.len())
                     .map_err(|_| ParquetError::General("a dictionary is too long".to_owned()))?,
                 encoding: Encoding::PLAIN,

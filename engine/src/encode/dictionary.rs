@@ -285,6 +285,19 @@ fn rehashed(size: usize, wanted: impl Iterator<Item = usize>) -> Vec<u32> {
     slots
 }
 
+/// Whether about two thirds of `words`, or more, are distinct. It is estimated from the bits that their hashes set.
+pub(super) fn are_mostly_distinct(words: &[[u8; 8]]) -> bool {
+    let bits = (2 * words.len()).next_power_of_two().max(64);
+    let (mut seen, shift) = (vec![0_u64; bits / 64], 64 - bits.ilog2());
+    for word in words {
+        let bit = slot_of(fold(fold(u64::from_le_bytes(*word)).wrapping_mul(SPREAD)), shift);
+        seen[bit / 64] |= 1 << (bit % 64);
+    }
+    let unset: u32 = seen.iter().map(|word| word.count_zeros()).sum();
+    let distinct = bits as f64 * (bits as f64 / f64::from(unset)).ln();
+    3.0 * distinct >= 2.0 * words.len() as f64
+}
+
 /// Distinct values to be expected among `rows`, when `seen` rows of the same kind had `distinct`: solves
 /// `distinct = k (1 - e^(-seen / k))` for a number `k` of equally frequent values. Values of uneven frequency have more.
 pub(super) fn expected_distinct(distinct: usize, seen: usize, rows: usize) -> usize {

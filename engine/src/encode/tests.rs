@@ -13,7 +13,7 @@ use parquet::file::metadata::ParquetMetaData;
 use parquet::file::statistics::Statistics;
 use skein_model::random::Random;
 
-use super::dictionary::expected_distinct;
+use super::dictionary::{are_mostly_distinct, expected_distinct};
 use super::{Codec, FileEncoder, FileFormat, hybrid};
 use crate::batch::fixture::table;
 
@@ -283,4 +283,37 @@ fn the_number_of_distinct_values_is_foreseen_from_a_part() {
     // Of 86,400 seconds, 16,384 draws show about 14,926 different ones; 333,333 draws about 84,575.
     assert!(near(expected_distinct(14_926, 16_384, 333_333), 84_575), "{}", expected_distinct(14_926, 16_384, 333_333));
     assert!(near(expected_distinct(24, 16_384, 333_333), 24));
+}
+
+/// `count` scattered numbers that repeat after `period`.
+fn periodic(count: usize, period: usize) -> Vec<[u8; 8]> {
+    let mut random = Random(5);
+    let once: Vec<[u8; 8]> = (0..period).map(|_| random.below(1 << 40).to_le_bytes()).collect();
+    once.into_iter().cycle().take(count).collect()
+}
+
+#[test]
+fn numbers_are_mostly_distinct_unless_many_repeat_however_far_apart() {
+    for count in [1000, 3333, 1 << 17] {
+        assert!(are_mostly_distinct(&periodic(count, count * 8 / 10)), "{count}");
+        assert!(!are_mostly_distinct(&periodic(count, count / 2)), "{count}");
+        for step in [1, 1 << 16, 1 << 32, 60_000_000] {
+            let counted: Vec<[u8; 8]> = (0..count as u64).map(|number| (number * step).to_le_bytes()).collect();
+            assert!(are_mostly_distinct(&counted), "{count} with step {step}");
+        }
+    }
+}
+
+#[test]
+fn a_page_of_numbers_is_about_as_small_as_its_level_makes_it() {
+    let mut random = Random(9);
+    let prices = (0..100_000).map(|_| (random.below(100_000_000) as f64 / 100.0).to_le_bytes()).collect();
+    let ids = (0..100_000_u64).map(|row| ((row << 16) + random.below(1 << 16)).to_le_bytes()).collect();
+    let mut codec = Codec::new(3).unwrap();
+    for (name, words) in [("prices", prices), ("ids", ids), ("far repeats", periodic(100_000, 20_000))] {
+        let page = [b"levels", words.as_flattened()].concat();
+        let (found, usual) = (codec.compress_words(&page).unwrap(), codec.compress(&page).unwrap());
+        assert!(found.len() * 100 <= usual.len() * 105, "{name}: {} bytes against {}", found.len(), usual.len());
+        assert_eq!(zstd::decode_all(found.as_slice()).unwrap(), page, "{name}");
+    }
 }
