@@ -46,12 +46,17 @@ impl Folders {
                 other => other?,
             }
         }
+        self.remember(unknown);
+        Ok(())
+    }
+
+    /// Remembers folders that are durable with all above them.
+    pub(super) fn remember<'a>(&self, folders: impl IntoIterator<Item = &'a Path>) {
         let mut known = self.known();
-        if known.len() + unknown.len() > MAX_KNOWN {
+        if known.len() >= MAX_KNOWN {
             known.clear();
         }
-        known.extend(unknown.into_iter().map(Path::to_owned));
-        Ok(())
+        known.extend(folders.into_iter().map(Path::to_owned));
     }
 
     /// Forgets everything: a folder was removed by somebody else.

@@ -6,6 +6,7 @@
 //! A name is never given to an incomplete file twice: data files have names of their own for each attempt, and
 //! [`Files::write_new`] gives a name only to a file that is complete and on the disk.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -14,6 +15,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use skein_model::connection::{is_hdfs, is_object};
 use skein_model::evidence::Sum128;
+use tempfile::{NamedTempFile, TempPath};
 use xxhash_rust::xxh3::Xxh3;
 
 use folders::Folders;
@@ -357,13 +359,18 @@ impl Files {
         side_by_side(remote.first().map_or("", |(location, _)| location), &remote, upload)
             .into_iter()
             .collect::<io::Result<()>>()?;
-        let mut folders = Vec::new();
-        for (location, bytes) in own {
-            let path = local(location)?;
-            self.name_complete_file(&path, bytes)?;
-            let folder = folder_of(&path)?.to_owned();
-            if !folders.contains(&folder) {
-                folders.push(folder);
+        let mut folders = BTreeSet::new();
+        for files in own.chunks(unsynced::MAX_WAITING) {
+            // Each step is taken for all files before the next, so the disk gets their folder, or its journal, once.
+            let written = files.iter().map(|(location, bytes)| self.write_temporary(local(location)?, bytes));
+            let written = written.collect::<io::Result<Vec<_>>>()?;
+            written.iter().try_for_each(|(temporary, _)| self.sync(temporary.as_file()))?;
+            for ((temporary, path), (_, bytes)) in written.into_iter().zip(files) {
+                match temporary.persist_noclobber(&path).map_err(|failed| failed.error) {
+                    Err(error) if error.kind() == io::ErrorKind::AlreadyExists => self.accept_equal(&path, bytes)?,
+                    named => drop(named?),
+                }
+                folders.insert(folder_of(&path)?.to_owned());
             }
         }
         folders.iter().try_for_each(|folder| self.sync_folder(folder))
@@ -375,6 +382,13 @@ impl Files {
     /// When one of them cannot be made.
     pub fn make_folder(&self, folder: &Path) -> io::Result<()> {
         self.folders.ensure(self, folder)
+    }
+
+    /// Notes that another process has made the file at `location` durable, and so the folders above it.
+    pub(crate) fn note_durable(&self, location: &str) {
+        if let Ok(path) = path_of(location) {
+            self.folders.remember(path.ancestors().skip(1).take(2));
+        }
     }
 
     /// Forces the entries of a folder to the disk.
@@ -415,19 +429,13 @@ impl Files {
     }
 
     /// Writes under another name first, so that `path` never names half a file.
-    fn name_complete_file(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
+    fn write_temporary(&self, path: PathBuf, bytes: &[u8]) -> io::Result<(NamedTempFile, PathBuf)> {
         let number = self.temporaries.fetch_add(1, Ordering::Relaxed);
-        let name = path.file_name().ok_or_else(|| no_folder(path))?.to_string_lossy();
+        let name = path.file_name().ok_or_else(|| no_folder(&path))?.to_string_lossy();
         let temporary = path.with_file_name(format!(".{name}.{}-{number}.part", std::process::id()));
-        let mut file = self.open_new(&temporary)?;
-        let done = file.write_all(bytes).and_then(|()| self.sync(&file)).and_then(|()| {
-            match fs::hard_link(&temporary, path) {
-                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => self.accept_equal(path, bytes),
-                other => other,
-            }
-        });
-        let removed = fs::remove_file(&temporary);
-        done.and(removed)
+        let mut file = NamedTempFile::from_parts(self.open_new(&temporary)?, TempPath::try_from_path(temporary)?);
+        file.as_file_mut().write_all(bytes)?;
+        Ok((file, path))
     }
 
     fn accept_equal(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {

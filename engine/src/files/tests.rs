@@ -99,6 +99,27 @@ fn known_folders_are_not_forced_to_the_disk_again() {
 }
 
 #[test]
+fn folders_that_another_process_made_durable_are_not_forced_to_the_disk_again() {
+    let folder = tempfile::tempdir().unwrap();
+    let (data, metadata) = (folder.path().join("db/t/data/1"), folder.path().join("db/t/metadata"));
+    files().write_new(text(&data), b"1").unwrap();
+    let all = files();
+    all.note_durable(text(&data));
+    all.write_new_set(&[(text(&metadata.join("a")), b"a"), (text(&metadata.join("b")), b"b")]).unwrap();
+    assert_eq!(all.fsyncs(), 4, "the new folder's name, both files, and their names");
+}
+
+#[test]
+fn a_set_that_meets_another_file_leaves_it_alone_and_no_temporary_files() {
+    let folder = tempfile::tempdir().unwrap();
+    let [taken, free] = ["taken", "free"].map(|name| folder.path().join(name));
+    fs::write(&taken, b"theirs").unwrap();
+    let refused = files().write_new_set(&[(text(&taken), b"ours"), (text(&free), b"ours")]).unwrap_err();
+    assert_eq!((refused.kind(), fs::read(&taken).unwrap()), (io::ErrorKind::AlreadyExists, b"theirs".to_vec()));
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+}
+
+#[test]
 fn files_that_wait_are_each_forced_to_the_disk_and_their_folder_once() {
     let folder = tempfile::tempdir().unwrap();
     let all = files();

@@ -9,7 +9,7 @@ use super::Files;
 use super::ahead::joined;
 
 /// Files that wait at most: each holds a descriptor.
-const MAX_WAITING: usize = 32;
+pub(super) const MAX_WAITING: usize = 32;
 /// Uploads that run beside the writer: each holds at most one part.
 const MAX_UPLOADS: usize = 3;
 

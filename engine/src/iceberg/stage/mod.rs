@@ -51,6 +51,9 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedTable, Failu
         request.attempt,
     )?;
     let mut pending = Pending::new(files);
+    if let Some(written) = request.files.iter().find(|file| file.adopted.is_none()) {
+        files.note_durable(&written.location);
+    }
 
     let mut manifests = Vec::new();
     for (number, chunk) in request.files.chunks(entries_per_manifest(plan)).enumerate() {
