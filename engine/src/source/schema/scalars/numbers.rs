@@ -81,9 +81,9 @@ pub(crate) fn boolean(text: &[u8]) -> Option<bool> {
 
 /// A `double`.
 pub(crate) fn double(text: &[u8]) -> Option<f64> {
-    // Between two digits, Rust's parser takes nothing that Java's does not.
+    // Between two digits, this parser takes nothing that Java's does not.
     if let [b'0'..=b'9', .., b'0'..=b'9'] | [b'-', b'0'..=b'9', .., b'0'..=b'9'] = text
-        && let Some(value) = std::str::from_utf8(text).ok().and_then(|text| text.parse().ok())
+        && let Ok(value) = lexical_core::parse(text)
     {
         return Some(value);
     }

@@ -255,3 +255,15 @@ fn hours_beyond_a_day_run_over_in_the_hybrid_calendar_of_hive_2() {
         assert_eq!(read(text), read(shown), "{text}");
     }
 }
+
+#[test]
+fn a_double_between_two_digits_is_read_as_the_standard_library_reads_it() {
+    const PIECES: [&str; 14] =
+        ["0", "1", "5", "9", "308", "324", "0000000000", "9007199254740993", ".", "e", "E", "-", "+", "_"];
+    let mut random = skein_model::random::Random(3);
+    for _ in 0..50_000 {
+        let middle: String = (0..random.below(7)).map(|_| PIECES[random.below(14) as usize]).collect();
+        let text = format!("{}{middle}{}", random.below(19).cast_signed() - 9, random.below(10));
+        assert_eq!(super::double(text.as_bytes()).map(f64::to_bits), text.parse().ok().map(f64::to_bits), "{text}");
+    }
+}
