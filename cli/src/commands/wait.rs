@@ -70,6 +70,7 @@ pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: F
 /// Shows progress until `done` holds. Returns the last status.
 pub(crate) fn until(client: &Client, policy: &str, done: impl Fn(&Status) -> bool) -> Result<Status> {
     let (mut progress, began) = (Progress::new(), Instant::now());
+    let (mut interval, mut were_active) = (FIRST_INTERVAL, 0);
     loop {
         let status = status::get(client, Some(policy))?;
         let line = status::line(&status);
@@ -82,11 +83,35 @@ pub(crate) fn until(client: &Client, policy: &str, done: impl Fn(&Status) -> boo
             [Phase::Queued, Phase::Preparation].iter().filter_map(|phase| status.phases.get(phase)).sum();
         progress.show_share(status.batches_done, status.batches + u64::from(unplanned), &line);
         let for_size = (INTERVAL_PER_TABLE * status.phases.values().sum()).min(LONGEST_INTERVAL);
-        std::thread::sleep((began.elapsed() / 20).clamp(FIRST_INTERVAL, LAST_INTERVAL).max(for_size));
+        let usual = (began.elapsed() / 20).clamp(FIRST_INTERVAL, LAST_INTERVAL).max(for_size);
+        let active = status.phases.iter().filter(|(phase, _)| phase.is_active()).map(|(_, count)| count).sum();
+        interval = next_interval(interval, were_active, active).min(usual);
+        were_active = active;
+        std::thread::sleep(interval);
     }
+}
+
+/// Half the time that the active migrations need at the last interval's rate, so the end is seen when it comes.
+fn next_interval(last: Duration, were_active: u32, active: u32) -> Duration {
+    let ended = were_active.saturating_sub(active);
+    (last * active / 2).checked_div(ended).unwrap_or(last * 2).max(FIRST_INTERVAL)
 }
 
 /// True when nothing goes on without a person.
 pub(crate) fn at_rest(status: &Status) -> bool {
     status.phases.iter().all(|(phase, count)| *count == 0 || !phase.is_active())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn polls_get_closer_as_the_last_migrations_end_and_further_apart_while_none_does() {
+        let second = Duration::from_secs(1);
+        assert_eq!(next_interval(second, 120, 20), second / 10);
+        assert_eq!(next_interval(second, 1000, 1), FIRST_INTERVAL);
+        assert_eq!(next_interval(second, 1, 1), 2 * second);
+        assert_eq!(next_interval(second, 0, 5), 2 * second);
+    }
 }
