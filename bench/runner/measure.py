@@ -106,6 +106,15 @@ def run(command: list[str], log: Path, *, sync_summary: Path | None = None, **op
     return text, cost, wall
 
 
+def read_proc(name: str) -> bytes:
+    """A short file below /proc. With pathlib, sampling takes 3 % of two cores from the program that it measures."""
+    descriptor = os.open(f"/proc/{name}", os.O_RDONLY)
+    try:
+        return os.read(descriptor, 4096)
+    finally:
+        os.close(descriptor)
+
+
 class Sampler:
     """Looks at a process and its children while they run: their memory together, and their CPU time after the first second."""
 
@@ -127,11 +136,11 @@ class Sampler:
                 continue
 
     def look(self) -> None:
-        children = " ".join(file.read_text() for file in Path(f"/proc/{self.pid}/task").glob("*/children"))
+        children = b" ".join(read_proc(f"{self.pid}/task/{thread}/children") for thread in os.listdir(f"/proc/{self.pid}/task"))
         ticks = private = shared = 0
-        for pid in [self.pid, *children.split()]:
-            ticks += sum(map(int, Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:15]))
-            resident, of_files = map(int, Path(f"/proc/{pid}/statm").read_text().split()[1:3])
+        for pid in [self.pid, *map(int, children.split())]:
+            ticks += sum(map(int, read_proc(f"{pid}/stat").rpartition(b")")[2].split()[11:15]))
+            resident, of_files = map(int, read_proc(f"{pid}/statm").split()[1:3])
             # All run the same program, whose pages are in memory once.
             private, shared = private + resident - of_files, max(shared, of_files)
         self.total_peak_bytes = max(self.total_peak_bytes, (private + shared) * os.sysconf("SC_PAGESIZE"))

@@ -13,6 +13,7 @@ import json
 import os
 import shutil
 import subprocess
+import tempfile
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
@@ -104,13 +105,22 @@ class Bench:
             summary.unlink(missing_ok=True)
             self.once(work, contestant, source, summary)
             result.fsyncs = measure.syncs(summary)
-        shutil.rmtree(self.scratch / "out", ignore_errors=True)
+        self.set_aside(self.scratch / "out")
         return result
+
+    def set_aside(self, folder: Path) -> None:
+        """Frees a run's name and space, but not its inodes: ext4 without a journal passes over each one that was freed in the last
+        five minutes whenever it creates a file, which would charge a run for the one before."""
+        if folder.exists():
+            for file in folder.rglob("*"):
+                if file.is_file() and not file.is_symlink():
+                    os.truncate(file, 0)
+            folder.rename(Path(tempfile.mkdtemp(dir=self.scratch), folder.name))
 
     def once(self, work: Work, contestant: str, source: Path, summary: Path | None) -> tuple[Result, Path]:
         """One run in a fresh folder."""
         out = self.scratch / "out"
-        shutil.rmtree(out, ignore_errors=True)
+        self.set_aside(out)
         measure.settle(source)
         result = Result(work.name, contestant)
         if contestant in (SKEIN, SKEIN_UNVALIDATED, SKEIN_ADOPT):
