@@ -367,6 +367,12 @@ impl NodeHandle {
         self.core.ledger.raft_view().voter_sets.len() > 1
     }
 
+    /// Whether so many small tables are in flight that commits wait for each other.
+    #[must_use]
+    pub fn delays_commits(&self) -> bool {
+        self.core.ledger.delays_commits()
+    }
+
     /// The nodes that gossip takes for alive, this one included.
     #[must_use]
     pub fn hears(&self) -> BTreeSet<NodeId> {

@@ -63,3 +63,10 @@ fn followed_tables_show_whole_partitions_keep_foreign_commits_and_end_in_step_or
     let output = simulate(&[&["run", "--from=2000000000", "--twice=3"], size].concat());
     assert!(output.status.success(), "{}", said(&output));
 }
+
+#[test]
+fn small_tables_that_are_copied_adopted_and_detached_lose_nothing() {
+    let size: &[&str] = sized(&["--seeds=6"], &["--seeds=100", "--demand=2"]);
+    let output = simulate(&[&["run", "--from=3000000000", "--twice=2"], size].concat());
+    assert!(output.status.success(), "{}", said(&output));
+}

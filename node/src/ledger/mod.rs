@@ -143,6 +143,10 @@ impl<F: Fold> Ledger<F> {
         self.0.store.delay_commits(delays);
     }
 
+    pub(crate) fn delays_commits(&self) -> bool {
+        self.0.store.delays_commits()
+    }
+
     /// Looks at the state. Nothing is applied meanwhile: look, take what you need, and return; do not call the ledger
     /// from within.
     pub fn read<R>(&self, look: impl FnOnce(&F) -> R) -> R {

@@ -55,7 +55,10 @@ fn run(k: u64, tables: &[&str], small_tables: usize) -> (bool, u64) {
     ground.config.small_tables = small_tables;
     match tables {
         [_] => add_tables(&ground.world, tables, 2, 3),
-        many => many.iter().for_each(|name| ground.world.add_small_table(&table(name), vec![1, 2, 3])),
+        many => many.iter().for_each(|name| {
+            ground.world.add_table(&table(name), &[vec![1, 2, 3]]);
+            ground.world.make_small(&table(name));
+        }),
     }
     ground.host.storage.crash_at(k);
     let (mut wall, mut crashed) = (DAWN, false);

@@ -13,7 +13,7 @@ use clap::Args;
 
 use super::child::Running;
 use super::{Summary, again};
-use crate::plan::live;
+use crate::plan::{live, small};
 use crate::{elastic, kinds, marks};
 
 /// One seed in so many is run twice, unless it is said otherwise.
@@ -167,6 +167,7 @@ pub(super) fn counted<'a>(
 /// Prints what came of it all; the exit code.
 fn told(summaries: &[&Summary], twice: usize, different: &[u64], demand: Option<u64>) -> ExitCode {
     let (wanted_faults, wanted_marks): (&[&str], &[&str]) = match summaries.first().map_or(0, |summary| summary.seed) {
+        small::FIRST_SEED.. => (&small::FAULTS, &small::SITUATIONS),
         live::FIRST_SEED.. => (&live::FAULTS, &live::SITUATIONS),
         elastic::FIRST_SEED.. => (&elastic::FAULTS, &elastic::SITUATIONS),
         _ => (&kinds::WANTED, &marks::WANTED),

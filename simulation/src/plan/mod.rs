@@ -6,6 +6,7 @@
 mod fault;
 pub(crate) mod live;
 mod orders;
+pub(crate) mod small;
 mod swarm;
 mod work;
 
@@ -51,6 +52,8 @@ pub(crate) enum Profile {
     Large,
     /// Three machines and four followed tables.
     Live,
+    /// Three machines and some fifty small tables.
+    SmallTables,
 }
 
 impl Profile {
@@ -63,6 +66,7 @@ impl Profile {
     #[must_use]
     pub(crate) fn of(seed: u64) -> Self {
         match (seed % Self::LARGE_EACH, seed % Self::QUIC_EACH) {
+            _ if seed >= small::FIRST_SEED => Self::SmallTables,
             _ if seed >= live::FIRST_SEED => Self::Live,
             (0, _) => Self::Large,
             (_, 2) => Self::Quic,
@@ -82,6 +86,8 @@ pub(crate) struct Plan {
     pub(crate) longest_call: Duration,
     /// Rows of a file that batches write.
     pub(crate) rows_per_file: Option<usize>,
+    /// Whether tables are small enough to run beside a node's slots.
+    pub(crate) has_small_tables: bool,
     /// Entries of the log between two snapshots.
     pub(crate) snapshot_every: u64,
     /// When each machine comes; zero for those that are there from the beginning.
@@ -101,7 +107,7 @@ impl Plan {
         let machines = match profile {
             Profile::Small | Profile::Quic => 3 + size.index(3),
             Profile::Large => 9,
-            Profile::Live => 3,
+            Profile::Live | Profile::SmallTables => 3,
         };
         let policies = work::policies(&mut part(0x776f_726b), profile, machines);
         let orders = orders::orders(&mut part(0x6f72_6465), &policies, machines);
@@ -118,14 +124,17 @@ impl Plan {
             voters,
             longest_call,
             rows_per_file,
+            has_small_tables: false,
             snapshot_every,
             arrivals,
             policies,
             orders,
             faults,
         };
-        if profile == Profile::Live {
-            live::enliven(&mut plan, &mut part(0x6c69_7665));
+        match profile {
+            Profile::Live => live::enliven(&mut plan, &mut part(0x6c69_7665)),
+            Profile::SmallTables => small::apply(&mut plan, &mut part(0x736d_616c)),
+            Profile::Small | Profile::Quic | Profile::Large => {}
         }
         plan.faults.retain(|planned| !without.0.contains(&planned.number));
         plan

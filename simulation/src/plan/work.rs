@@ -53,6 +53,7 @@ pub(crate) struct PolicyPlan {
     pub(crate) tables: Vec<TablePlan>,
     pub(crate) approval: bool,
     pub(crate) follows: bool,
+    pub(crate) adopts: bool,
     pub(crate) priority: u64,
     /// The policy that goes before it.
     pub(crate) after: Option<u64>,
@@ -93,6 +94,9 @@ impl PolicyPlan {
         text.push_str(&self.recipe.spec());
         let _ = writeln!(text, "  approval: {{ required: {} }}", self.approval);
         text.push_str(self.validation());
+        if self.adopts {
+            text.push_str("  strategy: adopt\n");
+        }
         if self.follows {
             text.push_str(
                 "  follow: { every: 1s, settle: 1s }\n  cutover: { quiet: 1s, timeout: 8s, probation: 1s }\n",
@@ -115,6 +119,7 @@ pub(super) fn policies(draw: &mut Draw, profile: Profile, machines: usize) -> Ve
         Profile::Small | Profile::Quic => (3 + draw.below(3), 2, 6),
         Profile::Large => (8, 25, 25),
         Profile::Live => (2, 2, 2),
+        Profile::SmallTables => (2, 15, 35),
     };
     let mut all: Vec<PolicyPlan> = (0..policies).map(|number| policy(draw, number, (least, most), machines)).collect();
     if draw.chance(RIVAL_CHANCE) && profile != Profile::Live {
@@ -152,6 +157,7 @@ fn policy(draw: &mut Draw, number: u64, (least, most): (u64, u64), machines: usi
         recipe,
         approval: draw.chance(25),
         follows: false,
+        adopts: false,
         priority: draw.below(101),
         after: (number > 0 && draw.chance(20)).then(|| draw.below(number.max(1))),
         attempts: draw.between(2, 5),

@@ -17,6 +17,7 @@ use super::outside::Outside;
 use super::people::People;
 use crate::client::{self, Call, Said};
 use crate::fleet::{Fleet, Setup};
+use crate::machine::Machine;
 use crate::plan::Plan;
 use crate::tape::Tape;
 
@@ -32,6 +33,8 @@ const SETTLED_WITHIN: Duration = Duration::from_secs(10);
 const AGAIN_AFTER: Duration = Duration::from_millis(500);
 /// What a refusal says of a token that will never be of use; after any other failure the same token is tried again.
 const UNUSABLE: [&str; 4] = ["was used by", "was revoked", "has expired", "is not known"];
+/// `node.smallTables` where tables are small: the default for two slots.
+const SMALL_TABLES: usize = 16;
 /// What costs time to look at is looked at this often, in milliseconds.
 const LOOK: u128 = 50;
 
@@ -62,6 +65,9 @@ impl Course {
                     Some(partitions) => world.add_partitioned(&table.name, &table.files, partitions),
                     None => world.add_table(&table.name, &table.files),
                 }
+                if plan.has_small_tables {
+                    world.make_small(&table.name);
+                }
                 world.expect(&table.target, &table.name, policy.recipe.clone());
                 if let Some((poison, times)) = table.poison {
                     world.poison(&table.name, poison, times);
@@ -80,6 +86,7 @@ impl Course {
         for machine in &mut fleet.machines {
             machine.config.ledger.snapshot_every = plan.snapshot_every;
             machine.config.ledger.kept_after_snapshot = plan.snapshot_every / 3;
+            machine.config.small_tables = if plan.has_small_tables { SMALL_TABLES } else { 0 };
         }
         let coming = (1..plan.machines).map(|machine| (machine, plan.arrivals[machine]));
         Self {
@@ -144,6 +151,10 @@ impl Course {
         self.revive();
         self.people.step(&self.fleet, now, &mut self.outside)?;
         self.outside.look(&self.world, now);
+        let mut nodes = self.fleet.machines.iter().filter_map(Machine::node);
+        if self.plan.has_small_tables && self.is_time_to_look() && nodes.any(|node| node.delays_commits()) {
+            self.tape.mark("commits delayed");
+        }
         self.tape.catch_up(|machine| {
             let node = self.fleet.machines[machine].node()?;
             Some(node.read_at(|index, state| (index, state.clone())))

@@ -1,4 +1,4 @@
-//! The requests that finish migrations in live seeds: verifications, partial rollbacks and cut-overs.
+//! The requests that finish migrations in seeds: verifications, partial rollbacks, cut-overs and detachments.
 
 use serde_json::{Value, json};
 use skein_protocol::ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
@@ -27,6 +27,7 @@ pub(super) fn question(name: &str, table: &Migration, state: &State) -> Option<Q
                 .filter(|one| one.policy == table.policy && state.allows_cutover(one).is_ok());
             post("/v1/cutovers", json!({ "migrations": free.map(|one| one.id).collect::<Vec<_>>() }))
         }
+        "detach" => post("/v1/detach", json!({ "migrations": ids })),
         "revert" => post("/v1/revert", json!({ "migrations": ids })),
         "abort" => decide(cutover?, CutoverDecision::Abort),
         _ => go_on(cutover?),

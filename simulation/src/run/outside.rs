@@ -12,7 +12,7 @@ use skein_testing::scripted::{Change, What, World};
 
 use crate::auditor::{Action, Answer, Auditor, Listed, Request, Seen, line};
 use crate::client::Said;
-use crate::plan::{Fault, Plan, PolicyPlan};
+use crate::plan::{Fault, Plan, PolicyPlan, Wish};
 
 /// What somebody asks.
 #[derive(Debug, Clone)]
@@ -65,6 +65,11 @@ impl Outside {
         }
         // The auditor knows one publication for each table. The world's record judges rounds.
         movers.retain(|_, _| !plan.is_live());
+        for order in &plan.orders {
+            if let Wish::Finish(_, policy, table) = order.wish {
+                movers.remove(&policies[policy].tables[table].target);
+            }
+        }
         let auditor = Auditor::new();
         Self { auditor, policies, movers, next: 0, seen: 0, quiet: None }
     }

@@ -231,10 +231,14 @@ impl People {
                 Phase::Quarantined if !state.is_superseded(migration) => {
                     let times = self.replayed.entry(migration.id).or_default();
                     *times += 1;
-                    if *times > REPLAYS {
+                    if *times <= REPLAYS {
+                        Question::Replay { migrations: vec![(migration.id, migration.target.clone())] }
+                    } else if migration.is_published() {
+                        // This gives up its detachment, and leaves the table.
+                        Question::act("cancel", migration)
+                    } else {
                         continue;
                     }
-                    Question::Replay { migrations: vec![(migration.id, migration.target.clone())] }
                 }
                 Phase::Ready if waits_in_vain(state, migration) => Question::act("cancel", migration),
                 _ => continue,

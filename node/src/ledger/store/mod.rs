@@ -141,6 +141,10 @@ impl Store {
         self.shared.delays_commits.store(delays, Ordering::Relaxed);
     }
 
+    pub(crate) fn delays_commits(&self) -> bool {
+        self.shared.delays_commits.load(Ordering::Relaxed)
+    }
+
     /// Notes the committed position; it becomes durable with the next write. Losing it is harmless: the
     /// leader finds it again.
     pub(crate) fn note_committed(&self, position: Vec<u8>) {

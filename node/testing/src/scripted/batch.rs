@@ -84,12 +84,38 @@ pub(super) fn read(inner: &mut Inner, request: &BatchRequest, strike: Option<&St
                 .map(|planned| Box::new(super::rounds::verified(inner, planned, batch.range, &made)));
             (Vec::new(), *evidence)
         }
+        Made::Data(moved, evidence) if request.batch.batch.0 < plan.strategy.adopting_batches => {
+            let written = adopted(plan, &tables, &moved).into_iter().map(|(file, object)| {
+                inner.store.put(&file.location, object);
+                file
+            });
+            return Ok(Running { inputs, left: Vec::new(), written: written.collect(), evidence: *evidence, verified });
+        }
         Made::Data(mut moved, evidence) => {
             spoil(inner, &mut moved, strike);
             (named(request, packed(request, moved, inner.rows_per_file)), *evidence)
         }
     };
     Ok(Running { inputs, left, written: Vec::new(), evidence, verified })
+}
+
+/// The source's files as those of the target, with what a reader finds in them. An adopting plan keeps all rows, in their order.
+fn adopted(plan: &Plan, tables: &[(u32, &SourceTable)], moved: &[Moved]) -> Vec<(StagedFile, Object)> {
+    let mut rows = moved.iter().map(|row| row.target.clone());
+    let adopt = |(_, table): &(u32, &SourceTable)| {
+        let object = Object::Data(rows.by_ref().take(table.values.len()).collect());
+        let file = StagedFile {
+            location: format!("{}/{}", plan.source.location, table.file.path),
+            kind: StagedKind::Data,
+            rows: object.rows(),
+            bytes: table.file.bytes,
+            content: object.content(),
+            partition: table.part.map(|part| Value::String(cells::part_name(part))).into_iter().collect(),
+            adopted: Some(Vec::new()),
+        };
+        (file, object)
+    };
+    tables.iter().filter(|(_, table)| !table.values.is_empty()).map(adopt).collect()
 }
 
 /// Lets rows or nulls get lost on the way.

@@ -163,6 +163,16 @@ impl Record {
             let said = self.judge(target, location, table, store, sources);
             self.violations.extend(said.into_iter().map(|what| format!("{target}: {location} {what}")));
         }
+        let shares = |table: Option<&Metadata>| {
+            table.is_some_and(|table| table.files.iter().any(|file| file.location.starts_with(SOURCE_ROOT)))
+        };
+        match (shares(before), shares(after), after.is_some_and(|table| table.history.round.is_some())) {
+            (false, true, false) => self.mark("adopted files published"),
+            (false, true, true) => self.violation(format!("{target}: a round shares files with the source again")),
+            (true, false, false) => self.mark("adopted files withdrawn"),
+            (true, false, true) => self.mark("table detached"),
+            _ => {}
+        }
         let author = after.and_then(|table| table.author);
         self.note(by, What::Named { target: target.clone(), from: from.cloned(), to: to.cloned(), author });
     }

@@ -122,11 +122,10 @@ impl Source {
         source
     }
 
-    /// The same table, whose files claim a kibibyte each.
-    pub(super) fn small(mut self) -> Self {
+    /// Lets its files claim a kibibyte each.
+    pub(super) fn make_small(&mut self) {
         let tables = self.files.iter_mut().chain(&mut self.versions).flatten();
         tables.for_each(|table| table.file.bytes = 1 << 10);
-        self
     }
 
     /// Its files; nothing while it is gone.

@@ -152,7 +152,8 @@ impl Store {
 
     /// Changes a cell of the first of these files that has any; whether one had.
     pub(super) fn damage(&mut self, files: &[StagedFile]) -> bool {
-        for file in files {
+        // Adopted files are the source's, and have its faults.
+        for file in files.iter().filter(|file| file.adopted.is_none()) {
             if let Some(Object::Data(rows)) = self.objects.get_mut(&file.location)
                 && let Some(cell) = rows.first_mut().and_then(|row| row.first_mut())
             {

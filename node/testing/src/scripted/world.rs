@@ -67,9 +67,9 @@ impl World {
         self.add_partitioned(table, files, 0);
     }
 
-    /// Adds a table of one file that is small enough to run beside a node's slots.
-    pub fn add_small_table(&self, table: &TableName, rows: Vec<u64>) {
-        self.lock().sources.insert(table.clone(), Source::new(&[rows], 0).small());
+    /// Makes a table small enough to run beside a node's slots.
+    pub fn make_small(&self, table: &TableName) {
+        self.lock().sources.get_mut(table).expect("the table was added").make_small();
     }
 
     /// Adds a table whose files lie in so many partitions, in turn. Partitions stay apart when duplicates are dropped.
