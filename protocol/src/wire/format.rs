@@ -23,6 +23,7 @@ static EARLIER: [LazyLock<Layout>; (Format::NEWEST.0 - Format::OLDEST.0) as usiz
     LazyLock::new(|| parse(include_str!("../../formats/4.json"))),
     LazyLock::new(|| parse(include_str!("../../formats/5.json"))),
     LazyLock::new(|| parse(include_str!("../../formats/6.json"))),
+    LazyLock::new(|| parse(include_str!("../../formats/7.json"))),
 ];
 
 fn parse(file: &str) -> Layout {
@@ -56,7 +57,7 @@ impl Format {
     /// The oldest one that this build reads and writes.
     pub const OLDEST: Self = Self(2);
     /// The newest one: today's types as they are.
-    pub const NEWEST: Self = Self(7);
+    pub const NEWEST: Self = Self(8);
 
     /// The format of a frame, if this build knows it.
     ///
