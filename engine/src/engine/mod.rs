@@ -21,11 +21,11 @@ use skein_model::data_plane::{
     ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable,
     TableReading, TombstoneRequest, WitnessRequest,
 };
-use skein_model::evidence::RowSum;
 use skein_model::evidence::RuleCheck;
 use skein_model::follow::{
-    CheckRequest, CommitRequest, EntryRequest, ListRequest, PartitionScope, ReadRoundRequest, SourceEntry,
-    SourceListing, StageRoundRequest, StagedRound, SumRequest, Survey, SurveyRequest, TagRequest, TargetHead,
+    CheckRequest, CommitRequest, EntryRequest, FileReadings, ListRequest, PartitionScope, ReadFilesRequest,
+    ReadRoundRequest, SourceEntry, SourceListing, StageRoundRequest, StagedRound, Survey, SurveyRequest, TagRequest,
+    TargetHead,
 };
 use skein_model::ids::{Attempt, BatchId, BatchNo, ConnectionName, Epoch, Run, StageNo, TableName};
 use skein_model::inspection::{Inspection, SourceFile, TargetState};
@@ -515,9 +515,9 @@ impl DataPlane for Engine {
         blocking("reading a published table", move |_| round::survey(&files, &request)).await
     }
 
-    async fn sum_files(&self, request: SumRequest) -> Result<Vec<RowSum>, Failure> {
+    async fn read_files(&self, request: ReadFilesRequest) -> Result<FileReadings, Failure> {
         let files = self.files.clone();
-        blocking("reading compacted files", move |cancel| round::sum_files(&files, &request, cancel)).await
+        blocking("reading data files", move |cancel| round::read_files(&files, &request, cancel)).await
     }
 
     async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure> {

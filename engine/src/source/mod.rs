@@ -46,7 +46,7 @@ use findings::Findings;
 pub use iceberg::IcebergSource;
 use inspection::{avro_table, seen_files};
 use listing::{Coverage, Subfolders, described_partitions};
-use location::fingerprint::Identity;
+pub(crate) use location::fingerprint::Identity;
 use location::places::{Places, is_below_its_table};
 use location::tables::FolderLayout;
 use location::{Located, Roots, unreadable};

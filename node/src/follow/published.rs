@@ -2,12 +2,11 @@
 
 use futures::stream::{self, StreamExt, TryStreamExt};
 use skein_protocol::data_plane::{BatchResult, Failure};
-use skein_protocol::evidence::RowSum;
-use skein_protocol::follow::compaction::Compaction;
+use skein_protocol::follow::compaction::{Accepted, Compaction};
 use skein_protocol::follow::restore::Rollback;
 use skein_protocol::follow::{
-    GroupChange, ListRequest, PartitionScope, RoundRecord, SumRequest, Survey, SurveyRequest, TableIndex, TargetHead,
-    TargetVersion,
+    FileReadings, GroupChange, ListRequest, PartitionScope, ReadFilesRequest, RoundRecord, Survey, SurveyRequest,
+    TableIndex, TargetFile, TargetHead, TargetVersion,
 };
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{ConnectionName, Run, TableName, TableUuid};
@@ -108,7 +107,7 @@ impl Published {
         if self.is_as_recorded(head) {
             return Ok(Ok(GroupChange::default()));
         }
-        accept(core, (index, head), &survey(core, (index, head), false).await?, run).await
+        Ok(accept(core, (index, head), &survey(core, (index, head), false).await?, run).await?.whole())
     }
 
     /// The rollback that `wanted` describes, or why there is none.
@@ -143,32 +142,34 @@ pub(crate) async fn survey(
     core.act(|plane| plane.survey(SurveyRequest { target, metadata_location, known, checks_files })).await
 }
 
-/// The change of the index if a survey shows a compaction, else the reason why it is none.
+/// Finds out which of the changes in a survey are compactions.
 pub(crate) async fn accept(
     core: &Core,
     (index, head): (&TableIndex, &TargetHead),
     survey: &Survey,
     run: Run,
-) -> Result<Result<GroupChange, String>, Failure> {
+) -> Result<Accepted, Failure> {
     let compaction = match Compaction::of(index, survey) {
         Ok(compaction) => compaction,
-        Err(why) => return Ok(Err(why)),
+        Err(why) => return Ok(Accepted { refusal: Some(why), ..Accepted::default() }),
     };
-    Ok(compaction.accept(&sum_files(core, (index, head), compaction.files()).await?, run))
+    Ok(compaction.accept(&read_files(core, index, head, compaction.files(), FileReadings::new()).await?, run))
 }
 
-/// The checksums of some data files of the table.
-pub(crate) async fn sum_files(
+/// Reads data files of the table on this node, except those whose `earlier` reading still holds.
+pub(crate) async fn read_files(
     core: &Core,
-    (index, head): (&TableIndex, &TargetHead),
-    files: Vec<String>,
-) -> Result<Vec<RowSum>, Failure> {
+    index: &TableIndex,
+    head: &TargetHead,
+    files: Vec<TargetFile>,
+    earlier: FileReadings,
+) -> Result<FileReadings, Failure> {
     if files.is_empty() {
-        return Ok(Vec::new());
+        return Ok(FileReadings::new());
     }
-    let request =
-        SumRequest { target: index.rules.target.clone(), metadata_location: head.metadata_location.clone(), files };
-    core.act(|plane| plane.sum_files(request)).await
+    let target = index.rules.target.clone();
+    let request = ReadFilesRequest { target, metadata_location: head.metadata_location.clone(), files, earlier };
+    core.act(|plane| plane.read_files(request)).await
 }
 
 /// The request to list the source of an index.

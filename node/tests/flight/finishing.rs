@@ -43,6 +43,35 @@ fn a_scheduled_verification_finds_a_foreign_change_of_a_table_that_is_not_follow
 }
 
 #[test]
+fn a_rotten_file_is_found_whatever_has_become_of_the_source() {
+    for change in [Change::Touch, Change::DropPartition, Change::Vanish] {
+        simulate(async {
+            let site = followed(ground(2)).await;
+            assert!(site.world.rot(&table("a")) && site.world.change(&table("a"), &change));
+            site.post("/v1/verify", json!({ "migrations": [site.id("a")] }).to_string()).await;
+            site.until_phase("a", Phase::Paused).await;
+            assert_eq!(site.problem("a"), "DIFFERENCE", "{change:?}");
+        });
+    }
+}
+
+#[test]
+fn the_final_proof_reads_the_files_of_rounds_that_followed_the_verification() {
+    simulate(async {
+        let site = followed(ground(1)).await;
+        site.post("/v1/cutovers", json!({ "migrations": [site.id("a")] }).to_string()).await;
+        sleep(MINUTE).await;
+        site.world.change(&table("a"), &Change::Replace);
+        site.post("/v1/cutovers/1/decision", json!({ "decision": "confirm" }).to_string()).await;
+        sleep(MINUTE).await;
+        assert!(cutover(&site).await["step"] == "quiet" && site.world.rot(&table("a")));
+        site.until_phase("a", Phase::Paused).await;
+        sleep(MINUTE).await;
+        assert_eq!(cutover(&site).await["step"], "aborted");
+    });
+}
+
+#[test]
 fn a_write_during_the_quiet_time_is_copied_and_the_quiet_time_begins_again() {
     simulate(async {
         let site = followed(ground(2)).await;
@@ -116,7 +145,7 @@ fn the_console_rolls_back_a_partition_and_hands_over_with_another_persons_approv
         sleep(20 * MINUTE).await;
         assert!(paul.page("/console/cutovers").await.contains("writers waited 15 min"));
         assert!(!otto.page("/console/cutovers").await.contains("Cut-over 1"));
-        assert!(paul.page(&format!("{page}/verification")).await.contains("equal by metadata"));
+        assert!(paul.page(&format!("{page}/verification")).await.contains("every data file was read"));
 
         assert!(olga.act("retire", "a").await.text.contains("its probation lasts until"));
         site.world.change(&table("a"), &Change::AddPartition(vec![100]));

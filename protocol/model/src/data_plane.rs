@@ -14,11 +14,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::connection::{CheckOptions, CheckStep};
 use crate::evidence::testimonies::testimony::Answer;
-use crate::evidence::{BatchEvidence, RowSum, RuleCheck};
+use crate::evidence::{BatchEvidence, RuleCheck};
 use crate::follow::{
-    CheckRequest, CommitRequest, EntryRequest, FileShare, ListRequest, PartitionScope, ReadRoundRequest, SourceEntry,
-    SourceListing, StageRoundRequest, StagedRound, SumRequest, Survey, SurveyRequest, TagRequest, TargetHead,
-    VerifiedBatch,
+    CheckRequest, CommitRequest, EntryRequest, FileReadings, FileShare, ListRequest, PartitionScope, ReadFilesRequest,
+    ReadRoundRequest, SourceEntry, SourceListing, StageRoundRequest, StagedRound, Survey, SurveyRequest, TagRequest,
+    TargetHead, VerifiedBatch,
 };
 use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId, ConnectionName, Epoch, MigrationId, Run, TableName, TableUuid};
@@ -179,6 +179,9 @@ pub struct BatchResult {
     /// Present if the batch is of a verification's last stage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verified: Option<Box<VerifiedBatch>>,
+    /// The sum of the rows' hashes of each adopted file, by location. Empty without checksums.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub adopted_sums: BTreeMap<String, crate::evidence::Sum128>,
     /// Data files of the table of rejects.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rejects: Vec<StagedFile>,
@@ -460,8 +463,8 @@ pub trait DataPlane: Send + Sync + 'static {
         Err(no_engine())
     }
 
-    /// Reads data files of a published table. Returns one sum for each.
-    async fn sum_files(&self, _request: SumRequest) -> Result<Vec<RowSum>, Failure> {
+    /// Reads data files of a published table. A damaged file is a reading; a store that cannot be asked is a failure.
+    async fn read_files(&self, _request: ReadFilesRequest) -> Result<FileReadings, Failure> {
         Err(no_engine())
     }
 

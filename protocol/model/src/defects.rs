@@ -233,6 +233,8 @@ catalogue! {
     // Cut-over and partial rollback.
     AnyProofCounts "cutover-any-proof-counts"
         "The tables of a cut-over are handed over once one of them is proved.", seen by "none is handed over unless all are proved";
+    UnreadFilesTrusted "cutover-unread-files-trusted"
+        "Data files whose source files have changed are not read, and count as intact.", seen by "every file is read before a hand-over";
     RoundAfterHandover "cutover-round-after-handover"
         "A table is still followed after its hand-over.", seen by "no round follows a hand-over";
     LateWriteIgnored "cutover-late-write-ignored"

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::coupling::Sets;
-use super::{FileGroup, GroupChange, GroupId, GroupSource, Survey, TableIndex, TargetFile};
+use super::{FileGroup, FileReading, FileReadings, GroupChange, GroupId, GroupSource, Survey, TableIndex, TargetFile};
 use crate::defects::{self, Defect};
 use crate::evidence::{RowSum, Sum128};
 use crate::ids::{Run, TableName};
@@ -72,43 +72,79 @@ impl<'a> Compaction<'a> {
 
     /// The files whose rows must be summed.
     #[must_use]
-    pub fn files(&self) -> Vec<String> {
-        self.0.iter().flat_map(|rewrite| &rewrite.files).map(|file| file.location.clone()).collect()
+    pub fn files(&self) -> Vec<TargetFile> {
+        self.0.iter().flat_map(|rewrite| &rewrite.files).map(|file| file.to_be_summed()).collect()
     }
 
-    /// The change of the index, given the sums of [`Self::files`].
+    /// Judges each rewrite by the readings of [`Self::files`].
+    #[must_use]
+    pub fn accept(&self, readings: &FileReadings, run: Run) -> Accepted {
+        let mut accepted = Accepted::default();
+        for (number, rewrite) in (FIRST_NUMBER..).zip(&self.0) {
+            match rewrite.proved_sum(readings) {
+                Ok(sum) => {
+                    accepted.change.removed.extend(rewrite.groups.iter().map(|group| group.id));
+                    accepted.change.added.push(FileGroup {
+                        id: GroupId(run, number),
+                        sources: merged_sources(rewrite.groups.iter().copied()),
+                        files: rewrite.files.iter().copied().cloned().collect(),
+                        sum: Some(sum),
+                    });
+                }
+                Err(why) => accepted.refusal = accepted.refusal.or(Some(why)),
+            }
+        }
+        accepted
+    }
+}
+
+/// The part of others' commits that has kept the rows.
+#[derive(Debug, Default)]
+pub struct Accepted {
+    /// The change of the index that records it.
+    pub change: GroupChange,
+    /// Why the rest is no compaction, if there is a rest.
+    pub refusal: Option<String>,
+}
+
+impl Accepted {
+    /// The change of the index, if all commits were compactions.
     ///
     /// # Errors
-    /// The reason why it is no compaction.
-    pub fn accept(&self, sums: &[RowSum], run: Run) -> Result<GroupChange, String> {
-        let (mut change, mut sums) = (GroupChange::default(), sums.iter());
-        for (number, rewrite) in (FIRST_NUMBER..).zip(&self.0) {
-            let mut found = RowSum::default();
-            sums.by_ref().take(rewrite.files.len()).for_each(|sum| found.merge(sum));
-            let add = |total: u128, group: &&FileGroup| Some(total.wrapping_add(group.sum?.0));
-            let Some(sum) = rewrite.groups.iter().try_fold(0, add).map(Sum128) else {
-                return Err(format!(
-                    "{} was rewritten, and the policy computed no checksums to compare with",
-                    rewrite.place()
-                ));
-            };
-            let rows = rewrite.groups.iter().map(|group| group.rows()).sum();
-            if found != (RowSum { rows, sum }) && !defects::is(Defect::ForeignCommitOverwritten) {
-                return Err(format!("{} has other rows than Skein wrote", rewrite.place()));
-            }
-            change.removed.extend(rewrite.groups.iter().map(|group| group.id));
-            change.added.push(FileGroup {
-                id: GroupId(run, number),
-                sources: merged_sources(rewrite.groups.iter().copied()),
-                files: rewrite.files.iter().copied().cloned().collect(),
-                sum: Some(sum),
-            });
-        }
-        Ok(change)
+    /// The reason why one was none.
+    pub fn whole(self) -> Result<GroupChange, String> {
+        self.refusal.map_or(Ok(self.change), Err)
     }
 }
 
 impl Rewrite<'_> {
+    fn proved_sum(&self, readings: &FileReadings) -> Result<Sum128, String> {
+        let mut found = RowSum::default();
+        for file in &self.files {
+            let reading = readings.get(&file.location);
+            if let Some(FileReading::Damaged(why)) = reading {
+                return Err(format!(
+                    "{} was rewritten, and needs `skein verify --repair`: {}: {why}",
+                    self.place(),
+                    file.location
+                ));
+            }
+            found.merge(&reading.and_then(FileReading::rows).unwrap_or_default());
+        }
+        let add = |total: u128, group: &&FileGroup| Some(total.wrapping_add(group.sum?.0));
+        let Some(sum) = self.groups.iter().try_fold(0, add).map(Sum128) else {
+            return Err(format!(
+                "{} was rewritten, and the policy computed no checksums to compare with",
+                self.place()
+            ));
+        };
+        let rows = self.groups.iter().map(|group| group.rows()).sum();
+        if found != (RowSum { rows, sum }) && !defects::is(Defect::ForeignCommitOverwritten) {
+            return Err(format!("{} has other rows than Skein wrote", self.place()));
+        }
+        Ok(sum)
+    }
+
     fn place(&self) -> String {
         let lost = self.groups.iter().flat_map(|group| &group.files);
         match self.files.last().copied().into_iter().chain(lost).next().map(|file| file.partition.as_str()) {

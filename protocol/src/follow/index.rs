@@ -148,9 +148,11 @@ pub(super) fn differences(
 pub(super) fn groups_of(plan: &Plan, run: Run, results: &[BatchResult]) -> Vec<FileGroup> {
     let contexts = plan.partitions();
     let mut groups = Vec::new();
+    let sums: BTreeMap<&String, &Sum128> = results.iter().flat_map(|result| &result.adopted_sums).collect();
     let mut add = |sources: Vec<GroupSource>, files: Vec<&StagedFile>, sum: Option<Sum128>| {
         let id = GroupId(run, u32::try_from(groups.len()).expect("a plan has fewer than 2^31 files"));
-        groups.push(FileGroup { id, sources, files: files.into_iter().map(target_file).collect(), sum });
+        let files = files.into_iter().map(|file| target_file(file, sums.get(&file.location).map(|sum| **sum)));
+        groups.push(FileGroup { id, sources, files: files.collect(), sum });
     };
     for (batch, result) in plan.stages.last().into_iter().flat_map(|stage| &stage.batches).zip(results) {
         let mut read: BTreeMap<&Partition, BTreeSet<u64>> = BTreeMap::new();
@@ -181,7 +183,7 @@ pub(super) fn groups_of(plan: &Plan, run: Run, results: &[BatchResult]) -> Vec<F
     groups
 }
 
-fn target_file(file: &StagedFile) -> TargetFile {
+fn target_file(file: &StagedFile, sum: Option<Sum128>) -> TargetFile {
     let partition = serde_json::Value::from(file.partition.clone()).to_string();
     TargetFile {
         location: file.location.clone(),
@@ -189,5 +191,6 @@ fn target_file(file: &StagedFile) -> TargetFile {
         bytes: file.bytes,
         partition,
         content: file.adopted.is_none().then_some(file.content),
+        sum,
     }
 }

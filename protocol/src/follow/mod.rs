@@ -8,6 +8,7 @@ pub(crate) mod coupling;
 pub mod cutover;
 pub mod first;
 mod index;
+pub mod integrity;
 mod poll;
 mod record;
 pub mod restore;

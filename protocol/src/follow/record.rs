@@ -119,7 +119,10 @@ impl RoundOutcome {
         let replaced: Vec<&FileGroup> = index.groups_of(&round.replaced).collect();
         let mut rules = rules::of(plan);
         let is_same_schema = !round.changes_schema && rules.target.field_ids() == index.rules.target.field_ids();
-        let (removed, added) = match is_same_schema.then(|| without_snapshot(&replaced, &added)).flatten() {
+        // An adopted file is a source file. Once that has changed it cannot stay, even if its partition has the same rows.
+        let may_stay =
+            is_same_schema && !replaced.iter().flat_map(|group| &group.files).any(|file| index.is_shared(file));
+        let (removed, added) = match may_stay.then(|| without_snapshot(&replaced, &added)).flatten() {
             Some(groups) => (None, groups),
             None => (Some(replaced.iter().flat_map(|group| &group.files).cloned().collect()), added),
         };

@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::{
-    FileGroup, GroupChange, GroupId, Partition, PlannedRound, RoundRecord, TableIndex, TargetFile, TargetHead, rules,
+    FileGroup, FileReadings, GroupChange, GroupId, Partition, PlannedRound, RoundRecord, TableIndex, TargetFile,
+    TargetHead, integrity, rules,
 };
 use crate::api::RestoredPartition;
 use crate::data_plane::{StagedFile, StagedKind};
 use crate::defects::{self, Defect};
-use crate::evidence::{RowSum, Sum128};
+use crate::evidence::Sum128;
 use crate::ids::Run;
 use crate::ledger::entry::RulesApproval;
 use crate::ledger::tasks::Restore;
@@ -143,32 +144,66 @@ impl Rollback {
         self.partitions.iter().map(line).collect()
     }
 
-    /// The files whose rows must be summed, because they are parted from their groups.
-    #[must_use]
-    pub fn parted_files(&self) -> Vec<String> {
-        let parted = self.present.iter().chain(&self.earlier).filter(|cut| cut.rest.is_some());
-        parted.flat_map(|cut| &cut.part.files).map(|file| file.location.clone()).collect()
+    /// The groups that must be intact. Where files have only the checksum of their group, that is the whole group.
+    fn returning(&self) -> Vec<FileGroup> {
+        let group = |cut: &Cut| match &cut.rest {
+            Some(rest) if !integrity::is_proved_by_file(&cut.part) => {
+                FileGroup { files: [&cut.part.files[..], &rest.files].concat(), ..rest.clone() }
+            }
+            _ => cut.part.clone(),
+        };
+        self.earlier.iter().map(group).collect()
     }
 
-    /// The round's plan, given the sums of [`Self::parted_files`] if they could be read. `index` includes `regrouped`.
+    /// The files that must be read before they return.
+    #[must_use]
+    pub fn returning_files(&self) -> Vec<TargetFile> {
+        integrity::files_to_read(&self.returning())
+    }
+
+    /// Why the earlier state cannot be brought back, given the readings of [`Self::returning_files`].
+    #[must_use]
+    pub fn obstacle(&self, index: &TableIndex, readings: &FileReadings) -> Option<String> {
+        let returning = self.returning();
+        let mut unproved =
+            returning.iter().filter(|group| integrity::lacks_checksum(group)).flat_map(|group| &group.files);
+        if let Some(file) = unproved.find(|file| index.is_shared(file)) {
+            return Some(format!(
+                "{}: it was adopted without a checksum, and may have been overwritten",
+                file.location
+            ));
+        }
+        integrity::flaws(&returning, readings).into_iter().next().map(|flaw| flaw.why)
+    }
+
+    /// The files whose rows must be summed, because they are parted from their groups.
+    #[must_use]
+    pub fn parted_files(&self) -> Vec<TargetFile> {
+        let parted = self.present.iter().chain(&self.earlier).filter(|cut| cut.rest.is_some());
+        parted.flat_map(|cut| &cut.part.files).map(TargetFile::to_be_summed).collect()
+    }
+
+    /// The round's plan, given the readings of [`Self::parted_files`]. `index` includes `regrouped`.
     #[must_use]
     pub fn plan(
         self,
         (index, mut regrouped): (&TableIndex, GroupChange),
         (number, run, base): (u64, Run, TargetHead),
-        sums: Option<Vec<RowSum>>,
+        readings: &FileReadings,
     ) -> (Box<Plan>, RulesApproval) {
         let mut round = PlannedRound::empty(number, base);
         for line in self.preview(index) {
             if line.is_removed { &mut round.partitions.dropped } else { &mut round.partitions.changed }
                 .push(line.partition);
         }
-        let (mut sums, mut numbers) = (sums.map(Vec::into_iter), FIRST_NUMBER..);
+        let mut numbers = FIRST_NUMBER..;
         let mut parted = |Cut { mut part, mut rest }: Cut| {
             if let Some(rest) = &mut rest {
-                let of_part = sums
-                    .as_mut()
-                    .map(|sums| sums.take(part.files.len()).fold(0_u128, |total, one| total.wrapping_add(one.sum.0)));
+                // A damaged file may be the reason for the rollback. Its group then has no checksum, like one of a copy without any.
+                let of_part = part.files.iter().try_fold(0_u128, |total, file| {
+                    let sum = file.sum.or_else(|| Some(readings.get(&file.location)?.rows()?.sum))?;
+                    Some(total.wrapping_add(sum.0))
+                });
                 (part.sum, rest.sum) =
                     (of_part.map(Sum128), rest.sum.zip(of_part).map(|(all, part)| Sum128(all.0.wrapping_sub(part))));
             }

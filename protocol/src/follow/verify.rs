@@ -1,15 +1,20 @@
 //! Judges a verification: turns listings, manifests and sums into findings, and says which groups a repair replaces.
+//!
+//! A verification makes two comparisons. The table's files against the index ([`integrity`]) can only find a difference. The source
+//! against the table also finds that the table is behind.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::coupling::Coupling;
 use super::{
-    DamagedFile, FileGroup, GroupChange, GroupId, Partition, PlannedVerification, RowDetails, SourceListing, Survey,
-    TableIndex, TargetVersion, VerifiedBatch,
+    DamagedFile, FileGroup, FileReading, FileReadings, GroupChange, GroupId, Partition, PlannedVerification,
+    RowDetails, SourceListing, Survey, TableIndex, TargetFile, TargetVersion, VerifiedBatch, integrity,
 };
 use crate::api::{Finding, SampleRow, VerificationReport, partitions};
+use crate::defects::{self, Defect};
 use crate::evidence::{RowSum, RuleCheck};
 use crate::ids::{Run, TableName};
 use crate::ledger::tasks::{Comparison, Depth};
@@ -34,6 +39,9 @@ pub struct Verification {
     /// What a repair copies again.
     #[serde(rename = "follow")]
     pub suspects: Suspects,
+    /// In a cut-over, the files that were read. Its final proof reads all others.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub readings: FileReadings,
 }
 
 /// The partitions in which a table does not have the rows that were copied.
@@ -54,6 +62,7 @@ pub struct Findings {
     /// Each with its Iceberg partition, if a probe can explain it.
     all: Vec<(Finding, Option<String>)>,
     suspects: Suspects,
+    readings: FileReadings,
     rows: Option<u64>,
     checks: Vec<RuleCheck>,
     witness: Option<Testimony>,
@@ -64,7 +73,15 @@ impl Findings {
     #[must_use]
     pub fn new(index: TableIndex, version: TargetVersion) -> Self {
         let suspects = Suspects { version, ..Suspects::default() };
-        Self { index, all: Vec::new(), suspects, rows: None, checks: Vec::new(), witness: None }
+        Self {
+            index,
+            all: Vec::new(),
+            suspects,
+            readings: FileReadings::new(),
+            rows: None,
+            checks: Vec::new(),
+            witness: None,
+        }
     }
 
     /// Notes something about the whole table.
@@ -95,6 +112,44 @@ impl Findings {
     /// Notes files that are missing or changed.
     pub fn damaged<'a>(&mut self, files: impl IntoIterator<Item = &'a DamagedFile>) {
         files.into_iter().for_each(|file| self.suspect(&file.partition, file.why.clone(), false));
+    }
+
+    /// The groups of the index, without the files that others have removed.
+    fn live_groups(&self, survey: &Survey) -> Vec<FileGroup> {
+        let missing: BTreeSet<&String> = survey.missing.iter().collect();
+        let mut groups = self.index.groups.clone();
+        for group in &mut groups {
+            if group.files.extract_if(.., |file| missing.contains(&file.location)).count() > 0 {
+                group.sum = None;
+            }
+        }
+        groups
+    }
+
+    /// Every live file of the table.
+    #[must_use]
+    pub fn files_to_read(&self, survey: &Survey) -> Vec<TargetFile> {
+        if defects::is(Defect::UnreadFilesTrusted) {
+            return Vec::new();
+        }
+        [integrity::files_to_read(&self.live_groups(survey)), survey.unknown.clone()].concat()
+    }
+
+    /// The first comparison: notes each live file that the readings do not prove.
+    pub fn compare_with_index(&mut self, survey: &Survey, readings: FileReadings) {
+        self.damaged(&integrity::flaws(&self.live_groups(survey), &readings));
+        for file in &survey.unknown {
+            if let Some(FileReading::Damaged(why)) = readings.get(&file.location) {
+                self.damaged([&DamagedFile::of(file, why)]);
+            }
+        }
+        self.readings = readings;
+    }
+
+    /// Whether the table is known to differ.
+    #[must_use]
+    pub fn has_difference(&self) -> bool {
+        self.all.iter().any(|(finding, _)| finding.result == Comparison::Differs)
     }
 
     /// Notes the commits of others, if they were no compaction.
@@ -142,8 +197,8 @@ impl Findings {
         (self.checks, self.witness) = (checks, testimony);
     }
 
-    /// Compares the sums of both sides, partition by partition.
-    pub fn compare(&mut self, planned: &PlannedVerification, batches: &[&VerifiedBatch]) {
+    /// The second comparison: the sums of the source against those of the table, partition by partition.
+    pub fn compare_with_source(&mut self, planned: &PlannedVerification, survey: &Survey, batches: &[&VerifiedBatch]) {
         let mut sides: BTreeMap<&str, ([RowSum; 2], BTreeSet<Partition>)> = BTreeMap::new();
         for share in batches.iter().flat_map(|batch| &batch.sums) {
             let (sums, sources) = sides.entry(&share.target).or_default();
@@ -151,12 +206,16 @@ impl Findings {
             sources.extend(share.source.clone());
         }
         self.rows = Some(sides.values().map(|([_, target], _)| target.rows).sum());
-        self.damaged(batches.iter().flat_map(|batch| &batch.damaged));
         sides.retain(|_, ([source, target], _)| source != target);
-        let changed: BTreeSet<&Partition> = planned.changed.iter().filter(|_| planned.reads_changed).collect();
+        // Under a rule such as `keepOne`, a change of one partition changes the rows of all that are tied to it.
+        let coupling = Coupling::of(&self.index.rules.source.columns, &self.index.rules.rules, false);
+        let class =
+            |partition: &Partition| coupling.as_ref().map_or_else(|| partition.clone(), |by| by.class(partition));
+        let changed: BTreeSet<Partition> = planned.changed.iter().map(class).collect();
+        let is_read_changed = |partition: &Partition| planned.reads_changed && changed.contains(&class(partition));
         let mut explained_by_source: BTreeSet<String> = BTreeSet::new();
         for group in &self.index.groups {
-            if group.sources.iter().any(|source| changed.contains(&source.partition)) {
+            if group.sources.iter().any(|source| is_read_changed(&source.partition)) {
                 explained_by_source.extend(group.files.iter().map(|file| file.partition.clone()));
             }
         }
@@ -168,8 +227,7 @@ impl Findings {
                 (source, target) if source == target => format!("both sides have {source} rows, with other values"),
                 (source, target) => format!("the source gives {source} rows, and the table has {target}"),
             };
-            let has_changed =
-                explained_by_source.contains(partition) || sources.iter().any(|one| changed.contains(one));
+            let has_changed = explained_by_source.contains(partition) || sources.iter().any(is_read_changed);
             if has_changed && !planned.foreign.contains(partition) {
                 let what = format!("the source has changed since it was copied: {what}");
                 self.add_of(Comparison::Behind, target_name(&self.index, partition), what, Some(partition.to_owned()));
@@ -178,9 +236,27 @@ impl Findings {
                 self.suspect(partition, what, true);
             }
         }
-        if !planned.reads_changed {
+        // Commits of others differ from the index even where the source is not read, or has changed in the same way. Only a table
+        // without checksums needs its source to tell a compaction.
+        let has_checksums = self.index.groups.iter().all(|group| group.sum.is_some());
+        if !self.has_difference() && (has_checksums || !planned.changed.is_empty()) {
+            self.foreign(survey);
+        }
+        if planned.reads_changed {
+            self.changed(&self.adopted_without_checksum(&planned.changed));
+        } else {
             self.changed(&planned.changed);
         }
+    }
+
+    /// Those of `partitions` in which equal sums prove nothing, because both sides read the same files.
+    fn adopted_without_checksum(&self, partitions: &[Partition]) -> Vec<Partition> {
+        let is_unproved = |group: &&FileGroup| {
+            integrity::lacks_checksum(group) && group.files.iter().any(|file| self.index.is_shared(file))
+        };
+        let sources = self.index.groups.iter().filter(is_unproved).flat_map(|group| &group.sources);
+        let unproved: BTreeSet<&Partition> = sources.map(|source| &source.partition).collect();
+        partitions.iter().filter(|partition| unproved.contains(partition)).cloned().collect()
     }
 
     /// The Iceberg partitions whose rows differ, the worst first.
@@ -225,6 +301,9 @@ impl Findings {
         };
         let summary = match (findings.first(), self.rows) {
             (None, Some(rows)) => format!("equal: {} rows were read on each side", shown::number(rows)),
+            (None, None) if depth == Depth::Final => {
+                "equal: every data file was read during the cut-over, and the source's files are unchanged".to_owned()
+            }
             (None, None) => {
                 "equal by metadata: the source's files are unchanged, and the table has every data file".to_owned()
             }
@@ -256,7 +335,7 @@ impl Findings {
             checks: self.checks,
             witness: self.witness,
         };
-        Verification { report, suspects: self.suspects }
+        Verification { report, suspects: self.suspects, readings: self.readings }
     }
 }
 

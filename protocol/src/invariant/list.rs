@@ -306,6 +306,11 @@ pub const ALL: &[Invariant] = &[
         "No file that a visible table refers to is ever deleted.",
     ),
     world(
+        "handover-files-read",
+        world::handed_over_files_were_read,
+        "No table is handed over with a data file that was not read, and compared with the index, since its cut-over began.",
+    ),
+    world(
         "published-once",
         world::published_once,
         "A run's table comes under its name at most once, and never again after it was taken back.",

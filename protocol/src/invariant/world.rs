@@ -22,6 +22,8 @@ pub struct WorldView {
     pub sources: Vec<SourceView>,
     /// Locations of everything in the object store.
     pub objects: BTreeSet<String>,
+    /// Data files that were damaged before a cut-over began, and that their table had at its hand-over.
+    pub handed_over_damaged: BTreeSet<String>,
 }
 
 /// One target.
@@ -242,4 +244,10 @@ pub fn rollback_restores(view: &WorldView) -> Verdict {
         }
     }
     Ok(())
+}
+
+/// Only a reading finds damage, so a damaged file that was handed over was not read.
+pub(super) fn handed_over_files_were_read(view: &WorldView) -> Verdict {
+    let damaged = &view.handed_over_damaged;
+    ensure(damaged.is_empty(), || format!("a table was handed over with the damaged files {damaged:?}"))
 }

@@ -83,6 +83,8 @@ pub(crate) enum Fault {
     Source { policy: usize, table: usize, change: SourceChange },
     /// The owners of a published table commit to it.
     Foreign { policy: usize, table: usize, commit: ForeignCommit },
+    /// A data file of a published table rots, and the files of its source are touched.
+    Rot { policy: usize, table: usize },
     /// Somebody else creates a table under a target's name: policy, table.
     Stranger { policy: usize, table: usize },
     /// A machine's program is of the version before from its next start on; it restarts.
@@ -138,6 +140,7 @@ impl Fault {
             Self::Weather { .. } => "weather",
             Self::Source { .. } => "source",
             Self::Stranger { .. } => "stranger",
+            Self::Rot { .. } => "rot",
             Self::Foreign { .. } => "foreign-commit",
             Self::OtherVersion { .. } => "other-version",
         }
@@ -162,7 +165,11 @@ impl Fault {
             Self::MassDeath { machines } => machines.clone(),
             Self::CutOneWay { from: one, to: other } | Self::CutBothWays { one, other } => vec![*one, *other],
             Self::Links { machine, .. } => machine.iter().copied().collect(),
-            Self::Weather { .. } | Self::Source { .. } | Self::Stranger { .. } | Self::Foreign { .. } => Vec::new(),
+            Self::Weather { .. }
+            | Self::Source { .. }
+            | Self::Stranger { .. }
+            | Self::Foreign { .. }
+            | Self::Rot { .. } => Vec::new(),
         }
     }
 
@@ -175,6 +182,7 @@ impl Fault {
                 | Self::WriteError { .. }
                 | Self::Stranger { .. }
                 | Self::Foreign { .. }
+                | Self::Rot { .. }
         )
     }
 }

@@ -9,7 +9,8 @@ use super::{Draw, Fault, Order, Plan, Planned, SourceChange, Wish};
 /// Seeds from this one on are live.
 pub(crate) const FIRST_SEED: u64 = 2_000_000_000;
 /// The faults that must take effect in a run over many live seeds.
-pub(crate) const FAULTS: [&str; 18] = [
+pub(crate) const FAULTS: [&str; 19] = [
+    "target-bit-rot",
     "source-append",
     "source-add-partition",
     "source-drop-partition",
@@ -88,6 +89,7 @@ pub(super) fn enliven(plan: &mut Plan, draw: &mut Draw) {
         }
     }
     finish(plan, draw);
+    rot_before_cutovers(plan, draw);
     plan.orders.sort_by_key(|order| order.at);
     plan.faults.sort_by_key(|planned| planned.at);
     (0..).zip(&mut plan.faults).for_each(|(number, planned)| planned.number = number);
@@ -131,6 +133,21 @@ fn finish(plan: &mut Plan, draw: &mut Draw) {
                     Fault::Source { policy, table: draw.index(planned.tables.len()), change: SourceChange::Append };
                 plan.faults.push(Planned { number: 0, at, lasts: Duration::ZERO, fault: late });
             }
+        }
+    }
+}
+
+/// Damages some tables just before their policy's first cut-over, which must then read the file whatever the source does.
+fn rot_before_cutovers(plan: &mut Plan, draw: &mut Draw) {
+    const LEAD: Duration = Duration::from_millis(20);
+    for (policy, planned) in plan.policies.iter().enumerate() {
+        let cutovers =
+            plan.orders.iter().filter(|order| matches!(order.wish, Wish::Finish("cutover", of, _) if of == policy));
+        if let Some(first) = cutovers.map(|order| order.at).min()
+            && draw.chance(30)
+        {
+            let fault = Fault::Rot { policy, table: draw.index(planned.tables.len()) };
+            plan.faults.push(Planned { number: 0, at: first - LEAD, lasts: Duration::ZERO, fault });
         }
     }
 }

@@ -176,6 +176,12 @@ impl Inflicting {
                 *self.counts.entry("name taken by a stranger").or_default() += 1;
                 world.point(target, stranger_uuid(planned.number), &stranger_location(planned.number));
             }
+            Fault::Rot { policy, table } => {
+                let table = &self.policies[*policy].tables[*table];
+                if world.rot(&table.target) {
+                    world.change(&table.name, &Change::Touch);
+                }
+            }
             Fault::Foreign { policy, table, commit } => {
                 world.commit(&self.policies[*policy].tables[*table].target, *commit);
             }

@@ -37,6 +37,7 @@ pub(super) fn view(world: &World, plan: &Plan, state: &State) -> WorldView {
         targets: targets(world, plan, state, &changed),
         changes,
         sources: plan.tables().filter(untouched).map(|table| source(world, table)).collect(),
+        handed_over_damaged: world.handed_over_rotten(),
         objects: world.objects().into_iter().collect(),
     }
 }

@@ -3,6 +3,8 @@
 //! The pages of a file are decoded once. The reader compares each value as Hive shows it with the value as it is stored, which is
 //! what Iceberg's readers show (`Adapted::apply`). So the sums of one reading are those of the other.
 
+use std::collections::BTreeMap;
+
 use arrow::array::{Array, ArrayRef, AsArray};
 use arrow::datatypes::{DataType, Float32Type, Float64Type};
 use arrow::error::ArrowError;
@@ -81,6 +83,7 @@ pub(super) fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, F
         files.push(StagedFile { adopted: Some(column_facts(&plan.target, columns)?), ..staged });
         Ok::<_, Failure>(())
     };
+    let mut adopted_sums = BTreeMap::new();
     let passed = RowPass::new(work, summed)?.run(|kept: &Kept<'_>| {
         let source = &plan.source.files[kept.file as usize];
         open.take_if(|open| open.position != kept.file).map_or(Ok(()), &mut close)?;
@@ -109,7 +112,13 @@ pub(super) fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, F
             .map_err(broken)?;
         profiler.iter_mut().try_for_each(|profiler| profiler.add(&source.partition, kept.target)).map_err(broken)?;
         witness.iter_mut().try_for_each(|witness| witness.add(work, kept.target))?;
-        expecting.add(work, kept)
+        let before = expecting.expected.rows.sum.0;
+        expecting.add(work, kept)?;
+        if summed {
+            let sum: &mut Sum128 = adopted_sums.entry(file.staged.location.clone()).or_default();
+            sum.0 = sum.0.wrapping_add(expecting.expected.rows.sum.0.wrapping_sub(before));
+        }
+        Ok(())
     })?;
     open.map_or(Ok(()), &mut close)?;
     let check = |checked: String| RuleCheck { rule: RULE.to_owned(), checked, holds: true, found: String::new() };
@@ -125,5 +134,11 @@ pub(super) fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, F
     evidence.rules.push(check(
         "each value of the adopted files is the same as Hive shows it and as Iceberg's readers do".to_owned(),
     ));
-    Ok(Ok(BatchResult { files, evidence, profiles: profiler.map(Profiler::finish), ..BatchResult::default() }))
+    Ok(Ok(BatchResult {
+        files,
+        evidence,
+        adopted_sums,
+        profiles: profiler.map(Profiler::finish),
+        ..BatchResult::default()
+    }))
 }

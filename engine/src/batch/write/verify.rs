@@ -2,21 +2,18 @@
 //! partition. It writes nothing.
 
 use std::collections::BTreeMap;
-use std::io::ErrorKind;
 
 use arrow::array::{Array, RecordBatch};
 use arrow::compute::take_record_batch;
 use arrow::error::ArrowError;
 use arrow::util::display::{ArrayFormatter, FormatOptions};
-use iceberg::spec::TableMetadata;
 use serde_json::Value;
-use skein_model::data_plane::{BatchResult, Class, Failure};
+use skein_model::data_plane::{BatchResult, Failure};
 use skein_model::evidence::{BatchEvidence, RowSum, Sum128};
 use skein_model::follow::{
-    DamagedFile, Partition, PartitionSum, PlannedRound, PlannedVerification, Probe, RowDetails, TargetFile,
+    FileReading, Partition, PartitionSum, PlannedRound, PlannedVerification, Probe, RowDetails, TargetFile,
     VerifiedBatch,
 };
-use skein_model::problem::Code;
 use skein_model::shown;
 
 use super::read_back::Reading;
@@ -27,10 +24,10 @@ use crate::batch::failures::refused;
 use crate::batch::work::Work;
 use crate::checksum::{EvolvedHasher, RowHasher};
 use crate::dictionaries::unpack_batch;
-use crate::failure::{internal, of_io};
+use crate::failure::internal;
 use crate::iceberg::partition::Partitioner;
 use crate::iceberg::read::Scan;
-use crate::iceberg::round::{metadata_at, spelt};
+use crate::iceberg::round::{DataFileReader, metadata_at, spelt};
 use crate::iceberg::schema::writer_schema;
 
 /// Characters of a sample's value.
@@ -42,27 +39,30 @@ pub(super) fn verify(
     planned: &PlannedVerification,
 ) -> Result<BatchResult, Failure> {
     let mut tally = Tally::new(work, planned.probe.as_ref())?;
-    let (mut evidence, mut damaged) = (BatchEvidence::default(), Vec::new());
+    let mut evidence = BatchEvidence::default();
+    let mut verified = VerifiedBatch::default();
     if let Some(chunk) = work.batch()?.range {
         let metadata = metadata_at(work.files, &round.base.metadata_location)?;
+        let reader =
+            DataFileReader { files: work.files, metadata: &metadata, target: &work.plan().target, cancel: work.cancel };
         let files = planned
             .files
             .get(chunk as usize)
             .ok_or_else(|| internal("verifying", "the plan lacks the batch's files"))?;
         for file in files {
-            if tally.wants(&file.partition)
-                && let Some(why) = read_target(work, &metadata, file, &mut tally)?
-            {
-                damaged
-                    .push(DamagedFile { partition: file.partition.clone(), why: format!("{}: {why}", file.location) });
+            if tally.wants(&file.partition) {
+                verified.record(file, read_target(work, &reader, file, &mut tally)?);
             }
+        }
+        for file in planned.outdated_files.get(chunk as usize).into_iter().flatten() {
+            verified.record(file, reader.read(file)?);
         }
     } else {
         evidence = read_source(work, &mut tally)?;
     }
     let sums =
         tally.sums.into_iter().map(|((source, target), sum)| PartitionSum { source: source.cloned(), target, sum });
-    let verified = VerifiedBatch { sums: sums.collect(), damaged, details: tally.details };
+    let verified = VerifiedBatch { sums: sums.collect(), details: tally.details, ..verified };
     Ok(BatchResult { evidence, follow: Some(Vec::new()), verified: Some(Box::new(verified)), ..BatchResult::default() })
 }
 
@@ -96,42 +96,36 @@ fn read_source<'a>(work: &'a Work<'a>, tally: &mut Tally<'a>) -> Result<BatchEvi
     })
 }
 
-/// Sums a data file, and says what is wrong with it. A store that cannot be asked is a failure, and no finding.
+/// Reads a data file, and adds its rows to the tally unless it is damaged.
 fn read_target(
     work: &Work<'_>,
-    metadata: &TableMetadata,
+    reader: &DataFileReader<'_>,
     file: &TargetFile,
     tally: &mut Tally<'_>,
-) -> Result<Option<String>, Failure> {
-    let location = spelt(work.files, &file.location);
-    let found = match file.content {
-        Some(_) => work.files.hash(&location).map(|(bytes, hash)| (bytes, Some(hash))),
-        None => work.files.length(&location).map(|bytes| (bytes, None)),
+) -> Result<FileReading, Failure> {
+    let (stamp, summed) = match reader.read(file)? {
+        FileReading::Read { stamp, rows } => (stamp, rows),
+        damaged @ FileReading::Damaged(_) => return Ok(damaged),
     };
-    match found {
-        Ok(found) if found == (file.bytes, file.content) => {}
-        Ok((bytes, _)) if bytes == file.bytes => {
-            return Ok(Some("its bytes are not those that were written".to_owned()));
+    let mut rows = summed.unwrap_or_default();
+    if summed.is_none() || tally.probe.is_some() {
+        let location = spelt(work.files, &file.location);
+        let mut add = |batch: Result<RecordBatch, Failure>| {
+            work.cancel.check()?;
+            match tally.probe {
+                Some(_) => tally.add(None, &file.partition, &batch?),
+                None => tally.rows.add(&batch?, &mut rows).map_err(|error| refused(work, error)),
+            }
+        };
+        // Only Skein's own files are known to have every column by its name, which lets strings stay in their dictionaries.
+        if file.content.is_some() && work.plan().target.evolved_ids.is_empty() {
+            Reading::at(work, &location)?.try_for_each(&mut add)?;
+        } else {
+            Scan::of_files(work.files, reader.metadata, vec![location], None)?.try_for_each(&mut add)?;
         }
-        Ok((bytes, _)) => return Ok(Some(format!("it has {bytes} bytes, and {} were written", file.bytes))),
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Some("it is missing".to_owned())),
-        Err(error) => return Err(of_io("reading a data file", &location, &error)),
     }
-    let mut add =
-        |batch: Result<RecordBatch, Failure>| work.cancel.check().and(tally.add(None, &file.partition, &batch?));
-    // Only Skein's own files are known to have every column by its name, which lets strings stay in their dictionaries.
-    let outcome = if file.content.is_some() && work.plan().target.evolved_ids.is_empty() {
-        Reading::at(work, &location).and_then(|mut batches| batches.try_for_each(&mut add))
-    } else {
-        Scan::of_files(work.files, metadata, vec![location], None)
-            .and_then(|mut batches| batches.try_for_each(&mut add))
-    };
-    match outcome {
-        Err(failure) if failure.code() == Code::StagedFileChanged && failure.class == Class::Permanent => {
-            Ok(Some(format!("it cannot be decoded ({})", failure.problem.why)))
-        }
-        outcome => outcome.map(|()| None),
-    }
+    tally.sums.entry((None, file.partition.clone())).or_default().merge(&rows);
+    Ok(FileReading::Read { stamp, rows: Some(rows) })
 }
 
 /// The sums of a batch, and the details that a probe asks for.

@@ -2,6 +2,7 @@
 
 mod commit;
 mod existing;
+mod reading;
 mod stage;
 pub use existing::{existing_table, live_files};
 mod survey;
@@ -22,8 +23,10 @@ use skein_model::problem::{Code, Problem};
 use uuid::Uuid;
 
 pub use commit::{TableCommit, commit, tag};
+pub(crate) use reading::DataFileReader;
+pub use reading::read_files;
 pub use stage::stage_round;
-pub use survey::{sum_files, survey};
+pub use survey::survey;
 
 use super::catalog::Catalog;
 use super::names::table_place;

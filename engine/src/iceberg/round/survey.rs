@@ -1,20 +1,16 @@
-//! Compares a published table with the files that Skein knows, and sums the rows of files that others wrote.
+//! Compares a published table with the files that Skein knows.
 
 use std::collections::BTreeMap;
-use std::io::ErrorKind;
 
 use iceberg::spec::{DataFileFormat, ManifestContentType};
 use serde_json::Value;
 use skein_model::data_plane::Failure;
-use skein_model::evidence::RowSum;
-use skein_model::follow::{DamagedFile, SumRequest, Survey, SurveyRequest, TargetFile};
+use skein_model::follow::{DamagedFile, Survey, SurveyRequest, TargetFile};
 
+use super::reading::stamp_of;
 use super::{entries_of, has_same_columns, manifests_of, metadata_at, partition_of, spelt};
-use crate::batch::Cancel;
-use crate::checksum::EvolvedHasher;
-use crate::failure::{internal, of_io};
+use crate::failure::internal;
 use crate::files::Files;
-use crate::iceberg::read::Scan;
 use crate::iceberg::schema::{SPEC_ID, TableShape};
 use crate::iceberg::value;
 
@@ -69,19 +65,15 @@ pub(super) fn target_file(
     let values: Value =
         values.collect::<Result<_, _>>().map_err(|error| internal("reading a manifest", error.to_string()))?;
     let (rows, bytes, partition) = (entry.record_count(), entry.file_size_in_bytes(), values.to_string());
-    Ok(TargetFile { location: entry.file_path().to_owned(), rows, bytes, partition, content: None })
+    Ok(TargetFile { location: entry.file_path().to_owned(), rows, bytes, partition, content: None, sum: None })
 }
 
-/// The files that are missing or have another length. Writers wait for this during a cut-over, so it asks for several at once.
+/// The files that are missing or have another length.
 fn damaged(files: &Files, live: &[TargetFile]) -> Result<Vec<DamagedFile>, Failure> {
-    let check = |file: &TargetFile| {
-        let why = match files.length(&spelt(files, &file.location)) {
-            Ok(bytes) if bytes == file.bytes => return None,
-            Ok(bytes) => format!("it has {bytes} bytes, and {} were written", file.bytes),
-            Err(error) if error.kind() == ErrorKind::NotFound => "it is missing".to_owned(),
-            Err(error) => return Some(Err(of_io("checking a data file", &file.location, &error))),
-        };
-        Some(Ok(DamagedFile { partition: file.partition.clone(), why: format!("{}: {why}", file.location) }))
+    let check = |file: &TargetFile| match stamp_of(files, file) {
+        Ok(Ok(_)) => None,
+        Ok(Err(why)) => Some(Ok(DamagedFile::of(file, &why))),
+        Err(failure) => Some(Err(failure)),
     };
     std::thread::scope(|scope| {
         let chunks = live.chunks(live.len().div_ceil(CHECKED_AT_ONCE).max(CHECKED_AT_ONCE));
@@ -92,23 +84,4 @@ fn damaged(files: &Files, live: &[TargetFile]) -> Result<Vec<DamagedFile>, Failu
             .flat_map(|thread| thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
             .collect()
     })
-}
-
-/// Reads data files by field id, and returns the sum of each.
-///
-/// # Errors
-/// When a file cannot be read.
-pub fn sum_files(files: &Files, request: &SumRequest, cancel: &Cancel) -> Result<Vec<RowSum>, Failure> {
-    let (metadata, ids) = (metadata_at(files, &request.metadata_location)?, request.target.field_ids());
-    let refused = |error: crate::checksum::ChecksumError| internal("summing a data file", error.to_string());
-    let sums = request.files.iter().map(|location| {
-        let scan = Scan::of_files(files, &metadata, vec![spelt(files, location)], None)?;
-        let (mut hasher, mut sum) = (EvolvedHasher::new(&scan.schema(), &ids).map_err(refused)?, RowSum::default());
-        for batch in scan {
-            cancel.check()?;
-            hasher.add(&batch?, &mut sum).map_err(refused)?;
-        }
-        Ok(sum)
-    });
-    sums.collect()
 }

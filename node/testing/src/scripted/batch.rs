@@ -251,7 +251,9 @@ pub(super) fn finish(
         }
         rows::read_back(&request.plan, &mut evidence, &found);
     }
+    let adopted = written.iter().zip(&shares).filter(|(file, _)| file.adopted.is_some());
     Ok(BatchResult {
+        adopted_sums: adopted.map(|(file, share)| (file.location.clone(), share.sum)).collect(),
         files: written,
         evidence,
         follow: request.plan.follow.as_ref().map(|_| shares),

@@ -15,10 +15,10 @@ use skein_protocol::data_plane::{
     RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable, TableReading,
     TombstoneRequest,
 };
-use skein_protocol::evidence::{RowSum, RuleCheck};
+use skein_protocol::evidence::RuleCheck;
 use skein_protocol::follow::{
-    CheckRequest, CommitRequest, EntryRequest, ListRequest, ReadRoundRequest, SourceEntry, SourceListing,
-    StageRoundRequest, StagedRound, SumRequest, Survey, SurveyRequest, TagRequest, TargetHead,
+    CheckRequest, CommitRequest, EntryRequest, FileReadings, ListRequest, ReadFilesRequest, ReadRoundRequest,
+    SourceEntry, SourceListing, StageRoundRequest, StagedRound, Survey, SurveyRequest, TagRequest, TargetHead,
 };
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::{Inspection, SourceFile};
@@ -285,8 +285,8 @@ impl<P: DataPlane> DataPlane for Faulty<P> {
         Ok(self.call(Call::ReadStaged, None, self.inner.survey(request)).await?.0)
     }
 
-    async fn sum_files(&self, request: SumRequest) -> Result<Vec<RowSum>, Failure> {
-        Ok(self.call(Call::ReadStaged, None, self.inner.sum_files(request)).await?.0)
+    async fn read_files(&self, request: ReadFilesRequest) -> Result<FileReadings, Failure> {
+        Ok(self.call(Call::ReadStaged, None, self.inner.read_files(request)).await?.0)
     }
 
     async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure> {

@@ -13,10 +13,9 @@ use skein_protocol::data_plane::{
     RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable, TableReading,
     TombstoneRequest,
 };
-use skein_protocol::evidence::RowSum;
 use skein_protocol::follow::{
-    CommitRequest, EntryRequest, ListRequest, ReadRoundRequest, SourceEntry, SourceListing, StageRoundRequest,
-    StagedRound, SumRequest, Survey, SurveyRequest, TagRequest, TargetHead,
+    CommitRequest, EntryRequest, FileReadings, ListRequest, ReadFilesRequest, ReadRoundRequest, SourceEntry,
+    SourceListing, StageRoundRequest, StagedRound, Survey, SurveyRequest, TagRequest, TargetHead,
 };
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::{Inspection, SourceFile};
@@ -334,8 +333,9 @@ impl DataPlane for ScriptedPlane {
         self.call(Call::ReadStaged, Some(&request.target.name), |inner, _| rounds::survey(inner, &request)).await
     }
 
-    async fn sum_files(&self, request: SumRequest) -> Result<Vec<RowSum>, Failure> {
-        self.call(Call::ReadStaged, Some(&request.target.name), |inner, _| Ok(rounds::sum_files(inner, &request))).await
+    async fn read_files(&self, request: ReadFilesRequest) -> Result<FileReadings, Failure> {
+        self.call(Call::ReadStaged, Some(&request.target.name), |inner, _| Ok(rounds::read_files(inner, &request)))
+            .await
     }
 
     async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure> {
@@ -358,7 +358,7 @@ impl DataPlane for ScriptedPlane {
 
     async fn tag(&self, request: TagRequest) -> Result<(), Failure> {
         let tag = |inner: &mut Inner, _: Option<&Strike>| {
-            inner.record.mark("snapshot tagged");
+            rounds::tag(inner, &(request.connection.clone(), request.name.clone()));
             Ok(())
         };
         self.call(Call::Stage, Some(&request.name), tag).await

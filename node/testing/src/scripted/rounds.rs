@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use skein_protocol::data_plane::{Failure, StageRequest, StagedFile};
-use skein_protocol::evidence::RowSum;
 use skein_protocol::follow::{
-    CommitRequest, DamagedFile, ListRequest, Partition, PartitionSum, PlannedVerification, SourceListing,
-    StageRoundRequest, StagedRound, SumRequest, Survey, SurveyRequest, TargetFile, TargetHead, TargetVersion,
-    VerifiedBatch, Writer,
+    CommitRequest, DamagedFile, FileReading, FileReadings, ListRequest, Partition, PartitionSum, PlannedVerification,
+    ReadFilesRequest, SourceListing, StageRoundRequest, StagedRound, Survey, SurveyRequest, TargetFile, TargetHead,
+    TargetVersion, VerifiedBatch, Writer,
 };
 use skein_protocol::hash::Hash256;
 use skein_protocol::problem::Code;
@@ -89,6 +88,7 @@ pub(super) fn survey(inner: &Inner, request: &SurveyRequest) -> Result<Survey, F
         bytes: file.bytes,
         partition: Value::from(file.partition.clone()).to_string(),
         content: None,
+        sum: None,
     });
     let damaged = live.iter().filter(|file| request.checks_files && inner.store.get(&file.location).is_none());
     let damaged = damaged.map(|file| DamagedFile {
@@ -103,8 +103,41 @@ pub(super) fn survey(inner: &Inner, request: &SurveyRequest) -> Result<Survey, F
     })
 }
 
-pub(super) fn sum_files(inner: &Inner, request: &SumRequest) -> Vec<RowSum> {
-    request.files.iter().map(|file| checksum(inner.store.rows(file))).collect()
+pub(super) fn read_files(inner: &Inner, request: &ReadFilesRequest) -> FileReadings {
+    let reading = |file: &TargetFile| match request.earlier.get(&file.location) {
+        Some(earlier) if earlier.holds_for(file, &stamp(inner, file)) => earlier.clone(),
+        _ => read_file(inner, file),
+    };
+    request.files.iter().map(|file| (file.location.clone(), reading(file))).collect()
+}
+
+/// It changes when a file is written or removed, and not when it rots.
+fn stamp(inner: &Inner, file: &TargetFile) -> String {
+    inner.store.get(&file.location).map(|object| object.content().to_string()).unwrap_or_default()
+}
+
+fn read_file(inner: &Inner, file: &TargetFile) -> FileReading {
+    let Some(found) = inner.store.get(&file.location).map(Object::content) else {
+        return FileReading::Damaged("it is missing".to_owned());
+    };
+    if file.content.is_some_and(|content| content != found || inner.store.rotten.contains(&file.location)) {
+        return FileReading::Damaged("its bytes are not those that were written".to_owned());
+    }
+    FileReading::Read { stamp: stamp(inner, file), rows: Some(checksum(inner.store.rows(&file.location))) }
+}
+
+/// Lets a live file that Skein wrote rot. `None` if the table has none.
+pub(super) fn rot(inner: &mut Inner, name: &Name) -> Option<()> {
+    let table = inner.store.metadata(inner.catalog.get(name)?)?;
+    let file = table.files.iter().find(|file| file.adopted.is_none() && !file.location.starts_with("/owners/"))?;
+    inner.store.rotten.insert(file.location.clone());
+    Some(())
+}
+
+pub(super) fn tag(inner: &mut Inner, name: &Name) {
+    inner.record.mark("snapshot tagged");
+    let live = inner.reachable(name);
+    inner.store.handed_over_rotten.extend(live.intersection(&inner.store.rotten).cloned());
 }
 
 /// The sums of a verification's batch over some files of the target, or else over the rows that it made of the source.
@@ -122,17 +155,14 @@ pub(super) fn verified(
             sum: checksum(rows),
         });
     }
-    for file in range.into_iter().flat_map(|chunk| &planned.files[chunk as usize]) {
-        let (partition, found) = (file.partition.clone(), inner.store.get(&file.location).map(Object::content));
-        if found.is_none() || file.content.is_some_and(|content| Some(content) != found) {
-            batch.damaged.push(DamagedFile { partition, why: format!("{} is missing or changed", file.location) });
-        } else {
-            batch.sums.push(PartitionSum {
-                source: None,
-                target: partition,
-                sum: checksum(inner.store.rows(&file.location)),
-            });
-        }
+    let Some(chunk) = range else { return batch };
+    for file in &planned.files[chunk as usize] {
+        let reading = read_file(inner, file);
+        batch.sums.extend(reading.rows().map(|sum| PartitionSum { source: None, target: file.partition.clone(), sum }));
+        batch.record(file, reading);
+    }
+    for file in planned.outdated_files.get(chunk as usize).into_iter().flatten() {
+        batch.record(file, read_file(inner, file));
     }
     batch
 }

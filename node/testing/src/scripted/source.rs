@@ -27,6 +27,8 @@ pub enum Change {
     Replace,
     /// The last file is replaced by another of equal length and time.
     ReplaceQuietly,
+    /// Every file gets another version and keeps its rows, as after a `chmod`.
+    Touch,
     /// The last file is removed.
     RemoveFile,
     /// The table is gone.
@@ -52,6 +54,7 @@ impl Change {
             Self::Append(_) => "source-append",
             Self::Replace => "source-replace",
             Self::ReplaceQuietly => "source-replace-quietly",
+            Self::Touch => "source-touch",
             Self::RemoveFile => "source-remove-file",
             Self::Vanish => "source-vanish",
             Self::ComeBack => "source-come-back",
@@ -214,6 +217,7 @@ impl Source {
                 let number = usize::try_from(serial).expect("a handful of files");
                 files.push(SourceTable::new(number, serial, CHANGED_NANOS, values, self.partitions));
             }
+            Change::Touch => files.iter_mut().for_each(|one| one.file.version = serial.to_string()),
             Change::RemoveFile if files.is_empty() => return false,
             Change::RemoveFile => {
                 files.pop();

@@ -91,6 +91,10 @@ impl Object {
 pub(super) struct Store {
     objects: BTreeMap<String, Object>,
     ever: BTreeSet<String>,
+    /// Data files with a flipped bit, which only the hash of their bytes shows.
+    pub(super) rotten: BTreeSet<String>,
+    /// Those of them that a table had when it was handed over.
+    pub(super) handed_over_rotten: BTreeSet<String>,
 }
 
 impl Store {

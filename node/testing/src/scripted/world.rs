@@ -206,6 +206,22 @@ impl World {
         is_done
     }
 
+    /// Flips a bit in a published data file, and leaves its length, time and version; whether the table had such a file.
+    pub fn rot(&self, target: &TableName) -> bool {
+        let mut inner = self.lock();
+        let is_done = rounds::rot(&mut inner, &in_lake(target)).is_some();
+        if is_done {
+            inner.faults.count("target-bit-rot");
+        }
+        is_done
+    }
+
+    /// The rotten files that tables had when they were handed over.
+    #[must_use]
+    pub fn handed_over_rotten(&self) -> BTreeSet<String> {
+        self.lock().store.handed_over_rotten.clone()
+    }
+
     /// From now on each publication under this name must show what the recipe makes of the planned version of the dataset;
     /// with several recipes for one name and dataset, what one of them makes.
     pub fn expect(&self, target: &TableName, dataset: &TableName, recipe: Recipe) {

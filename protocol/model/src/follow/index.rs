@@ -57,6 +57,17 @@ pub struct TargetFile {
     /// The hash of its bytes, if Skein wrote it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<Sum128>,
+    /// The sum of its rows' hashes, if it was adopted with checksums.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sum: Option<Sum128>,
+}
+
+impl TargetFile {
+    /// The same file without its content hash, so that a [reading](super::ReadFilesRequest) sums its rows.
+    #[must_use]
+    pub fn to_be_summed(&self) -> Self {
+        Self { content: None, ..self.clone() }
+    }
 }
 
 /// A change of the index.

@@ -4,6 +4,7 @@
 mod handover;
 mod index;
 mod listing;
+mod reading;
 mod sketch;
 mod target;
 mod verify;
@@ -16,10 +17,10 @@ pub use index::{FileGroup, GroupChange, GroupId, GroupSource, TargetFile};
 pub use listing::{
     FileId, Fingerprint, ListRequest, Partition, PartitionFiles, PartitionScope, SourceListing, Writer, partition_name,
 };
+pub use reading::{FileReading, FileReadings, ReadFilesRequest};
 pub use sketch::RowSketch;
 pub use target::{
-    CommitRequest, ReadRoundRequest, StageRoundRequest, StagedRound, SumRequest, Survey, SurveyRequest, TargetHead,
-    TargetVersion,
+    CommitRequest, ReadRoundRequest, StageRoundRequest, StagedRound, Survey, SurveyRequest, TargetHead, TargetVersion,
 };
 pub use verify::{CheckRequest, DamagedFile, PartitionSum, PlannedVerification, Probe, RowDetails, VerifiedBatch};
 

@@ -75,17 +75,6 @@ pub struct Survey {
     pub objection: Option<String>,
 }
 
-/// Asks for the rows and checksums of data files, as [`super::FileShare::sum`] has them.
-#[derive(Debug, Clone)]
-pub struct SumRequest {
-    /// The table as Skein last wrote it.
-    pub target: PlanTarget,
-    /// Its metadata file.
-    pub metadata_location: String,
-    /// The files to read.
-    pub files: Vec<String>,
-}
-
 /// Asks for the manifests of a round's snapshot.
 #[derive(Debug, Clone)]
 pub struct StageRoundRequest {

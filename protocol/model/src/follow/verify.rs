@@ -6,7 +6,7 @@ use std::sync::Arc;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Partition, RowSketch, TargetFile};
+use super::{FileReading, FileReadings, Partition, RowSketch, TargetFile};
 use crate::evidence::{RowSum, Sum128};
 use crate::plan::Plan;
 
@@ -16,9 +16,12 @@ use crate::plan::Plan;
 pub struct PlannedVerification {
     /// The target's data files. A batch of the last stage that has a `range` reads the files at that position.
     pub files: Vec<Vec<TargetFile>>,
+    /// At the same positions, the files that are compared with the index alone, because their source files have changed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outdated_files: Vec<Vec<TargetFile>>,
     /// Source partitions that have changed since they were copied.
     pub changed: Vec<Partition>,
-    /// Whether the changed files are read too. If not, the target files that were made of them are left out as well.
+    /// Whether the changed files are read too. If not, the target files that were made of them are `outdated_files`.
     pub reads_changed: bool,
     /// Iceberg partitions that commits of others have touched, unless those were compactions.
     pub foreign: BTreeSet<String>,
@@ -40,10 +43,23 @@ pub struct Probe {
 pub struct VerifiedBatch {
     /// The rows that it read, after the rules.
     pub sums: Vec<PartitionSum>,
-    /// Target files that are not as they were written.
+    /// Each target file that it read. Nodes of format 7 leave it empty.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub readings: FileReadings,
+    /// The damaged ones among them, as nodes of format 7 expect them.
     pub damaged: Vec<DamagedFile>,
     /// The answer to a [`Probe`], by Iceberg partition.
     pub details: BTreeMap<String, RowDetails>,
+}
+
+impl VerifiedBatch {
+    /// Records the reading of a target file.
+    pub fn record(&mut self, file: &TargetFile, reading: FileReading) {
+        if let FileReading::Damaged(why) = &reading {
+            self.damaged.push(DamagedFile::of(file, why));
+        }
+        self.readings.insert(file.location.clone(), reading);
+    }
 }
 
 /// The rows of one Iceberg partition.
@@ -64,6 +80,14 @@ pub struct DamagedFile {
     pub partition: String,
     /// Its location, and what is wrong with it.
     pub why: String,
+}
+
+impl DamagedFile {
+    /// A finding about `file`.
+    #[must_use]
+    pub fn of(file: &TargetFile, why: &str) -> Self {
+        Self { partition: file.partition.clone(), why: format!("{}: {why}", file.location) }
+    }
 }
 
 /// One side of a partition, in enough detail to explain a difference.

@@ -89,13 +89,21 @@ impl RoundPlanner {
         self.regrouped.added.extend(change.added);
     }
 
+    /// Applies a compaction, and leaves `survey` with the changes that it does not explain.
+    pub fn accept(&mut self, compaction: GroupChange, survey: &mut super::Survey) {
+        self.regroup(compaction);
+        let known: BTreeSet<&String> = self.index.files().map(|file| &file.location).collect();
+        survey.missing.retain(|location| known.contains(location));
+        survey.unknown.retain(|file| !known.contains(&file.location));
+    }
+
     /// Makes the round replace all files that the table shares with its source. False if there are none.
     pub fn detach(&mut self) -> bool {
         let shared = self.index.groups.iter().filter(|group| group.files.iter().any(|file| self.index.is_shared(file)));
         self.broken = shared.map(|group| group.id).collect();
         let mut change = GroupChange::default();
         self.taint(&self.broken, &mut change);
-        // With equal sums, a round would keep the files that it has.
+        // With equal sums, a node of format 7 would keep the files that it has.
         change.added.iter_mut().for_each(|group| group.sum = None);
         self.regroup(change);
         !self.broken.is_empty()

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::{Choice, RoundPlanner};
+use crate::defects::{self, Defect};
 use crate::follow::rules::{self, Outdated};
 use crate::follow::{
     FileId, GroupId, PartitionFiles, PartitionScope, PlannedRound, PlannedVerification, SourceListing, Survey,
-    TargetFile,
+    TargetFile, integrity,
 };
 use crate::inspection::{Inspection, SourceFile, TargetState};
 use crate::ledger::entry::RulesApproval;
@@ -17,7 +18,7 @@ const BATCH_BYTES: u64 = 64 << 20;
 const BATCH_FILES: usize = 500;
 
 impl RoundPlanner {
-    /// The groups that a round would replace now. A verification that leaves changes out leaves these out.
+    /// The groups that a round would replace now. Their source files may be gone, so only the index can prove them.
     #[must_use]
     pub fn outdated_groups(&self, listing: &SourceListing) -> BTreeSet<GroupId> {
         let (known, ready) = (self.index.partitions(), self.index.changed(listing));
@@ -37,7 +38,7 @@ impl RoundPlanner {
         crate::follow::first::scope(&others)
     }
 
-    /// The plan, without the batches over the target. With `outdated`, it reads only files that were copied and are unchanged.
+    /// The plan, without the batches over the target. With `outdated`, it reads only source files that were copied and are unchanged.
     /// `survey` is relative to the planner's index. `None` if the source changed between the listing and the inspection.
     ///
     /// # Errors
@@ -98,8 +99,13 @@ impl RoundPlanner {
             .flat_map(|group| &group.files)
             .filter(|file| !missing.contains(&file.location))
             .chain(&survey.unknown);
+        let others = self.index.groups.iter().filter(|group| outdated.is_some_and(|ids| ids.contains(&group.id)));
+        let mut others = integrity::files_to_read(others);
+        others.retain(|file| !missing.contains(&file.location) && !defects::is(Defect::UnreadFilesTrusted));
+        let outdated_files = chunks(others.iter());
         let verification = PlannedVerification {
-            files: chunks(live),
+            files: outdated_files.iter().map(|_| Vec::new()).chain(chunks(live)).collect(),
+            outdated_files,
             changed: self.index.changed(listing).into_keys().collect(),
             reads_changed: outdated.is_none(),
             foreign: crate::follow::verify::foreign_changes(&self.index, survey).into_keys().collect(),
@@ -138,7 +144,11 @@ pub fn add_target_batches(plan: &mut Plan) {
         inputs: Vec::new(),
         range: Some(chunk),
         rows: None,
-        bytes: files.iter().map(|file| file.bytes).sum(),
+        bytes: files
+            .iter()
+            .chain(planned.outdated_files.get(chunk as usize).into_iter().flatten())
+            .map(|file| file.bytes)
+            .sum(),
     };
     let batches: Vec<Batch> = (0..).zip(&planned.files).map(batch).collect();
     match plan.stages.last_mut() {

@@ -37,6 +37,7 @@ fn good() -> WorldView {
         changes: vec![change("/lake/0.json", true), change("/lake/1.json", false)],
         sources: vec![SourceView { dataset: "d.t".to_owned(), wanted: rows(&[1, 1, 2]), found: rows(&[1, 1, 2]) }],
         objects: files().collect(),
+        handed_over_damaged: Default::default(),
     }
 }
 
@@ -85,6 +86,13 @@ fn a_table_that_belongs_to_nobody_any_more_is_seen() {
 fn a_file_that_is_gone_is_seen() {
     breaks("reachable-files-stay", |view| {
         view.objects.remove("/lake/1.parquet");
+    });
+}
+
+#[test]
+fn a_damaged_file_that_was_handed_over_is_seen() {
+    breaks("handover-files-read", |view| {
+        view.handed_over_damaged.insert("/lake/1.parquet".to_owned());
     });
 }
 

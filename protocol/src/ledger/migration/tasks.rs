@@ -68,7 +68,7 @@ pub enum Depth {
     Quick,
     /// By every row of both, with the policy's checks and witness.
     Full,
-    /// The last proof of a cut-over: as `quick`, with the policy's checks, and no job may be writing.
+    /// The last proof of a cut-over: as `quick`, with the data files that are still unread and the policy's checks. No job may be writing.
     Final,
 }
 

@@ -2,6 +2,7 @@
 
 mod adopting;
 mod cutover;
+mod damage;
 mod following;
 mod rollback;
 mod verifying;

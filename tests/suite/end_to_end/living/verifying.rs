@@ -10,7 +10,7 @@ use super::{NO_APPROVAL, PLAYS, followed, sync, three_days, write};
 
 /// Runs a verification that must end with `code`, and returns its report.
 #[track_caller]
-fn verify(cli: &Cli, more: &[&str], code: i32) -> Value {
+pub(super) fn verify(cli: &Cli, more: &[&str], code: i32) -> Value {
     cli.run(&[&["verify", PLAYS, "-o", "json"], more].concat()).ended_with(code).json()["tables"][0]["verification"]
         .clone()
 }
@@ -32,7 +32,7 @@ fn with_both_kinds(test: impl Fn(&World, &Cli)) {
 }
 
 #[track_caller]
-fn assert_repaired(world: &World, cli: &Cli) {
+pub(super) fn assert_repaired(world: &World, cli: &Cli) {
     assert_eq!(verify(cli, &["--repair"], 0)["summary"], "equal: 300 rows were read on each side");
     cli.expect(PLAYS, "committed", "");
     world.agrees(&[PLAYS], &[]);

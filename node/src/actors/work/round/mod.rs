@@ -4,6 +4,7 @@ mod commit;
 mod handover;
 mod prepare;
 mod restore;
+mod samples;
 mod validate;
 mod verify;
 

@@ -16,7 +16,7 @@ use skein_protocol::problem::{Code, Problem};
 
 use crate::actors::work::validate::ValidateError;
 use crate::actors::work::{Worker, defect};
-use crate::follow::published::{Published, list_request, survey};
+use crate::follow::published::{Published, list_request};
 
 impl Worker {
     pub(super) async fn plan_round(
@@ -119,7 +119,7 @@ impl Worker {
             None if suspects.version != planner.base.version => {
                 return Ok(Some("the table has changed again since it was verified".to_owned()));
             }
-            None => survey(&self.core, (&planner.index, &planner.base), false).await?,
+            None => self.changes_of_others(planner, false).await?,
         };
         let change = verify::repair(&planner.index, &found, &suspects, self.context.fence.run);
         planner.broken = change.added.iter().map(|group| group.id).collect();

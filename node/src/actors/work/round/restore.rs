@@ -1,6 +1,6 @@
 //! Plans the round that rolls some partitions back.
 
-use skein_protocol::data_plane::Class;
+use skein_protocol::follow::FileReadings;
 use skein_protocol::follow::compaction::modified;
 use skein_protocol::ledger::tasks::Restore;
 use skein_protocol::ledger::{Entry, Migration};
@@ -9,7 +9,7 @@ use skein_protocol::problem::{Code, Problem};
 
 use crate::actors::work::Worker;
 use crate::actors::work::validate::ValidateError;
-use crate::follow::published::{Published, sum_files};
+use crate::follow::published::{Published, read_files};
 
 impl Worker {
     pub(super) async fn plan_rollback(
@@ -40,13 +40,13 @@ impl Worker {
                 )));
             }
         };
-        let sums = match sum_files(core, (&index, &base), rollback.parted_files()).await {
-            // A damaged file may be the reason for the rollback. Its group then has no checksum, like one of a copy without any.
-            Err(failure) if failure.class == Class::Permanent => None,
-            sums => Some(sums?),
-        };
+        let read = |files| read_files(core, &index, &base, files, FileReadings::new());
+        if let Some(why) = rollback.obstacle(&index, &read(rollback.returning_files()).await?) {
+            return Ok(self.files_are_gone(&why));
+        }
+        let sums = read(rollback.parted_files()).await?;
         let number = migration.following.as_ref().map_or(0, |following| following.rounds) + 1;
-        let (plan, approval) = rollback.plan((&index, compaction), (number, run, base), sums);
+        let (plan, approval) = rollback.plan((&index, compaction), (number, run, base), &sums);
         self.planned(migration, Planned::Ready(plan), Some(approval)).await
     }
 

@@ -1,14 +1,12 @@
 //! Verifies a published table. Metadata is compared at once; rows are compared by batches, whose sums are judged here.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use skein_protocol::data_plane::{BatchRequest, BatchResult, Class, Failure};
-use skein_protocol::follow::verify::{self, Findings, SAMPLE_ROWS};
+use skein_protocol::data_plane::{Class, Failure};
+use skein_protocol::follow::verify::{self, Findings, Verification};
 use skein_protocol::follow::{
-    CheckRequest, EntryChange, PartitionScope, Probe, RoundPlanner, RowDetails, SourceListing, Survey, TargetVersion,
+    CheckRequest, EntryChange, FileReadings, PartitionScope, RoundPlanner, SourceListing, Survey, TargetVersion,
 };
-use skein_protocol::ids::{BatchId, BatchNo, StageNo};
 use skein_protocol::ledger::tasks::{Comparison, Depth, TaskEnd, Verified};
 use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::plan::{Plan, Planned};
@@ -18,10 +16,6 @@ use crate::actors::work::validate::ValidateError;
 use crate::actors::work::witness::Heard;
 use crate::actors::work::{Worker, defect};
 use crate::follow::published::{self, Published, list_request};
-
-/// Partitions of one verification that get columns and sample rows, and the bytes that are read again for them.
-const EXPLAINED_PARTITIONS: usize = 10;
-const EXPLAINED_BYTES: u64 = 32 << 30;
 
 impl Worker {
     /// Ends a verification by metadata, or plans one by rows.
@@ -38,35 +32,28 @@ impl Worker {
             return self.verified(migration, findings, depth).await;
         };
         let mut planner = self.planner(migration, published, base).await?;
-        let mut survey = published::survey(core, (&planner.index, &planner.base), depth != Depth::Full).await?;
-        if survey.damaged.is_empty() {
-            match published::accept(core, (&planner.index, &planner.base), &survey, self.context.fence.run).await {
-                Ok(Ok(compaction)) => {
-                    planner.regroup(compaction);
-                    survey = Survey::default();
-                }
-                // A file that cannot be read becomes a finding: of its batch, or as a change by others.
-                Err(failure) if failure.class != Class::Permanent => return Err(failure.into()),
-                _ => {}
-            }
-        }
+        let survey = self.changes_of_others(&mut planner, depth == Depth::Quick).await?;
+        let planner = Arc::new(planner);
         let mut findings = Findings::new(planner.index.clone(), planner.base.version);
-        findings.damaged(&survey.damaged);
+        if let Some(objection) = &survey.objection {
+            findings.add(Comparison::Differs, objection);
+            return self.verified(migration, findings, depth).await;
+        }
+        // The source is listed after the files are read, so that a write during a long reading is seen.
+        if depth == Depth::Final {
+            let earlier = self.readings_of_cutover(migration).await?;
+            self.read_table(&planner, &survey, earlier, &mut findings).await?;
+        }
         let request = list_request(&planner.index, planner.policy.spec.source.connection.clone(), PartitionScope::All);
-        match (&survey.objection, crate::follow::list(core, &planner.policy.metadata.owner, request).await) {
-            (Some(objection), _) => findings.add(Comparison::Differs, objection),
-            (None, Err(failure)) if failure.class != Class::Permanent => return Err(failure.into()),
-            (None, Err(Failure { problem, .. })) => {
-                findings.add(Comparison::Unknown, format!("{}: {}", problem.what, problem.why))
-            }
-            (None, Ok(listing)) if depth == Depth::Full => {
-                match self.plan_verification(migration, planner, (listing, survey)).await? {
+        match crate::follow::list(core, &planner.policy.metadata.owner, request).await {
+            Err(failure) => findings.add(Comparison::Unknown, unreadable_source(migration, failure)?),
+            Ok(listing) if depth == Depth::Full => {
+                match self.plan_verification(migration, &planner, listing, survey.clone()).await? {
                     Ok(entry) => return Ok(entry),
                     Err(why) => findings.add(Comparison::Unknown, why),
                 }
             }
-            (None, Ok(listing)) => {
-                findings.foreign(&survey);
+            Ok(listing) => {
                 findings.changed(planner.index.changed(&listing).keys());
                 if planner.index.rules.follow.is_some() && planner.needs_all(&listing) {
                     findings.add(
@@ -74,12 +61,56 @@ impl Worker {
                         "the source's definition or the policy has changed since it was copied",
                     );
                 }
-                if depth == Depth::Final && survey == Survey::default() {
+                if depth == Depth::Final && survey == Survey::default() && !findings.has_difference() {
                     self.prove(migration, (published, &planner), &listing, &mut findings).await?;
                 }
             }
         }
+        // Without a source there is no plan, and the table is still compared with its index.
+        if depth == Depth::Full {
+            self.read_table(&planner, &survey, FileReadings::new(), &mut findings).await?;
+        }
+        findings.damaged(&survey.damaged);
+        findings.foreign(&survey);
         self.verified(migration, findings, depth).await
+    }
+
+    /// Applies the compactions of others to the planner's index, and returns how the table still differs from it.
+    pub(super) async fn changes_of_others(
+        &self,
+        planner: &mut RoundPlanner,
+        checks_files: bool,
+    ) -> Result<Survey, Failure> {
+        let table = (&planner.index, &planner.base);
+        let mut survey = published::survey(&self.core, table, checks_files).await?;
+        let accepted = published::accept(&self.core, table, &survey, self.context.fence.run).await?;
+        planner.accept(accepted.change, &mut survey);
+        Ok(survey)
+    }
+
+    /// Compares every live file with the index.
+    async fn read_table(
+        &self,
+        planner: &RoundPlanner,
+        survey: &Survey,
+        earlier: FileReadings,
+        findings: &mut Findings,
+    ) -> Result<(), Failure> {
+        let files = findings.files_to_read(survey);
+        let readings = published::read_files(&self.core, &planner.index, &planner.base, files, earlier).await?;
+        findings.compare_with_index(survey, readings);
+        Ok(())
+    }
+
+    /// For a final proof. A cut-over begins with a verification and allows no other task, so the table's last one is its own.
+    async fn readings_of_cutover(&self, migration: &Migration) -> Result<FileReadings, ValidateError> {
+        let Some(verified) = migration.verified() else { return Ok(FileReadings::new()) };
+        let last: Verification = self.core.document("the last verification", verified.document).await?;
+        Ok(last.readings)
+    }
+
+    fn is_cutting_over(&self, migration: &Migration) -> bool {
+        self.cutover(migration).is_some_and(|cutover| !cutover.step.is_end())
     }
 
     /// The rest of a cut-over's final proof.
@@ -125,17 +156,17 @@ impl Worker {
     async fn plan_verification(
         &self,
         migration: &Migration,
-        planner: RoundPlanner,
-        (listing, survey): (SourceListing, Survey),
+        planner: &Arc<RoundPlanner>,
+        listing: SourceListing,
+        survey: Survey,
     ) -> Result<Result<Entry, String>, ValidateError> {
         // Files that are still being written cannot be read, and would make the verification begin again and again.
-        let is_moving = planner.policy.spec.follow.is_some()
-            || migration.earlier.is_some()
-            || self.cutover(migration).is_some_and(|cutover| !cutover.step.is_end());
-        let (planner, listing) = (Arc::new(planner), Arc::new(listing));
+        let is_moving =
+            planner.policy.spec.follow.is_some() || migration.earlier.is_some() || self.is_cutting_over(migration);
+        let listing = Arc::new(listing);
         let listed = listing.clone();
         let (scope, outdated) = self
-            .with(&planner, move |planner| {
+            .with(planner, move |planner| {
                 let outdated = is_moving.then(|| planner.outdated_groups(&listed));
                 (
                     outdated
@@ -146,14 +177,18 @@ impl Worker {
             })
             .await?;
         let inspection =
-            self.core.inspect_for(&planner.policy.metadata.owner, self.inspection(&planner, scope)).await?;
-        if let Some(problem) =
-            inspection.problems.first().filter(|_| is_moving && migration.work.failures + 1 < migration.attempts)
+            match self.core.inspect_for(&planner.policy.metadata.owner, self.inspection(planner, scope)).await {
+                Ok(inspection) => inspection,
+                Err(failure) => return Ok(Err(unreadable_source(migration, failure)?)),
+            };
+        if let Some(problem) = inspection.problems.first()
+            && is_moving
+            && has_attempts_left(migration)
         {
             return Err(Failure::transient(problem.clone()).into());
         }
         match self
-            .with(&planner, move |planner| planner.verification((&listing, inspection), &survey, outdated.as_ref()))
+            .with(planner, move |planner| planner.verification((&listing, inspection), &survey, outdated.as_ref()))
             .await?
         {
             Ok(Some((plan, approval))) => self.planned(migration, Planned::Ready(plan), Some(approval)).await.map(Ok),
@@ -178,13 +213,25 @@ impl Worker {
             .ok_or_else(|| Failure::permanent(defect("its plan is not of a verification")))?;
         let (results, mut index) = (self.load_last_results(&plan).await?, published.index(core).await?);
         index.change(&round.regrouped);
-        let mut findings = Findings::new(index, round.base.version);
-        let batches: Vec<_> = results.iter().filter_map(|result| result.verified.as_deref()).collect();
-        findings.compare(planned, &batches);
-        let checks = match batches.iter().all(|batch| batch.damaged.is_empty()) {
-            true => self.run_checks(plan.clone(), &round.base.metadata_location).await?,
-            false => Vec::new(),
+        let survey = if planned.foreign.is_empty() {
+            Survey::default()
+        } else {
+            published::survey(core, (&index, &round.base), false).await?
         };
+        let mut findings = Findings::new(index.clone(), round.base.version);
+        let batches: Vec<_> = results.iter().filter_map(|result| result.verified.as_deref()).collect();
+        let mut readings: FileReadings = batches.iter().flat_map(|batch| batch.readings.clone()).collect();
+        // A node of format 7 plans fewer files, and its batches return no readings.
+        let mut unread = findings.files_to_read(&survey);
+        unread.retain(|file| !readings.contains_key(&file.location));
+        readings.extend(published::read_files(core, &index, &round.base, unread, FileReadings::new()).await?);
+        findings.compare_with_index(&survey, readings);
+        let checks = if findings.has_difference() {
+            Vec::new()
+        } else {
+            self.run_checks(plan.clone(), &round.base.metadata_location).await?
+        };
+        findings.compare_with_source(planned, &survey, &batches);
         let mut testimony = None;
         match if plan.source.files.is_empty() { None } else { self.ask_witness(&plan).await? } {
             None => {}
@@ -218,79 +265,13 @@ impl Worker {
         self.verified(migration, findings, Depth::Full).await
     }
 
-    /// Reads the first partitions that differ twice more: for the sums of their columns and the hashes of rows that only one side
-    /// has, then for the values of those rows.
-    async fn explain(
-        &self,
-        plan: &Plan,
-        results: &[BatchResult],
-        findings: &mut Findings,
-    ) -> Result<(), ValidateError> {
-        let (mut probe, mut batches) = (Probe::default(), BTreeSet::new());
-        let last = plan.stages.last().map_or(&[][..], |stage| &stage.batches);
-        for partition in findings.to_explain().into_iter().take(EXPLAINED_PARTITIONS) {
-            let has_rows = |result: &BatchResult| {
-                result.verified.iter().flat_map(|batch| &batch.sums).any(|sum| sum.target == partition)
-            };
-            let own = (0_u32..).zip(results).filter(|(_, result)| has_rows(result)).map(|(number, _)| number);
-            let all: BTreeSet<u32> = own.chain(batches.iter().copied()).collect();
-            if all.iter().map(|number| last[*number as usize].bytes).sum::<u64>() <= EXPLAINED_BYTES {
-                batches = all;
-                probe.partitions.insert(partition);
-            }
-        }
-        for [source, target] in self.probe(plan, &batches, &probe).await?.values() {
-            let sides = [source.sketch.only_here(&target.sketch), target.sketch.only_here(&source.sketch)];
-            probe.rows.extend(sides.into_iter().flat_map(|hashes| hashes.into_iter().take(SAMPLE_ROWS)));
-        }
-        self.probe(plan, &batches, &probe)
-            .await?
-            .iter()
-            .for_each(|(partition, sides)| findings.explain(partition, sides));
-        Ok(())
-    }
-
-    /// The details of the source and of the target, by partition.
-    async fn probe(
-        &self,
-        plan: &Plan,
-        batches: &BTreeSet<u32>,
-        probe: &Probe,
-    ) -> Result<BTreeMap<String, [RowDetails; 2]>, ValidateError> {
-        let mut sides: BTreeMap<String, [RowDetails; 2]> = BTreeMap::new();
-        if batches.is_empty() {
-            return Ok(sides);
-        }
-        let mut plan = plan.clone();
-        let planned =
-            plan.follow.iter_mut().flat_map(|follow| &mut follow.round).flat_map(|round| &mut round.verification);
-        planned.for_each(|planned| planned.probe = Some(probe.clone()));
-        let (stage, plan) = (StageNo(u32::try_from(plan.stages.len() - 1).unwrap_or(0)), Arc::new(plan));
-        let (fence, prior) = (self.context.fence, self.load_prior(stage).await?);
-        for batch in batches.iter().map(|number| BatchId { stage, batch: BatchNo(*number) }) {
-            let side = usize::from(plan.batch(batch).is_some_and(|batch| batch.range.is_some()));
-            let (plan, prior, memory_bytes) = (plan.clone(), prior.clone(), self.memory_bytes());
-            let request = BatchRequest {
-                plan,
-                run: fence.run,
-                epoch: fence.epoch,
-                batch,
-                attempt: self.attempt,
-                prior,
-                memory_bytes,
-            };
-            for (partition, details) in
-                self.core.act(|plane| plane.run_batch(request)).await?.verified.unwrap_or_default().details
-            {
-                sides.entry(partition).or_default()[side].merge(details);
-            }
-        }
-        Ok(sides)
-    }
-
     async fn verified(&self, migration: &Migration, findings: Findings, depth: Depth) -> Result<Entry, ValidateError> {
         let at_millis = migration.round().map_or(0, |round| round.opened_at);
-        let (document, stored) = self.core.store(findings.finish(depth, at_millis)).await?;
+        let mut verification = findings.finish(depth, at_millis);
+        if !self.is_cutting_over(migration) {
+            verification.readings.clear();
+        }
+        let (document, stored) = self.core.store(verification).await?;
         let (report, rounds) = (stored.report, migration.following.as_ref().map_or(0, |following| following.rounds));
         let problem = verify::problem(&report, &migration.target);
         let (result, summary, behind, version) =
@@ -300,4 +281,16 @@ impl Worker {
             problem,
         )))
     }
+}
+
+fn has_attempts_left(migration: &Migration) -> bool {
+    migration.work.failures + 1 < migration.attempts
+}
+
+/// The finding about a source that cannot be read, or its failure while another attempt may succeed.
+fn unreadable_source(migration: &Migration, failure: Failure) -> Result<String, Failure> {
+    if failure.class != Class::Permanent && has_attempts_left(migration) {
+        return Err(failure);
+    }
+    Ok(format!("{}: {}", failure.problem.what, failure.problem.why))
 }
