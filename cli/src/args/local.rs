@@ -44,6 +44,9 @@ pub(crate) struct CopyArgs {
     /// The folder for progress and evidence; by default TARGET/.skein, or ./skein-state for an object store.
     #[arg(long, value_name = "FOLDER")]
     pub(crate) state: Option<PathBuf>,
+    /// Read every row of the tables that an earlier command published, too; by default only their metadata is checked.
+    #[arg(long, conflicts_with = "dry_run")]
+    pub(crate) verify: bool,
     /// Show the plans and write nothing.
     #[arg(long)]
     pub(crate) dry_run: bool,

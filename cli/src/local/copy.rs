@@ -13,10 +13,11 @@ use skein_protocol::ledger::Phase;
 use skein_protocol::policy::{self, Policy};
 
 use super::connections::{absolute, is_metastore, lake, legacy};
+use super::recheck::{self, Checked, Rechecks};
 use super::{OwnNode, scratch, write};
 use crate::args::{CopyArgs, Format};
 use crate::client::Client;
-use crate::commands::migrations::{act, rounds};
+use crate::commands::migrations::act;
 use crate::commands::{plan, wait};
 use crate::exit::Exit;
 use crate::input::read_policy;
@@ -54,7 +55,9 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
     let pair = format!("{source}\n{target}\n{}", arguments.catalog.as_deref().unwrap_or_default());
     let folder = state.join(Hash256::of(pair.as_bytes()).short());
     let node = OwnNode::start(&folder, &connections)?;
-    let exit = copy(&node.client, &folder, (&document, &policy), format)?;
+    let earlier = copy(&node.client, &folder, &document, &policy)?;
+    let rechecks = recheck::run(&node.client, earlier, arguments.verify)?;
+    let exit = conclude(&node.client, &folder, &selected(&node.client, &policy)?, &rechecks, format)?;
     node.stop().map(|()| exit)
 }
 
@@ -115,12 +118,14 @@ fn dry_run(client: &Client, document: &str, format: Format) -> Result<Exit> {
     Ok(if totals.refused == 0 { Exit::Success } else { Exit::NotCommitted })
 }
 
-fn copy(client: &Client, folder: &Path, (document, policy): (&str, &Policy), format: Format) -> Result<Exit> {
-    let selected = || -> Result<Vec<MigrationRow>> {
-        let all = client.migrations(&[], u32::MAX)?.items.into_iter();
-        Ok(all.filter(|row| policy.spec.source.selects(&row.dataset) && row.phase != Phase::Cancelled).collect())
-    };
-    let before = selected()?;
+fn selected(client: &Client, policy: &Policy) -> Result<Vec<MigrationRow>> {
+    let all = client.migrations(&[], u32::MAX)?.items.into_iter();
+    Ok(all.filter(|row| policy.spec.source.selects(&row.dataset) && row.phase != Phase::Cancelled).collect())
+}
+
+/// Copies the tables that are not published yet, and returns the others.
+fn copy(client: &Client, folder: &Path, document: &str, policy: &Policy) -> Result<Vec<MigrationRow>> {
+    let before = selected(client, policy)?;
     let rules = check_rules(folder, policy, &before)?;
     let applied: ApplyAnswer = client.post_policy("/v1/policies", &[("reason", "skein copy")], document, None)?;
     write(&rules_file(folder, applied.generation), &rules)?;
@@ -137,11 +142,7 @@ fn copy(client: &Client, folder: &Path, (document, policy): (&str, &Policy), for
         let _: ActionAnswer = client.post("/v1/actions", &request)?;
     }
     wait::until(client, POLICY, wait::at_rest)?;
-    let (_, answer) = rounds::request(client, before.into_iter().filter(is_published).collect(), true)?;
-    for one in answer.refused {
-        note!("published earlier, and not compared with its source now: {}", one.problem);
-    }
-    conclude(client, folder, &selected()?, format)
+    Ok(before.into_iter().filter(is_published).collect())
 }
 
 /// A published table keeps the rules that it was made with, so other rules would be passed over in silence.
@@ -171,10 +172,18 @@ fn is_published(row: &MigrationRow) -> bool {
     row.phase == Phase::Committed || row.follow.is_some()
 }
 
-fn conclude(client: &Client, folder: &Path, rows: &[MigrationRow], format: Format) -> Result<Exit> {
+fn conclude(
+    client: &Client,
+    folder: &Path,
+    rows: &[MigrationRow],
+    rechecks: &Rechecks,
+    format: Format,
+) -> Result<Exit> {
+    let checked = |row: &MigrationRow| rechecks.get(&row.id).map_or(Checked::Rows, |recheck| recheck.checked);
     let is_done = |row: &&MigrationRow| {
         row.phase == Phase::Committed
             && row.problem.is_none()
+            && checked(row) != Checked::Failed
             && row.follow.as_ref().is_none_or(|follow| follow.behind == 0)
     };
     let (done, others): (Vec<_>, Vec<_>) = rows.iter().partition(is_done);
@@ -182,28 +191,37 @@ fn conclude(client: &Client, folder: &Path, rows: &[MigrationRow], format: Forma
     let report = |row: &MigrationRow| client.get::<Report>(&format!("/v1/migrations/{}/report", row.id), &[]);
     if format != Format::Table {
         let reports: Vec<Report> = rows.iter().map(report).collect::<Result<_>>()?;
-        return output::document(format, &json!({ "tables": reports })).map(|_| exit);
+        return output::document(
+            format,
+            &json!({ "tables": reports, "publishedEarlier": rechecks.values().collect::<Vec<_>>() }),
+        )
+        .map(|_| exit);
     }
     let reports: Vec<Report> = done.iter().take(LISTED).map(|row| report(row)).collect::<Result<_>>()?;
     let mut table = Table::new(&["TABLE", ">ROWS", "?CHECKSUM EXPECTED", "READ BACK"]);
     for report in &reports {
         let row = &report.migration.row;
-        let sums = match (&report.table, row.follow.as_ref().filter(|follow| follow.rounds > 0)) {
-            (Some(evidence), None) if evidence.expected == evidence.found => {
-                [evidence.expected.sum.to_string(), "equal".to_owned()]
-            }
-            _ => [String::new(), "equal in each round".to_owned()],
+        let sums = match (rechecks.get(&row.id).map(|recheck| recheck.checked), &report.table) {
+            (None, Some(evidence)) => [evidence.expected.sum.to_string(), "equal".to_owned()],
+            (None | Some(Checked::Rows), _) => [String::new(), "equal".to_owned()],
+            (Some(Checked::Metadata), _) => [String::new(), "earlier; its files are present".to_owned()],
+            (Some(Checked::Nothing | Checked::Failed), _) => [String::new(), "earlier; not checked now".to_owned()],
         };
         let rows = output::number(row.follow.as_ref().map_or(row.rows_out, |follow| follow.rows));
         table.row([row.target.to_string(), rows].into_iter().chain(sums).map(Into::into).collect());
     }
     output::print(&table.render())?;
+    for recheck in rechecks.values() {
+        for event in &recheck.events {
+            output::say(&format!("{}\n", output::one_line(&format!("{}: {event}", recheck.target))))?;
+        }
+    }
     if let Some(first) = reports.first() {
-        let all = format!(
-            "{} tables are published. Each was read back and equals its source under the rules.",
-            output::number(done.len() as u64)
-        );
-        output::say(&format!("\n{}\n", if done.len() == 1 { &first.verdict } else { &all }))?;
+        let verdict = match done.as_slice() {
+            [only] if !rechecks.contains_key(&only.id) => first.verdict.clone(),
+            _ => verdict(&done.iter().map(|row| checked(row)).collect::<Vec<_>>()),
+        };
+        output::say(&format!("\n{verdict}\n"))?;
         for report in reports.iter().filter(|report| !report.anomalies.causes.is_empty()) {
             let findings = crate::commands::migrations::anomalies::render(&report.anomalies, SHOWN_ANOMALIES);
             output::print(&format!(
@@ -223,6 +241,9 @@ fn conclude(client: &Client, folder: &Path, rows: &[MigrationRow], format: Forma
     for row in others {
         match client.get::<MigrationDetail>(&format!("/v1/migrations/{}", row.id), &[])?.problem {
             Some(problem) => problems.push((row.dataset.to_string(), problem)),
+            None if row.follow.as_ref().is_some_and(|one| one.behind == 0 && one.question.is_none()) => {
+                note!("{} is not verified", row.dataset)
+            }
             None => note!(
                 "{} is behind its source: {}",
                 row.dataset,
@@ -238,4 +259,30 @@ fn conclude(client: &Client, folder: &Path, rows: &[MigrationRow], format: Forma
         );
     }
     Ok(exit)
+}
+
+/// Says of the published tables exactly what this command has checked.
+fn verdict(tables: &[Checked]) -> String {
+    let mut text = format!("{} published.", output::counted(tables.len() as u64, "table is", "tables are"));
+    if tables.iter().all(|checked| *checked == Checked::Rows) {
+        let subject = if tables.len() == 1 { "It" } else { "Each" };
+        return format!("{text} {subject} was read back and equals its source under the rules.");
+    }
+    for (kind, words) in [
+        (Checked::Rows, "Read back, and equal to the source under the rules"),
+        (
+            Checked::Metadata,
+            "Published earlier, in step with the source, and with every data file at its recorded size",
+        ),
+        (Checked::Nothing, "Published earlier, and not checked now"),
+    ] {
+        let count = tables.iter().filter(|checked| **checked == kind).count();
+        if count > 0 {
+            text.push_str(&format!(" {words}: {}.", output::number(count as u64)));
+        }
+    }
+    if tables.contains(&Checked::Metadata) {
+        text.push_str(" Rows that were copied earlier were not read again; --verify does that.");
+    }
+    text
 }

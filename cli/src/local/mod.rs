@@ -4,6 +4,7 @@ pub(crate) mod assess;
 mod connections;
 pub(crate) mod copy;
 pub(crate) mod init;
+mod recheck;
 
 use std::fs::{DirBuilder, File};
 use std::io::{BufRead, BufReader};

@@ -54,6 +54,34 @@ fn the_printed_lines_read_the_table_and_a_second_run_catches_up() {
 }
 
 #[test]
+fn a_second_run_repairs_lost_files_tells_what_left_and_claims_only_what_it_checked() {
+    let world = World::with(&[("a.db/t/dt=1/x", FEW), ("a.db/t/dt=2/x", FEW)]);
+    let copy = |more: &str| {
+        let command = format!("skein copy legacy/warehouse '{}' {more}", world.lake().display());
+        shell(world.root(), &command).ended_with(0).stdout.split_whitespace().collect::<Vec<_>>().join(" ")
+    };
+    let data = world.lake().join("a/t/data");
+    copy("");
+    std::fs::create_dir_all(world.root().join("catalog")).unwrap();
+    std::os::unix::fs::symlink(world.lake().join("catalog.db"), world.root().join("catalog/catalog.db")).unwrap();
+    std::fs::remove_dir_all(&data).unwrap();
+    let said = copy("");
+    assert!(said.contains("it is missing") && said.contains("a.t: repaired"), "{said}");
+    assert_eq!(world.outside(&["count", "a.t", "id >= 1"]), 4);
+
+    for file in contents(&data).into_keys().filter(|file| file.is_file()) {
+        std::fs::write(&file, vec![0; std::fs::read(&file).unwrap().len()]).unwrap();
+    }
+    std::fs::remove_dir_all(world.warehouse().join("a.db/t/dt=2")).unwrap();
+    let said = copy("");
+    assert!(said.contains("dropped dt=2; it had 6 rows, and has 3"), "{said}");
+    assert!(said.contains("not read again") && !said.contains("equal"), "{said}");
+    let said = copy("--verify");
+    assert!(said.contains("a.t: repaired") && said.contains("equals its source"), "{said}");
+    assert_eq!(world.outside(&["count", "a.t", "id >= 1"]), 2);
+}
+
+#[test]
 fn a_folder_is_taken_for_a_table_a_database_or_a_warehouse_by_what_it_holds() {
     let world = World::with(&[
         ("a.db/one/x", FEW),

@@ -23,13 +23,13 @@ use crate::output;
 
 /// The tables whose task has ended, and why that of the others has not.
 #[derive(Debug, Default)]
-struct TaskOutcome {
-    done: Vec<MigrationRow>,
-    refused: Vec<RefusedAction>,
+pub(crate) struct TaskOutcome {
+    pub(crate) done: Vec<MigrationRow>,
+    pub(crate) refused: Vec<RefusedAction>,
 }
 
 /// Posts a task for each table, and waits for their ends.
-fn run_tasks<T: Serialize>(
+pub(crate) fn run_tasks<T: Serialize>(
     client: &Client,
     path: &str,
     mut tables: Vec<MigrationRow>,

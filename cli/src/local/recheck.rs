@@ -1,0 +1,103 @@
+//! The part of `copy` for tables that an earlier command published: syncs, verifies and repairs them, and records what was checked.
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use serde::Serialize;
+use skein_protocol::api::{MigrationRow, RoundRow, VerifyRequest};
+use skein_protocol::ids::{MigrationId, TableName};
+use skein_protocol::ledger::Phase;
+use skein_protocol::ledger::tasks::Comparison;
+
+use crate::client::Client;
+use crate::commands::migrations::finish::run_tasks;
+use crate::commands::migrations::rounds;
+use crate::output;
+
+/// How much of a table this command has found to be equal.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Checked {
+    /// Every row of both sides.
+    Rows,
+    /// The source's listing, the manifests, and the length of each data file.
+    Metadata,
+    /// Nothing: its policy allows no sync and no verification.
+    Nothing,
+    /// Its sync or its verification did not end with an equal table.
+    Failed,
+}
+
+/// The work of this command on one table that was published before it.
+#[derive(Debug, Serialize)]
+pub(super) struct Recheck {
+    pub(super) target: TableName,
+    pub(super) checked: Checked,
+    /// Changes, damage and refusals, in order.
+    pub(super) events: Vec<String>,
+}
+
+pub(super) type Rechecks = BTreeMap<MigrationId, Recheck>;
+
+/// Brings `tables` in step with their sources, and verifies them: by every row if `reads_rows`.
+pub(super) fn run(client: &Client, tables: Vec<MigrationRow>, reads_rows: bool) -> Result<Rechecks> {
+    let unchecked =
+        |row: &MigrationRow| Recheck { target: row.target.clone(), checked: Checked::Failed, events: Vec::new() };
+    let mut rechecks: Rechecks = tables.iter().map(|row| (row.id, unchecked(row))).collect();
+    let mut record = |id: MigrationId, checked: Checked, event: Option<String>| {
+        rechecks.entry(id).and_modify(|recheck| {
+            recheck.checked = checked;
+            recheck.events.extend(event);
+        });
+    };
+    let rounds_before: BTreeMap<MigrationId, u64> = tables.iter().map(|row| (row.id, rounds_of(row))).collect();
+    let (mut open, answer) = rounds::request(client, tables, true)?;
+    for refused in answer.refused {
+        record(refused.migration, Checked::Nothing, Some(format!("not checked: {}", refused.problem.why)));
+    }
+    for row in &open {
+        for change in changes(client, row, rounds_of(row).saturating_sub(rounds_before[&row.id]))? {
+            record(row.id, Checked::Failed, Some(change));
+        }
+    }
+    // A sync pauses a table that has rows of others, so a repair removes none.
+    open.retain(|row| row.phase == Phase::Committed);
+    let depth = if reads_rows { Checked::Rows } else { Checked::Metadata };
+    for repair in [false, true] {
+        let request = |migrations| VerifyRequest { migrations, quick: !reads_rows, repair };
+        let outcome = run_tasks(client, "/v1/verify", std::mem::take(&mut open), request)?;
+        for refused in outcome.refused {
+            record(refused.migration, Checked::Failed, Some(format!("not verified: {}", refused.problem.why)));
+        }
+        for row in outcome.done {
+            let Some(verified) = row.follow.as_ref().and_then(|follow| follow.verified.as_ref()) else { continue };
+            if verified.result == Comparison::Equal {
+                record(row.id, depth, repair.then(|| "repaired from its source".to_owned()));
+            } else {
+                record(row.id, Checked::Failed, Some(verified.summary.clone()));
+            }
+            if verified.result == Comparison::Differs {
+                open.push(row);
+            }
+        }
+    }
+    Ok(rechecks)
+}
+
+fn rounds_of(row: &MigrationRow) -> u64 {
+    row.follow.as_ref().map_or(0, |follow| follow.rounds)
+}
+
+/// The changes of a table's newest `count` rounds, the oldest first.
+fn changes(client: &Client, row: &MigrationRow, count: u64) -> Result<Vec<String>> {
+    if count == 0 {
+        return Ok(Vec::new());
+    }
+    let rounds: Vec<RoundRow> =
+        client.get(&format!("/v1/migrations/{}/rounds", row.id), &[("limit", count.to_string())])?;
+    let describe = |round: &RoundRow| {
+        let before = (round.rows + round.rows_removed).saturating_sub(round.rows_added);
+        format!("{}; it had {} rows, and has {}", round.summary, output::number(before), output::number(round.rows))
+    };
+    Ok(rounds.iter().rev().filter(|round| round.snapshot.is_some()).map(describe).collect())
+}
