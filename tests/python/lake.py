@@ -39,6 +39,13 @@ def referred(table) -> list[str]:
     return sorted(files)
 
 
+def bounds(table) -> list[str]:
+    """The bounds in the current snapshot's manifests, also those of deleted entries."""
+    manifests = table.current_snapshot().manifests(table.io)
+    files = [entry.data_file for one in manifests for entry in one.fetch_manifest_entry(table.io, discard_deleted=False)]
+    return [repr(bound) for file in files for side in (file.lower_bounds, file.upper_bounds) for bound in (side or {}).values()]
+
+
 def described(catalog_file: Path, tables: iceberg_target.PyIcebergTables) -> dict:
     """Every visible table by name."""
     out = {}
@@ -74,7 +81,7 @@ def described(catalog_file: Path, tables: iceberg_target.PyIcebergTables) -> dic
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--catalog", type=Path, required=True)
-    parser.add_argument("verb", choices=["list", "rows", "count", "append", "delete", "compact", "create", "remove"])
+    parser.add_argument("verb", choices=["list", "rows", "count", "bounds", "append", "delete", "compact", "create", "remove"])
     parser.add_argument("rest", nargs="*")
     args = parser.parse_args()
     tables = iceberg_target.PyIcebergTables(args.catalog)
@@ -91,6 +98,8 @@ def main() -> int:
     elif args.verb == "count":
         entry = iceberg_target.find(args.catalog, args.rest[0])
         answer = tables.load(entry).scan(row_filter=args.rest[1]).to_arrow().num_rows
+    elif args.verb == "bounds":
+        answer = bounds(tables.load(iceberg_target.find(args.catalog, args.rest[0])))
     elif args.verb == "append":
         table = tables.load(iceberg_target.find(args.catalog, args.rest[0]))
         table.append(table.scan(limit=1).to_arrow())

@@ -187,7 +187,7 @@ fn assess(client: &Client, given: &ToolArguments) -> Result<Value> {
 }
 
 fn plans(client: &Client, given: &ToolArguments) -> Result<Value> {
-    let (all, totals, _) = plan::planned(client, given.text("policy"))?;
+    let (all, totals, remarks) = plan::planned(client, given.text("policy"))?;
     let (wanted, mut plans, mut refusals) = (given.text("dataset"), Vec::new(), Vec::new());
     for one in all {
         match one.planned {
@@ -206,7 +206,10 @@ fn plans(client: &Client, given: &ToolArguments) -> Result<Value> {
     if !wanted.is_empty() && plans.is_empty() && refusals.is_empty() {
         bail!("the policy has no plan for {wanted}\nnext: leave `dataset` out to list them");
     }
-    Ok(["plans", "refusals"].into_iter().fold(json!({ "totals": totals, "refusals": refusals, "plans": plans }), cut))
+    let answer = json!({
+        "warnings": remarks.warnings, "published": remarks.published, "totals": totals, "refusals": refusals, "plans": plans,
+    });
+    Ok(["published", "plans", "refusals"].into_iter().fold(answer, cut))
 }
 
 impl Offer {

@@ -104,6 +104,7 @@ pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Form
             }
             let answer: ApplyAnswer = client.post(&format!("/v1/proposals/{number}/accept"), &decision)?;
             if !output::document(format, &answer)? {
+                output::print(&crate::commands::warnings::of_policy(&answer.warnings, &answer.published))?;
                 let planned = counted(answer.created.into(), "table is", "tables are");
                 output::say(&format!(
                     "policy {} is at generation {}: {planned} planned again\n",

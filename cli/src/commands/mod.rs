@@ -17,3 +17,4 @@ pub(crate) mod reports;
 pub(crate) mod status;
 pub(crate) mod token;
 pub(crate) mod wait;
+pub(crate) mod warnings;

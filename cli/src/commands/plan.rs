@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Result, bail};
-use skein_protocol::api::{BehindTable, PlanLine, PlanTotals, PlannedDataset, partitions};
+use skein_protocol::api::{BehindTable, PlanLine, PlanTotals, PlannedDataset, PublishedTable, partitions};
 use skein_protocol::plan::{Plan, Planned, Refusal};
+use skein_protocol::policy::LostMask;
 
+use super::warnings;
 use crate::args::Format;
 use crate::client::Client;
 use crate::exit::Exit;
@@ -14,15 +16,35 @@ use crate::input::{again, read_policy};
 use crate::output::{self, Cell, Table};
 use crate::progress::Progress;
 
+/// The parts of a plan's answer that are not about tables to migrate.
+#[derive(Default)]
+pub(crate) struct PlanRemarks {
+    /// Whether the policy is a new version of an applied one.
+    revises: bool,
+    pub(crate) warnings: Vec<String>,
+    pub(crate) published: Vec<PublishedTable>,
+    behind: Vec<BehindTable>,
+}
+
 pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: Format) -> Result<Exit> {
-    let (planned, totals, behind) = self::planned(client, &read_policy(file)?)?;
+    let (planned, totals, remarks) = self::planned(client, &read_policy(file)?)?;
+    let PlanRemarks { revises, mut warnings, published, behind } = remarks;
+    let outdated = warnings::outdated(&published);
+    let changes_published = revises && outdated > 0;
     // Only `apply` counts as something to do: scripts apply whenever the exit code says so.
     let code = match (totals.ready, totals.refused) {
+        _ if changes_published => Exit::Changes,
         (0, 0) => Exit::Success,
         (0, _) => Exit::Failure,
         _ => Exit::Changes,
     };
     if let Some(wanted) = dataset {
+        if let Some(table) = published.iter().find(|table| table.dataset.to_string().eq_ignore_ascii_case(wanted)) {
+            if !output::document(format, table)? {
+                output::print(&warnings::of_policy(&[], std::slice::from_ref(table)))?;
+            }
+            return Ok(code);
+        }
         let Some(one) = planned.iter().find(|one| name(one).eq_ignore_ascii_case(wanted)) else {
             bail!("{wanted} is not among the {} datasets that would be planned", planned.len());
         };
@@ -34,9 +56,17 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
         }
         return Ok(code);
     }
-    if !output::document(format, &serde_json::json!({ "datasets": planned, "totals": totals, "behind": behind }))? {
+    add_lost_masks(&mut warnings, &planned);
+    let answer = serde_json::json!({
+        "warnings": warnings, "datasets": planned, "totals": totals, "published": published, "behind": behind,
+    });
+    if !output::document(format, &answer)? {
+        output::print(&warnings::of_policy(&warnings, &published))?;
         output::print(&table(&planned))?;
-        output::say(&summary(&totals))?;
+        output::say(&summary(&PlanTotals { settled: totals.settled.saturating_sub(outdated), ..totals }))?;
+        for count in warnings::counts(&published) {
+            output::say(&format!("{count}\n"))?;
+        }
         for BehindTable { dataset, partitions: count, problem } in &behind {
             output::say(&match problem {
                 None => format!("{dataset} is published, and {} behind its source\n", partitions(*count)),
@@ -50,24 +80,43 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
             let file = again(file);
             output::next("read a whole plan, with its notes and script", &["plan", &file, "--dataset", &name(first)]);
             output::next("submit the policy", &["apply", &file, "--wait"]);
+        } else if changes_published {
+            output::next("submit the policy", &["apply", &again(file)]);
         }
     }
     Ok(code)
 }
 
+/// Names each table that loses a mask: the policy's own warnings name only patterns.
+fn add_lost_masks(warnings: &mut Vec<String>, planned: &[PlannedDataset]) {
+    for one in planned {
+        let Planned::Ready(plan) = &one.planned else { continue };
+        for note in plan.notes.iter().filter_map(|note| note.strip_prefix("warning: ")) {
+            let warning = format!("{}: {note}", plan.source.dataset);
+            if note.starts_with(LostMask::WARNING) && !warnings.contains(&warning) {
+                warnings.push(warning);
+            }
+        }
+    }
+}
+
 /// Asks the node for plans and shows how far it is.
-pub(crate) fn planned(client: &Client, document: &str) -> Result<(Vec<PlannedDataset>, PlanTotals, Vec<BehindTable>)> {
+pub(crate) fn planned(client: &Client, document: &str) -> Result<(Vec<PlannedDataset>, PlanTotals, PlanRemarks)> {
     let mut progress = Progress::new();
     let (mut planned, mut totals, mut selected) = (Vec::new(), None, 0);
-    let (mut failed, mut behind) = (None, Vec::new());
+    let mut failed = None;
+    let mut remarks = PlanRemarks::default();
     client.stream_policy("/v1/plan", &[("lag", "true")], document, |line: PlanLine| {
         match line {
-            PlanLine::Selected { datasets, .. } => selected = datasets,
+            PlanLine::Selected { datasets, revises, warnings, published, .. } => {
+                selected = datasets;
+                remarks = PlanRemarks { revises, warnings, published, behind: Vec::new() };
+            }
             PlanLine::Dataset(one) => {
                 planned.push(*one);
                 progress.show(&format!("planned {} of {selected} datasets", planned.len()));
             }
-            PlanLine::Behind(table) => behind.push(table),
+            PlanLine::Behind(table) => remarks.behind.push(table),
             PlanLine::Failed(problem) => failed = Some(problem),
             PlanLine::End(end) => totals = Some(end),
         }
@@ -79,7 +128,7 @@ pub(crate) fn planned(client: &Client, document: &str) -> Result<(Vec<PlannedDat
     }
     let Some(totals) = totals else { bail!("the node's answer broke off: {} of {selected} datasets", planned.len()) };
     planned.sort_by_key(name);
-    Ok((planned, totals, behind))
+    Ok((planned, totals, remarks))
 }
 
 fn name(one: &PlannedDataset) -> String {

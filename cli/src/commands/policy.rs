@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use skein_protocol::api::{ApplyAnswer, LintAnswer, Page, PolicyDetail, PolicyRow};
 use skein_protocol::ledger::Phase;
 
-use super::wait;
+use super::{wait, warnings};
 use crate::args::{Format, PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
 use crate::client::Client;
 use crate::exit::Exit;
@@ -74,21 +74,23 @@ fn show_applied(answer: &ApplyAnswer, format: Format) -> Result<()> {
         output::document(format, answer)?;
         return Ok(());
     }
-    let ApplyAnswer { policy, generation, changed, created, superseded, kept } = answer;
+    let ApplyAnswer { policy, generation, changed, created, superseded, kept, warnings, published } = answer;
+    eprint!("{}", warnings::of_policy(warnings, published));
+    let kept = kept.saturating_sub(warnings::outdated(published));
     let text = if *changed {
         let created = output::counted((*created).into(), "migration", "migrations");
         let mut text = format!("policy {policy}, generation {generation}: {created} created");
         if *superseded > 0 {
             text.push_str(&format!(", {superseded} superseded"));
         }
-        if *kept > 0 {
+        if kept > 0 {
             text.push_str(&format!(", {kept} kept as they are"));
         }
         text
     } else {
         format!("policy {policy}, generation {generation}: nothing to do, it was applied before")
     };
-    note!("{text}");
+    note!("{}", [vec![text], warnings::counts(published)].concat().join(", "));
     Ok(())
 }
 

@@ -28,9 +28,10 @@ pub(crate) fn run(client: &Client, migration: &str, batches: bool, format: Forma
 pub(crate) fn render(report: &Report, batches: bool) -> String {
     let row = &report.migration.row;
     let head = format!("{} -> {}\n{}\n\n", output::bold(&row.dataset.to_string()), row.target, report.verdict);
-    let mut text = fitted(&head);
+    let mut text = super::warnings::of_row(row) + &fitted(&head);
     text.push_str(&field("strategy", 10, &report.strategy));
-    for note in &report.notes {
+    // The first notes repeat the warnings.
+    for note in report.notes.iter().skip(row.warnings.len()) {
         text.push_str(&field("note", 10, note));
     }
     if let Some(difference) = &report.difference {

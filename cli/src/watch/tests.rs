@@ -65,6 +65,8 @@ fn problem(number: u64) -> MigrationRow {
         bytes: 0,
         changed_at: number,
         follow: None,
+        old_rules: None,
+        warnings: Vec::new(),
     }
 }
 

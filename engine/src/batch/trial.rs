@@ -141,6 +141,8 @@ fn sample(work: &Work<'_>, transform: &mut Transform, scan: &Scan) -> Result<Tri
                 }
             }
             if let Some((_, error)) = tried.broken.pop_first().filter(|_| result.problem.is_none()) {
+                result.problem_form =
+                    placed(work, error.clone().with_form(), place, Some(tried.kept.values())).problem.why;
                 result.problem = Some(placed(work, error, place, Some(tried.kept.values())).problem);
             }
             let has_room = result.broken < MAX_BROKEN && (result.read < scan.rows || scan.whole.as_ref() == Some(path));
@@ -185,7 +187,7 @@ fn sample_row(
         (None, None) => RowFate::Filtered,
     };
     let (file, after) = (plan.source.files[file].path.clone(), after.collect());
-    Ok(TrialRow { file, row: row + 1, before, after, fate, reason: error.map(ToString::to_string) })
+    Ok(TrialRow { file, row: row + 1, before, after, fate, reason: error.map(|error| error.message(plan)) })
 }
 
 /// One row of `schema`, which is null where `given` has no value.

@@ -16,7 +16,7 @@ pub enum ChecksumError {
         data_type: DataType,
     },
     /// A point in time is not a whole number of microseconds (or of days), or out of their range.
-    #[error("column {column}: {value} {unit} cannot be represented exactly in {wanted}")]
+    #[error("column {column}: a number of {unit} cannot be represented exactly in {wanted}")]
     NotExact {
         /// The column.
         column: String,

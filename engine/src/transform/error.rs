@@ -5,12 +5,13 @@ use skein_model::data_plane::Failure;
 use skein_model::plan::Plan;
 use skein_model::plan::trial::MASKED;
 use skein_model::problem::{Code, Problem};
+use skein_model::shown::form;
 
 /// Characters of a value that an error shows; values can be whole documents.
 const MAX_SHOWN: usize = 120;
 
 /// Rows could not be transformed. Rows are indexes in the batch that was given.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, Clone, thiserror::Error)]
 pub enum TransformError {
     /// A value does not fit the target's type.
     #[error("column {column}: {value} cannot become {to}: {why}")]
@@ -101,6 +102,26 @@ impl TransformError {
         }
     }
 
+    /// The same error with only the form of its value. The reason goes too: Arrow and functions quote values in theirs.
+    pub(crate) fn with_form(self) -> Self {
+        match self {
+            Self::Cast { column, value, to, row, .. } if value != MASKED => {
+                let value =
+                    if value.starts_with('"') { format!("a value of the form {}", form(&value)) } else { value };
+                Self::Cast { column, value, to, why: "the type cannot hold it".to_owned(), row }
+            }
+            Self::Expression { rule, row: row @ Some(_), .. } => {
+                Self::Expression { rule, why: "it fails on a value of the row, which is not shown".to_owned(), row }
+            }
+            other => other,
+        }
+    }
+
+    /// Its message, without a value that `plan` may withhold.
+    pub(crate) fn message(&self, plan: &Plan) -> String {
+        if plan.withholds_values() { self.clone().with_form().to_string() } else { self.to_string() }
+    }
+
     /// The failure of a call, said of the plan's dataset; `place` names the row (file and row number) if it is known.
     #[must_use]
     pub fn into_failure(self, plan: &Plan, place: Option<&str>) -> Failure {
@@ -131,8 +152,8 @@ impl TransformError {
             }
         };
         let why = match place {
-            Some(place) => format!("{self} ({place})"),
-            None => self.to_string(),
+            Some(place) => format!("{} ({place})", self.message(plan)),
+            None => self.message(plan),
         };
         Failure::permanent(Problem::new(code, what, why, next).of(&plan.source.dataset))
     }

@@ -210,7 +210,7 @@ pub(crate) fn passed(
     for sample in samples {
         let (table, result) = (&sample.plan.source.dataset, &sample.result);
         let unfit = |why: String| Problem::new(Code::RuleInapplicable, "the change", why, "correct the expression");
-        let rules = before.spec.schema_of(table);
+        let rules = &before.spec.schema_of(table);
         effects.extend(change.edits.iter().map(|edit| effect::of(edit, &sample.plan.source.columns, rules)));
         let is_edited = |name: &str| {
             !rules

@@ -52,7 +52,8 @@ impl Present {
         core: &Core,
         change: &PolicyChange,
     ) -> Result<(ChangedPolicy, AppliedPolicy), Problem> {
-        let changed = change.apply(&self.text.text).map_err(|errors| policy_problem(&errors))?;
+        let format = core.ledger.read(skein_protocol::ledger::fold::Fold::format);
+        let changed = change.apply_in(&self.text.text, format).map_err(|errors| policy_problem(&errors))?;
         let applied = AppliedPolicy::of(&changed.policy, core.config.batch_memory_bytes, self.applied.datasets.clone());
         Ok((
             changed,

@@ -3,6 +3,8 @@
 //! The hidden modules are public for `skein-console` alone, whose forms end in the same handlers.
 
 #[doc(hidden)]
+pub mod drift;
+#[doc(hidden)]
 pub mod error;
 #[doc(hidden)]
 pub mod handlers;

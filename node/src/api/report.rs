@@ -12,6 +12,7 @@ use skein_protocol::ledger::{BatchState, Migration, Phase};
 use skein_protocol::plan::Plan;
 pub use skein_protocol::{judge, report};
 
+use super::drift;
 use super::rows::migration_detail;
 use super::selecting::iceberg;
 use crate::core::{Core, DocumentError};
@@ -25,6 +26,7 @@ const READS_AT_ONCE: usize = 16;
 pub async fn report(core: &Core, migration: &Migration) -> Result<Report, DocumentError> {
     let mut detail = core.ledger.read(|state| migration_detail(state, migration, core.env.clock.wall_millis()));
     detail.row = core.poll_times.refresh(detail.row);
+    drift::annotate(core, &mut detail.row).await;
     let (whole, migration) = (migration, &*migration.as_published());
     let plan = match &migration.plan {
         Some(plan) => Some(core.document::<Plan>("the plan", plan.hash).await?),
@@ -42,7 +44,7 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
     let is_first = migration.first_publication().is_none();
     let outsider =
         plan.as_ref().zip(table.as_ref()).filter(|_| is_first).and_then(|(plan, table)| report::outsider(plan, table));
-    Ok(Report {
+    let mut report = Report {
         migration: detail,
         strategy: plan.as_ref().map_or_else(String::new, strategy),
         notes: plan.as_ref().map(|plan| plan.notes.clone()).unwrap_or_default(),
@@ -56,7 +58,19 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
         anomalies: super::handlers::migrations::anomalies::anomalies(core, whole, plan.as_ref()).await?,
         grants: plan.iter().flat_map(|plan| report::grants(plan, published_name(migration))).collect(),
         table,
-    })
+    };
+    if let Some(first) = plan.filter(|plan| plan.round().is_none()) {
+        if let Some(table) = drift::of_migration(core, whole.id).await {
+            report::later::hide_values(&mut report, &first, &table.masked_late);
+        }
+        let rules = drift::rules_in_force(core, whole, first).await?;
+        if rules.is_revised {
+            report.strategy = strategy(&rules.plan);
+            report::later::note_new_rules(&mut report, &rules.plan);
+        }
+    }
+    report::later::lead_with_warnings(&mut report);
+    Ok(report)
 }
 
 fn published_name(migration: &Migration) -> &skein_protocol::ids::TableName {

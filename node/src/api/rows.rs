@@ -42,6 +42,8 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
         bytes: plan.map_or(0, |plan| plan.bytes),
         changed_at: migration.changed_at,
         follow,
+        old_rules: None,
+        warnings: Vec::new(),
     }
 }
 

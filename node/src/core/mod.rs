@@ -3,6 +3,7 @@
 //! Holds: [`Core`], and the two ways in which work touches the outside: recording an entry, acting on the data plane.
 //! Not here: decisions, the actors that use it.
 
+pub(crate) mod drifts;
 pub(crate) mod membership;
 mod poll_times;
 pub(crate) mod supervisor;
@@ -62,6 +63,8 @@ pub struct Core {
     pub(crate) fleet: Fleet,
     /// The last polls of followed tables.
     pub poll_times: poll_times::PollTimes,
+    /// How tables compare with their policies.
+    pub(crate) drifts: drifts::DriftCache,
     /// Work that takes no slot at the moment.
     pub(crate) waiting: Waiting,
     /// What this node proves to others.
@@ -138,6 +141,7 @@ impl Core {
             fleet,
             waiting: Waiting::default(),
             poll_times: Default::default(),
+            drifts: Default::default(),
             identity,
             authority,
             token_sha256: OnceLock::new(),
@@ -342,7 +346,7 @@ impl Core {
     }
 
     /// A policy as it was applied last, parsed.
-    pub(crate) fn parsed_policy(&self, record: &skein_protocol::ledger::policies::PolicyRecord) -> Option<Arc<Policy>> {
+    pub fn parsed_policy(&self, record: &skein_protocol::ledger::policies::PolicyRecord) -> Option<Arc<Policy>> {
         let name = &record.policy.name;
         let mut cache = self.policies.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((hash, policy)) = cache.get(name)

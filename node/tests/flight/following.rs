@@ -43,6 +43,18 @@ async fn metric(site: &Site, name: &str) -> u64 {
     text.lines().find(|line| line.starts_with(name)).unwrap().rsplit(' ').next().unwrap().parse().unwrap()
 }
 
+#[test]
+fn metrics_name_no_policy_of_another_team() {
+    simulate(async {
+        let site = followed(ground(1)).await;
+        let token = crate::support::browser::token(&site, "other", &["viewer"], Some("team-other")).await;
+        let (_, text) = site.get_as(&token, "/metrics").await;
+        let text = text.as_str().unwrap();
+        assert!(text.contains("skein_slots") && !text.contains("policy=\""), "{text}");
+        assert!(site.call(Method::GET, "/metrics", "").await.1.contains("policy=\""));
+    });
+}
+
 /// Changes the last file while the second of four batches runs.
 async fn changed_half_way(spec: &str) -> Site {
     let site = ground(4).start(DAWN).await.unwrap();

@@ -16,6 +16,7 @@ mod messages;
 mod migrations;
 mod policies;
 mod proposals;
+mod published;
 mod quarantine;
 mod reports;
 mod views;
@@ -74,6 +75,7 @@ pub use proposals::{
     AgentRequest, MAX_WISH_CHARS, ModelExchange, ProposalBody, ProposalDecision, ProposalDetail, ProposalFilter,
     ProposalRow,
 };
+pub use published::{PublishedTable, RulesEffect};
 pub use quarantine::{
     CauseRow, EvidenceBlob, FailedBatch, QuarantineFilter, QuarantineRequest, QuarantineRow, SHOWN_BATCHES,
     SHOWN_HISTORY,

@@ -51,6 +51,15 @@ pub enum PlanLine {
         /// Datasets for which the policy changes nothing: they keep the plans, approvals and batches that they have.
         #[serde(default)]
         unchanged: u32,
+        /// Whether applying the policy makes a new generation of an existing one.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        revises: bool,
+        /// Likely mistakes in the policy, dropped masks first.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        warnings: Vec<String>,
+        /// Published tables that lack the policy's rules or target, or keep clear values of a masked column.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        published: Vec<super::PublishedTable>,
     },
     /// One dataset.
     Dataset(Box<PlannedDataset>),
@@ -208,9 +217,32 @@ pub struct ApplyAnswer {
     pub created: u32,
     /// Migrations of earlier generations that were cancelled.
     pub superseded: u32,
-    /// Migrations of earlier generations that stay as they are: their targets are published or about to be, or nothing changes for
+    /// Migrations of earlier generations that are not superseded: their targets are published or about to be, or nothing changes for
     /// them.
     pub kept: u32,
+    /// Likely mistakes in the policy, dropped masks first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+    /// Published tables that lack the policy's rules or target, or keep clear values of a masked column.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub published: Vec<super::PublishedTable>,
+}
+
+impl ApplyAnswer {
+    /// The answer to a document that was applied before.
+    #[must_use]
+    pub fn unchanged(policy: PolicyName, generation: Generation) -> Self {
+        Self {
+            policy,
+            generation,
+            changed: false,
+            created: 0,
+            superseded: 0,
+            kept: 0,
+            warnings: Vec::new(),
+            published: Vec::new(),
+        }
+    }
 }
 
 /// A policy in a list.

@@ -28,6 +28,9 @@ pub struct TableIndex {
     /// The profiles of its newest partitions.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub profiles: Vec<PartitionProfile>,
+    /// Columns whose values a change of the rules has replaced. Earlier snapshots have them as they were.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub replaced_columns: BTreeSet<String>,
 }
 
 /// What the index knows of a source partition.
@@ -44,7 +47,13 @@ impl TableIndex {
     pub fn of_first(plan: &Plan, run: Run, mut results: Vec<BatchResult>) -> Self {
         let (groups, mut profiles) = (groups_of(plan, run, &results), Vec::new());
         history::update(&mut profiles, &plan.source.columns, &anomaly::take_profiles(&mut results));
-        Self { rules: Box::new(rules::of(plan)), groups, held: BTreeSet::new(), profiles }
+        Self {
+            rules: Box::new(rules::of(plan)),
+            groups,
+            held: BTreeSet::new(),
+            profiles,
+            replaced_columns: BTreeSet::new(),
+        }
     }
 
     /// Applies a change.

@@ -6,6 +6,8 @@
 
 mod only_nulls;
 
+pub use only_nulls::OTHER_SEPARATOR;
+
 use crate::data_plane::TableReading;
 use crate::defects::{self, Defect};
 use crate::evidence::SourceEvidence;

@@ -10,6 +10,8 @@ use crate::types::DataType;
 
 /// What is compared.
 pub(crate) const COMPARED: &str = "tolerance: a column that has values in the source's files has some in the table";
+/// Precedes the separator that the lines of a wrongly described text table have.
+pub const OTHER_SEPARATOR: &str = "the lines lack the described separator, and seem to be separated by ";
 /// Most columns that are named beside the first.
 const MAX_NAMED: usize = 20;
 
@@ -21,7 +23,7 @@ pub(crate) fn difference(plan: &Plan, evidence: &TableEvidence) -> Option<Differ
     let first = lost.next()?;
     let field = first.reading.lost_field();
     let reading = field.as_ref().map_or(&first.reading, |(_, reading)| reading);
-    let example = reading.example.as_ref().map(|example| format!(", for instance {example:?}")).unwrap_or_default();
+    let example = reading.for_instance();
     let data_type = match &field {
         Some((path, _)) => format!(" not of the type of its field {path}"),
         None => source_type(plan, &first.column).map_or_else(String::new, |data_type| format!(" no {data_type}")),
@@ -33,6 +35,8 @@ pub(crate) fn difference(plan: &Plan, evidence: &TableEvidence) -> Option<Differ
         all if all > MAX_NAMED => format!("; the same is true of {named} and {} more", all - MAX_NAMED),
         _ => format!("; the same is true of {named}"),
     };
+    let separator = other_separator(plan, evidence, first).map(|name| format!("; {OTHER_SEPARATOR}{name}"));
+    let more = more + &separator.unwrap_or_default();
     Some(Difference {
         batch: None,
         column: Some(first.column.clone()),
@@ -46,8 +50,33 @@ pub(crate) fn difference(plan: &Plan, evidence: &TableEvidence) -> Option<Differ
     })
 }
 
+/// The likely separator, if whole lines went into the column `lost`: it is the first, and the others are empty.
+fn other_separator(plan: &Plan, evidence: &TableEvidence, lost: &ColumnEvidence) -> Option<String> {
+    let stored: Vec<&str> =
+        plan.source.columns.iter().filter(|one| !one.partition).map(|one| one.name.as_str()).collect();
+    let (first, others) = stored.split_first()?;
+    let has_values = |column: &ColumnEvidence| {
+        source_of(plan, &column.column).is_some_and(|name| others.contains(&name))
+            && column.nulls_expected < evidence.expected.rows
+    };
+    let is_unsplit = source_of(plan, &lost.column) == Some(*first) && !evidence.columns.iter().any(has_values);
+    if !plan.source.can_shift_values() || others.is_empty() || !is_unsplit {
+        return None;
+    }
+    let line = lost.reading.form.as_ref().or(lost.reading.example.as_ref())?;
+    let found = [',', '|', ';'].into_iter().filter(|one| line.contains(*one));
+    match found.max_by_key(|one| line.matches(*one).count()) {
+        Some(separator) => Some(format!("\"{separator}\"")),
+        // An example has a space for each control character.
+        None => line.contains(' ').then(|| "a tab, another control character or a space".to_owned()),
+    }
+}
+
 /// What people can do about it.
 pub(crate) fn next(difference: &Difference, plan: &Plan) -> String {
+    if let Some((_, separator)) = difference.found.rsplit_once(OTHER_SEPARATOR) {
+        return format!("set the separator (field.delim) to {separator} where the table is described, then retry");
+    }
     let column = difference.column.as_deref().and_then(|name| source_of(plan, name)).unwrap_or("COLUMN");
     format!(
         "correct the column's type where the table is described, then retry; or, if nulls are right, say so in the policy, \

@@ -159,7 +159,11 @@ impl LineageRun<'_> {
         let owners = json!({ "owners": [{ "name": format!("team:{}", self.team), "type": "MAINTAINER" }] });
         facets.add("ownership", ("1-0-1", "OwnershipJobFacet"), owners);
         if suffix == "migration" && plan.script.len() <= MAX_SCRIPT_BYTES {
-            facets.add("sql", ("1-1-0", "SQLJobFacet"), json!({ "query": plan.script, "dialect": "spark" }));
+            facets.add(
+                "sql",
+                ("1-1-0", "SQLJobFacet"),
+                json!({ "query": script_without_values(plan), "dialect": "spark" }),
+            );
         }
         let name = format!("{}.{}.{suffix}", plan.policy, plan.source.dataset);
         json!({ "namespace": self.settings.namespace, "name": name, "facets": facets.0 })
@@ -338,4 +342,15 @@ fn assertions(plan: &Plan, evidence: &TableEvidence) -> Vec<Value> {
         json!({ "assertion": "no_anomalies", "success": scoring.findings.is_empty(), "severity": severity })
     });
     std::iter::once(counted).chain(summed).chain(checks).chain(witness).chain(anomalies).collect()
+}
+
+/// The plan's script without its note about sampled rows.
+fn script_without_values(plan: &Plan) -> String {
+    let is_of_rows = |note: &String| note.contains(crate::planner::trial::BROKEN_SAMPLE);
+    if !plan.notes.iter().any(is_of_rows) {
+        return plan.script.clone();
+    }
+    let mut plan = plan.clone();
+    plan.notes.retain(|note| !is_of_rows(note));
+    crate::planner::script::render(&plan)
 }

@@ -38,7 +38,7 @@ impl Columns {
     /// Maps the columns of one dataset.
     pub(super) fn of(policy: &Policy, inspection: &Inspection) -> Self {
         let mut columns = Self::default();
-        let schema = policy.spec.schema_of(&inspection.dataset);
+        let schema = &policy.spec.schema_of(&inspection.dataset);
         let mut projection = Projection::of(inspection);
         for listed in schema.all() {
             let what = format!("{} of {}", listed.key, listed.rule.column());

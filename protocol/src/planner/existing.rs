@@ -17,12 +17,30 @@ use crate::types::DataType;
 impl Columns {
     /// Gives the target the table's columns, in its order and with its types, and its partitioning.
     pub(super) fn fit_into(&mut self, policy: &Policy, inspection: &Inspection, layout: &TableLayout) {
+        self.fit_columns(policy, inspection, &layout.columns);
+        self.partitioning.clone_from(&layout.partitioning);
+        let target = &policy.spec.target;
+        let shapes = target.partitioning != Partitioning::default()
+            || !target.sort_by.is_empty()
+            || !target.table_properties.is_empty();
+        if shapes || target.format_version.is_some() {
+            self.notes.push("the table exists, so the policy's partitioning, sort order, format version and properties are not used".to_owned());
+        }
+    }
+
+    /// Maps the columns to those of an existing table, each with its name, its type and whether it is required.
+    pub(super) fn fit_columns(
+        &mut self,
+        policy: &Policy,
+        inspection: &Inspection,
+        existing: &[(String, DataType, bool)],
+    ) {
         let mut own = std::mem::take(&mut self.target);
         let is_upsert = policy.spec.target.change_mode() == Some(ChangeMode::Upsert);
         let mut refuse = |name: &str, why: String, next: &str| {
             self.problems.push(Problem::new(Code::RuleInapplicable, format!("column {name}"), why, next));
         };
-        for (name, data_type, is_required) in &layout.columns {
+        for (name, data_type, is_required) in existing {
             let found =
                 own.iter().position(|column| same_name(&column.name, name)).map(|position| own.remove(position));
             let (origin, conversion) = match found {
@@ -67,14 +85,6 @@ impl Columns {
                 "the existing table has no such column".to_owned(),
                 "add it to the table, or drop or rename it in the policy",
             );
-        }
-        self.partitioning.clone_from(&layout.partitioning);
-        let target = &policy.spec.target;
-        let shapes = target.partitioning != Partitioning::default()
-            || !target.sort_by.is_empty()
-            || !target.table_properties.is_empty();
-        if shapes || target.format_version.is_some() {
-            self.notes.push("the table exists, so the policy's partitioning, sort order, format version and properties are not used".to_owned());
         }
     }
 }

@@ -44,7 +44,7 @@ pub fn unite(policy: &Policy, first: Inspection, others: Vec<Inspection>) -> Ins
         }
         for column in &table.columns {
             if find(&union.columns, &column.name).is_none() {
-                add_column(&mut union, column, &tables, schema);
+                add_column(&mut union, column, &tables, &schema);
             }
         }
     }

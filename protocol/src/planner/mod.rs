@@ -10,6 +10,7 @@ mod conversion;
 pub mod existing;
 pub mod merge;
 mod rejects;
+pub mod revised;
 mod rules;
 pub mod script;
 mod stages;
@@ -221,12 +222,29 @@ pub fn plan(
     }
     plan.anomalies = crate::anomaly::planned(policy, &plan, false);
     note_kind(&mut plan, policy);
+    let warnings = mask_warnings(policy, &plan);
+    plan.notes.splice(..0, warnings.iter().map(|warning| format!("warning: {warning}")));
     // A plan without expressions names no dialect, so that it has the form of every release.
     if plan.has_expressions() {
         plan.dialect = Dialect::Hive;
     }
     plan.script = script::render(&plan);
     Planned::Ready(Box::new(plan))
+}
+
+/// A warning for each column of the target that an exception keeps from its mask.
+#[must_use]
+pub fn mask_warnings(policy: &Policy, plan: &Plan) -> Vec<String> {
+    let is_published = |lost: &&policy::LostMask| {
+        let mut names = plan.target.columns.iter().flat_map(|column| [name_in_rules(column), &column.name]);
+        names.any(|name| policy::rules::exception::is_part_of(&lost.column, name))
+    };
+    policy.spec.lost_masks(&plan.source.dataset).iter().filter(is_published).map(ToString::to_string).collect()
+}
+
+/// The name by which column rules refer to a column of the target.
+pub(crate) fn name_in_rules(column: &TargetColumn) -> &str {
+    column.origin.source_column().unwrap_or(&column.name)
 }
 
 /// A table without partitions, sort order and properties.
@@ -269,6 +287,12 @@ fn note_kind(plan: &mut Plan, policy: &Policy) {
             "rows that break a rule go to {}, up to {} % of the rows read",
             rejects.target.name, rejects.max_percent
         ));
+    }
+    if plan.rejects.is_some() && plan.can_shift_masked_values() {
+        plan.notes.push(
+            "a malformed line can have a masked value in any column, so rejects keep only the form of strings"
+                .to_owned(),
+        );
     }
     if let Some(why) = plan.without_rounds() {
         plan.notes.push(format!("the table cannot be followed, synced, verified later or cut over: {why}"));

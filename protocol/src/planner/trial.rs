@@ -12,6 +12,9 @@ use crate::policy::{DefaultValue, Example, Policy};
 use crate::problem::{Code, Problem};
 use crate::shown;
 
+/// Words of the note about sampled rows. Release 0.2 quoted a value in it.
+pub(crate) const BROKEN_SAMPLE: &str = "sampled rows break a rule";
+
 /// The examples that are about a plan, each with its number in the policy.
 fn examples<'a>(policy: &'a Policy, plan: &'a Plan) -> impl Iterator<Item = (usize, &'a Example)> {
     let tables = || plan.merged.iter().chain([&plan.source]);
@@ -79,7 +82,7 @@ pub fn conclude(
     for (trial, answer) in answers {
         match (trial, answer) {
             (Trial::Measure | Trial::Scan(_), _) => {}
-            (Trial::Sample { .. }, Ok(TrialResult { problem: Some(problem), read, broken, .. })) => {
+            (Trial::Sample { .. }, Ok(TrialResult { problem: Some(problem), problem_form, read, broken, .. })) => {
                 let removes = plan.rules.iter().any(|planned| matches!(planned.rule, Rule::KeepOne { .. }));
                 let harm = match (&plan.rejects, removes) {
                     (Some(_), _) => "they will be rejected",
@@ -89,10 +92,7 @@ pub fn conclude(
                         continue;
                     }
                 };
-                notes.push(format!(
-                    "{broken} of {read} sampled rows break a rule, and {harm}. The first: {}",
-                    problem.why
-                ));
+                notes.push(format!("{broken} of {read} {BROKEN_SAMPLE}, and {harm}. The first: {problem_form}"));
             }
             (Trial::Sample { .. }, Ok(_)) => {}
             (Trial::Examples(rows), Ok(result)) => {

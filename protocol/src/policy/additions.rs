@@ -4,6 +4,7 @@
 //! peers, so an addition may be used only when the fleet has the format that came with it.
 
 use super::Policy;
+use super::rules::exception::EXTENDS_SINCE;
 use crate::wire::Format;
 
 const FUNCTIONS_SINCE_FORMAT_3: [&str; 12] = [
@@ -34,6 +35,9 @@ impl Policy {
     #[must_use]
     pub fn newer_than(&self, format: Format) -> Option<String> {
         let spec = &self.spec;
+        if format < EXTENDS_SINCE && spec.exceptions.iter().any(|exception| exception.extends) {
+            return Some("policy key exceptions.extends".to_owned());
+        }
         let keys = [
             ("follow", spec.follow.is_some()),
             ("verify", spec.verify.is_some()),

@@ -46,6 +46,7 @@ pub(super) fn find(policy: &Policy) -> Vec<Finding> {
         finder.columns = Columns::of(schema);
         finder.columns_of(schema, &at);
     }
+    finder.exceptions();
     finder.findings
 }
 
@@ -145,6 +146,32 @@ impl Finder<'_> {
                 message,
                 Some("for example \"{database}.{table}\"; or set strategy: merge"),
             );
+        }
+    }
+
+    /// Checks the rules of each extending exception together with those that it inherits.
+    fn exceptions(&mut self) {
+        let policy = self.policy;
+        // A finding in either set of rules would be found again in their union.
+        let is_sound = self.findings.is_empty();
+        for (index, exception) in policy.spec.exceptions.iter().enumerate() {
+            let at = Path::of("spec.exceptions").item(index);
+            if !exception.extends && !exception.without.is_empty() {
+                self.say(at.key("without"), "`without` needs `extends: true`", None);
+            }
+            if exception.extends && is_sound {
+                let rules = exception.rules(&policy.spec.schema);
+                let mut union = Finder { policy, columns: Columns::of(&rules), findings: Vec::new() };
+                union.columns_of(&rules, &at);
+                for finding in union.findings {
+                    let hint = "change one of the two rules, or name that of spec.schema in `without`";
+                    self.say(
+                        at.key("schema"),
+                        format!("with the rules of spec.schema, {}", finding.message),
+                        Some(hint),
+                    );
+                }
+            }
         }
     }
 

@@ -3,6 +3,7 @@
 //! Holds: [`Policy`], [`Metadata`], [`Spec`]. The parts of the specification have modules of their own.
 //! The documentation of types and fields becomes the JSON Schema's.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
@@ -142,14 +143,14 @@ impl Spec {
                 .into_iter()
                 .filter_map(move |one| Some(format!("{}: {}", at.key(one.key).item(one.index), one.rule.warning()?)))
         });
-        all.collect()
+        self.mask_warnings().into_iter().chain(all).collect()
     }
 
     /// What happens to the columns of `dataset`.
     #[must_use]
-    pub fn schema_of(&self, dataset: &TableName) -> &SchemaRules {
-        let matches = |exception: &&Exception| exception.datasets.iter().any(|glob| glob.matches(dataset));
-        self.exceptions.iter().find(matches).map_or(&self.schema, |exception| &exception.schema)
+    pub fn schema_of(&self, dataset: &TableName) -> Cow<'_, SchemaRules> {
+        let exception = self.exceptions.iter().find(|exception| exception.matches(dataset));
+        exception.map_or(Cow::Borrowed(&self.schema), |exception| exception.rules(&self.schema))
     }
 }
 

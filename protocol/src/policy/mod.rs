@@ -78,7 +78,8 @@ pub fn parse(text: &str) -> Result<Policy, Vec<PolicyError>> {
             return Err(in_order(decoder.errors));
         }
     };
-    let policy = Policy::decode(&root, &mut decoder);
+    let mut policy = Policy::decode(&root, &mut decoder);
+    policy.spec.inherit_types(&root);
     let mut errors = decoder.errors;
     for finding in contradictions::find(&policy) {
         let path = finding.path.to_string();

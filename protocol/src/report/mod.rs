@@ -3,6 +3,7 @@
 //! In: a migration as the ledger has it, its plan and evidence. Out: text. Not here: gathering blobs (the node), the
 //! report's type (`api`).
 
+pub mod later;
 pub mod period;
 mod programme;
 pub mod proofs;

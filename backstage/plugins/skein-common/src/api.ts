@@ -19,5 +19,7 @@ export type PolicyPreview = {
   replaces: boolean;
   plans: PlanOutline[];
   refusals: Refusal[];
+  /** Dropped masks, and what the policy means for its published tables. */
+  warnings: string[];
   totals: PlanTotals;
 };

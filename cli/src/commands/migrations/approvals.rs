@@ -6,6 +6,7 @@ use skein_protocol::plan::difference::PlanDifference;
 
 use crate::args::{ApprovalArgs, Format};
 use crate::client::Client;
+use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::output::{self, Table};
 
@@ -19,6 +20,7 @@ pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Res
     if output::document(format, &page)? {
         return Ok(Exit::Success);
     }
+    output::print(&page.items.iter().map(|waiting| warnings::of_row(&waiting.row)).collect::<String>())?;
     output::print(&table(&page.items))?;
     output::end_of_page(&page, if wanted.all { "plans that wait" } else { "plans that wait for you" }, false);
     for row in page.items.iter().map(|waiting| &waiting.row) {
@@ -76,14 +78,7 @@ pub(crate) fn difference(client: &Client, migration: &str, from: &str, format: F
 /// A difference for people: what changed, then the script's lines as patches show them.
 fn text(difference: &PlanDifference) -> String {
     let mut text = format!("--- plan {}\n+++ plan {}\n", difference.before.short(), difference.after.short());
-    for change in &difference.changes {
-        text.push_str(&format!("{} {}\n", change.part.as_str(), change.name));
-        for (sign, value) in [('-', &change.before), ('+', &change.after)] {
-            if let Some(value) = value {
-                text.push_str(&output::hanging(&format!("  {sign} "), value));
-            }
-        }
-    }
+    text.push_str(&warnings::changes(&difference.changes));
     for (change, partition) in difference.partitions.each() {
         text.push_str(&format!("partition {} {change}\n", output::one_line(partition)));
     }

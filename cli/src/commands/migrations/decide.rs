@@ -8,6 +8,7 @@ use skein_protocol::ledger::Phase;
 use super::act::{Then, choose, finish};
 use crate::args::{Choice, Format};
 use crate::client::Client;
+use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::input::confirm;
 use crate::output;
@@ -38,6 +39,9 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
     }
     if items.is_empty() {
         bail!("no plan waits for approval there\nnext: `skein approvals --all` lists those that do");
+    }
+    if options.approve {
+        eprint!("{}", rows.iter().map(warnings::of_row).collect::<String>());
     }
     let bytes: u64 = rows.iter().map(|row| row.bytes).sum();
     let question =

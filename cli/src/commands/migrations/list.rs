@@ -125,7 +125,12 @@ pub(crate) fn table(rows: &[MigrationRow]) -> String {
             format!("{}/{}", row.batches_done, row.batches).into(),
             output::number(row.follow.as_ref().map_or(row.rows_out, |follow| follow.rows)).into(),
             row.problem.map(|code| code.to_string()).unwrap_or_default().into(),
-            row.follow.as_ref().map(|follow| follow.summary.clone()).unwrap_or_default().into(),
+            row.follow
+                .as_ref()
+                .map(|follow| follow.summary.clone())
+                .or_else(|| row.old_rules.clone())
+                .unwrap_or_default()
+                .into(),
             output::time(row.changed_at).into(),
         ]);
     }

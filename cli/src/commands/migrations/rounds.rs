@@ -11,6 +11,7 @@ use skein_protocol::ledger::Phase;
 use super::act::{MIGRATIONS_PER_REQUEST, choose, refusals};
 use crate::args::{Choice, Format};
 use crate::client::Client;
+use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::output::{self, Cell, Table, note};
 use crate::progress::Progress;
@@ -31,6 +32,7 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format)
         return Ok(accepted);
     }
     if !output::document(format, &serde_json::json!({ "tables": rows, "refused": answer.refused }))? {
+        eprint!("{}", rows.iter().map(warnings::of_row).collect::<String>());
         output::print(&outcomes(&rows))?;
     }
     let is_in_step =

@@ -11,6 +11,7 @@ use crate::args::Format;
 use crate::client::Client;
 use crate::client::names::Names;
 use crate::commands::plan::whole;
+use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::output::{self, Table};
 
@@ -35,6 +36,7 @@ pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool, fo
     }
     let detail: MigrationDetail = client.get(&format!("/v1/migrations/{migration}"), &[])?;
     if !output::document(format, &detail)? {
+        output::print(&warnings::of_row(&detail.row))?;
         output::print(&text(&detail, &Names::get(client)))?;
         suggest(&detail, migration);
     }

@@ -205,9 +205,16 @@ fn columns(
 ) -> Result<Vec<ColumnEvidence>, ArrowError> {
     let extremes =
         |columns: &Columns, at: usize| columns.extremes.get(at).map_or(Ok((None, None)), |extremes| extremes.texts());
+    let withholds = work.plan().withholds_values();
     let reading = |column: &str| {
         let reading = readings.get(column).cloned().unwrap_or_default();
-        if work.plan().masking.hides(column) { reading.without_examples() } else { reading }
+        if work.plan().masking.hides(column) {
+            reading.without_examples()
+        } else if withholds {
+            reading.with_forms()
+        } else {
+            reading
+        }
     };
     let columns = work.plan().target.columns.iter().enumerate().map(|(at, column)| {
         let (min_expected, max_expected) = extremes(&expected.columns, at)?;

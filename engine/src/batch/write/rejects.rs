@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, Int64Array, RecordBatch, StringArray, StructArray};
+use arrow::array::{ArrayRef, AsArray, Int64Array, RecordBatch, StringArray, StructArray, new_null_array};
 use arrow::compute::cast;
 use arrow::datatypes::{DataType as ArrowType, Field, Schema, SchemaRef};
 use arrow::error::ArrowError;
@@ -47,7 +47,8 @@ impl<'a> RejectsWriter<'a> {
     }
 
     fn batch(&self, rejected: &Rejected) -> Result<RecordBatch, ArrowError> {
-        let path = self.work.plan().source.files.get(rejected.file as usize).map(|file| file.path.as_str());
+        let plan = self.work.plan();
+        let path = plan.source.files.get(rejected.file as usize).map(|file| file.path.as_str());
         let mut columns: Vec<ArrayRef> = vec![
             Arc::new(StringArray::from(vec![path; rejected.rows.len()])),
             Arc::new(Int64Array::from_iter_values(rejected.rows.iter().map(|(row, _)| row.cast_signed()))),
@@ -56,7 +57,10 @@ impl<'a> RejectsWriter<'a> {
         if let Some(ArrowType::Struct(fields)) = self.schema.fields().get(columns.len()).map(|field| field.data_type())
         {
             let value = |field: &Arc<Field>| {
-                cast(rejected.source.column(rejected.source.schema_ref().index_of(field.name())?), field.data_type())
+                let values = rejected.source.column(rejected.source.schema_ref().index_of(field.name())?);
+                let values = cast(values, field.data_type())?;
+                let is_of_line = plan.source.columns.iter().any(|one| !one.partition && one.name == *field.name());
+                Ok::<_, ArrowError>(if is_of_line && plan.can_shift_masked_values() { forms(&values) } else { values })
             };
             columns.push(Arc::new(StructArray::try_new(
                 fields.clone(),
@@ -91,5 +95,13 @@ impl<'a> RejectsWriter<'a> {
             found: format!("{} rows with sum {}", found.rows, found.sum),
         };
         Ok((files, check))
+    }
+}
+
+/// The forms of strings, and null for values of any other type.
+fn forms(values: &ArrayRef) -> ArrayRef {
+    match values.as_string_opt::<i32>() {
+        Some(texts) => Arc::new(texts.iter().map(|text| text.map(skein_model::shown::form)).collect::<StringArray>()),
+        None => new_null_array(values.data_type(), values.len()),
     }
 }

@@ -238,7 +238,9 @@ impl<'a> RowPass<'a> {
                 (unbroken(kept.num_rows(), &broken), |error: ArrowError| internal("rejecting rows", error.to_string()));
             let numbers: Vec<usize> =
                 keep.as_ref().map_or_else(|| (0..rows).collect(), |keep| keep.set_indices().collect());
-            let reasons = broken.iter().map(|(row, error)| (place.row + numbers[*row] as u64 + 1, error.to_string()));
+            let reasons = broken
+                .iter()
+                .map(|(row, error)| (place.row + numbers[*row] as u64 + 1, error.message(self.work.plan())));
             let source = not(&mask).and_then(|others| filter_record_batch(kept, &others)).map_err(split)?;
             reject(&Rejected { source, rows: reasons.collect(), file: place.file })?;
             broken.keys().for_each(|row| self.rejected.add(self.hashes.get(*row).copied().unwrap_or(0)));

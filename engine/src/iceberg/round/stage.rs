@@ -194,6 +194,10 @@ fn carry(
     let file = &entry.data_file;
     let counts = |counts: &HashMap<i32, u64>| counts.iter().map(|(id, count)| (*id, *count)).collect();
     let bounds = |bounds: &HashMap<i32, Datum>| {
+        // A deleted entry stays in the current snapshot, and its bounds would outlive a new mask and every expiry.
+        if is_deleted {
+            return Ok(Default::default());
+        }
         let bytes = bounds.iter().map(|(id, bound)| Ok((*id, bound.to_bytes()?.into_vec())));
         bytes.collect::<iceberg::Result<_>>().map_err(|error| internal("rewriting a manifest", error.to_string()))
     };

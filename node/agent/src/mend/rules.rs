@@ -1,5 +1,6 @@
 //! The fixes of common causes. They read a problem's words, and the verifier catches whatever they misread.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -90,7 +91,7 @@ impl<'a> Evidence<'a> {
         Self { bench, policy, focus, values: BTreeMap::new() }
     }
 
-    fn rules(&self) -> &'a SchemaRules {
+    fn rules(&self) -> Cow<'a, SchemaRules> {
         self.policy.spec.schema_of(&self.focus.table)
     }
 
@@ -112,7 +113,7 @@ impl<'a> Evidence<'a> {
                 Fix::new(PolicyEdit::Subfolders {}, "it has folders that are no partitions")
                     .unless("the files in these folders are taken for rows of the table; Hive on Tez shows them, and other engines do not"),
             ),
-            (Code::ColumnAmbiguous, _) => ambiguous(problem, columns, self.rules()),
+            (Code::ColumnAmbiguous, _) => ambiguous(problem, columns, &self.rules()),
             _ => None,
         })
     }
@@ -137,8 +138,8 @@ impl<'a> Evidence<'a> {
         let target =
             plan.target.columns.iter().find(|column| problem.why.starts_with(&format!("column {}: ", column.name)))?;
         let source = target.origin.source_column().and_then(|name| find(&plan.source.columns, name));
-        let rule =
-            source.and_then(|source| self.rules().cast.iter().find(|rule| same_name(&rule.column, &source.name)));
+        let rules = self.rules();
+        let rule = source.and_then(|source| rules.cast.iter().find(|rule| same_name(&rule.column, &source.name)));
         let Some(source) = source.filter(|source| rule.is_some() || fixes.contains_key(&source.name)) else {
             return rejects(sample);
         };
@@ -252,6 +253,10 @@ impl<'a> Evidence<'a> {
 
     /// The fix for a tolerance that the whole table exceeds.
     pub(super) async fn fix_by_counts(&self, problem: &Problem, sample: &Sample) -> Result<Option<Fix>, Failure> {
+        // Nulls in every column are no cure for a wrong separator, and the problem names the right one.
+        if problem.why.contains(skein_protocol::judge::OTHER_SEPARATOR) {
+            return Ok(None);
+        }
         let Some((compared, found)) =
             problem.why.rsplit_once(", found ").filter(|_| problem.code == Code::ToleranceExceeded)
         else {

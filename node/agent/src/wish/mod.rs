@@ -81,7 +81,7 @@ async fn answer(
         known_columns(&edits, &columns, policy)?;
         verified(bench, policy, &readable, PolicyChange { edits, scope: scope.clone() }).await
     };
-    let rules = policy.policy.spec.schema_of(&readable.tried[0]);
+    let rules = &policy.policy.spec.schema_of(&readable.tried[0]);
     let problem = match phrases::read(wish, &columns, rules) {
         Ok(understood) => match verified(understood.edits).await {
             Ok(mut advice) => {

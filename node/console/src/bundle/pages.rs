@@ -57,6 +57,7 @@ fn one(report: &Report) -> Markup {
     let detail = &report.migration;
     let row = &detail.row;
     html! {
+        (crate::parts::page::warnings(&row.warnings))
         p.verdict { (report.verdict) }
         (facts(vec![
             ("From", html! { (row.dataset) }),

@@ -58,9 +58,10 @@ impl Asked {
     }
 
     /// What it is about: a dataset by its name, if the visitor sees it.
-    fn subject(&self, api: &Api, visitor: &Visitor) -> String {
+    async fn subject(&self, api: &Api, visitor: &Visitor) -> String {
         match self.chosen.as_slice() {
             [(id, _)] => Subject::find(api, visitor, &id.to_string())
+                .await
                 .map_or_else(|_| "1 migration".to_owned(), |subject| subject.detail.row.dataset.to_string()),
             several => format!("{} migrations", several.len()),
         }
@@ -87,7 +88,7 @@ pub(crate) async fn act(
     if let Some((task, button, does)) = tasks::of_verb(&asked.verb) {
         let acting = visitor.authorized(Permission::Operate, button)?;
         let (at, address, title) =
-            ("/console/migrations", "/console/act", format!("{button} {}?", asked.subject(&api, &visitor)));
+            ("/console/migrations", "/console/act", format!("{button} {}?", asked.subject(&api, &visitor).await));
         let question = does.map(|does| Question { at, address, title, does, button, ends: true, back: &asked.back });
         if let Some(page) = question.and_then(|question| question.page(&visitor, &fields)) {
             return Ok(page.into_response());
@@ -112,7 +113,7 @@ pub(crate) async fn act(
     let acting = visitor.authorized(verb.permission(), button)?;
     // A pause takes nothing away and publishes nothing.
     if verb != BulkAction::Pause {
-        let title = format!("{button} {}?", asked.subject(&api, &visitor));
+        let title = format!("{button} {}?", asked.subject(&api, &visitor).await);
         let (at, address) = ("/console/migrations", "/console/act");
         let question = Question { at, address, title, does, button, ends, back: &asked.back };
         if let Some(page) = question.page(&visitor, &fields) {

@@ -84,6 +84,11 @@ impl IntoResponse for ErrorPage {
     }
 }
 
+/// Warnings that must be read before anything else on a page.
+pub(crate) fn warnings(all: &[String]) -> Markup {
+    html! { @for warning in all { p.notice { strong { "Warning: " } (warning) } } }
+}
+
 /// A problem: what, why, what next.
 pub(crate) fn explained(problem: &Problem) -> Markup {
     html! {

@@ -155,7 +155,7 @@ pub(crate) async fn ready(State(api): State<Arc<Api>>) -> Result<&'static str, A
     Err(Problem::new(Code::LedgerUnavailable, "the node", why, "look at the node's log").into())
 }
 
-pub(crate) async fn metrics(State(api): State<Arc<Api>>) -> Response {
+pub(crate) async fn metrics(State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>) -> Response {
     let core = &api.core;
     let load = *core.fleet.load.borrow();
     let mut scrape = Scrape {
@@ -174,7 +174,7 @@ pub(crate) async fn metrics(State(api): State<Arc<Api>>) -> Response {
     };
     core.ledger.read_at(|index, state| {
         scrape.applied_index = index;
-        for migration in state.followed() {
+        for migration in state.followed().filter(|migration| sees(state, &caller.rights, migration)) {
             let lag = migration.following.as_ref().map(|following| following.lag.clone()).unwrap_or_default();
             let polled = core.poll_times.of(migration.id).map(|time| time.as_of);
             let as_of = lag.as_of.max(polled.or(migration.committed_at).unwrap_or(0));

@@ -17,7 +17,7 @@ use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use futures::stream::{self, Stream, StreamExt};
-use skein_protocol::api::{BehindTable, PlanLine, PlanQuery, PlanTotals, PlannedDataset};
+use skein_protocol::api::{BehindTable, PlanLine, PlanQuery, PlanTotals, PlannedDataset, PublishedTable};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::hash::{Hash256, canonical_json};
 use skein_protocol::ids::{Generation, MigrationId, TableName};
@@ -28,9 +28,9 @@ use skein_protocol::policy::Policy;
 use skein_protocol::problem::{Code, Problem};
 
 use super::policies::{document, may_apply, select};
-use crate::api::Api;
 use crate::api::error::ApiError;
 use crate::api::request::auth::Caller;
+use crate::api::{Api, drift};
 use crate::core::Core;
 
 /// Inspections at once for each slot: they mostly wait for the disk.
@@ -45,7 +45,9 @@ pub(crate) async fn plan(
     body: Body,
 ) -> Result<Response, ApiError> {
     let (policy, _) = document(body).await?;
-    let lines = lines(Planning::of(&api.core, &caller, policy).await?, query.lag);
+    let planning = Planning::of(&api.core, &caller, policy).await?;
+    let published = planning.published().await;
+    let lines = lines(planning, published, query.lag);
     let body = lines.map(|line| {
         let mut json =
             serde_json::to_vec(&line).unwrap_or_else(|error| format!("{{\"error\":\"{error}\"}}").into_bytes());
@@ -60,6 +62,8 @@ pub struct Planning {
     core: Arc<Core>,
     policy: Arc<Policy>,
     generation: Generation,
+    /// Whether it is a new version of an applied policy.
+    revises: bool,
     /// Datasets with their targets that there is something to plan for, sorted.
     pub open: Vec<(TableName, TableName)>,
     /// All tables of each merge, by the first.
@@ -85,9 +89,9 @@ impl Planning {
                     Some(state.migration(id)?.datasets().map(move |dataset| (dataset.clone(), why)))
                 })
                 .flatten();
-            (generation, kept.collect::<BTreeMap<TableName, Kept>>())
+            (generation, is_new, kept.collect::<BTreeMap<TableName, Kept>>())
         };
-        let (generation, kept) = core.ledger.read(look);
+        let (generation, revises, kept) = core.ledger.read(look);
         let why = |(dataset, _): &(TableName, TableName)| kept.get(dataset).copied();
         let stay = |reason| count(applied.datasets.iter().filter(|one| why(one) == Some(reason)).count());
         let (settled, unchanged) = (stay(Kept::Settled), stay(Kept::Unchanged));
@@ -95,7 +99,12 @@ impl Planning {
         let open = all.iter().map(|(dataset, target, _)| ((*dataset).clone(), (*target).clone())).collect();
         let merged =
             all.into_iter().filter(|_| applied.merges).map(|(dataset, _, merged)| (dataset.clone(), merged)).collect();
-        Ok(Self { core: core.clone(), policy: Arc::new(policy), generation, open, merged, settled, unchanged })
+        Ok(Self { core: core.clone(), policy: Arc::new(policy), generation, revises, open, merged, settled, unchanged })
+    }
+
+    /// The published tables that get a warning under the policy.
+    pub async fn published(&self) -> Vec<PublishedTable> {
+        drift::of_policy(&self.core, &self.policy.metadata.name, self.revises.then_some(&self.policy)).await
     }
 
     /// Plans these datasets, several at once, in their order.
@@ -146,9 +155,21 @@ fn count(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
-fn lines(planning: Planning, with_lag: bool) -> impl Stream<Item = PlanLine> + Send + use<> {
-    let Planning { settled, unchanged, .. } = planning;
-    let first = PlanLine::Selected { datasets: count(planning.open.len()) + settled + unchanged, settled, unchanged };
+fn lines(
+    planning: Planning,
+    published: Vec<PublishedTable>,
+    with_lag: bool,
+) -> impl Stream<Item = PlanLine> + Send + use<> {
+    let Planning { settled, unchanged, revises, .. } = planning;
+    let warnings = planning.policy.spec.warnings();
+    let first = PlanLine::Selected {
+        datasets: count(planning.open.len()) + settled + unchanged,
+        settled,
+        unchanged,
+        revises,
+        warnings,
+        published,
+    };
     let planned = planning.plans(planning.open.clone());
     // The totals grow with what went by; the last line tells them.
     let totals = Arc::new(std::sync::Mutex::new(PlanTotals { settled, unchanged, ..PlanTotals::default() }));

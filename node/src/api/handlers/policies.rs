@@ -19,7 +19,6 @@ use skein_protocol::policy::{self, MAX_DOCUMENT_BYTES, Policy};
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::wire::WireError;
 
-use crate::api::Api;
 use crate::api::error::ApiError;
 use crate::api::request::auth::Caller;
 use crate::api::request::extract::{Params, idempotency_key, reason, text};
@@ -27,6 +26,7 @@ use crate::api::request::paging;
 use crate::api::request::visibility::{hidden_tables, sees_policy};
 use crate::api::rows::{generations, policy_row};
 use crate::api::selecting::{applied, targets};
+use crate::api::{Api, drift};
 use crate::core::Core;
 use crate::ledger::LedgerError;
 
@@ -75,8 +75,7 @@ pub async fn apply_for(
     if defects::is(Defect::AckBeforeLedger) {
         let (later, name_of_caller) = (api.clone(), caller.name.clone());
         tokio::spawn(async move { later.core.ledger.propose(entry, &name_of_caller).await });
-        let (generation, changed) = (Default::default(), true);
-        return Ok(ApplyAnswer { policy: name, generation, changed, created: 0, superseded: 0, kept: 0 });
+        return Ok(ApplyAnswer { changed: true, ..ApplyAnswer::unchanged(name, Default::default()) });
     }
     record(core, name, entry, &caller.name).await
 }
@@ -85,22 +84,24 @@ pub async fn apply_for(
 pub(crate) async fn record(core: &Core, name: PolicyName, entry: Entry, actor: &str) -> Result<ApplyAnswer, ApiError> {
     let (_, answer) = core.ledger.propose(entry, actor).await?;
     let count = |ids: &[_]| u32::try_from(ids.len()).unwrap_or(u32::MAX);
-    Ok(match answer {
+    let mut answer = match answer {
         Answer::PolicyApplied { generation, created, superseded, kept } => ApplyAnswer {
-            policy: name,
-            generation,
             changed: true,
             created: count(&created),
             superseded: count(&superseded),
             kept: count(&kept),
+            ..ApplyAnswer::unchanged(name, generation)
         },
         Answer::Refused(problem) => return Err(problem.into()),
         Answer::Applied | Answer::Unchanged | Answer::Partly(_) => {
             let generation = core.ledger.read(|state| state.policies().get(&name).map(|record| record.generation));
-            let generation = generation.unwrap_or_default();
-            ApplyAnswer { policy: name, generation, changed: false, created: 0, superseded: 0, kept: 0 }
+            ApplyAnswer::unchanged(name, generation.unwrap_or_default())
         }
-    })
+    };
+    let policy = core.ledger.read(|state| core.parsed_policy(state.policies().get(&answer.policy)?));
+    answer.warnings = policy.map(|policy| policy.spec.warnings()).unwrap_or_default();
+    answer.published = drift::of_policy(core, &answer.policy, None).await;
+    Ok(answer)
 }
 
 /// Whoever applies a policy acts for its team, and for the one that it belonged to before.

@@ -8,7 +8,7 @@ use axum::{Extension, Json};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{PreviewQuery, RowsPreview};
 use skein_protocol::ids::{Generation, MigrationId};
-use skein_protocol::plan::trial::Trial;
+use skein_protocol::plan::trial::{RowFate, Trial};
 use skein_protocol::plan::{Plan, Planned};
 use skein_protocol::planner;
 use skein_protocol::policy::Policy;
@@ -16,10 +16,10 @@ use skein_protocol::problem::{Code, Problem};
 
 use super::migrations::{find, none, unplanned};
 use super::policies::{document, may_apply, select};
-use crate::api::Api;
 use crate::api::error::ApiError;
 use crate::api::request::auth::Caller;
 use crate::api::request::extract::Params;
+use crate::api::{Api, drift};
 use crate::core::Core;
 use crate::follow::FollowError;
 use crate::follow::inputs::Subject;
@@ -74,16 +74,27 @@ pub async fn of_policy(
     };
     let id = MigrationId::derive(&applied.name, Generation::default(), dataset);
     let subject = Subject { id, dataset: dataset.clone(), merged, target: target.clone() };
+    of_subject(core, subject, policy, query).await
+}
+
+async fn of_subject(
+    core: &Core,
+    subject: Subject,
+    policy: Arc<Policy>,
+    query: &PreviewQuery,
+) -> Result<RowsPreview, ApiError> {
+    let id = subject.id;
     let inspection = subject.inspect(core, &policy, true).await.map_err(FollowError::into_problem)?;
     match core.compute(move || planner::plan(&policy, id, Generation::default(), &subject.target, &inspection)).await? {
         Planned::Ready(plan) => sample(core, *plan, query).await,
         Planned::Refused(refusal) => {
-            Err(refusal.problems.into_iter().next().map_or_else(|| unplanned(&dataset.to_string()), Into::into))
+            Err(refusal.problems.into_iter().next().map_or_else(|| unplanned(&refusal.dataset.to_string()), Into::into))
         }
     }
 }
 
-/// The preview of a migration's plan, for the operators and approvers of its team.
+/// The preview of a migration's plan, for the operators and approvers of its team. If the policy has changed since, its present rules
+/// are used: they may mask what the plan does not.
 ///
 /// # Errors
 /// When the caller is neither, the migration has no plan, or its rows cannot be read.
@@ -93,17 +104,33 @@ pub async fn of_migration(
     name: &str,
     query: &PreviewQuery,
 ) -> Result<RowsPreview, ApiError> {
-    let hash = core.ledger.read(|state| {
+    let (hash, newer) = core.ledger.read(|state| {
         let migration = state.migration(find(state, &caller.rights, name)?).ok_or_else(|| none(name))?;
-        let policy = &state.policies().get(&migration.policy).ok_or_else(|| none(name))?.policy;
+        let record = state.policies().get(&migration.policy).ok_or_else(|| none(name))?;
+        let policy = &record.policy;
         let may = |permission| caller.rights_in(&policy.owner, permission, "a preview of rows");
         may(Permission::Decide).or_else(|_| may(Permission::Operate))?;
         migration
             .datasets()
             .try_for_each(|dataset| core.check_table(&policy.owner, &policy.source_connection, dataset))?;
-        migration.plan.as_ref().map(|plan| plan.hash).ok_or_else(|| unplanned(name))
+        let is_kept = !migration.is_settled() && migration.stands_for == record.generation;
+        let mut newer = None;
+        if migration.generation != record.generation && !is_kept {
+            let subject = Subject {
+                id: migration.id,
+                dataset: migration.dataset.clone(),
+                merged: migration.merged.clone(),
+                target: migration.target.clone(),
+            };
+            let selecting = core.parsed_policy(record).filter(|policy| policy.spec.source.selects(&subject.dataset));
+            newer = selecting.map(|policy| (subject, policy));
+        }
+        Ok::<_, ApiError>((migration.plan.as_ref().map(|plan| plan.hash), newer))
     })?;
-    sample(core, core.document("the plan", hash).await?, query).await
+    match newer {
+        Some((subject, policy)) => of_subject(core, subject, policy, query).await,
+        None => sample(core, drift::plan_in_force(core, hash.ok_or_else(|| unplanned(name))?).await?, query).await,
+    }
 }
 
 async fn sample(core: &Core, plan: Plan, query: &PreviewQuery) -> Result<RowsPreview, ApiError> {
@@ -117,10 +144,20 @@ async fn sample(core: &Core, plan: Plan, query: &PreviewQuery) -> Result<RowsPre
 /// The rows that a trial of a plan gives.
 pub(crate) async fn rows_of(core: &Core, plan: Plan, trial: Trial) -> Result<RowsPreview, ApiError> {
     let plan = Arc::new(plan);
-    let result = core
+    let mut result = core
         .act(|plane| plane.try_plan(plan.clone(), trial, core.config.batch_memory_bytes))
         .await
         .map_err(|failure| failure.problem)?;
+    if plan.can_shift_masked_values() {
+        // A written row shows no more than the table will. Any other may be a malformed line.
+        for row in result.rows.iter_mut().filter(|row| row.fate != RowFate::Written) {
+            for (value, column) in row.before.iter_mut().zip(&plan.source.columns) {
+                if !column.partition && !plan.masking.hides(&column.name) {
+                    *value = value.as_deref().map(skein_protocol::shown::form);
+                }
+            }
+        }
+    }
     Ok(RowsPreview {
         dataset: plan.source.dataset.clone(),
         target: plan.target.name.clone(),

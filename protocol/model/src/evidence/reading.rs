@@ -35,6 +35,9 @@ pub struct ColumnReading {
     /// One of the values that were read as null, on one line and cut to a few characters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub example: Option<String>,
+    /// The form of such a value, in place of the example, where the table has masked or dropped columns.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub form: Option<String>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes it so")]
@@ -47,7 +50,24 @@ impl ColumnReading {
     #[must_use]
     pub fn without_examples(self) -> Self {
         let fields = self.fields.into_iter().map(|(name, field)| (name, field.without_examples())).collect();
-        Self { example: None, fields, ..self }
+        Self { example: None, form: None, fields, ..self }
+    }
+
+    /// The same counts with the form of each example in its place.
+    #[must_use]
+    pub fn with_forms(self) -> Self {
+        let fields = self.fields.into_iter().map(|(name, field)| (name, field.with_forms())).collect();
+        Self { form: self.example.as_deref().map(shown::form).or(self.form), example: None, fields, ..self }
+    }
+
+    /// The clause that ends a sentence with the example, if there is one.
+    #[must_use]
+    pub fn for_instance(&self) -> String {
+        match (&self.form, &self.example) {
+            (Some(form), _) => format!(", for instance of the form {form:?}"),
+            (None, Some(example)) => format!(", for instance {example:?}"),
+            (None, None) => String::new(),
+        }
     }
 
     /// Counts a value that does not fit the column's type.
@@ -72,6 +92,9 @@ impl ColumnReading {
         if self.example.is_none() {
             self.example.clone_from(&other.example);
         }
+        if self.form.is_none() {
+            self.form.clone_from(&other.form);
+        }
     }
 
     /// All values that the files have.
@@ -84,7 +107,7 @@ impl ColumnReading {
     #[must_use]
     pub fn misfits(&self) -> Option<String> {
         let number = |number| shown::number(number);
-        let example = self.example.as_ref().map(|example| format!(", for instance {example:?}")).unwrap_or_default();
+        let example = self.for_instance();
         let nulled = format!("read as null: {} of {}{example}", number(self.nulled), number(self.values()));
         let shortened = format!("shortened: {}", number(self.shortened));
         let replaced = format!("with invalid bytes shown as U+FFFD: {}", number(self.replaced));

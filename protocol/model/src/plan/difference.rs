@@ -144,9 +144,9 @@ impl Fate {
     }
 }
 
-/// What changed from `before` to `after`.
+/// The settings, columns, rules, checks and notes that differ.
 #[must_use]
-pub fn difference(before: &Plan, after: &Plan) -> PlanDifference {
+pub fn changes(before: &Plan, after: &Plan) -> Vec<PlanChange> {
     let mut changes = Vec::new();
     let mut compare = |part, before, after| changes.extend(changed(part, before, after));
     compare(PlanPart::Setting, settings(before), settings(after));
@@ -156,10 +156,16 @@ pub fn difference(before: &Plan, after: &Plan) -> PlanDifference {
     compare(PlanPart::Rule, rules(before), rules(after));
     compare(PlanPart::Check, checks(before), checks(after));
     compare(PlanPart::Note, notes(before), notes(after));
+    changes
+}
+
+/// What changed from `before` to `after`.
+#[must_use]
+pub fn difference(before: &Plan, after: &Plan) -> PlanDifference {
     PlanDifference {
         before: before.hash(),
         after: after.hash(),
-        changes,
+        changes: changes(before, after),
         partitions: partitions(before, after),
         size_before: size(before),
         size_after: size(after),

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::{Origin, Plan, PlanSource};
 use crate::hash::Hash256;
+use crate::inspection::SourceFormat;
 
 /// The part of a plan that keeps values secret.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
@@ -34,5 +36,33 @@ impl Masking {
     #[must_use]
     pub fn fingerprint(key: &crate::secret::Secret) -> String {
         Hash256::of(format!("skein masking key\n{}", key.expose()).as_bytes()).short()
+    }
+}
+
+impl Plan {
+    /// Whether it masks or drops a column, or may drop a field. Such a value can reach any other column, by an expression or in a
+    /// malformed line, so messages and evidence then show only the form of values.
+    #[must_use]
+    pub fn withholds_values(&self) -> bool {
+        let columns = self.target.columns.iter();
+        let whole = columns.filter(|one| one.data_type.is_primitive() || matches!(one.origin, Origin::Source { .. }));
+        let carried = whole.filter_map(|column| column.origin.source_column()).count();
+        !self.masking.is_empty() || carried < self.source.columns.len()
+    }
+
+    /// Whether a malformed line can put a masked value into a column without a mask.
+    #[must_use]
+    pub fn can_shift_masked_values(&self) -> bool {
+        !self.masking.hidden.is_empty() && self.merged.iter().chain([&self.source]).any(PlanSource::can_shift_values)
+    }
+}
+
+impl PlanSource {
+    /// Whether some of its files are lines that are split into columns, so that a wrong separator moves a value to another one.
+    #[must_use]
+    pub fn can_shift_values(&self) -> bool {
+        use SourceFormat::{Lines, OpenCsv, SequenceFile, Text};
+        let mut formats = self.other_formats.iter().map(|other| &other.format).chain([&self.format]);
+        formats.any(|format| matches!(format.base(), Text(_) | OpenCsv(_) | Lines(_) | SequenceFile(_)))
     }
 }

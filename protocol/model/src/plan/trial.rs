@@ -61,6 +61,9 @@ pub struct TrialResult {
     pub is_whole: bool,
     /// Why the first of these does.
     pub problem: Option<Problem>,
+    /// The reason of that problem with only the form of a value, for a note.
+    #[serde(default)]
+    pub problem_form: String,
     /// The rows that are shown, in the order of files and rows.
     pub rows: Vec<TrialRow>,
     /// For each example, how the result differs from it.

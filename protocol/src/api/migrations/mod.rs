@@ -73,6 +73,12 @@ pub struct MigrationRow {
     /// How its published table stands to the source, if it is followed or was synced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<super::FollowStatus>,
+    /// In a few words, that its published table lacks the policy's present rules.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_rules: Option<String>,
+    /// Masks that an exception drops, rules that the published table lacks, and clear values that it keeps.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// A batch of a migration.

@@ -272,6 +272,12 @@ impl RoundPlanner {
         plan.notes.extend(question.clone());
         if is_rewritten {
             plan.notes.push("every partition is copied again".to_owned());
+            let replaced = super::clear_values::replaced_columns(&self.index.rules, &plan);
+            let masked = super::clear_values::masked_among(&self.policy, &plan, &replaced);
+            if !masked.is_empty() {
+                let warning = super::clear_values::in_history(&self.index.rules, &plan.target.name, &masked);
+                plan.notes.insert(0, format!("warning: {warning}"));
+            }
         }
         plan.follow.iter_mut().for_each(|follow| follow.round = Some(Box::new(round.clone())));
         let approval = rules::approval(&plan, change.by_policy, question);

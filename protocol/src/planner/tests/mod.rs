@@ -1,4 +1,5 @@
 mod difference;
+mod drift;
 mod witness;
 
 use super::*;

@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::exceptions::column_key;
 use super::mapping::{EXCEPTIONS, GENERAL_RULES, pattern, patterns};
 use super::{Draft, Part, PolicyEdit, patch};
 use crate::ids::TableName;
 use crate::policy::{Glob, MaskWith, Policy, PolicyError};
+use crate::wire::Format;
 
 /// Edits, and the tables that they are for.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -57,9 +59,21 @@ impl PolicyChange {
     /// # Errors
     /// The errors of the changed policy.
     pub fn apply(&self, text: &str) -> Result<ChangedPolicy, Vec<PolicyError>> {
+        self.apply_in(text, Format::NEWEST)
+    }
+
+    /// The same for a fleet of this format, which may not know extending exceptions yet.
+    ///
+    /// # Errors
+    /// The errors of the changed policy.
+    pub fn apply_in(&self, text: &str, format: Format) -> Result<ChangedPolicy, Vec<PolicyError>> {
         let before = Draft::read(text)?;
         let mut after = before.clone();
-        let places = if self.edits.iter().any(is_about_column) { after.places(&self.scope) } else { Vec::new() };
+        let places = if self.edits.iter().any(|edit| column_of(edit).is_some()) {
+            after.places(&self.scope, format)
+        } else {
+            Vec::new()
+        };
         let mut editor = Editor { draft: &mut after, scope: &self.scope, replaced: Vec::new() };
         for edit in &self.edits {
             editor.edit_policy(edit);
@@ -75,24 +89,25 @@ impl PolicyChange {
     }
 }
 
-fn is_about_column(edit: &PolicyEdit) -> bool {
+/// The column whose rules an edit changes.
+fn column_of(edit: &PolicyEdit) -> Option<&str> {
     use PolicyEdit::{Cast, Compute, Drop, Mask, Rename, Repoint, Skip, Uncast};
-    matches!(
-        edit,
-        Compute { .. }
-            | Cast { .. }
-            | Rename { .. }
-            | Drop { .. }
-            | Mask { .. }
-            | Uncast { .. }
-            | Skip { .. }
-            | Repoint { .. }
-    )
+    match edit {
+        Compute { column, .. }
+        | Cast { column, .. }
+        | Rename { column, .. }
+        | Drop { column }
+        | Mask { column, .. }
+        | Uncast { column }
+        | Skip { column, .. }
+        | Repoint { column, .. } => Some(column),
+        _ => None,
+    }
 }
 
 impl Draft {
     /// The sets of column rules that a scope reaches. Tables get an exception of their own if they have none.
-    fn places(&mut self, scope: &EditScope) -> Vec<String> {
+    fn places(&mut self, scope: &EditScope, format: Format) -> Vec<String> {
         let EditScope::Tables(tables) = scope else {
             let exceptions = (0..self.len(EXCEPTIONS)).map(|index| format!("{EXCEPTIONS}[{index}].schema"));
             return std::iter::once(GENERAL_RULES.to_owned()).chain(exceptions).collect();
@@ -103,7 +118,7 @@ impl Draft {
         let mut groups: BTreeMap<String, Vec<&TableName>> = BTreeMap::new();
         tables.iter().for_each(|table| groups.entry(self.rules_of(table)).or_default().push(table));
         for group in groups.values().filter(|_| !are_all) {
-            self.own_rules_of_all(group);
+            self.own_rules_of_all(group, format);
         }
         groups.values().map(|group| self.rules_of(group[0])).collect()
     }
@@ -130,15 +145,6 @@ fn order(column: &str, descending: bool) -> Part {
     Part::Map(mapping(&[("column", column), ("direction", if descending { "desc" } else { "" })]))
 }
 
-/// The key by which a kind of rule names its column.
-fn column_key(rule: &str) -> &'static str {
-    match rule {
-        "rename" => "from",
-        "add" | "compute" => "name",
-        _ => "column",
-    }
-}
-
 impl Editor<'_> {
     fn if_missing(&self) -> (&'static str, &'static str) {
         ("ifMissing", if *self.scope == EditScope::Where { "skip" } else { "" })
@@ -159,9 +165,8 @@ impl Editor<'_> {
     }
 
     /// The place of the rule of this kind about a column.
-    fn find(&self, place: &str, rule: &str, column: &str) -> Option<String> {
-        let list = format!("{place}.{rule}");
-        self.draft.rule_about(&list, column_key(rule), column).map(|index| format!("{list}[{index}]"))
+    fn find(&mut self, place: &str, rule: &str, column: &str) -> Option<String> {
+        self.draft.rule_to_edit(place, rule, column)
     }
 
     /// Sets keys of the rule about a column, which is added if there is none. Returns its place.
@@ -170,7 +175,7 @@ impl Editor<'_> {
             keys.iter().for_each(|(key, text)| self.draft.set(&format!("{found}.{key}"), text));
             return found;
         }
-        let new = format!("{place}.{rule}[{}]", self.draft.len(&format!("{place}.{rule}")));
+        let new = self.draft.next_rule(place, rule);
         let entries = mapping(&[&[(column_key(rule), column)], keys, &[self.if_missing()]].concat());
         let is_short = rule == "drop" && entries.len() == 1;
         self.draft.put(&new, Some(if is_short { Part::said(column) } else { Part::Map(entries) }));
@@ -207,21 +212,31 @@ impl Editor<'_> {
                 let rule = self.set((place, "mask", column), &[("with", &with.to_string())]);
                 self.draft.put(&format!("{rule}.last"), (*with == MaskWith::KeepLast).then(|| bare(last)));
             }
-            PolicyEdit::Uncast { column } => {
-                self.find(place, "cast", column).iter().for_each(|cast| self.draft.remove(cast))
-            }
+            PolicyEdit::Uncast { column } => self.draft.remove_rule(place, "cast", column),
             PolicyEdit::Skip { rule, column } => {
                 let key = if rule == "add" { "ifExists" } else { "ifMissing" };
                 self.find(place, rule, column)
                     .iter()
                     .for_each(|found| self.draft.set(&format!("{found}.{key}"), "skip"));
             }
-            PolicyEdit::Repoint { rule, column, to } => {
-                self.find(place, rule, column)
-                    .iter()
-                    .for_each(|found| self.draft.set(&format!("{found}.{}", column_key(rule)), to));
-            }
+            PolicyEdit::Repoint { rule, column, to } => self.repoint(place, rule, column, to),
             _ => {}
+        }
+        if let Some(column) = column_of(edit) {
+            self.draft.inherit_repeated(place, column);
+        }
+    }
+
+    fn repoint(&mut self, place: &str, rule: &str, column: &str, to: &str) {
+        let Some(found) = self.find(place, rule, column) else { return };
+        self.draft.set(&format!("{found}.{}", column_key(rule)), to);
+        match self.draft.inherited_rule(place, rule, column) {
+            // The table may get the column later, and must not publish it then.
+            Some(_) if matches!(rule, "mask" | "drop") => {
+                drop(self.set((place, rule, column), &[("ifMissing", "skip")]))
+            }
+            Some(_) => self.draft.remove_rule(place, rule, column),
+            None => {}
         }
     }
 

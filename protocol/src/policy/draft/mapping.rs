@@ -3,10 +3,13 @@
 //! In: a dataset, a column, what is wished for it. Out: the document with the rules that say so. Not here: what the column is in the
 //! source (an inspection), whether the rules can be meant ([`crate::policy::parse`]).
 
+use super::exceptions::column_key;
 use super::fields::{quoted, unquoted};
 use super::{Draft, Part, choice};
 use crate::ids::TableName;
 use crate::policy::Glob;
+use crate::policy::rules::exception::EXTENDS_SINCE;
+use crate::wire::Format;
 
 /// Where the rules stand that go for all datasets without an exception.
 pub const GENERAL_RULES: &str = "spec.schema";
@@ -38,9 +41,8 @@ pub struct Addition {
     pub value: String,
 }
 
-/// A list of rules, the key that names the column, and the key of what is said of it.
-const RULES: [(&str, &str, &str); 3] =
-    [("rename", "from", "to"), ("cast", "column", "type"), ("describe", "column", "doc")];
+/// A kind of rule, and the key of what it says of its column.
+const RULES: [(&str, &str); 3] = [("rename", "to"), ("cast", "type"), ("describe", "doc")];
 
 /// The pattern of exactly this table.
 pub(super) fn pattern(dataset: &TableName) -> String {
@@ -60,13 +62,14 @@ impl Draft {
         exception.map_or_else(|| GENERAL_RULES.to_owned(), |index| format!("{EXCEPTIONS}[{index}].schema"))
     }
 
-    /// Where the rules for the columns of `dataset` alone stand. If it has none, it gets those that go for it now.
-    pub fn own_rules_of(&mut self, dataset: &TableName) -> String {
-        self.own_rules_of_all(&[dataset])
+    /// Where the rules for the columns of `dataset` alone stand. If it has none, it gets an exception that changes nothing yet, in
+    /// a form that nodes of `format` read.
+    pub fn own_rules_of(&mut self, dataset: &TableName, format: Format) -> String {
+        self.own_rules_of_all(&[dataset], format)
     }
 
     /// The same for several tables that have the same rules now.
-    pub(super) fn own_rules_of_all(&mut self, datasets: &[&TableName]) -> String {
+    pub(super) fn own_rules_of_all(&mut self, datasets: &[&TableName], format: Format) -> String {
         let place = self.rules_of(datasets[0]);
         let index = place
             .strip_prefix(EXCEPTIONS)
@@ -75,11 +78,16 @@ impl Draft {
         if index.is_some_and(|index| self.datasets_of(index).iter().all(is_named)) {
             return place;
         }
-        let rules = self.at(&place).cloned().unwrap_or(Part::Map(Vec::new()));
-        let own =
-            Part::Map(vec![("datasets".to_owned(), patterns(datasets.iter().copied())), ("schema".to_owned(), rules)]);
+        let mut own = vec![("datasets".to_owned(), patterns(datasets.iter().copied()))];
+        match index.and_then(|index| self.at(&format!("{EXCEPTIONS}[{index}]"))) {
+            Some(Part::Map(wider)) => own.extend(wider.iter().filter(|(key, _)| key != "datasets").cloned()),
+            _ if format < EXTENDS_SINCE => {
+                own.extend(self.at(&place).map(|rules| ("schema".to_owned(), rules.clone())))
+            }
+            _ => own.push(("extends".to_owned(), Part::Value { text: "true".to_owned(), bare: true })),
+        }
         // The first exception that matches goes, so the narrowest stands before the others.
-        self.prepend(EXCEPTIONS, own);
+        self.prepend(EXCEPTIONS, Part::Map(own));
         format!("{EXCEPTIONS}[0].schema")
     }
 
@@ -91,12 +99,6 @@ impl Draft {
         self.put(list, Some(Part::List(std::iter::once(item).chain(others).collect())));
     }
 
-    /// What the rules at `place` are, to compare them with others.
-    #[must_use]
-    pub fn rules(&self, place: &str) -> Self {
-        Self { root: self.at(place).cloned().unwrap_or(Part::Map(Vec::new())) }
-    }
-
     pub(super) fn datasets_of(&self, exception: usize) -> Vec<Glob> {
         let list = format!("{EXCEPTIONS}[{exception}].datasets");
         (0..self.len(&list)).filter_map(|index| self.text(&format!("{list}[{index}]"))?.parse().ok()).collect()
@@ -105,16 +107,14 @@ impl Draft {
     /// What the rules at `place` say of a column.
     #[must_use]
     pub fn wish_of(&self, place: &str, column: &str) -> ColumnWish {
-        let said = |(list, key, value): (&str, &str, &str)| {
-            let list = format!("{place}.{list}");
-            self.rule_about(&list, key, column).and_then(|index| self.text(&format!("{list}[{index}].{value}")))
-        };
+        let said =
+            |(key, value): (&str, &str)| self.text(&format!("{}.{value}", self.rule_in_force(place, key, column)?));
         let [name, data_type, doc] = RULES.map(said);
         ColumnWish {
             name: name.unwrap_or_default().to_owned(),
             data_type: data_type.unwrap_or_default().to_owned(),
             doc: doc.map(str::to_owned),
-            dropped: self.rule_about(&format!("{place}.drop"), "column", column).is_some(),
+            dropped: self.rule_in_force(place, "drop", column).is_some(),
         }
     }
 
@@ -124,80 +124,73 @@ impl Draft {
         let own = |text: &str| Some(Part::said(text)).filter(|_| !text.is_empty() && !dropped);
         let doc = doc.as_ref().filter(|_| !dropped).map(|doc| Part::said(doc));
         let name = own(name).filter(|_| name != column);
-        for ((list, key, value), said) in RULES.into_iter().zip([name, own(data_type), doc]) {
-            self.say(&format!("{place}.{list}"), (key, column), said.map(|said| (value, said)), lenient);
-        }
-        let list = format!("{place}.drop");
-        match (self.rule_about(&list, "column", column), dropped) {
-            (Some(index), false) => self.remove(&format!("{list}[{index}]")),
-            (None, true) if lenient => {
-                self.say(&list, ("column", column), Some(("ifMissing", Part::said("skip"))), false)
-            }
-            (None, true) => self.put(&format!("{list}[{}]", self.len(&list)), Some(Part::said(column))),
+        // The drop comes first: it decides which other rules are inherited.
+        match (self.rule_in_force(place, "drop", column), dropped) {
+            (Some(_), false) => self.remove_rule(place, "drop", column),
+            (None, true) if lenient => drop(self.new_rule(place, "drop", column, lenient)),
+            (None, true) => self.put(&self.next_rule(place, "drop"), Some(Part::said(column))),
             _ => {}
         }
+        for ((key, value), said) in RULES.into_iter().zip([name, own(data_type), doc]) {
+            if said.is_none() {
+                self.remove_rule(place, key, column);
+                continue;
+            }
+            let rule =
+                self.rule_to_edit(place, key, column).unwrap_or_else(|| self.new_rule(place, key, column, lenient));
+            self.put(&format!("{rule}.{value}"), said);
+        }
+        self.inherit_repeated(place, column);
     }
 
     /// The columns that the rules at `place` add.
     #[must_use]
     pub fn additions_of(&self, place: &str) -> Vec<Addition> {
-        let said = |index: usize, key: &str| self.text(&format!("{place}.add[{index}].{key}"));
-        let addition = |index| {
-            let name = said(index, "name").unwrap_or_default().to_owned();
-            let data_type = said(index, "type").unwrap_or_default().to_owned();
-            Addition { was: name.clone(), name, data_type, value: quoted(said(index, "default")) }
+        let general = self.columns_at(GENERAL_RULES, "add");
+        let inherited = general.iter().filter_map(|column| self.inherited_rule(place, "add", column));
+        let own = (0..self.len(&format!("{place}.add"))).map(|index| format!("{place}.add[{index}]"));
+        let addition = |rule: String| {
+            let said = |key: &str| self.text(&format!("{rule}.{key}"));
+            let name = said("name").unwrap_or_default().to_owned();
+            let data_type = said("type").unwrap_or_default().to_owned();
+            Addition { was: name.clone(), name, data_type, value: quoted(said("default")) }
         };
-        (0..self.len(&format!("{place}.add"))).map(addition).collect()
+        inherited.chain(own).map(addition).collect()
     }
 
     /// Makes the rules at `place` add a column, add it otherwise, or no longer. `lenient`: they go for other datasets as well,
     /// which may have it.
     pub fn add(&mut self, place: &str, addition: &Addition, lenient: bool) {
         let Addition { was, name, data_type, value } = addition;
-        let list = format!("{place}.add");
-        let known = self.rule_about(&list, "name", was).filter(|_| !was.is_empty());
         if name.is_empty() {
-            if let Some(index) = known {
-                self.remove(&format!("{list}[{index}]"));
-            }
-            return;
+            return self.remove_rule(place, "add", was);
         }
-        let rule = format!("{list}[{}]", known.unwrap_or(self.len(&list)));
+        let mut known = self.rule_to_edit(place, "add", was);
+        if known.is_none() && lenient && self.inherited_rule(place, "add", name).is_some() {
+            known = self.rule_to_edit(place, "add", name);
+        }
+        let rule = known.clone().unwrap_or_else(|| self.next_rule(place, "add"));
         self.set(&format!("{rule}.name"), name);
         self.set(&format!("{rule}.type"), data_type);
         self.put(&format!("{rule}.default"), unquoted(value));
         if lenient && known.is_none() {
             self.set(&format!("{rule}.ifExists"), "skip");
         }
-    }
-
-    /// Puts a rule about a column into a list, changes the one that is there, or takes it away.
-    fn say(&mut self, list: &str, (key, column): (&str, &str), said: Option<(&str, Part)>, lenient: bool) {
-        let known = self.rule_about(list, key, column);
-        let Some((value, said)) = said else {
-            if let Some(index) = known {
-                self.remove(&format!("{list}[{index}]"));
-            }
-            return;
-        };
-        let rule = format!("{list}[{}]", known.unwrap_or(self.len(list)));
-        if known.is_none() {
-            self.set(&format!("{rule}.{key}"), column);
-            if lenient {
-                self.set(&format!("{rule}.ifMissing"), "skip");
-            }
+        // After a change of its name, the column would be inherited under the old one.
+        if self.inherited_rule(place, "add", was).is_some() {
+            self.remove_rule(place, "add", was);
         }
-        self.put(&format!("{rule}.{value}"), Some(said));
+        self.inherit_repeated(place, name);
     }
 
-    /// The position of the rule about a column, case ignored as everywhere with columns.
-    pub(super) fn rule_about(&self, list: &str, key: &str, column: &str) -> Option<usize> {
-        let named = |index: &usize| {
-            let item = format!("{list}[{index}]");
-            let name = self.text(&format!("{item}.{key}")).or_else(|| self.text(&item));
-            name.is_some_and(|name| name.to_lowercase() == column.to_lowercase())
-        };
-        (0..self.len(list)).find(named)
+    /// Adds a rule that names its column, and returns its path.
+    fn new_rule(&mut self, place: &str, key: &str, column: &str, lenient: bool) -> String {
+        let rule = self.next_rule(place, key);
+        self.set(&format!("{rule}.{}", column_key(key)), column);
+        if lenient {
+            self.set(&format!("{rule}.ifMissing"), "skip");
+        }
+        rule
     }
 }
 
@@ -216,7 +209,7 @@ mod tests {
     fn a_wish_for_one_dataset_leaves_the_others_alone() {
         let mut draft = Draft::read(POLICY).unwrap();
         let (plays, other): (TableName, TableName) = ("db.plays".parse().unwrap(), "db.other".parse().unwrap());
-        let place = draft.own_rules_of(&plays);
+        let place = draft.own_rules_of(&plays, Format::NEWEST);
         assert_eq!(draft.wish_of(&place, "USR"), wish("user_id", "", None, false));
         draft.wish(&place, "usr", &wish("listener", "bigint", Some("who"), false), false);
         draft.wish(&place, "old", &wish("", "", None, false), false);
@@ -226,7 +219,7 @@ mod tests {
         assert_eq!((own.rename[0].to.as_str(), own.cast.len(), own.describe[0].doc.as_str()), ("listener", 1, "who"));
         assert_eq!(own.drop.iter().map(|rule| rule.column.as_str()).collect::<Vec<_>>(), ["debug"]);
         assert_eq!(*general, parse(POLICY).unwrap().spec.schema);
-        assert_eq!(draft.own_rules_of(&plays), place, "a second change finds the rules of the first");
+        assert_eq!(draft.own_rules_of(&plays, Format::NEWEST), place, "a second change finds the rules of the first");
         assert_eq!(draft.len("spec.exceptions"), 1);
         assert_eq!(draft.rules_of(&other), GENERAL_RULES);
     }

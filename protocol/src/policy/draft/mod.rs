@@ -8,6 +8,7 @@ mod change;
 mod change_tests;
 mod choice;
 mod edit;
+mod exceptions;
 mod fields;
 mod mapping;
 mod of_policy;
@@ -47,9 +48,9 @@ enum Part {
 
 /// Keys in the order in which documents have them; others go behind them.
 const ORDER: &str = "\
-apiVersion kind metadata spec connection name owner labels description source target strategy filter clean schema \
-exceptions validate rejects examples follow verify cutover agent approval run datasets include exclude read partitioning sortBy formatVersion fileSize \
-zstdLevel tableProperties add rename drop cast describe compute types in out from to column transform direction nulls type format \
+apiVersion kind metadata spec datasets extends without connection name owner labels description source target strategy filter clean schema \
+exceptions validate rejects examples follow verify cutover agent approval run include exclude read partitioning sortBy formatVersion fileSize \
+zstdLevel tableProperties add rename drop cast describe compute types in out from to rule column transform direction nulls type format \
 default doc key orderBy eachBatch final checks rows sql tolerances onDifference ifExists upsert ifMissing required by count \
 notBySubmitter priority after maxParallel attempts memory every settle rescan maxLag keep newColumns maxDropPercent";
 

@@ -31,11 +31,13 @@ impl Draft {
     pub fn of(policy: &Policy) -> Result<Self, serde_json::Error> {
         let mut document = serde_json::to_value(policy)?;
         let blank = serde_json::to_value(<Policy as crate::policy::yaml::decode::Decode>::blank())?;
+        let inherited = serde_json::json!({ "types": policy.spec.schema.types });
         for section in SECTIONS {
             without(&mut document["spec"][section], &blank["spec"][section]);
         }
         for exception in document["spec"]["exceptions"].as_array_mut().into_iter().flatten() {
-            without(&mut exception["schema"], &blank["spec"]["schema"]);
+            let usual = if exception["extends"] == true { &inherited } else { &blank["spec"]["schema"] };
+            without(&mut exception["schema"], usual);
         }
         Ok(Self { root: part(&document, false).unwrap_or(Part::Map(Vec::new())) })
     }

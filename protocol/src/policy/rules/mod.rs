@@ -4,6 +4,7 @@
 //! All rules name the source's columns as they are in the source, so their order in a document means nothing.
 
 mod default_value;
+pub(crate) mod exception;
 mod forms;
 pub(crate) mod projection;
 mod types;
@@ -11,7 +12,6 @@ mod types;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Glob;
 use super::error::PolicyCode;
 use super::yaml::decode::{Decode, Decoder};
 use super::yaml::names;
@@ -21,6 +21,7 @@ use crate::expr::Expression;
 use crate::types::DataType;
 use crate::wire::Format;
 pub use default_value::{DefaultValue, MAX_DEFAULT_CHARS};
+pub use exception::{Exception, LostMask, OmittedRule};
 pub use forms::{FieldForm, RuleForm, rule_forms};
 pub use mask::MaskWith;
 use projection::{NotLowered, Projection};
@@ -52,6 +53,14 @@ macro_rules! schema_rules {
                     ListedRule { key: stringify!($key), kind: &$key::KIND, index, rule }
                 }));)+
                 all
+            }
+
+            /// The rules of an exception that extends these. A rule takes the position of the one that it replaces.
+            fn extended_by(&self, exception: &Exception) -> Self {
+                Self {
+                    $($key: exception.extend(stringify!($key), &self.$key, &exception.schema.$key),)+
+                    types: exception.schema.types.clone(),
+                }
             }
         }
 
@@ -218,18 +227,6 @@ super::yaml::keys::keys! {
     }
 }
 
-/// Datasets whose columns have rules of their own.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Exception {
-    /// The datasets: those that match at least one of these patterns.
-    #[schemars(length(min = 1))]
-    pub datasets: Vec<Glob>,
-    /// Their rules about columns, which replace all of `spec.schema`.
-    #[serde(default)]
-    pub schema: SchemaRules,
-}
-
 choice! {
     /** What to do when a dataset lacks a column that a rule names. */
     IfMissing {
@@ -266,17 +263,4 @@ fn target_type(node: &Node, decoder: &mut Decoder<'_>) -> DataType {
 
 fn prose(node: &Node, decoder: &mut Decoder<'_>) -> String {
     decoder.parse(node, PolicyCode::PolicyOutOfRange, names::prose).unwrap_or_default()
-}
-
-impl Decode for Exception {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.object(node, |fields| Self {
-            datasets: fields.some("datasets"),
-            schema: fields.or("schema", SchemaRules::default()),
-        })
-    }
-
-    fn blank() -> Self {
-        Self { datasets: Vec::new(), schema: SchemaRules::default() }
-    }
 }

@@ -1,6 +1,7 @@
 //! Whole documents: what they mean, what is wrong with them, what survives.
 
 mod broken;
+mod exceptions;
 mod meaning;
 mod mutations;
 mod shipped;

@@ -2,6 +2,7 @@
 
 mod changing;
 mod computing;
+mod disclosing;
 mod masking;
 mod merging;
 

@@ -14,8 +14,9 @@ import type { Caller } from './People';
 /** Plans, and refusals, that a preview shows. */
 const SHOWN = 100;
 
-type Line = { dataset?: PlannedDataset; failed?: Problem; end?: PlanTotals };
-type Plans = Pick<PolicyPreview, 'plans' | 'refusals' | 'totals'>;
+type Selected = Pick<ApplyAnswer, 'warnings' | 'published'>;
+type Line = { selected?: Selected; dataset?: PlannedDataset; failed?: Problem; end?: PlanTotals };
+type Plans = Pick<PolicyPreview, 'plans' | 'refusals' | 'warnings' | 'totals'>;
 
 /** The name of a policy, and whether one of that name exists. An invalid document has an empty name. */
 export async function identifyPolicy(call: Caller, body: string): Promise<Pick<PolicyPreview, 'policy' | 'replaces'>> {
@@ -38,10 +39,17 @@ export function applyPolicy(call: Caller, body: string, reason?: string): Promis
   return call({ path: withQuery('/v1/policies', { reason }), body });
 }
 
+function warningsOf({ warnings = [], published = [] }: Selected): string[] {
+  const ofTables = published.slice(0, SHOWN).flatMap(table => table.warnings.map(one => `${table.dataset}: ${one}`));
+  const more = published.length > SHOWN ? [`${published.length - SHOWN} more published tables have warnings`] : [];
+  return [...new Set([...warnings, ...ofTables, ...more])];
+}
+
 async function readPlans(input: Readable): Promise<Plans> {
-  const shown: Omit<Plans, 'totals'> = { plans: [], refusals: [] };
+  const shown: Omit<Plans, 'totals'> = { plans: [], refusals: [], warnings: [] };
   for await (const text of createInterface({ input })) {
-    const { dataset, failed, end }: Line = JSON.parse(text);
+    const { selected, dataset, failed, end }: Line = JSON.parse(text);
+    if (selected) shown.warnings = warningsOf(selected);
     if (end) return { ...shown, totals: end };
     if (failed)
       throw new SkeinError({

@@ -44,7 +44,7 @@ export function DatasetCard(): JSX.Element {
                   ),
                   Phase: <PhaseLabel phase={row.phase} />,
                   Error: row.problem,
-                  Lag: row.follow?.summary,
+                  Lag: row.follow?.summary ?? row.oldRules,
                   Progress: <Progress row={row} />,
                 }}
               />

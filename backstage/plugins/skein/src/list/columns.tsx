@@ -28,9 +28,9 @@ export function columns(root: string): ColumnConfig<MigrationRow>[] {
       cell: row => (
         <Cell>
           <PhaseLabel phase={row.phase} />
-          {(row.problem || row.follow) && (
+          {(row.problem || row.follow || row.oldRules) && (
             <Text as="div" variant="body-small" color="secondary">
-              {row.problem ?? row.follow?.summary}
+              {row.problem ?? row.follow?.summary ?? row.oldRules}
             </Text>
           )}
         </Cell>

@@ -4,7 +4,7 @@ import { type MigrationDetail, type Phase, withQuery } from '@skein/backstage-pl
 import { bytes, duration, number, time } from '../parts/format';
 import { Facts } from '../parts/layout';
 import { lookOf, PhaseLabel, Progress } from '../parts/phases';
-import { ProblemAlert } from '../parts/problems';
+import { ProblemAlert, Warnings } from '../parts/problems';
 import styles from '../parts/styles.module.css';
 import { rootRouteRef } from '../routes';
 
@@ -21,6 +21,7 @@ export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
   const { row, waitsFor, pace, problem, emptyUntil } = detail;
   return (
     <>
+      <Warnings warnings={row.warnings} />
       <div className={styles.wrap} role="status" aria-label="Phase">
         <PhaseLabel phase={row.phase} />
         {waitsFor && <Text color="secondary">Waits for {waitsFor}</Text>}

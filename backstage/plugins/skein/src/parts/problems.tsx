@@ -4,6 +4,17 @@ import type { ReactNode } from 'react';
 import type { Loaded } from '../api/hooks';
 import { sentence } from './format';
 
+/** Warnings that must be read before anything else. */
+export function Warnings({ warnings = [] }: { warnings?: string[] }): JSX.Element {
+  return (
+    <>
+      {warnings.map(warning => (
+        <Alert key={warning} icon status="warning" title="Warning" description={warning} />
+      ))}
+    </>
+  );
+}
+
 /** What stopped a migration. */
 export function ProblemAlert({ problem, title }: { problem: Problem; title?: string }): JSX.Element {
   return (

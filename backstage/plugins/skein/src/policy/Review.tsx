@@ -16,7 +16,7 @@ import { useWrite } from '../api/hooks';
 import { bytes, number } from '../parts/format';
 import { Section } from '../parts/layout';
 import { PlanView } from '../parts/PlanView';
-import { ProblemAlert, RequestAlert } from '../parts/problems';
+import { ProblemAlert, RequestAlert, Warnings } from '../parts/problems';
 import { SampleRows } from '../parts/SampleRows';
 import styles from '../parts/styles.module.css';
 import { rootRouteRef } from '../routes';
@@ -63,6 +63,7 @@ export function Review({ policy, missing }: { policy: string; missing: string[] 
       <RequestAlert problem={plan.problem} />
       {preview && (
         <>
+          <Warnings warnings={preview.warnings} />
           <Plans preview={preview} />
           <div className={styles.fields}>
             <TextField label="Reason" secondaryLabel="for the audit log" value={reason} onChange={setReason} />
@@ -79,9 +80,9 @@ export function Review({ policy, missing }: { policy: string; missing: string[] 
   );
 }
 
-function summaryOf({ totals, plans, refusals }: PolicyPreview): string {
+function summaryOf({ totals, plans, refusals, warnings }: PolicyPreview): string {
   const [kept, hidden] = [
-    totals.settled + totals.unchanged,
+    (warnings.length > 0 ? 0 : totals.settled) + totals.unchanged,
     totals.ready + totals.refused - plans.length - refusals.length,
   ];
   return [

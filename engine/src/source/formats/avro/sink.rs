@@ -325,7 +325,7 @@ fn micros(value: i64, unit: Unit) -> Result<i64, DecodeFailure> {
         Unit::Nanos => Ok(value.div_euclid(1_000)),
         Unit::Millis => value
             .checked_mul(1_000)
-            .ok_or_else(|| DecodeFailure::Value(format!("{value} milliseconds do not fit into microseconds"))),
+            .ok_or_else(|| DecodeFailure::Value("a time's milliseconds do not fit into microseconds".to_owned())),
     }
 }
 

@@ -22,14 +22,14 @@ use super::migration::{Subject, changes, whole};
 use crate::parts::back;
 use crate::parts::form::return_key_sends_nothing;
 use crate::parts::notice::Notice;
-use crate::parts::page::{ErrorPage, encoded, inside, time};
+use crate::parts::page::{ErrorPage, encoded, inside, time, warnings};
 use crate::{Page, Visitor, place};
 pub(crate) use decide::decide;
 use decide::{hash_of, items, next_plan};
-use skein_node::api::Api;
 use skein_node::api::error::ApiError;
 use skein_node::api::handlers::migrations::approvals::{self, waiting};
 use skein_node::api::request::extract::Params;
+use skein_node::api::{Api, drift};
 
 /// Where the page stands in the navigation.
 pub(crate) const AT: &str = place::APPROVALS;
@@ -44,6 +44,8 @@ struct Group {
     team: String,
     submitted_by: String,
     rule: Approval,
+    /// The masks that its exceptions drop, also for tables beyond the page.
+    lost_masks: Vec<String>,
     rows: Vec<ApprovalRow>,
     count: usize,
     bytes: u64,
@@ -76,6 +78,11 @@ pub(crate) async fn list(
                     team: waiting.record.policy.owner.clone(),
                     submitted_by: waiting.record.applied_by.clone(),
                     rule: waiting.rule,
+                    lost_masks: api
+                        .core
+                        .parsed_policy(waiting.record)
+                        .map(|one| one.spec.mask_warnings())
+                        .unwrap_or_default(),
                     count: waiting.plans.len(),
                     bytes: waiting
                         .plans
@@ -90,7 +97,12 @@ pub(crate) async fn list(
             })
             .collect::<Vec<Group>>())
     });
-    let groups = groups.map_err(|error: ApiError| ErrorPage::new(&visitor, error))?;
+    let mut groups = groups.map_err(|error: ApiError| ErrorPage::new(&visitor, error))?;
+    for group in &mut groups {
+        for waiting in &mut group.rows {
+            drift::annotate(&api.core, &mut waiting.row).await;
+        }
+    }
     let count: usize = groups.iter().map(|group| group.count).sum();
     let content = html! {
         (choice(&filter, decides, mine))
@@ -151,6 +163,7 @@ fn card(visitor: &Visitor, group: &Group, mine: bool, here: &str) -> Markup {
     html! {
         section.card.waiting aria-label={ "Policy " (policy) } {
             h2 { a href={ "/console/policies/" (encoded(&policy.0)) } { (policy) } }
+            (warnings(&group.lost_masks))
             p {
                 (all) @if *count == 1 { " plan" } @else { " plans" } ", " (shown::bytes(group.bytes)) ". "
                 @if *first == *count { "None of these datasets had a plan approved before." }
@@ -184,7 +197,7 @@ fn line(waiting: &ApprovalRow, mine: bool, ticked: bool) -> Markup {
     html! { tr {
         @if mine { td.tick { input type="checkbox" name="chosen" value={ (row.id) ":" (plan) } checked[ticked] aria-label={ "Tick " (row.dataset) }; } }
         th scope="row" { a href={ (AT) "/" (row.id) } { (row.dataset) } @if row.target != row.dataset { br; small { "to " (row.target) } } }
-        td.wrap data-label="What is new" { @if let Some(question) = question(waiting) { (question) } @else if waiting.approved_before.is_some() { "changed since an approval" } @else { "the first plan" } }
+        td.wrap data-label="What is new" { (warnings(&row.warnings)) @if let Some(question) = question(waiting) { (question) } @else if waiting.approved_before.is_some() { "changed since an approval" } @else { "the first plan" } }
         td data-label="Strategy" { @if let Some(strategy) = &row.strategy { (strategy) } }
         td.number data-label="Rows" { @match row.rows_planned { Some(rows) => { (shown::number(rows)) } None => { "unknown" } } }
         td.number data-label="Size" { (shown::bytes(row.bytes)) }
@@ -226,7 +239,7 @@ pub(crate) async fn review(
     Path(name): Path<String>,
 ) -> Page {
     let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let Subject { detail, waiting } = Subject::find(&api, &visitor, &name).map_err(oops)?;
+    let Subject { detail, waiting } = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
     let row = &detail.row;
     // Whoever has just decided about this plan goes on with the next one.
     let next = Notice::pending().map(|_| next_plan(&api, &visitor, row.policy.clone())).transpose().map_err(oops)?;
@@ -248,6 +261,7 @@ pub(crate) async fn review(
     let content = html! {
         (next)
         section.card aria-label="Decide" {
+            (warnings(&row.warnings))
             p { "Plan " code { (present.short()) } " of policy " a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } ", applied by " (waiting.submitted_by) "." }
             @if let Some(question) = question(&waiting) { p.notice { "It is a round of a published table: " (question) "." } }
             p { "Approvals: " (given(&waiting)) }

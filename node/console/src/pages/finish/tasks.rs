@@ -59,7 +59,7 @@ pub(crate) async fn roll_back(
     let fields = Fields::read(&body).map_err(oops)?;
     fields.only(&["csrf", "partitions", "remove", "round", "seen", "reason", CONFIRMED]).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
-    let row = Subject::find(&api, &visitor, &name).map_err(oops)?.detail.row;
+    let row = Subject::find(&api, &visitor, &name).await.map_err(oops)?.detail.row;
     let number = |name: &str| match fields.one(name) {
         "" => Ok(None),
         text => text.parse().map(Some).map_err(|_| oops(invalid(format!("{text:?} is not a number")))),

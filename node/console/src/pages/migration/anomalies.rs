@@ -24,7 +24,7 @@ pub(crate) async fn anomalies(
     Path(name): Path<String>,
 ) -> Page {
     let oops = |error| ErrorPage::new(&visitor, error);
-    let subject = Subject::find(&api, &visitor, &name).map_err(oops)?;
+    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
     let (row, found) = (&subject.detail.row, handlers::of_table(&api, &visitor.caller, &name).await.map_err(oops)?);
     let content = html! {
         @if found.causes.is_empty() || !visitor.may_in(&row.team, Permission::Operate) { (findings(&found, false)) } @else {
@@ -51,12 +51,12 @@ pub(crate) async fn expect(
     let fields = Fields::read(&body).map_err(oops)?;
     fields.only(&["csrf", "expect", "unexpect", "reason"]).map_err(oops)?;
     check_form(&visitor, fields.one("csrf"))?;
-    let (row, expected) = (Subject::find(&api, &visitor, &name).map_err(oops)?.detail.row, fields.has("expect"));
+    let (row, expected) = (Subject::find(&api, &visitor, &name).await.map_err(oops)?.detail.row, fields.has("expect"));
     let partitions = fields.all(if expected { "expect" } else { "unexpect" }).map(str::to_owned).collect();
     let request = ExpectRequest { partitions, expected, reason: fields.one("reason").to_owned() };
     handlers::expect(&api, &visitor.caller, &name, request).await.map_err(oops)?;
     // A table that goes on is validated again, and has no findings meanwhile. Its overview shows the progress.
-    let goes_on = Subject::find(&api, &visitor, &name).map_err(oops)?.detail.row.phase != row.phase;
+    let goes_on = Subject::find(&api, &visitor, &name).await.map_err(oops)?.detail.row.phase != row.phase;
     Ok(Redirect::to(&format!("{AT}/{}{}", row.id, if goes_on { "" } else { "/anomalies" })))
 }
 

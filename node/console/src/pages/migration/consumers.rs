@@ -19,7 +19,7 @@ pub(crate) async fn consumers(
     Path(name): Path<String>,
 ) -> Page {
     let oops = |error| ErrorPage::new(&visitor, error);
-    let subject = Subject::find(&api, &visitor, &name).map_err(oops)?;
+    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
     let repositories = handlers::of_table(&api, &visitor.caller, &name).map_err(oops)?;
     let content = html! {
         @if repositories.is_empty() {

@@ -26,7 +26,7 @@ pub(crate) async fn report(
     Path(name): Path<String>,
 ) -> Page {
     let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let subject = Subject::find(&api, &visitor, &name).map_err(oops)?;
+    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
     let migration = api.core.ledger.read(|state| state.migration(subject.detail.row.id).cloned());
     let migration = migration.ok_or_else(|| oops(migrations::none(&name)))?;
     let report = report::report(&api.core, &migration).await.map_err(|error| oops(error.into()))?;

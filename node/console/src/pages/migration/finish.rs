@@ -23,7 +23,7 @@ pub(crate) async fn verification(
     Path(name): Path<String>,
 ) -> Page {
     let oops = |error| ErrorPage::new(&visitor, error);
-    let subject = Subject::find(&api, &visitor, &name).map_err(oops)?;
+    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
     let (row, report) = (&subject.detail.row, tasks::verification(&api, &visitor.caller, &name).await.map_err(oops)?);
     let is_free = row.follow.as_ref().is_none_or(|follow| follow.handover.is_none() && follow.task.is_none());
     let content = html! {
@@ -79,7 +79,7 @@ pub(crate) async fn retirement(
     Path(name): Path<String>,
 ) -> Page {
     let oops = |error| ErrorPage::new(&visitor, error);
-    let subject = Subject::find(&api, &visitor, &name).map_err(oops)?;
+    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
     let source = tasks::retirement(&api, &visitor.caller, &name).await.map_err(oops)?;
     let content = html! {
         p {

@@ -20,7 +20,7 @@ pub(crate) async fn log(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let subject = Subject::find(&api, &visitor, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
+    let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| ErrorPage::new(&visitor, error))?;
     let id = subject.detail.row.id;
     let log = fleet::log_of(&api.core, id, DEFAULT_LOG_LINES).await;
     let names = NodeNames::read(&api);

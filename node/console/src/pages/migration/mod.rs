@@ -63,8 +63,8 @@ pub(crate) struct Subject {
 
 impl Subject {
     /// The migration that is called `name`, if the visitor sees it.
-    pub(crate) fn find(api: &Api, visitor: &Visitor, name: &str) -> Result<Self, ApiError> {
-        let detail = migrations::detail(api, &visitor.caller.rights, name)?;
+    pub(crate) async fn find(api: &Api, visitor: &Visitor, name: &str) -> Result<Self, ApiError> {
+        let detail = migrations::detail(api, &visitor.caller.rights, name).await?;
         let waiting = api.core.ledger.read(|state| approvals::one(state, &visitor.caller, detail.row.id))?;
         Ok(Self { detail, waiting })
     }
@@ -104,7 +104,7 @@ pub(crate) async fn show(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let subject = Subject::find(&api, &visitor, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
+    let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| ErrorPage::new(&visitor, error))?;
     let (detail, now) = (&subject.detail, api.core.env.clock.wall_millis());
     let names = NodeNames::read(&api);
     let content = html! {

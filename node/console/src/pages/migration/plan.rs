@@ -14,9 +14,9 @@ use super::{Subject, schema};
 use crate::parts::highlight;
 use crate::parts::page::{ErrorPage, explained, facts};
 use crate::{Page, Visitor};
-use skein_node::api::Api;
 use skein_node::api::error::ApiError;
 use skein_node::api::handlers::migrations::{self, approvals, documents};
+use skein_node::api::{Api, drift};
 
 /// Changed partitions that a page names.
 const NAMED_PARTITIONS: usize = 100;
@@ -27,10 +27,10 @@ pub(crate) async fn plan(
     Path(name): Path<String>,
 ) -> Page {
     let oops = |error: ApiError| ErrorPage::new(&visitor, error);
-    let subject = Subject::find(&api, &visitor, &name).map_err(oops)?;
+    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
     let (plan, refusal) = documents(&api, &visitor.caller.rights, &name).map_err(oops)?;
     let planned = match (plan, refusal) {
-        (Some(hash), _) => api.core.document::<Plan>("the plan", hash).await.map(|plan| Planned::Ready(Box::new(plan))),
+        (Some(hash), _) => drift::plan_in_force(&api.core, hash).await.map(|plan| Planned::Ready(Box::new(plan))),
         (None, Some(hash)) => api.core.document::<Refusal>("the refusal", hash).await.map(Planned::Refused),
         (None, None) => {
             let none = html! { p.empty { "There is no plan yet: the source is inspected first." } };

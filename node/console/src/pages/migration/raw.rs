@@ -27,7 +27,7 @@ pub(crate) async fn json(
     Extension(visitor): Extension<Visitor>,
     Path(name): Path<String>,
 ) -> Page {
-    let subject = Subject::find(&api, &visitor, &name).map_err(|error| ErrorPage::new(&visitor, error))?;
+    let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| ErrorPage::new(&visitor, error))?;
     let row = &subject.detail.row;
     let text = pretty(&subject.detail).map_err(|error| ErrorPage::new(&visitor, error))?;
     let shown = &text[..text.floor_char_boundary(SHOWN_BYTES)];

@@ -21,7 +21,7 @@ pub(crate) async fn rounds(
     Path(name): Path<String>,
 ) -> Page {
     let oops = |error| ErrorPage::new(&visitor, error);
-    let subject = Subject::find(&api, &visitor, &name).map_err(oops)?;
+    let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
     let rounds = newest(&api, &visitor.caller.rights, &name, usize::MAX).await.map_err(oops)?;
     let row = &subject.detail.row;
     let may_undo = visitor.may_in(&row.team, Permission::Operate)

@@ -24,11 +24,11 @@ use crate::parts::form::return_key_sends_nothing;
 use crate::parts::nodes::NodeNames;
 use crate::parts::page::{ErrorPage, badge, code, counted, encoded, inside, time};
 use crate::{Page, Visitor};
-use skein_node::api::Api;
 use skein_node::api::handlers::views;
 use skein_node::api::lists::listing::Wanted;
 use skein_node::api::request::extract::Params;
 use skein_node::api::rows::migration_row;
+use skein_node::api::{Api, drift};
 
 /// Migrations on a page of the console: a few screens.
 const ON_A_PAGE: u32 = 50;
@@ -50,8 +50,11 @@ pub(crate) async fn list(
     let oops = |error| ErrorPage::new(&visitor, error);
     let filter = Filter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
     let wanted = Wanted::new(filter.clone(), &visitor.caller.rights).map_err(oops)?;
-    let (rows, facets) =
+    let (mut rows, facets) =
         wanted.page_with_facets(&api, |state, migration| line(&api, state, migration)).map_err(oops)?;
+    for line in &mut rows.items {
+        drift::annotate(&api.core, &mut line.row).await;
+    }
     let names = NodeNames::read(&api);
     // Where one policy is asked for, the others may change as they like.
     let policy = match split_values(filter.of(FacetName::Policy).unwrap_or_default()).as_slice() {
@@ -160,7 +163,7 @@ fn row(line: &Line, chooses: bool) -> Markup {
             td.phase title=[from] { (badge(row.phase)) }
             td.why title=[why] { @if let Some(problem) = row.problem { (code(problem)) @if let Some(why) = why { " " small { (why) } } } @else if let Some(follow) = &row.follow {
                 @if let Some(problem) = &follow.problem { (code(problem.code)) " " } small { (follow.question.as_ref().unwrap_or(&follow.summary)) }
-            } }
+            } @else if let Some(old_rules) = &row.old_rules { small { (old_rules) } } }
             td.batches data-label="Batches" { @if row.batches > 0 {
                 progress value=(row.batches_done) max=(row.batches) aria-hidden="true" {} (row.batches_done) "/" (row.batches)
             } }

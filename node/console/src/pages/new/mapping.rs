@@ -14,16 +14,18 @@ use skein_protocol::access::Permission;
 use skein_protocol::data_plane::InspectRequest;
 use skein_protocol::ids::{Generation, MigrationId, TableName};
 use skein_protocol::inspection::Inspection;
+use skein_protocol::ledger::fold::Fold;
 use skein_protocol::ledger::{Migration, Phase, State as LedgerState};
 use skein_protocol::policy::{Addition, ColumnWish, Draft, GENERAL_RULES};
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::shown;
+use skein_protocol::wire::Format;
 
 use super::preview;
 use super::sheet::Sheet;
 use crate::parts::form::{Fields, invalid};
 use crate::parts::highlight;
-use crate::parts::page::{ErrorPage, explained, inside};
+use crate::parts::page::{ErrorPage, explained, inside, warnings};
 use crate::session::check_form;
 use crate::{Page, Visitor};
 use skein_node::api::Api;
@@ -83,14 +85,16 @@ impl Subject {
     }
 
     /// The document with what the form wishes.
-    fn changed(&self, form: &Form) -> Result<String, ApiError> {
+    fn changed(&self, form: &Form, format: Format) -> Result<String, ApiError> {
         let mut draft = Draft::read(&self.text).map_err(ApiError::policy)?;
         let dataset = &self.migration.dataset;
-        let places = match form.alone {
-            true => vec![draft.own_rules_of(dataset)],
-            // A dataset with rules of its own follows the general ones only if it is told to.
-            false => BTreeSet::from([GENERAL_RULES.to_owned(), draft.rules_of(dataset)]).into_iter().collect(),
-        };
+        let own = if form.alone { draft.own_rules_of(dataset, format) } else { draft.rules_of(dataset) };
+        let mut places = vec![own];
+        if !form.alone && places[0] != GENERAL_RULES {
+            // An exception gets the change too, unless it inherits it.
+            places.insert(0, GENERAL_RULES.to_owned());
+        }
+        let unedited = draft.clone();
         let columns = self.inspection.columns.iter().zip(self.wishes()).zip(&form.wishes);
         let wishes: Vec<_> =
             columns.filter(|((_, now), wish)| now != *wish).map(|((column, _), wish)| (column, wish)).collect();
@@ -104,8 +108,7 @@ impl Subject {
         }
         let before = Draft::read(&self.text).map_err(ApiError::policy)?;
         // Rules of its own that are those of all are no change.
-        let same = draft.rules(&draft.rules_of(dataset)) == before.rules(&before.rules_of(dataset));
-        Ok(if same { before.write() } else { draft.write() })
+        Ok(if draft == unedited { before.write() } else { draft.write() })
     }
 }
 
@@ -177,7 +180,7 @@ pub(crate) async fn change(
     check_form(&visitor, fields.one("csrf"))?;
     let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
     let form = Form::read(&fields, &subject).map_err(oops)?;
-    let sheet = Sheet::new(subject.changed(&form).map_err(oops)?);
+    let sheet = Sheet::new(subject.changed(&form, api.core.ledger.read(Fold::format)).map_err(oops)?);
     let seen = fields.one("generation") == subject.generation.to_string();
     let outcome = match &sheet.policy {
         Some(policy) if fields.one("go") == "apply" && seen => {
@@ -199,7 +202,8 @@ pub(crate) async fn change(
             match Planning::of(&api.core, &visitor.caller, policy.clone()).await {
                 Ok(planning) => {
                     let plan = preview::plan_of(&planning, &subject.migration.dataset.to_string()).await;
-                    (others(&api, &subject.migration, &planning), plan.unwrap_or_else(explain))
+                    let published = preview::published_warnings(&planning).await;
+                    (others(&api, &subject.migration, &planning, &published), plan.unwrap_or_else(explain))
                 }
                 Err(error) => (html! {}, explain(error)),
             }
@@ -282,7 +286,7 @@ fn newest(state: &LedgerState, migration: &Migration) -> MigrationId {
 }
 
 /// What becomes of the policy's other tables.
-fn others(api: &Api, migration: &Migration, planning: &Planning) -> Markup {
+fn others(api: &Api, migration: &Migration, planning: &Planning, published: &[String]) -> Markup {
     let anew: BTreeSet<&TableName> =
         planning.open.iter().map(|(dataset, _)| dataset).filter(|dataset| **dataset != migration.dataset).collect();
     let works = api.core.ledger.read(|state| {
@@ -290,7 +294,9 @@ fn others(api: &Api, migration: &Migration, planning: &Planning) -> Markup {
         works.filter(|one| one.policy == migration.policy && anew.contains(&one.dataset)).count()
     });
     html! {
-        @if anew.is_empty() { p { "The policy's other tables stay as they are." } } @else {
+        (warnings(published))
+        @if anew.is_empty() && published.is_empty() { p { "The policy's other tables stay as they are." } }
+        @if !anew.is_empty() {
             p { (shown::number(anew.len() as u64)) " other tables of the policy are also planned again, and need new approvals"
                 @if works > 0 { "; " (shown::number(works as u64)) " of them are running and will restart" } "." }
         }

@@ -21,7 +21,7 @@ use crate::Visitor;
 use crate::pages::approvals::who_approves;
 use crate::pages::migration;
 use crate::parts::form::Fields;
-use crate::parts::page::{explained, facts};
+use crate::parts::page::{explained, facts, warnings};
 use skein_node::api::Api;
 use skein_node::api::error::ApiError;
 use skein_node::api::handlers::plans::{Planning, add};
@@ -51,6 +51,8 @@ pub(super) struct Found {
     totals: PlanTotals,
     problems: Vec<Kind>,
     lines: Vec<Line>,
+    #[serde(default)]
+    warnings: Vec<String>,
 }
 
 /// Datasets that are refused for the same reason.
@@ -129,6 +131,9 @@ pub(super) async fn advance(
 ) -> Result<Found, ApiError> {
     let planning = Planning::of(&api.core, &visitor.caller, policy.clone()).await?;
     let mut found = Found::of(fields, Hash256::of(sheet.text.as_bytes()));
+    if found.last.is_none() {
+        found.warnings = [policy.spec.warnings(), published_warnings(&planning).await].concat();
+    }
     found.open = u32::try_from(planning.open.len()).unwrap_or(u32::MAX);
     (found.totals.settled, found.totals.unchanged) = (planning.settled, planning.unchanged);
     let left = planning.open.iter().filter(|(dataset, _)| found.last.as_ref().is_none_or(|last| dataset > last));
@@ -143,6 +148,19 @@ pub(super) async fn advance(
         }
     }
     Ok(found)
+}
+
+/// What the policy means for its first published tables.
+pub(super) async fn published_warnings(planning: &Planning) -> Vec<String> {
+    let published = planning.published().await;
+    let mut all = Vec::new();
+    for table in published.iter().take(SHOWN) {
+        all.extend(table.warnings.iter().map(|warning| format!("{}: {warning}", table.dataset)));
+    }
+    if published.len() > SHOWN {
+        all.push(format!("{} more published tables have warnings, which `skein plan` lists", published.len() - SHOWN));
+    }
+    all
 }
 
 /// Sample rows of one dataset; of the first without a name.
@@ -185,6 +203,7 @@ pub(super) fn progress(found: &Found, slots: u32) -> Markup {
     let time = totals.seconds / u64::from(slots.max(1));
     html! {
         input type="hidden" name="found" value=(serde_json::to_string(found).unwrap_or_default());
+        (warnings(&found.warnings))
         p role="status" {
             @if found.is_whole() && found.open == 1 { "The table is planned." }
             @else if found.is_whole() { "All " (number(found.open)) " tables are planned." } @else {

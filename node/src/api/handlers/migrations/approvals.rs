@@ -20,7 +20,6 @@ use skein_protocol::policy::Approval;
 use skein_protocol::problem::{Code, Problem};
 
 use super::actions::check_decision;
-use crate::api::Api;
 use crate::api::error::ApiError;
 use crate::api::handlers::migrations;
 use crate::api::lists::in_phase::InPhase;
@@ -28,6 +27,7 @@ use crate::api::request::auth::Caller;
 use crate::api::request::extract::Params;
 use crate::api::request::paging;
 use crate::api::rows::migration_row;
+use crate::api::{Api, drift};
 use crate::core::Core;
 
 /// What refusals are about.
@@ -113,7 +113,7 @@ pub(crate) async fn list(
 ) -> Result<Json<Page<ApprovalRow>>, ApiError> {
     let limit = paging::limit(filter.limit)?;
     let after = paging::place(filter.cursor.as_deref(), place)?;
-    api.core.ledger.read(|state| {
+    let mut page = api.core.ledger.read(|state| {
         let all = waiting(state, &caller, &filter)?;
         let total = all.iter().map(|waiting| waiting.plans.len() as u64).sum();
         let plans = all.iter().flat_map(|waiting| waiting.plans.iter().map(move |plan| (waiting, plan)));
@@ -124,8 +124,12 @@ pub(crate) async fn list(
         let more = rest.next().is_some();
         let last = items.last().filter(|_| more).map(|last| &last.row);
         let next = last.map(|last| paging::cursor(&format!("{}\n{}", last.policy, last.dataset)));
-        Ok(Json(Page { items, total, next }))
-    })
+        Ok::<_, ApiError>(Page { items, total, next })
+    })?;
+    for waiting in &mut page.items {
+        drift::annotate(&api.core, &mut waiting.row).await;
+    }
+    Ok(Json(page))
 }
 
 fn place(plain: &str) -> Option<(PolicyName, TableName)> {
@@ -171,7 +175,12 @@ pub(crate) async fn show(
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
 ) -> Result<Json<Option<ApprovalRow>>, ApiError> {
-    api.core.ledger.read(|state| Ok(Json(one(state, &caller, migrations::find(state, &caller.rights, &name)?)?)))
+    let id = api.core.ledger.read(|state| migrations::find(state, &caller.rights, &name))?;
+    let mut waiting = api.core.ledger.read(|state| one(state, &caller, id))?;
+    if let Some(waiting) = &mut waiting {
+        drift::annotate(&api.core, &mut waiting.row).await;
+    }
+    Ok(Json(waiting))
 }
 
 pub(crate) async fn compare(

@@ -23,10 +23,9 @@ use skein_protocol::api::{Facets, Filter, MigrationDetail, MigrationRow, Page, P
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{MigrationId, TableName};
 use skein_protocol::ledger::{Migration, Phase, State as LedgerState};
-use skein_protocol::plan::{Plan, Planned, Refusal};
+use skein_protocol::plan::{Planned, Refusal};
 
 use super::plans::shown;
-use crate::api::Api;
 use crate::api::error::ApiError;
 use crate::api::lists::listing::Wanted;
 use crate::api::report::report;
@@ -34,15 +33,19 @@ use crate::api::request::auth::Caller;
 use crate::api::request::extract::Params;
 use crate::api::request::visibility::sees;
 use crate::api::rows::{migration_detail, migration_row};
+use crate::api::{Api, drift};
 
 pub(crate) async fn list(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
     Params(filter): Params<Filter>,
 ) -> Result<Json<Page<MigrationRow>>, ApiError> {
-    Wanted::new(filter, &caller.rights)?
-        .page(&api, |state, migration| api.core.poll_times.refresh(migration_row(state, migration)))
-        .map(Json)
+    let mut page = Wanted::new(filter, &caller.rights)?
+        .page(&api, |state, migration| api.core.poll_times.refresh(migration_row(state, migration)))?;
+    for row in &mut page.items {
+        drift::annotate(&api.core, row).await;
+    }
+    Ok(Json(page))
 }
 
 /// How many there are of each kind.
@@ -59,17 +62,19 @@ pub async fn show(
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
 ) -> Result<Json<MigrationDetail>, ApiError> {
-    Ok(Json(detail(&api, &caller.rights, &name)?))
+    Ok(Json(detail(&api, &caller.rights, &name).await?))
 }
 
 /// One migration, if it is seen.
-pub fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationDetail, ApiError> {
+pub async fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationDetail, ApiError> {
     let now = api.core.env.clock.wall_millis();
-    api.core.ledger.read(|state| {
+    let mut detail = api.core.ledger.read(|state| {
         let id = find(state, rights, name)?;
         let detail = migration_detail(state, state.migration(id).ok_or_else(|| none(name))?, now);
-        Ok(MigrationDetail { row: api.core.poll_times.refresh(detail.row), ..detail })
-    })
+        Ok::<_, ApiError>(MigrationDetail { row: api.core.poll_times.refresh(detail.row), ..detail })
+    })?;
+    drift::annotate(&api.core, &mut detail.row).await;
+    Ok(detail)
 }
 
 pub async fn plan(
@@ -79,7 +84,7 @@ pub async fn plan(
 ) -> Result<Json<PlannedDataset>, ApiError> {
     let (plan, refusal) = documents(&api, &caller.rights, &name)?;
     let planned = match (plan, refusal) {
-        (Some(hash), _) => Planned::Ready(Box::new(api.core.document::<Plan>("the plan", hash).await?)),
+        (Some(hash), _) => Planned::Ready(Box::new(drift::plan_in_force(&api.core, hash).await?)),
         (None, Some(hash)) => Planned::Refused(api.core.document::<Refusal>("the refusal", hash).await?),
         (None, None) => return Err(unplanned(&name)),
     };
@@ -92,7 +97,7 @@ pub(crate) async fn script(
     Path(name): Path<String>,
 ) -> Result<Response, ApiError> {
     let (plan, _) = documents(&api, &caller.rights, &name)?;
-    let plan: Plan = api.core.document("the plan", plan.ok_or_else(|| unplanned(&name))?).await?;
+    let plan = drift::plan_in_force(&api.core, plan.ok_or_else(|| unplanned(&name))?).await?;
     Ok(([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], plan.script).into_response())
 }
 

@@ -1,0 +1,47 @@
+//! Remembers how tables compare with their policies, so that a list does not read every plan each time.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+
+use skein_protocol::api::PublishedTable;
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::{Generation, MigrationId};
+use skein_protocol::ledger::{Migration, Phase};
+
+/// Everything of a migration that the comparison depends on.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct DriftKey {
+    generation: Generation,
+    plan: Option<Hash256>,
+    phase: Phase,
+    rounds: u64,
+    /// Absent unless it is handed over.
+    is_retired: Option<bool>,
+}
+
+impl DriftKey {
+    pub(crate) fn of(migration: &Migration) -> Self {
+        Self {
+            generation: migration.stands_for,
+            plan: migration.plan.as_ref().map(|plan| plan.hash),
+            phase: migration.phase,
+            rounds: migration.following.as_ref().map_or(0, |following| following.rounds),
+            is_retired: migration.handover().map(|handover| handover.retired.is_some()),
+        }
+    }
+}
+
+/// The last comparison of each table with its applied policy.
+#[derive(Debug, Default)]
+pub(crate) struct DriftCache(Mutex<BTreeMap<MigrationId, (DriftKey, PublishedTable)>>);
+
+impl DriftCache {
+    pub(crate) fn get(&self, id: MigrationId, key: &DriftKey) -> Option<PublishedTable> {
+        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.get(&id).filter(|(known, _)| known == key).map(|(_, table)| table.clone())
+    }
+
+    pub(crate) fn insert(&self, id: MigrationId, key: DriftKey, table: PublishedTable) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(id, (key, table));
+    }
+}

@@ -1,0 +1,89 @@
+//! Plans the rules of a published table again under another version of its policy. It reads no source, which may be retired: the
+//! columns are those that the table was copied with.
+
+use std::collections::BTreeMap;
+
+use super::columns::Columns;
+use crate::inspection::{Documentation, Inspection, PlanInputs, SourceFormat, TargetState};
+use crate::partitioning::PartitionField;
+use crate::plan::{Plan, PlannedChecks};
+use crate::policy::Policy;
+use crate::problem::Problem;
+
+/// A table's rules under another version of its policy.
+#[derive(Debug)]
+pub struct RevisedRules {
+    /// The published plan with the policy's columns, rules, checks and layout. It is compared, and never executed.
+    pub plan: Plan,
+    /// Rules that do not fit the columns.
+    pub problems: Vec<Problem>,
+}
+
+/// Applies `policy` to the source columns of `published`. `masking_keys` are the fingerprints of the team's keys.
+#[must_use]
+pub fn revise(policy: &Policy, published: &Plan, masking_keys: BTreeMap<String, String>) -> RevisedRules {
+    let dataset = &published.source.dataset;
+    let inspection = as_copied(published, masking_keys);
+    let mut columns = Columns::of(policy, &inspection);
+    let mut plan = published.clone();
+    if published.change.is_some() {
+        let is_required =
+            |name: &str| published.checks.rows.iter().any(|check| check.name == format!("required column {name}"));
+        let existing = published.target.columns.iter();
+        let existing: Vec<_> =
+            existing.map(|one| (one.name.clone(), one.data_type.clone(), is_required(&one.name))).collect();
+        columns.fit_columns(policy, &inspection, &existing);
+    } else {
+        plan.target.partitioning.clone_from(&columns.partitioning);
+        plan.target.sort.clone_from(&columns.sort);
+        plan.target.format_version = policy.spec.target.format_version.unwrap_or(super::FORMAT_VERSION);
+    }
+    let rules = super::rules::rules(policy, &inspection, &columns);
+    let (checks, unfit_checks) = super::checks(policy, dataset, &columns);
+    plan.source.connection = policy.spec.source.connection.clone();
+    plan.source.reading = policy.spec.source.reading_of(dataset);
+    plan.target.columns = columns.target;
+    plan.masking = columns.masking;
+    plan.rules = rules.rules;
+    plan.checks = PlannedChecks { sql: checks.sql, rows: checks.rows, ..plan.checks };
+    RevisedRules { plan, problems: [columns.problems, rules.problems, unfit_checks].concat() }
+}
+
+/// The source as far as a plan remembers it. Comments, and the partition fields of an Iceberg source, are taken from the target.
+fn as_copied(plan: &Plan, masking_keys: BTreeMap<String, String>) -> Inspection {
+    let Plan { source, target, .. } = plan;
+    let comments =
+        target.columns.iter().filter_map(|one| Some((one.origin.source_column()?.to_owned(), one.doc.clone()?)));
+    let over_source = |field: &PartitionField| {
+        let column = target.columns.iter().find(|column| column.name == field.column)?;
+        Some(PartitionField { column: column.origin.source_column()?.to_owned(), ..field.clone() })
+    };
+    let partitioning = match source.format {
+        SourceFormat::Iceberg(_) => target
+            .partitioning
+            .iter()
+            .filter_map(over_source)
+            .filter(|field| !plan.masking.hides(&field.column))
+            .collect(),
+        _ => Vec::new(),
+    };
+    Inspection {
+        dataset: source.dataset.clone(),
+        connection: source.connection.clone(),
+        location: source.location.clone(),
+        described_by: source.described_by.clone(),
+        format: Some(source.format.clone()),
+        columns: source.columns.clone(),
+        files: Vec::new(),
+        other_formats: Vec::new(),
+        partitioning,
+        documentation: Documentation { columns: comments.collect(), ..Documentation::default() },
+        absent_columns: BTreeMap::new(),
+        adoption: Default::default(),
+        view: None,
+        problems: Vec::new(),
+        notes: Vec::new(),
+        target: TargetState { location: target.location.clone(), occupied_by: None },
+        inputs: PlanInputs { masking_keys, ..PlanInputs::default() },
+    }
+}

@@ -1,0 +1,48 @@
+//! Amends the report of a first copy by what the policy and rounds have changed since.
+
+use crate::api::Report;
+use crate::plan::Plan;
+use crate::planner::name_in_rules;
+use crate::planner::trial::BROKEN_SAMPLE;
+use crate::policy::LostMask;
+
+/// Removes the values that the evidence of the plan `first` has of columns that were masked later.
+pub fn hide_values(report: &mut Report, first: &Plan, masked: &[String]) {
+    if masked.is_empty() {
+        return;
+    }
+    let columns = first.target.columns.iter().filter(|column| masked.iter().any(|name| name == name_in_rules(column)));
+    let in_target: Vec<&String> = columns.map(|column| &column.name).collect();
+    let of_batches = report.batches.iter_mut().flat_map(|(_, batch)| &mut batch.columns);
+    for column in report.table.iter_mut().flat_map(|table| &mut table.columns).chain(of_batches) {
+        column.reading = std::mem::take(&mut column.reading).with_forms();
+        if in_target.contains(&&column.column) {
+            (column.min_expected, column.min_found, column.max_expected, column.max_found) = Default::default();
+        }
+    }
+    for witness in report.table.iter_mut().flat_map(|table| &mut table.witness) {
+        witness.expected.columns.retain(|column| !masked.contains(&column.column));
+        witness.found.columns.retain(|column| !masked.contains(&column.column));
+    }
+    for (_, batch) in &mut report.batches {
+        batch.witness = None;
+    }
+    report.notes.retain(|note| !note.contains(BROKEN_SAMPLE));
+}
+
+/// Says that the table has other rules now than its first copy.
+pub fn note_new_rules(report: &mut Report, rules: &Plan) {
+    report.notes.retain(|note| !note.contains(LostMask::WARNING));
+    let note = format!(
+        "the table has the rules of generation {}, which its script shows; the evidence and the following notes are of its first copy",
+        rules.generation
+    );
+    report.notes.insert(0, note);
+}
+
+/// Makes the migration's warnings the first notes.
+pub fn lead_with_warnings(report: &mut Report) {
+    let warnings: Vec<String> = report.migration.row.warnings.iter().map(|one| format!("warning: {one}")).collect();
+    report.notes.retain(|note| !warnings.contains(note));
+    report.notes.splice(..0, warnings);
+}

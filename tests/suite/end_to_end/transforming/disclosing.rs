@@ -1,0 +1,152 @@
+//! A value that should be masked gets out neither in silence nor in a message.
+
+use serde_json::json;
+use skein_tests::{Cli, World, contents, policy, until};
+
+use super::{PEOPLE, applied, into, people, rows};
+
+const MASK: &str = "schema: { mask: [{ column: ssn, with: hash }] }";
+
+/// Everything that a command prints.
+fn said(cli: &Cli, command: &[&str], policy: &str) -> String {
+    let answer = cli.run_with(command, policy);
+    answer.stderr + &answer.stdout
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "{part:?} is not in:\n{text}");
+    }
+}
+
+#[test]
+fn an_exception_that_drops_a_mask_is_the_first_thing_said_and_one_that_extends_keeps_it() {
+    let world = World::with(&[("crm.db/a/part-0", PEOPLE), ("crm.db/b/part-0", PEOPLE)]);
+    let node = world.start();
+    let rules =
+        format!("{MASK}\nexceptions: [{{ datasets: ['crm.*'], schema: {{ rename: [{{ from: id, to: pid }}] }} }}]");
+    let replacing = policy("old", "crm.a", &rules);
+    let commands: [&[&str]; 6] = [
+        &["lint", "-"],
+        &["plan", "-"],
+        &["apply", "-"],
+        &["approvals"],
+        &["approve", "crm.a", "--yes"],
+        &["report", "crm.a"],
+    ];
+    for command in commands {
+        let answer = node.cli.run_with(command, &replacing);
+        let first: String = [&answer.stdout, &answer.stderr].iter().flat_map(|text| text.lines().next()).collect();
+        assert_has(&first, &["warning", "does not mask column ssn"]);
+        node.cli.rest();
+    }
+    assert_eq!(rows(&world, "crm.a")[0][2], "secret-900000");
+
+    node.cli.migrate(&policy("new", "crm.b", &rules.replace("'],", "'], extends: true,")));
+    assert!(!json!(rows(&world, "crm.b")).to_string().contains("secret-"));
+    assert_eq!(world.tables()["crm.b"]["columns"]["pid"], "long");
+}
+
+#[test]
+fn a_mask_that_is_added_later_names_the_rewrite_and_the_clear_values_that_remain() {
+    let world = people();
+    let node = world.start();
+    let cli = &node.cli;
+    for (name, more, effect, cure) in [
+        ("followed", "follow: { every: 7d, settle: 1s }", "to be rewritten", &["sync"][..]),
+        ("once", "", "with the old rules until a sync", &["sync"]),
+        ("rejecting", "rejects: { maxPercent: 1 }", "left with the old rules", &["rollback", "retry"]),
+    ] {
+        let table = format!("{name}.people");
+        let more = format!("{more}\nvalidate: {{ final: [count, checksum, minmax] }}");
+        let document = |rules: &str| into(name, "crm.people", &format!("name: {table}"), &format!("{more}\n{rules}"));
+        let id = applied(cli, &document(""), "committed", "");
+        cli.run_with(&["plan", "-"], &document("run: { priority: 9 }")).ended_with(0);
+
+        let masked = document(MASK);
+        let expected = [effect, "+ string, computed as sha2", "earlier snapshots", "expire_snapshots"];
+        assert_has(&cli.run_with(&["plan", "-"], &masked).ended_with(2).stdout, &expected);
+        assert_has(&said(cli, &["apply", "-"], &masked), &expected);
+        if name != "followed" {
+            assert_has(&said(cli, &["list", "--policy", name], ""), &["rules changed"]);
+            assert_has(&cli.run_with(&["plan", "-"], &masked).ended_with(0).stdout, &["readers see ssn in clear"]);
+        }
+        for verb in cure {
+            match *verb {
+                "sync" => drop(cli.run(&["sync", &id, "--wait"]).ended_with(0)),
+                verb => cli.act(verb, &id),
+            }
+            cli.rest();
+        }
+        cli.expect(&id, "committed", "");
+        assert!(!said(cli, &["list", "--policy", name], "").contains("rules changed"));
+        let preview = cli.document(&["show", &id, "--rows"]);
+        let report = cli.document(&["report", &id]);
+        for shown in [&preview, &report, &json!(rows(&world, &table)), &world.outside(&["bounds", &table])] {
+            assert!(!shown.to_string().contains("secret-"), "{shown}");
+        }
+        assert_has(&said(cli, &["show", &id, "--script"], ""), &["generation 2", "sha2"]);
+        assert_has(&report["strategy"].to_string(), &["transform"]);
+        if cure == ["sync"] {
+            assert_has(&report["notes"][0].to_string(), &["clear values of ssn", "remove_orphan_files"]);
+        }
+    }
+}
+
+#[test]
+fn a_malformed_line_discloses_no_masked_value() {
+    let world = World::empty();
+    let good = "1,SECRET,5\n".repeat(20);
+    let files = [
+        ("one", format!("{good}21;SECRET;5\n")),
+        ("all", good.replace(',', ";")),
+        ("shifted", format!("{good}21,,SECRET\n")),
+    ];
+    for (table, text) in files {
+        let folder = world.warehouse().join("crm.db").join(table);
+        std::fs::create_dir_all(&folder).expect("a folder can be made");
+        std::fs::write(folder.join("part-0"), text).expect("it can be written");
+    }
+    let columns =
+        [("id", "int"), ("ssn", "string"), ("n", "string")].map(|(name, of)| json!({ "name": name, "type": of }));
+    let table = json!({
+        "columns": columns, "serde": "org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe", "storage": "[field.delim=,]",
+    });
+    world.describe(&json!({ "database": "crm", "tables": { "one": table, "all": table, "shifted": table } }));
+    let node = world.start();
+    let cast = "schema: { mask: [{ column: ssn, with: hash }], cast: [{ column: n, type: int }] }";
+    let mut all = String::new();
+    for (name, table, rules, phase, code) in [
+        ("one", "crm.one", MASK, "committed", ""),
+        ("all", "crm.all", MASK, "paused", "TOLERANCE_EXCEEDED"),
+        ("failing", "crm.shifted", cast, "quarantined", "CAST_FAILED"),
+        ("rejecting", "crm.shifted", &format!("{cast}\nrejects: {{ maxPercent: 10 }}"), "committed", ""),
+    ] {
+        let document = into(name, table, &format!("name: lake.{name}"), rules);
+        let id = applied(&node.cli, &document, phase, code);
+        for command in [["preview", "-"], ["show", &id], ["report", &id]] {
+            all += &said(&node.cli, &command, &document);
+        }
+    }
+    applied(&node.cli, &into("dropped", "crm.one", "name: lake.dropped", "schema: { drop: [ssn] }"), "committed", "");
+    let proposal =
+        until("the agent has answered", || node.cli.document(&["proposals", "--policy", "all"])[0]["number"].as_u64());
+    let proposal = said(&node.cli, &["proposals", "show", &proposal.to_string()], "");
+    all += &(node.log() + &proposal + &world.outside(&["rows"]).to_string());
+    all.extend(contents(&world.root().join("node")).values().map(|bytes| String::from_utf8_lossy(bytes)));
+    assert_eq!(all.find("SECRET").map(|at| &all[all.floor_char_boundary(at.saturating_sub(200))..at]), None);
+    assert!(all.contains("of the form \"99;AAAAAA;9\""));
+    assert_has(&proposal, &["(field.delim) to \";\""]);
+}
+
+#[test]
+fn notes_and_lineage_quote_no_value_of_a_row() {
+    let world = people();
+    let node = world.start();
+    let rules = "schema: { cast: [{ column: ssn, type: int }] }\nrejects: { maxPercent: 100 }";
+    let id = applied(&node.cli, &into("casting", "crm.people", "name: a.b", rules), "committed", "");
+    let all = said(&node.cli, &["show", &id, "--plan"], "") + &said(&node.cli, &["lineage", &id], "");
+    assert_has(&all, &["of the form \"aaaaaa-999999\"", "SQLJobFacet"]);
+    assert!(!all.contains("secret-"), "{all}");
+}
