@@ -110,7 +110,7 @@ def main() -> int:
         table.overwrite(table.scan().to_arrow())
     elif args.verb == "create":
         catalog = SqlCatalog("skein", uri=f"sqlite:///{args.catalog}", warehouse=f"file://{args.rest[1]}")
-        namespace, _, _ = args.rest[0].partition(".")
+        namespace, _, _ = args.rest[0].rpartition(".")
         catalog.create_namespace_if_not_exists(namespace)
         rows = pa.table({"mine": ["a row of somebody else"]})
         catalog.create_table(args.rest[0], schema=rows.schema).append(rows)

@@ -17,12 +17,13 @@ use skein_protocol::data_plane::{
     StagedTable, TableReading, TombstoneRequest,
 };
 use skein_protocol::evidence::RuleCheck;
+use skein_protocol::follow::{ContentsRequest, LiveTable, SourceContents, TableFootprint};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{ConnectionName, TableName, TableUuid};
 use skein_protocol::inspection::{
     DescribedBy, Documentation, Inspection, SourceColumn, SourceFile, SourceFormat, TargetState,
 };
-use skein_protocol::plan::{Plan, SqlCheck};
+use skein_protocol::plan::{Plan, PlanTarget, SqlCheck};
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::types::DataType;
 
@@ -288,6 +289,11 @@ fn of_batch(call: &str, request: &BatchRequest) -> Value {
     about
 }
 
+fn no_retirement() -> Failure {
+    let why = "the paced data plane hands no table over";
+    Failure::permanent(Problem::new(Code::ConnectionKind, "the retirement", why, "use a node with the engine"))
+}
+
 #[async_trait]
 impl DataPlane for PacedPlane {
     async fn select(&self, _: SelectRequest) -> Result<Vec<TableName>, Failure> {
@@ -372,6 +378,18 @@ impl DataPlane for PacedPlane {
             }
         })
         .await
+    }
+
+    async fn footprints(&self, _: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
+        Err(no_retirement())
+    }
+
+    async fn source_contents(&self, _: ContentsRequest) -> Result<SourceContents, Failure> {
+        Err(no_retirement())
+    }
+
+    async fn live_table(&self, _: TableName, _: PlanTarget) -> Result<Option<LiveTable>, Failure> {
+        Err(no_retirement())
     }
 
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {

@@ -37,6 +37,7 @@ pub(crate) const PAGES: &[(&str, &str)] = &[
     ("consumers-verify", include_str!("../../../docs/consumers/verify.md")),
     ("copy", include_str!("../../../docs/start/copy.md")),
     ("cutover", include_str!("../../../docs/finish/cutover.md")),
+    ("retire", include_str!("../../../docs/finish/retire.md")),
     ("datahub", include_str!("../../../docs/data-catalogs/datahub.md")),
     ("errors", include_str!("../../../docs/errors/README.md")),
     ("events", include_str!("../../../docs/monitoring/events.md")),

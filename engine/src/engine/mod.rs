@@ -23,15 +23,15 @@ use skein_model::data_plane::{
 };
 use skein_model::evidence::RuleCheck;
 use skein_model::follow::{
-    CheckRequest, CommitRequest, EntryRequest, FileReadings, ListRequest, PartitionScope, ReadFilesRequest,
-    ReadRoundRequest, SourceEntry, SourceListing, StageRoundRequest, StagedRound, Survey, SurveyRequest, TagRequest,
-    TargetHead,
+    CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, ListRequest, LiveTable, PartitionScope,
+    ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing, StageRoundRequest, StagedRound,
+    Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
 };
 use skein_model::ids::{Attempt, BatchId, BatchNo, ConnectionName, Epoch, Run, StageNo, TableName};
 use skein_model::inspection::{Inspection, SourceFile, TargetState};
-use skein_model::plan::Plan;
 use skein_model::plan::change::{ExistingRequest, ExistingTable};
 use skein_model::plan::trial::{Trial, TrialResult};
+use skein_model::plan::{Plan, PlanTarget};
 use skein_model::problem::{Code, Problem};
 use skein_model::witness::Answer;
 
@@ -49,7 +49,7 @@ use crate::io_runtime::IoRuntime;
 use crate::metrics::EngineMetrics;
 use crate::progress::ReadProgress;
 use crate::settings::EngineSettings;
-use crate::source::{HiveSource, IcebergSource, Source};
+use crate::source::{ConnectionStorage, HiveSource, IcebergSource, Source};
 use crate::worker::{WorkerProgram, Workers};
 pub use serve::serve;
 
@@ -245,6 +245,11 @@ impl Engine {
 
     fn source(&self, name: &ConnectionName) -> Result<Arc<Source>, Failure> {
         self.sources.get(name).cloned().unwrap_or_else(|| Err(self.unknown(name)))
+    }
+
+    fn storage(&self, name: &ConnectionName) -> Result<ConnectionStorage, Failure> {
+        let connection = self.connections.get(name).ok_or_else(|| self.unknown(name))?;
+        Ok(ConnectionStorage { files: self.files.clone(), hadoop: connection.hadoop().clone() })
     }
 
     fn target(&self, name: &ConnectionName) -> Result<Arc<Target>, Failure> {
@@ -488,6 +493,24 @@ impl DataPlane for Engine {
     async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure> {
         let target = self.target(&request.connection)?;
         unclear(in_catalog("replacing a table's metadata", move |_| target.catalog.replace(&request)).await)
+    }
+
+    async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
+        let source = self.source(&connection)?;
+        let storage = self.storage(&connection)?;
+        blocking("reading the locations of tables", move |cancel| source.footprints(&storage, cancel)).await
+    }
+
+    async fn source_contents(&self, request: ContentsRequest) -> Result<SourceContents, Failure> {
+        let source = self.source(&request.connection)?;
+        let storage = self.storage(&request.connection)?;
+        blocking("listing the folders of a source", move |_| source.contents(&storage, &request)).await
+    }
+
+    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
+        let catalog = self.target(&target.connection)?.catalog.clone();
+        let files = self.files.clone();
+        blocking("checking a table's files", move |_| round::live_table(&files, &*catalog, &name, &target)).await
     }
 
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {

@@ -8,6 +8,7 @@
 mod any;
 mod description;
 mod findings;
+mod footprint;
 mod formats;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;
@@ -43,6 +44,7 @@ pub use any::Source;
 use description::metastore::{self, GlueTables, MetastoreTables};
 use description::{Description, TableDescription, table_reading};
 use findings::Findings;
+pub(crate) use footprint::ConnectionStorage;
 pub use iceberg::IcebergSource;
 use inspection::{avro_table, seen_files};
 use listing::{Coverage, Subfolders, described_partitions};

@@ -4,6 +4,7 @@
 //! Not here: decisions, the actors that use it.
 
 pub(crate) mod drifts;
+pub(crate) mod inventory_cache;
 pub(crate) mod membership;
 mod poll_times;
 pub(crate) mod supervisor;
@@ -65,6 +66,7 @@ pub struct Core {
     pub poll_times: poll_times::PollTimes,
     /// How tables compare with their policies.
     pub(crate) drifts: drifts::DriftCache,
+    pub(crate) inventory: inventory_cache::InventoryCache,
     /// Work that takes no slot at the moment.
     pub(crate) waiting: Waiting,
     /// What this node proves to others.
@@ -142,6 +144,7 @@ impl Core {
             waiting: Waiting::default(),
             poll_times: Default::default(),
             drifts: Default::default(),
+            inventory: Default::default(),
             identity,
             authority,
             token_sha256: OnceLock::new(),

@@ -8,9 +8,10 @@ use skein_protocol::data_plane::{
     RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable, TableReading,
     TombstoneRequest,
 };
+use skein_protocol::follow::{ContentsRequest, LiveTable, SourceContents, TableFootprint};
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::{Inspection, SourceFile};
-use skein_protocol::plan::Plan;
+use skein_protocol::plan::{Plan, PlanTarget};
 use skein_protocol::problem::{Code, Problem};
 
 /// Refuses every call.
@@ -65,6 +66,18 @@ impl DataPlane for NoDataPlane {
     }
 
     async fn replace(&self, _: ReplaceRequest) -> Result<Replaced, Failure> {
+        refused()
+    }
+
+    async fn footprints(&self, _: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
+        refused()
+    }
+
+    async fn source_contents(&self, _: ContentsRequest) -> Result<SourceContents, Failure> {
+        refused()
+    }
+
+    async fn live_table(&self, _: TableName, _: PlanTarget) -> Result<Option<LiveTable>, Failure> {
         refused()
     }
 

@@ -73,7 +73,8 @@ pub(crate) async fn plan(
         None => BTreeSet::new(),
     };
     let request = subject.request(&policy, &subject.dataset, first::scope(&busy));
-    let inspection = core.inspect_for(&team, request).await?;
+    let mut inspection = core.inspect_for(&team, request).await?;
+    subject.place(&policy, &mut inspection.target);
     let has_moved = !inspection.problems.is_empty() && {
         let still = |listing: &skein_protocol::follow::SourceListing| {
             listing.partitions().into_iter().filter(|(partition, _)| !busy.contains(partition)).collect::<Vec<_>>()

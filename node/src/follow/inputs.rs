@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use skein_protocol::data_plane::{Class, Failure, InspectRequest};
-use skein_protocol::follow::{ListRequest, PartitionScope};
+use skein_protocol::follow::{ListRequest, PartitionScope, staging};
 use skein_protocol::ids::{ConnectionName, MigrationId, TableName};
 use skein_protocol::inspection::{DescribedBy, Inspection, TargetState};
 use skein_protocol::plan::Planned;
@@ -46,6 +46,16 @@ impl Subject {
         }
     }
 
+    /// Gives a new table that will take its source's name a folder outside of the staging database.
+    pub(crate) fn place(&self, policy: &Policy, target: &mut TargetState) {
+        if policy.spec.cutover.is_some_and(|rules| rules.rename)
+            && target.occupied_by.is_none()
+            && let Some(location) = staging::final_location(&target.location, &self.target, &self.dataset)
+        {
+            target.location = location;
+        }
+    }
+
     /// Inspects its tables and their targets. For a preview, a few partitions of each table are enough.
     pub(crate) async fn inspect(
         &self,
@@ -59,6 +69,7 @@ impl Subject {
             core.inspect_for(team, self.request(policy, &dataset, scope)).await
         };
         let mut inspection = inspect(self.dataset.clone()).await?;
+        self.place(policy, &mut inspection.target);
         if let Some((_, others)) = self.merged.split_first() {
             let others = stream::iter(others.to_vec()).map(inspect).buffered(INSPECTIONS_AT_ONCE).try_collect().await?;
             let policy = policy.clone();

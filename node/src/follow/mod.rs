@@ -11,6 +11,7 @@ pub(crate) mod matching;
 mod poller;
 pub(crate) mod probation;
 pub(crate) mod published;
+pub(crate) mod retirement;
 mod schedule;
 mod sweep;
 
@@ -32,7 +33,7 @@ use crate::task::Task;
 const LISTINGS: u32 = 3;
 
 /// Starts the tasks. They end when these are dropped.
-pub(crate) fn start(core: &Arc<Core>) -> [Task; 7] {
+pub(crate) fn start(core: &Arc<Core>) -> [Task; 8] {
     [
         Task::start(poller::poll_all(core.clone())),
         Task::start(discovery::find_tables(core.clone())),
@@ -41,6 +42,7 @@ pub(crate) fn start(core: &Arc<Core>) -> [Task; 7] {
         Task::start(cutover::drive(core.clone())),
         Task::start(probation::watch(core.clone())),
         Task::start(schedule::verify(core.clone())),
+        Task::start(retirement::inventory::serve(core.clone())),
     ]
 }
 

@@ -1,23 +1,22 @@
-//! Lists the sources of this node's tables that were handed over, and pauses a table whose source is written late.
+//! Watches this node's tables that were handed over. It pauses one whose old folders are written, or whose new table is damaged.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
-use skein_protocol::api::Retirement;
-use skein_protocol::data_plane::Failure;
 use skein_protocol::defects::{self, Defect};
-use skein_protocol::follow::{
-    EntryChange, EntryRequest, ListRequest, PartitionScope, SourceEntry, SourceListing, TableIndex, backup_name, retire,
-};
-use skein_protocol::ids::{MigrationId, TableName};
+use skein_protocol::follow::LocationKey;
+use skein_protocol::follow::retire::{self, HandoverFacts};
+use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::cutover::CutoverStep;
+use skein_protocol::ledger::following::Lag;
 use skein_protocol::ledger::{Entry, Migration, Phase, State};
 use tokio::time::sleep;
 
 use super::FollowError;
-use super::published::{Published, list_request};
+use super::published::Published;
+use super::retirement::{self, inventory};
 use crate::core::{Core, DocumentError};
 
 const PAUSE: Duration = Duration::from_secs(1);
@@ -69,7 +68,7 @@ pub(super) async fn watch(core: Arc<Core>) {
         });
         let check = async |table: Migration| {
             if let Err(error) = check(&core, &table).await {
-                tracing::warn!(migration = %table.id, %error, "the source of a table on probation cannot be checked now");
+                tracing::warn!(migration = %table.id, %error, "a table on probation cannot be checked now");
             }
         };
         stream::iter(due).for_each_concurrent(LISTED_AT_ONCE, check).await;
@@ -78,83 +77,37 @@ pub(super) async fn watch(core: Arc<Core>) {
 
 async fn check(core: &Core, table: &Migration) -> Result<(), FollowError> {
     let Some(published) = Published::of(table) else { return Ok(()) };
-    let index = published.index(core).await?;
-    let listing = list_source(core, table, &index).await?;
-    if let Some(entry) = late_writes(table, &index, &listing) {
+    let facts = retirement::facts(core, table, &published).await?;
+    if let Some(entry) = alert(core, table, &facts).await.or_else(|| warning(table, &facts)) {
         core.record(entry).await.map_err(DocumentError::from)?;
+    }
+    if let Some(problem) = facts.unreadable {
+        tracing::warn!(migration = %table.id, %problem, "the source of a table on probation cannot be listed");
     }
     Ok(())
 }
 
-/// The name that a table's source has now.
-fn source_name(table: &Migration) -> TableName {
-    if table.handover().is_some_and(|handover| handover.is_renamed) {
-        backup_name(&table.dataset)
-    } else {
-        table.dataset.clone()
+/// The entry for late writes or damage that nobody has been alerted to.
+pub(crate) async fn alert(core: &Core, table: &Migration, facts: &HandoverFacts) -> Option<Entry> {
+    let handover = table.handover()?;
+    let stopped_at = core.ledger.read(|state| state.cutover_of(table)?.began.get(&CutoverStep::LastRound).copied());
+    let mut strays = retire::new_strays(facts, stopped_at.unwrap_or(handover.at_millis));
+    if !strays.is_empty() {
+        // Other tables inside the old folders may go on being written.
+        let inventory = inventory::since(core, handover.at_millis).await;
+        let others = inventory.overlaps(facts).into_iter().filter(|overlap| !overlap.is_source);
+        let mut foreign: BTreeSet<_> = others.flat_map(|overlap| overlap.inner_folders).collect();
+        foreign.extend(["data", "metadata"].map(|part| LocationKey::of(&facts.index.rules.target.location).join(part)));
+        strays.retain(|file| !file.key.is_within(&foreign));
     }
+    let (late, problem) = retire::alert(facts, &strays)?;
+    (handover.late != late).then(|| Entry::WrittenLate { fence: table.fence(), late, problem })
 }
 
-/// Lists the whole source of a table that was handed over.
-async fn list_source(core: &Core, table: &Migration, index: &TableIndex) -> Result<SourceListing, Failure> {
-    let team = core.ledger.read(|state| state.policies().get(&table.policy).map(|record| record.policy.owner.clone()));
-    let request = list_request(index, index.rules.source.connection.clone(), PartitionScope::All);
-    super::list(
-        core,
-        &team.unwrap_or_default(),
-        ListRequest { dataset: source_name(table), may_be_missing: true, ..request },
-    )
-    .await
-}
-
-/// Reads or drops the entry of a table's source.
-pub(crate) async fn entry(
-    core: &Core,
-    table: &Migration,
-    (published, index): (&Published, &TableIndex),
-    change: EntryChange,
-) -> Result<SourceEntry, Failure> {
-    let (connection, target) = (index.rules.source.connection.clone(), table.target.clone());
-    let request = EntryRequest { connection, dataset: source_name(table), target, uuid: published.uuid, change };
-    core.act(|plane| plane.change_entry(request)).await
-}
-
-/// What can be freed of a table's source now. There is no listing if somebody has dropped it already.
-pub(crate) async fn retirement(
-    core: &Core,
-    table: &Migration,
-    known: (&Published, &TableIndex),
-) -> Result<(SourceEntry, Option<SourceListing>, Retirement), Failure> {
-    let entry = entry(core, table, known, EntryChange::Read).await?;
-    let listing = if entry == SourceEntry::Missing { None } else { Some(list_source(core, table, known.1).await?) };
-    let mut retirement =
-        retire::retirement(known.1, listing.as_ref().unwrap_or(&SourceListing::default()), &source_name(table), entry);
-    retirement.shared_files = shared_files(core, known).await?;
-    if retirement.shared_files > 0 {
-        retirement.commands.clear();
-        retirement.drop.take_if(|_| entry != SourceEntry::KeepsFiles);
-    }
-    Ok((entry, listing, retirement))
-}
-
-/// How many adopted files the table still has. Its writers may have rewritten them; where that cannot be told, all count.
-async fn shared_files(core: &Core, (published, index): (&Published, &TableIndex)) -> Result<u64, Failure> {
-    let mut shared: std::collections::BTreeSet<&String> =
-        index.files().filter(|file| index.is_shared(file)).map(|file| &file.location).collect();
-    if !shared.is_empty()
-        && let Some(head) = published.head(core).await?
-    {
-        super::published::survey(core, (index, &head), false)
-            .await?
-            .missing
-            .iter()
-            .for_each(|gone| _ = shared.remove(gone));
-    }
-    Ok(shared.len() as u64)
-}
-
-/// The entry for changes of the source that nobody has been alerted to.
-pub(crate) fn late_writes(table: &Migration, index: &TableIndex, listing: &SourceListing) -> Option<Entry> {
-    let (late, problem) = retire::late_writes(index, listing)?;
-    (table.handover()?.late != late).then(|| Entry::WrittenLate { fence: table.fence(), late, problem })
+/// The entry that sets or clears the warning about partitions that the new table has lost.
+fn warning(table: &Migration, facts: &HandoverFacts) -> Option<Entry> {
+    let known = &table.following.as_ref()?.lag;
+    let problem = retire::vanished_partitions(facts).map(Box::new);
+    (known.problem != problem)
+        .then(|| Entry::LagChanged { fence: table.fence(), lag: Lag { problem, ..known.clone() } })
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use skein_protocol::ledger::Phase;
-use skein_testing::scripted::{Change, ForeignCommit};
+use skein_testing::scripted::{Call, Change, Effect, Fault, ForeignCommit};
 use tokio::time::sleep;
 
 use crate::following::{followed, ground};
@@ -154,7 +154,40 @@ fn the_console_rolls_back_a_partition_and_hands_over_with_another_persons_approv
         olga.act("resume", "a").await;
         olga.act("retire", "a").await;
         sleep(MINUTE).await;
+        let advice = olga.page(&format!("{page}/retirement")).await;
+        assert!(advice.contains("never migrated: 1 file") && !advice.contains("rm -r"), "{advice}");
+        site.world.change(&table("a"), &Change::RemoveFile);
         assert!(olga.page(&format!("{page}/retirement")).await.contains("rm -r '/legacy/db.db/a'"));
         assert_eq!(site.get("/v1/reports").await["programme"]["all"]["retired"]["tables"], 1);
+    });
+}
+
+#[test]
+fn a_wave_of_retirements_reads_each_connection_once_however_long_that_takes() {
+    simulate(async {
+        let names = ["a", "b", "c", "d", "e", "f"];
+        let site = Site::with_tables(&names, 1, 2).await;
+        site.apply(&policy("  cutover: { probation: 1min }")).await;
+        site.until_committed().await;
+        let wave = json!({ "migrations": names.map(|name| site.id(name)) }).to_string();
+        site.post("/v1/cutovers", wave.clone()).await;
+        sleep(MINUTE).await;
+        site.post("/v1/cutovers/1/decision", json!({ "decision": "confirm" }).to_string()).await;
+        sleep(20 * MINUTE).await;
+
+        let before = site.world.calls(Call::Select);
+        site.post("/v1/retire", wave).await;
+        sleep(MINUTE).await;
+        assert_eq!(site.world.calls(Call::Select) - before, 2);
+
+        site.world.fault(Fault::once(Call::Select, Effect::Slow(3 * MINUTE)));
+        let pending = site.get("/v1/migrations/db.a/retirement").await;
+        assert_eq!((&pending["isPending"], &pending["commands"]), (&json!(true), &json!([])));
+        sleep(3 * MINUTE).await;
+        for name in names {
+            let advice = site.get(&format!("/v1/migrations/db.{name}/retirement")).await;
+            assert!(advice["retiredAt"].is_u64() && advice["commands"][0].is_string(), "{advice}");
+        }
+        assert_eq!(site.world.calls(Call::Select) - before, 4);
     });
 }

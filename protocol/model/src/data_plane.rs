@@ -16,16 +16,16 @@ use crate::connection::{CheckOptions, CheckStep};
 use crate::evidence::testimonies::testimony::Answer;
 use crate::evidence::{BatchEvidence, RuleCheck};
 use crate::follow::{
-    CheckRequest, CommitRequest, EntryRequest, FileReadings, FileShare, ListRequest, PartitionScope, ReadFilesRequest,
-    ReadRoundRequest, SourceEntry, SourceListing, StageRoundRequest, StagedRound, Survey, SurveyRequest, TagRequest,
-    TargetHead, VerifiedBatch,
+    CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, FileShare, ListRequest, LiveTable,
+    PartitionScope, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing, StageRoundRequest,
+    StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead, VerifiedBatch,
 };
 use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId, ConnectionName, Epoch, MigrationId, Run, TableName, TableUuid};
 use crate::inspection::{Inspection, SourceFile, TargetState};
-use crate::plan::Plan;
 use crate::plan::change::{ExistingRequest, ExistingTable};
 use crate::plan::trial::{Trial, TrialResult};
+use crate::plan::{Plan, PlanTarget};
 use crate::problem::{Code, Problem};
 
 /// Whether an effect that failed may have happened.
@@ -447,6 +447,15 @@ pub trait DataPlane: Send + Sync + 'static {
 
     /// Removes staged files that nothing refers to.
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure>;
+
+    /// The locations that each table of a connection uses.
+    async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure>;
+
+    /// Lists everything in the folders of a source.
+    async fn source_contents(&self, request: ContentsRequest) -> Result<SourceContents, Failure>;
+
+    /// Reads the table that was published as `target` and is now called `name`, and checks its files. `None` if the name is free.
+    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure>;
 
     /// Lists a source that may be changing. Anything that cannot be read fails the whole listing.
     async fn list_partitions(&self, _request: ListRequest) -> Result<SourceListing, Failure> {

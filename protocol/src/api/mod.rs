@@ -59,7 +59,7 @@ pub use messages::{MessageTest, MessageTests, ReceiverTest};
 pub use migrations::anomalies::{Anomalies, AnomalyCause, AnomalyRow, ExpectRequest, ScoredRun};
 pub use migrations::cutover::{
     CutoverDecisionRequest, CutoverRequest, CutoverStepView, CutoverTable, CutoverView, HandoverRequest,
-    HandoverStatus, Retirement,
+    HandoverStatus, Retirement, RetirementQuery,
 };
 pub use migrations::rounds::{BehindTable, FollowStatus, PlanQuery, RoundRow, RoundsQuery, SyncRequest, partitions};
 pub use migrations::verification::{

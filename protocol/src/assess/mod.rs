@@ -203,15 +203,13 @@ fn causes(tables: &[AssessedTable]) -> Vec<AssessedCause> {
     causes
 }
 
-/// Marks the tables whose folder is that of another table, or is inside it or around it.
+/// Marks the tables whose folder, or that of a partition, is that of another table, or is inside it or around it.
 fn mark_shared_folders(tables: &mut [AssessedTable]) {
-    let folder = |table: &AssessedTable| format!("{}/", table.location.trim_end_matches('/'));
-    let mut folders: Vec<(String, usize)> = tables
-        .iter()
-        .zip(0..)
-        .filter(|(table, _)| !table.location.is_empty())
-        .map(|(table, at)| (folder(table), at))
-        .collect();
+    let mut folders: Vec<(String, usize)> = Vec::new();
+    for (at, table) in tables.iter().enumerate().filter(|(_, table)| !table.location.is_empty()) {
+        let own = table.other_folders.iter().chain([&table.location]);
+        folders.extend(own.map(|folder| (format!("{}/", folder.trim_end_matches('/')), at)));
+    }
     folders.sort();
     let mut outer: Option<&(String, usize)> = None;
     for entry @ (folder, inner) in &folders {
@@ -219,6 +217,9 @@ fn mark_shared_folders(tables: &mut [AssessedTable]) {
             outer = Some(entry);
             continue;
         };
+        if inner == outer {
+            continue;
+        }
         for (one, other) in [(*inner, *outer), (*outer, *inner)] {
             let other = tables[other].name.clone();
             let table = &mut tables[one];

@@ -97,6 +97,9 @@ pub struct AssessedTable {
     /// Batches of its copy; 0 unless it can be copied as it is.
     #[serde(skip)]
     pub batches: u64,
+    /// The folders of its files outside of `location`, such as those of partitions.
+    #[serde(skip)]
+    pub other_folders: BTreeSet<String>,
 }
 
 /// Plans a copy of a table without any rules.
@@ -148,6 +151,7 @@ impl AssessedTable {
             reads: Vec::new(),
             wave: None,
             batches: 0,
+            other_folders: BTreeSet::new(),
         }
     }
 
@@ -164,6 +168,7 @@ impl AssessedTable {
         let (last, every) = (writes.last().copied(), interval(&writes));
         let partitions: BTreeSet<_> =
             files.iter().map(|file| &file.partition).filter(|values| !values.is_empty()).collect();
+        let outside = files.iter().filter(|file| file.path.starts_with('/') || file.path.contains("://"));
         let quiet_after = (2 * every.unwrap_or(0)).max(7 * DAY_SECONDS);
         Self {
             status: planned.as_ref().map_or_else(|problem| status_of(problem.code), |_| TableStatus::Ready),
@@ -174,6 +179,7 @@ impl AssessedTable {
             problem: planned.err(),
             format: inspection.format.as_ref().map(|format| format.name().to_owned()),
             location: inspection.location.clone(),
+            other_folders: outside.filter_map(|file| Some(file.path.rsplit_once('/')?.0.to_owned())).collect(),
             bytes: files.iter().map(|file| file.bytes).sum(),
             files: files.len() as u64,
             small_files: files.iter().filter(|file| files.len() > 1 && file.bytes < SMALL_FILE_BYTES).count() as u64,

@@ -224,6 +224,19 @@ impl State {
         }
         writers
     }
+
+    /// The readers and writers of a migration's source that have not moved.
+    #[must_use]
+    pub fn unmoved_consumers(&self, migration: &Migration) -> Vec<String> {
+        let mut unmoved = Vec::new();
+        for ScannedRepository { repository, scan, .. } in self.consumers_of(migration) {
+            for one in scan.consumers.iter().filter(|one| one.state.is_left()) {
+                let role = if one.writes { "writer" } else { "reader" };
+                unmoved.push(format!("{repository}: {}:{} ({role}, {})", one.file, one.line, one.state.name()));
+            }
+        }
+        unmoved
+    }
 }
 
 /// The first few of `writers` in a sentence.

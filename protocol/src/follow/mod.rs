@@ -17,6 +17,7 @@ pub mod restore;
 pub mod retire;
 mod round;
 mod rules;
+pub mod staging;
 #[cfg(test)]
 mod tests;
 pub mod verify;

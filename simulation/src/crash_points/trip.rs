@@ -12,9 +12,10 @@ use skein_protocol::data_plane::{
     RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable, TableReading,
     TombstoneRequest,
 };
+use skein_protocol::follow::{ContentsRequest, LiveTable, SourceContents, TableFootprint};
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::{Inspection, SourceFile};
-use skein_protocol::plan::Plan;
+use skein_protocol::plan::{Plan, PlanTarget};
 use skein_testing::memory::MemoryStorage;
 use skein_testing::scripted::{Call, ScriptedPlane};
 
@@ -167,6 +168,18 @@ impl DataPlane for Tripwire {
 
     async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure> {
         self.pass(Call::Replace, self.inner.replace(request)).await
+    }
+
+    async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
+        self.pass(Call::Select, self.inner.footprints(connection)).await
+    }
+
+    async fn source_contents(&self, request: ContentsRequest) -> Result<SourceContents, Failure> {
+        self.pass(Call::ListSource, self.inner.source_contents(request)).await
+    }
+
+    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
+        self.pass(Call::Load, self.inner.live_table(name, target)).await
     }
 
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {

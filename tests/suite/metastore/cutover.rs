@@ -151,3 +151,44 @@ fn spark_writes_before_and_after_a_cutover_with_kills_and_no_row_is_lost_or_doub
     }
     fleet.assert_agreement();
 }
+
+#[test]
+fn a_metastores_tables_survive_the_retirement_of_their_neighbours_and_of_the_staging_database() {
+    let spark = Metastore::shared();
+    let world = World::empty();
+    let folder = format!("file:{}/warehouse/ret.db", spark.folder().display());
+    spark.run(&format!("CREATE DATABASE ret LOCATION '{folder}'"));
+    spark.run(&format!("CREATE DATABASE ret_stage LOCATION 'file:{}/ret_stage'", world.lake().display()));
+    for name in ["t_sound", "t_borrower", "t_renamed", "owner"] {
+        spark.run(&format!(
+            "CREATE EXTERNAL TABLE ret.{name} (id BIGINT) PARTITIONED BY (dt STRING) STORED AS PARQUET LOCATION '{folder}/{name}'"
+        ));
+        insert(spark, &format!("ret.{name}"), 0);
+    }
+    spark.run(&format!("ALTER TABLE ret.t_borrower ADD PARTITION (dt='1') LOCATION '{folder}/owner/dt=0'"));
+    spark.run(&format!("ALTER TABLE ret.t_sound ADD PARTITION (dt='1') LOCATION '{folder}/elsewhere'"));
+    insert(spark, "ret.t_sound", 1);
+    let node = world.start_with(&skein_tests::Options {
+        legacy: Some(format!("{}    cutover: {{ rename: true, drop: true }}\n", spark.source())),
+        lake: Some(
+            json!({ "kind": "iceberg", "hive": { "uris": [spark.uri()] }, "warehouse": world.lake() }).to_string(),
+        ),
+        ..Default::default()
+    });
+    let rules = "approval: { required: false }\ncutover: { quiet: 1s, probation: 1s, rename: true }";
+    let policy = skein_tests::policy("ret", "ret.t_*", rules);
+    node.cli.apply(&policy.replace("connection: lake", "connection: lake, name: 'ret_stage.{table}'"));
+    node.cli.run(&["cutover", "--policy", "ret", "--yes"]).ended_with(3);
+    node.cli.run(&["cutover", "--policy", "ret", "--yes", "--confirm"]).ended_with(0);
+    spark.run("DROP DATABASE ret_stage");
+    spark.run("ALTER TABLE ret.t_renamed_skein_backup RENAME TO ret.kept");
+
+    let retired = until("the probation ends", || {
+        Some(node.cli.run(&["retire", "--policy", "ret", "--yes"])).filter(|one| !one.stderr.contains("probation"))
+    });
+    let printed = retired.ended_with(0).stdout;
+    let removed = ["elsewhere", "t_sound"].map(|name| format!("rm -r '{}/{name}'\n", folder.replace("file:", "")));
+    assert!(printed.ends_with(&format!("in a shell\n{}", removed.concat())), "{printed}");
+    assert!(printed.contains("ret.owner") && printed.contains("ret.kept") && !printed.contains("DROP"), "{printed}");
+    assert_eq!(printed.matches("its entry is dropped").count(), 1, "{printed}");
+}

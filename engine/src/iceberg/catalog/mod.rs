@@ -61,7 +61,7 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
     /// When the catalog or a metadata file cannot be read.
     fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure>;
 
-    /// All tables in namespaces of one level, tombstones among them, in no order. Creates nothing.
+    /// All tables, tombstones among them, in no order. A REST catalog lists namespaces of one level only. Creates nothing.
     ///
     /// # Errors
     /// When the catalog cannot be read.
@@ -128,10 +128,9 @@ pub struct Listed {
     pub metadata_location: Option<String>,
 }
 
-/// The table of an SQL catalog's row; none in a namespace of several levels, which no name of a dataset has.
-fn of_row(namespace: String, table: String, metadata_location: String) -> Option<Listed> {
-    let one_level = !namespace.contains('.');
-    one_level.then(|| Listed { name: TableName::new(namespace, table), metadata_location: Some(metadata_location) })
+/// The table of an SQL catalog's row.
+fn of_row(namespace: String, table: String, metadata_location: String) -> Listed {
+    Listed { name: TableName::new(namespace, table), metadata_location: Some(metadata_location) }
 }
 
 /// Namespaces that are known to exist.

@@ -2,6 +2,7 @@
 
 mod commit;
 mod existing;
+mod live;
 mod reading;
 mod stage;
 pub use existing::{existing_table, live_files};
@@ -23,6 +24,7 @@ use skein_model::problem::{Code, Problem};
 use uuid::Uuid;
 
 pub use commit::{TableCommit, commit, tag};
+pub(crate) use live::{Snapshots, live_table, visit_locations};
 pub(crate) use reading::DataFileReader;
 pub use reading::read_files;
 pub use stage::stage_round;

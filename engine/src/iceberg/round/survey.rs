@@ -69,7 +69,7 @@ pub(super) fn target_file(
 }
 
 /// The files that are missing or have another length.
-fn damaged(files: &Files, live: &[TargetFile]) -> Result<Vec<DamagedFile>, Failure> {
+pub(super) fn damaged(files: &Files, live: &[TargetFile]) -> Result<Vec<DamagedFile>, Failure> {
     let check = |file: &TargetFile| match stamp_of(files, file) {
         Ok(Ok(_)) => None,
         Ok(Err(why)) => Some(Ok(DamagedFile::of(file, &why))),

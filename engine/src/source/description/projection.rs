@@ -18,6 +18,15 @@ pub(crate) fn is_enabled(table: &TableDescription) -> bool {
         && !table.partition_columns.columns.is_empty()
 }
 
+/// The folder around all projected partitions, if a template places them.
+pub(crate) fn common_folder(table: &TableDescription) -> Option<&str> {
+    if !is_enabled(table) {
+        return None;
+    }
+    let (fixed, _) = table.properties.get(TEMPLATE)?.split_once("${")?;
+    Some(fixed.rsplit_once('/')?.0)
+}
+
 /// The partitions of a table at `location` whose partition columns are `keys`; `now` is in seconds since 1970.
 pub(crate) fn partitions(
     properties: &Properties,

@@ -45,8 +45,8 @@ const FIRST_METADATA: &str = "00000-";
 /// A connection of kind `iceberg` that is read.
 #[derive(Debug)]
 pub struct IcebergSource {
-    connection: ConnectionName,
-    catalog: Arc<dyn Catalog>,
+    pub(super) connection: ConnectionName,
+    pub(super) catalog: Arc<dyn Catalog>,
     /// Folders under which all files must lie.
     roots: Vec<String>,
     places: Places,
@@ -75,7 +75,8 @@ impl IcebergSource {
     /// # Errors
     /// When the catalog or a metadata file cannot be read.
     pub fn select(&self) -> Result<Vec<TableName>, Failure> {
-        let listed = self.catalog.tables()?;
+        let mut listed = self.catalog.tables()?;
+        listed.retain(|table| !table.name.database.contains('.'));
         let next = AtomicUsize::new(0);
         let look = || {
             let mut names = Vec::new();

@@ -12,7 +12,7 @@ use skein_model::problem::{Code, Problem};
 use super::{MAX_FILES, Walk};
 use crate::source::description::metastore;
 use crate::source::location::fingerprint::Identity;
-use crate::source::location::{self, places, unreadable};
+use crate::source::location::{self, Roots, places, unreadable};
 
 /// Longest list, bytes: the names of half a million files.
 const MAX_BYTES: u64 = 64 << 20;
@@ -46,7 +46,7 @@ impl Walk<'_> {
             let why = format!("{relative:?}, a list of files ({INPUT_FORMAT}), names it; {}", problem.why);
             Problem { why, ..problem }
         };
-        let lines = match self.lines(path, identity) {
+        let lines = match manifest_text(self.roots, path, identity) {
             Ok(text) => text,
             Err(problem) => return self.findings.add(problem),
         };
@@ -57,19 +57,6 @@ impl Walk<'_> {
                 Err(problem) => self.findings.add(refuse(problem)),
             }
         }
-    }
-
-    fn lines(&self, path: &Path, identity: &Identity) -> Result<String, Problem> {
-        let invalid = |why: String| {
-            let next = "Write the lists again (Delta Lake: GENERATE symlink_format_manifest)";
-            let what = format!("{} is not a list of files, which {INPUT_FORMAT} reads", path.display());
-            Problem::new(Code::FormatUnsupported, what, why, next)
-        };
-        if identity.bytes > MAX_BYTES {
-            return Err(invalid(format!("it has {} bytes; the limit is {MAX_BYTES}", identity.bytes)));
-        }
-        let bytes = self.roots.places().read(path).map_err(|error| unreadable(path, &error))?;
-        String::from_utf8(bytes).map_err(|_| invalid("it is not UTF-8".to_owned()))
     }
 
     /// The file at `path`, or the files in the folder there.
@@ -149,6 +136,20 @@ impl Walk<'_> {
         }
         self.file(path, relative, identity, values);
     }
+}
+
+/// The text of a list.
+pub(crate) fn manifest_text(roots: &Roots, path: &Path, identity: &Identity) -> Result<String, Problem> {
+    let invalid = |why: String| {
+        let next = "Write the lists again (Delta Lake: GENERATE symlink_format_manifest)";
+        let what = format!("{} is not a list of files, which {INPUT_FORMAT} reads", path.display());
+        Problem::new(Code::FormatUnsupported, what, why, next)
+    };
+    if identity.bytes > MAX_BYTES {
+        return Err(invalid(format!("it has {} bytes; the limit is {MAX_BYTES}", identity.bytes)));
+    }
+    let bytes = roots.places().read(path).map_err(|error| unreadable(path, &error))?;
+    String::from_utf8(bytes).map_err(|_| invalid("it is not UTF-8".to_owned()))
 }
 
 fn within(path: &Path) -> Problem {

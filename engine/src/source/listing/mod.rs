@@ -33,6 +33,7 @@ use super::location::tree::{Kind, Tree};
 use super::location::{Located, Roots, unreadable};
 use super::schema::partitions::{self, KeyValue};
 use lists::Lists;
+pub(super) use lists::manifest_text;
 use transactional::AcidFiles;
 
 /// Most files of one table: a plan lists each of them, and more than this is a sign of a wrong location.

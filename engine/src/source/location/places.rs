@@ -168,6 +168,12 @@ impl Places {
         Ok(files.map(|(path, stat)| (folder.join(path), stat.into())).collect())
     }
 
+    /// All objects below a folder in a store, which must be fewer than `most`. Marks of folders are among them.
+    pub(crate) fn all_objects_below(&self, folder: &Path, most: usize) -> io::Result<Vec<(PathBuf, Identity)>> {
+        let found = complete(self.list_below(&folder.to_string_lossy(), most)?, most)?;
+        Ok(found.into_iter().map(|(path, stat)| (folder.join(path), stat.into())).collect())
+    }
+
     /// A table's folder, without what is below the folders in it.
     pub(crate) fn shallow_tree(&self, folder: &Path) -> io::Result<Tree> {
         object(folder).map_or(Ok(Tree::Disk), |location| Ok(Tree::shallow(location, self.files.list_folder(location)?)))

@@ -3,11 +3,11 @@
 use axum::routing::{get, post};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{
-    ActionAnswer, CutoverDecisionRequest, CutoverRequest, CutoverView, HandoverRequest, Retirement, RollbackPreview,
-    RollbackRequest, VerificationReport, VerifyRequest,
+    ActionAnswer, CutoverDecisionRequest, CutoverRequest, CutoverView, HandoverRequest, Retirement, RetirementQuery,
+    RollbackPreview, RollbackRequest, VerificationReport, VerifyRequest,
 };
 
-use super::{Route, json};
+use super::{Route, json, of};
 use crate::api::handlers::migrations::{cutovers, tasks};
 
 pub(super) fn of_finishing() -> Vec<Route> {
@@ -71,10 +71,11 @@ pub(super) fn of_finishing() -> Vec<Route> {
         ),
         Route::get(
             "/v1/migrations/{id}/retirement",
-            "The space that a table's source takes, and the statements that free it",
+            "The space that a table's source takes, and the statements that free it or the reasons against them",
             json::<Retirement>(),
             get(tasks::show_retirement),
         )
+        .query(of::<RetirementQuery>)
         .needs(Permission::Operate),
     ]
 }

@@ -17,12 +17,13 @@ use skein_protocol::data_plane::{
 };
 use skein_protocol::evidence::RuleCheck;
 use skein_protocol::follow::{
-    CheckRequest, CommitRequest, EntryRequest, FileReadings, ListRequest, ReadFilesRequest, ReadRoundRequest,
-    SourceEntry, SourceListing, StageRoundRequest, StagedRound, Survey, SurveyRequest, TagRequest, TargetHead,
+    CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, ListRequest, LiveTable, ReadFilesRequest,
+    ReadRoundRequest, SourceContents, SourceEntry, SourceListing, StageRoundRequest, StagedRound, Survey,
+    SurveyRequest, TableFootprint, TagRequest, TargetHead,
 };
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::{Inspection, SourceFile};
-use skein_protocol::plan::Plan;
+use skein_protocol::plan::{Plan, PlanTarget};
 use tokio::time::{Instant, sleep};
 
 use super::faults::fault::{Call, Effect, Fault, Hold};
@@ -265,6 +266,18 @@ impl<P: DataPlane> DataPlane for Faulty<P> {
         }
         let answer = self.inner.replace(request).await?;
         self.after(strike, answer)
+    }
+
+    async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
+        Ok(self.call(Call::Select, None, self.inner.footprints(connection)).await?.0)
+    }
+
+    async fn source_contents(&self, request: ContentsRequest) -> Result<SourceContents, Failure> {
+        Ok(self.call(Call::ListSource, None, self.inner.source_contents(request)).await?.0)
+    }
+
+    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
+        Ok(self.call(Call::Load, None, self.inner.live_table(name, target)).await?.0)
     }
 
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {

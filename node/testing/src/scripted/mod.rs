@@ -12,6 +12,7 @@ mod clock;
 mod data;
 mod faults;
 mod faulty;
+mod footprints;
 mod inner;
 mod outside;
 mod plane;

@@ -14,12 +14,13 @@ use skein_protocol::data_plane::{
     TombstoneRequest,
 };
 use skein_protocol::follow::{
-    CommitRequest, EntryRequest, FileReadings, ListRequest, ReadFilesRequest, ReadRoundRequest, SourceEntry,
-    SourceListing, StageRoundRequest, StagedRound, Survey, SurveyRequest, TagRequest, TargetHead,
+    CommitRequest, ContentsRequest, EntryRequest, FileReadings, ListRequest, LiveTable, ReadFilesRequest,
+    ReadRoundRequest, SourceContents, SourceEntry, SourceListing, StageRoundRequest, StagedRound, Survey,
+    SurveyRequest, TableFootprint, TagRequest, TargetHead,
 };
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::{Inspection, SourceFile};
-use skein_protocol::plan::Plan;
+use skein_protocol::plan::{Plan, PlanTarget};
 use tokio::time::sleep;
 
 use super::faults::Strike;
@@ -27,7 +28,7 @@ use super::faults::fault::{Call, Effect};
 use super::inner::{Inner, NameChange};
 use super::source::{Change, Source};
 use super::world::World;
-use super::{batch, rounds, tables};
+use super::{batch, footprints, rounds, tables};
 
 /// A call in an ambush waits for so long, so that whoever laid it can stop the machine right there.
 const AMBUSHED: Duration = Duration::from_millis(10);
@@ -314,6 +315,19 @@ impl DataPlane for ScriptedPlane {
             Ok(if done { Replaced::Now } else { Replaced::Differs { found: inner.catalog.get(&name).cloned() } })
         };
         self.call(Call::Replace, Some(&target), replace).await
+    }
+
+    async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
+        self.call(Call::Select, None, |inner, _| Ok(footprints::footprints(inner, &connection))).await
+    }
+
+    async fn source_contents(&self, request: ContentsRequest) -> Result<SourceContents, Failure> {
+        self.call(Call::ListSource, Some(&request.dataset), |inner, _| footprints::contents(inner, &request)).await
+    }
+
+    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
+        let name = (target.connection, name);
+        self.call(Call::Load, Some(&name.1), |inner, _| Ok(footprints::live_table(inner, &name))).await
     }
 
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {

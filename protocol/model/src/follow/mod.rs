@@ -1,6 +1,7 @@
 //! The types with which a published table is kept equal to its source: listings of the source, the index that says which
 //! target files hold the rows of which source files, and the requests of a round to the data plane.
 
+mod footprint;
 mod handover;
 mod index;
 mod listing;
@@ -12,6 +13,9 @@ mod verify;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use footprint::{
+    ContentsRequest, LiveTable, LocationKey, LocationUse, SourceContents, SourceFolder, StoredFile, TableFootprint,
+};
 pub use handover::{BACKUP_SUFFIX, EntryChange, EntryRequest, HANDOVER_TAG, SourceEntry, TagRequest, backup_name};
 pub use index::{FileGroup, GroupChange, GroupId, GroupSource, TargetFile};
 pub use listing::{

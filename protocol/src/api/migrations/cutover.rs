@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::follow::staging;
 use crate::ids::{MigrationId, PolicyName, TableName};
 use crate::ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use crate::ledger::{Migration, Phase, State};
@@ -121,8 +122,7 @@ impl CutoverView {
             migration: table.id,
             dataset: table.dataset.clone(),
             target: if settings.rename { &table.dataset } else { &table.target }.clone(),
-            summary: super::rounds::FollowStatus::of(state, table)
-                .map_or_else(|| table.phase.to_string(), |status| status.summary),
+            summary: summary(state, table, &settings),
             problem: table.problem.as_deref().filter(|_| table.phase != Phase::Committed).cloned(),
         };
         let is_given_up = matches!(step, S::Resume | S::Aborted);
@@ -183,6 +183,18 @@ impl CutoverView {
             unmoved_writers: Vec::new(),
         }
     }
+}
+
+fn summary(state: &State, table: &Migration, settings: &CutoverSettings) -> String {
+    let status = super::rounds::FollowStatus::of(state, table);
+    let summary = status.map_or_else(|| table.phase.to_string(), |status| status.summary);
+    if settings.rename
+        && let Some(first) = table.first_publication().map(|first| &first.intent).or(table.intent.as_deref())
+        && let Some(warning) = staging::warning(&first.table.metadata_location, &table.target, &table.dataset)
+    {
+        return format!("{summary}; {warning}");
+    }
+    summary
 }
 
 fn what(step: CutoverStep, settings: &CutoverSettings) -> String {
@@ -247,4 +259,64 @@ pub struct Retirement {
     pub retired_at: Option<u64>,
     /// Whether Skein has dropped its entry.
     pub is_dropped: bool,
+    /// The reasons against a removal. With any, no statement deletes a file.
+    #[serde(default)]
+    pub withheld: Vec<String>,
+    /// The columns, rows and partitions that the new table lacks, by the policy or by its owners' changes.
+    #[serde(default)]
+    pub only_in_source: Vec<String>,
+    /// The code that still reads or writes the source, by the last scans.
+    #[serde(default)]
+    pub unmoved_consumers: Vec<String>,
+    /// Further things to know before the statements are run.
+    #[serde(default)]
+    pub notes: Vec<String>,
+    /// The value for `since` in requests about further tables.
+    #[serde(default)]
+    pub since: Option<u64>,
+    /// Whether the node is still reading the locations of other tables. Ask again for the result.
+    #[serde(default)]
+    pub is_pending: bool,
+}
+
+impl Retirement {
+    /// No files, statements or findings.
+    #[must_use]
+    pub fn of(dataset: TableName) -> Self {
+        Self {
+            dataset,
+            files: 0,
+            bytes: 0,
+            drop: None,
+            commands: Vec::new(),
+            shared_files: 0,
+            retired_at: None,
+            is_dropped: false,
+            withheld: Vec::new(),
+            only_in_source: Vec::new(),
+            unmoved_consumers: Vec::new(),
+            notes: Vec::new(),
+            since: None,
+            is_pending: false,
+        }
+    }
+
+    /// Its findings under their headings, as people are shown them.
+    pub fn findings(&self) -> impl Iterator<Item = (&'static str, &Vec<String>)> {
+        let all = [
+            ("No removal is advised", &self.withheld),
+            ("Only in the source", &self.only_in_source),
+            ("Consumers that have not moved", &self.unmoved_consumers),
+            ("Notes", &self.notes),
+        ];
+        all.into_iter().filter(|(_, lines)| !lines.is_empty())
+    }
+}
+
+/// The parameters of a request for a [`Retirement`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RetirementQuery {
+    /// Reuse the locations of other tables if they were read at this time or later, in milliseconds since 1970. Without it,
+    /// all connections are read again.
+    pub since: Option<u64>,
 }

@@ -205,6 +205,14 @@ impl Migration {
         self.handover().is_some() || matches!(self.task(), Some(Task::HandOver | Task::Revert))
     }
 
+    /// When its retirement was last requested. The tables of one request share this time, whenever their tasks run.
+    #[must_use]
+    pub fn retirement_requested_at(&self) -> u64 {
+        // The texts of the history are replicated state, and never change.
+        let request = self.history.iter().rfind(|item| item.what.starts_with("retirement of the table is requested"));
+        request.map_or(self.changed_at, |item| item.at_millis)
+    }
+
     /// How many of its partitions were rolled back and are left alone.
     #[must_use]
     pub fn held(&self) -> u32 {

@@ -137,6 +137,23 @@ function Steps({ cutover: { steps, tables, problem } }: { cutover: CutoverView }
   );
 }
 
+/** A node of an earlier release sends no `lines`. */
+function Findings({ heading, lines }: { heading: string; lines?: string[] }): JSX.Element | null {
+  if (!lines?.length) return null;
+  return (
+    <section aria-label={heading}>
+      <Text as="p" weight="bold">
+        {heading}
+      </Text>
+      <ul>
+        {lines.map(line => (
+          <li key={line}>{line}</li>
+        ))}
+      </ul>
+    </section>
+  );
+}
+
 function Space({ id }: { id: string }): JSX.Element {
   return (
     <Await loaded={useRead<Retirement>(`/migrations/${id}/retirement`)}>
@@ -148,6 +165,10 @@ function Space({ id }: { id: string }): JSX.Element {
           {source.sharedFiles > 0 && (
             <Text as="p">Do not delete them: the new table has adopted {number(source.sharedFiles)} of them.</Text>
           )}
+          <Findings heading="No removal is advised" lines={source.withheld} />
+          <Findings heading="Only in the source" lines={source.onlyInSource} />
+          <Findings heading="Consumers that have not moved" lines={source.unmovedConsumers} />
+          <Findings heading="Notes" lines={source.notes} />
           {source.drop && !source.isDropped && <Code>{source.drop}</Code>}
           {source.commands.length > 0 && <Code>{source.commands.join('\n')}</Code>}
         </>

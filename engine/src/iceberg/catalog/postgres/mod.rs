@@ -136,7 +136,7 @@ impl Catalog for PostgresCatalog {
             };
             rows.iter().map(row).collect::<Result<Vec<_>, Error>>()
         })?;
-        Ok(rows.into_iter().filter_map(|(namespace, table, location)| of_row(namespace, table, location)).collect())
+        Ok(rows.into_iter().map(|(namespace, table, location)| of_row(namespace, table, location)).collect())
     }
 
     fn register(&self, request: &RegisterRequest) -> Result<Registered, Failure> {

@@ -181,7 +181,7 @@ impl Catalog for SqliteCatalog {
             rows.collect::<rusqlite::Result<Vec<(String, String, String)>>>()
         });
         let rows = found.map_err(|error| self.given_up(&mut slot, failed(&self.path, &error)))?;
-        Ok(rows.into_iter().filter_map(|(namespace, table, location)| of_row(namespace, table, location)).collect())
+        Ok(rows.into_iter().map(|(namespace, table, location)| of_row(namespace, table, location)).collect())
     }
 
     fn register(&self, request: &RegisterRequest) -> Result<Registered, Failure> {

@@ -208,5 +208,6 @@ fn tables_of_this_catalog_are_listed_and_views_deep_namespaces_and_other_catalog
         name: TableName::new("db", table),
         metadata_location: Some(location.to_owned()),
     };
-    assert_eq!(listed, [of("older", "/x"), of("t", "/one")]);
+    let nested = Listed { name: TableName::new("deep.er", "t"), ..of("t", "/x") };
+    assert_eq!(listed, [of("older", "/x"), of("t", "/one"), nested]);
 }

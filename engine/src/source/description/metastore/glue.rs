@@ -42,6 +42,24 @@ impl GlueTables {
         Ok(found)
     }
 
+    pub(super) fn visit_tables(
+        &self,
+        version: HiveVersion,
+        each: &mut dyn FnMut(TableName, TableDescription) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let mut tables = Vec::new();
+        self.glue.tables(|name, table| tables.push((name, Table::from(table))))?;
+        for (name, table) in tables {
+            let mut partitions = Vec::new();
+            if !table.partition_columns.is_empty() {
+                let mut own = Own::of(&table.storage, &table.properties, version);
+                self.glue.partitions(&name, |partition| partitions.push(own.place(partition)))?;
+            }
+            each(name_of(&name.database, &name.table), description(table, partitions))?;
+        }
+        Ok(())
+    }
+
     pub(super) fn describe(
         &self,
         dataset: &TableName,

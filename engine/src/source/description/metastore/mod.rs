@@ -134,6 +134,47 @@ impl MetastoreTables {
         Ok(found)
     }
 
+    /// Shows `each` table with all of its partitions, whether or not it can be migrated.
+    pub(crate) fn visit_tables(
+        &self,
+        each: &mut dyn FnMut(TableName, TableDescription) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        if let Some(glue) = &self.glue {
+            return glue.visit_tables(self.config.hive_version, each);
+        }
+        let names = self.names()?;
+        let mut session = self.session()?;
+        for name in names {
+            let mut table = self.with_all_partitions(&mut session, &name);
+            if let Err(error) = &table {
+                // It may have been dropped between two calls, and a session is of no use after an error.
+                tracing::warn!(%name, %error, "asking the metastore again");
+                session = self.session()?;
+                table = self.with_all_partitions(&mut session, &name);
+            }
+            if let Some(table) = table.map_err(MetastoreError::into_failure)? {
+                each(name, table)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn with_all_partitions(
+        &self,
+        session: &mut Session,
+        name: &TableName,
+    ) -> Result<Option<TableDescription>, MetastoreError> {
+        let catalog = self.config.catalog.as_deref();
+        let Some(table) = session.table_of(catalog, name)? else { return Ok(None) };
+        let mut partitions = Vec::new();
+        if !table.partition_columns.is_empty() {
+            let mut own = Own::of(&table.storage, &table.properties, self.config.hive_version);
+            let asked = TableName::new(in_catalog(catalog, &name.database), &name.table);
+            session.partitions(&asked, |_| true, |partition| partitions.push(own.place(partition)))?;
+        }
+        Ok(Some(description(table, partitions)))
+    }
+
     /// A session with a metastore that has the configured catalog: Hive 2 would ignore its name, and later ones show it as empty.
     fn session(&self) -> Result<Session, Failure> {
         let mut session = Session::open(self.config.service()).map_err(MetastoreError::into_failure)?;

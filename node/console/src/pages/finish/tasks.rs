@@ -42,7 +42,7 @@ pub(crate) fn of_verb(verb: &str) -> Option<(Task, &'static str, Option<&'static
         ),
         "retire" => {
             let does = "Late writes are no longer noticed, and the hand-over cannot be reverted. The source's entry is dropped if its \
-                        connection allows that. No source file is deleted.";
+                        connection allows that and its removal is proved safe. No source file is deleted.";
             (Task::Retire, "Retire", Some(does))
         }
         _ => return None,

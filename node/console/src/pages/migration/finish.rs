@@ -80,12 +80,16 @@ pub(crate) async fn retirement(
 ) -> Page {
     let oops = |error| ErrorPage::new(&visitor, error);
     let subject = Subject::find(&api, &visitor, &name).await.map_err(oops)?;
-    let source = tasks::retirement(&api, &visitor.caller, &name).await.map_err(oops)?;
+    let source = tasks::retirement(&api, &visitor.caller, &name, Default::default()).await.map_err(oops)?;
     let content = html! {
         p {
             "The source has " (counted(source.files, "file", "files")) " with " strong { (shown::bytes(source.bytes)) } ". Skein deletes none of them."
-            @if source.retired_at.is_none() { " Retire it before you run these statements." }
+            @if source.retired_at.is_none() && source.withheld.is_empty() { " Retire it before you run these statements." }
             @if source.is_dropped { " Its entry is dropped." }
+        }
+        @for (heading, lines) in source.findings() {
+            h2 { (heading) }
+            ul { @for line in lines { li { (line) } } }
         }
         @if let Some(drop) = source.drop.as_ref().filter(|_| !source.is_dropped) { h2 { "In Hive or Spark" } pre.script tabindex="0" { code { (drop) } } }
         @if !source.commands.is_empty() { h2 { "In a shell" } pre.script tabindex="0" { code { (source.commands.join("\n")) } } }

@@ -1,18 +1,18 @@
-//! Hands a table over, takes it back, and retires its source. Every effect here can be repeated.
+//! Hands a table over, and reverts that. Every effect here can be repeated.
 
 use skein_protocol::data_plane::Failure;
 use skein_protocol::follow::verify::{foreign_changes, target_name};
 use skein_protocol::follow::{EntryChange, EntryRequest, SourceEntry, TableIndex, TagRequest};
 use skein_protocol::ledger::cutover::Cutover;
-use skein_protocol::ledger::tasks::{Task, TaskEnd};
+use skein_protocol::ledger::tasks::TaskEnd;
 use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::shown;
 
 use crate::actors::work::validate::ValidateError;
 use crate::actors::work::{Worker, defect};
+use crate::follow::cutover;
 use crate::follow::published::{Published, survey};
-use crate::follow::{cutover, probation};
 
 impl Worker {
     /// The table's last cut-over.
@@ -105,36 +105,5 @@ impl Worker {
                 .map_err(|problem| Failure::transient(Problem { next, ..problem }))?;
         }
         Ok(self.task_ended(TaskEnd::Reverted))
-    }
-
-    /// The listing is recorded first, and the entry is dropped by the next task: afterwards the source cannot be listed.
-    pub(super) async fn retire(&self, migration: &Migration, published: &Published) -> Result<Entry, ValidateError> {
-        let (core, index) = (&self.core, published.index(&self.core).await?);
-        let may_drop =
-            core.config.rules_of(&index.rules.source.connection).cutover.as_ref().is_some_and(|rights| rights.drop);
-        if migration.open_task() == Some(&Task::DropEntry) {
-            let identity = index.rules.follow.as_ref().map(|follow| follow.identity.clone()).unwrap_or_default();
-            if may_drop {
-                probation::entry(core, migration, (published, &index), EntryChange::Drop(identity)).await?;
-            }
-            return Ok(match probation::entry(core, migration, (published, &index), EntryChange::Read).await? {
-                SourceEntry::Missing => self.task_ended(TaskEnd::Dropped),
-                _ => {
-                    let why = "it is no longer the external table that was migrated, or this node may not drop it";
-                    self.task_refused(Problem::new(
-                        Code::CutoverFailed,
-                        "dropping the source's entry",
-                        why,
-                        "check the table, and drop it yourself",
-                    ))
-                }
-            });
-        }
-        let (entry, listing, retirement) = probation::retirement(core, migration, (published, &index)).await?;
-        if let Some(late) = listing.and_then(|listing| probation::late_writes(migration, &index, &listing)) {
-            return Ok(late);
-        }
-        let (document, _) = core.store(retirement).await?;
-        Ok(self.task_ended(TaskEnd::Retired { document, drops: may_drop && entry == SourceEntry::KeepsFiles }))
     }
 }

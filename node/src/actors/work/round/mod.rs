@@ -4,6 +4,7 @@ mod commit;
 mod handover;
 mod prepare;
 mod restore;
+mod retire;
 mod samples;
 mod validate;
 mod verify;
@@ -39,7 +40,8 @@ impl Worker {
             (Work::Prepare, Some(Task::Restore(wanted))) => Box::pin(self.plan_rollback(migration, published, wanted)),
             (Work::Prepare, Some(Task::HandOver)) => Box::pin(self.hand_over(migration, published)),
             (Work::Prepare, Some(Task::Revert)) => Box::pin(self.revert(migration, published)),
-            (Work::Prepare, Some(Task::Retire | Task::DropEntry)) => Box::pin(self.retire(migration, published)),
+            (Work::Prepare, Some(Task::Retire)) => Box::pin(self.retire(migration, published)),
+            (Work::Prepare, Some(Task::DropEntry)) => Box::pin(self.drop_entry(migration, published)),
             (Work::Prepare, _) => Box::pin(self.plan_round(migration, published)),
             (Work::Validate, Some(Task::Verify { .. })) => Box::pin(self.judge_verification(migration, published)),
             (Work::Validate, _) => Box::pin(self.validate_round(migration, published)),

@@ -7,19 +7,22 @@ use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{
-    ActionAnswer, HandoverRequest, Retirement, RollbackPreview, RollbackRequest, VerificationReport, VerifyRequest,
+    ActionAnswer, HandoverRequest, Retirement, RetirementQuery, RollbackPreview, RollbackRequest, VerificationReport,
+    VerifyRequest,
 };
 use skein_protocol::follow::verify::Verification;
 use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::tasks::{Depth, Restore, Task};
 use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::problem::{Code, Problem};
+use tokio::time::timeout;
 
 use super::actions::operate;
 use super::{Api, ApiError, Caller, find, none};
-use crate::api::request::extract::{json, reason};
-use crate::follow::probation;
+use crate::api::request::extract::{Params, json, reason};
+use crate::core::inventory_cache::SLOW;
 use crate::follow::published::Published;
+use crate::follow::retirement::{advise, facts_for_request, inventory};
 
 /// Partitions of one rollback. Its entry names them all.
 const MAX_PARTITIONS: usize = 1_000;
@@ -176,15 +179,21 @@ pub(crate) async fn show_retirement(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
+    Params(query): Params<RetirementQuery>,
 ) -> Result<Json<Retirement>, ApiError> {
-    retirement(&api, &caller, &name).await.map(Json)
+    retirement(&api, &caller, &name, query).await.map(Json)
 }
 
-/// What can be freed of a table's source: as it was when it was retired, or as it is now.
+/// The statements that remove a table's source, if that is safe now. Those of a retired table are proved again too.
 ///
 /// # Errors
-/// When the caller may not operate the table, it is not handed over, or its source cannot be listed.
-pub async fn retirement(api: &Api, caller: &Caller, name: &str) -> Result<Retirement, ApiError> {
+/// When the caller may not operate the table, or it is not handed over.
+pub async fn retirement(
+    api: &Api,
+    caller: &Caller,
+    name: &str,
+    query: RetirementQuery,
+) -> Result<Retirement, ApiError> {
     let (migration, may_operate) = table(api, caller, name, "the retirement")?;
     may_operate?;
     let Some((handover, published)) = migration.handover().zip(Published::of(&migration)) else {
@@ -196,10 +205,22 @@ pub async fn retirement(api: &Api, caller: &Caller, name: &str) -> Result<Retire
         );
         return Err(problem.of(&migration.dataset).into());
     };
-    if let Some((at, document)) = handover.retired {
-        let retirement: Retirement = api.core.document("the retirement", document).await?;
-        return Ok(Retirement { retired_at: Some(at), is_dropped: handover.is_dropped, ..retirement });
-    }
-    let index = published.index(&api.core).await?;
-    Ok(probation::retirement(&api.core, &migration, (&published, &index)).await.map_err(|failure| failure.problem)?.2)
+    let core = &api.core;
+    let since = query.since.unwrap_or_else(|| core.now());
+    let withheld = |why: String| Retirement { withheld: vec![why], ..Retirement::of(migration.dataset.clone()) };
+    let advice = if let Ok(inventory) = timeout(SLOW, inventory::since(core, since)).await {
+        let record = async {
+            let facts = facts_for_request(core, &migration, &published).await?;
+            advise(core, &migration, facts, &inventory, &caller.rights).await
+        };
+        record.await.map(|record| record.advice).unwrap_or_else(|error| {
+            let Problem { what, why, .. } = error.into_problem();
+            withheld(format!("the source or the new table cannot be checked now: {what}: {why}"))
+        })
+    } else {
+        let why = "the locations of the other tables are still being read; ask again in a few minutes";
+        Retirement { is_pending: true, ..withheld(why.to_owned()) }
+    };
+    let retired_at = handover.retired.map(|(at, _)| at);
+    Ok(Retirement { retired_at, is_dropped: handover.is_dropped, since: Some(since), ..advice })
 }

@@ -1,0 +1,32 @@
+//! The last reading of where all tables are stored, and how long it may be used.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use skein_protocol::follow::retire::Inventory;
+use tokio::sync::watch;
+
+/// No caller gets an inventory that was finished longer ago.
+const MAX_AGE: Duration = Duration::from_secs(10 * 60);
+/// An inventory that took this long serves every caller until [`MAX_AGE`]: a request could not wait for another.
+pub(crate) const SLOW: Duration = Duration::from_secs(60);
+
+/// A node's last inventory, and the demand for a new one. Times are monotonic.
+#[derive(Debug, Default)]
+pub(crate) struct InventoryCache {
+    pub(crate) wanted_since: watch::Sender<Option<Duration>>,
+    pub(crate) last: watch::Sender<Option<DatedInventory>>,
+}
+
+#[derive(Debug)]
+pub(crate) struct DatedInventory {
+    pub(crate) began: Duration,
+    pub(crate) ended: Duration,
+    pub(crate) inventory: Arc<Inventory>,
+}
+
+impl DatedInventory {
+    pub(crate) fn serves(&self, since: Duration, now: Duration) -> bool {
+        now <= self.ended + MAX_AGE && (self.began >= since || self.ended >= self.began + SLOW)
+    }
+}

@@ -1,0 +1,75 @@
+//! The storage that the tables of the scripted world occupy. Each source has a folder of its own.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+use skein_protocol::data_plane::Failure;
+use skein_protocol::follow::{
+    ContentsRequest, LiveTable, LocationKey, LocationUse, SourceContents, SourceFolder, StoredFile, TableFootprint,
+};
+use skein_protocol::ids::{ConnectionName, TableName};
+use skein_protocol::inspection::SourceFile;
+use skein_protocol::problem::Code;
+
+use super::data::rows::refuse;
+use super::inner::{Inner, Name};
+use super::plane::list;
+use super::source::Source;
+
+pub(super) fn footprints(inner: &Inner, connection: &ConnectionName) -> Vec<TableFootprint> {
+    let footprint = |name: &TableName, uuid, uses| TableFootprint {
+        name: name.clone(),
+        catalog: Some(connection.to_string()),
+        uuid,
+        uses,
+        problem: None,
+    };
+    let mut all = Vec::new();
+    if connection.0 == "legacy" {
+        for name in inner.sources.keys() {
+            let folder = LocationKey::of(&format!("/legacy/{}.db/{}", name.database, name.table));
+            all.push(footprint(name, None, [(LocationUse::Folder, folder)].into()));
+        }
+    }
+    for name in inner.catalog.keys().filter(|(catalog, _)| catalog == connection) {
+        if let Some(table) = live_table(inner, name) {
+            let uses = table.files.iter().map(|file| (LocationUse::Files, file.parent())).collect();
+            all.push(footprint(&name.1, Some(table.uuid), uses));
+        }
+    }
+    all
+}
+
+pub(super) fn contents(inner: &Inner, request: &ContentsRequest) -> Result<SourceContents, Failure> {
+    if inner.sources.get(&request.dataset).and_then(Source::files).is_none() {
+        return Err(refuse(Code::SourceUnreadable, "the table", "there is none"));
+    }
+    let key = LocationKey::of(&request.location);
+    let stored = |file: SourceFile| StoredFile {
+        key: key.join(&file.path),
+        id: file.id(),
+        bytes: file.bytes,
+        changed_at: file.modified_nanos / 1_000_000,
+        path: file.path,
+        is_manifest: false,
+    };
+    let files = list(inner, &request.dataset).into_iter().map(stored).collect();
+    let folders = vec![SourceFolder { location: request.location.clone(), key, exists: true }];
+    Ok(SourceContents { has_table: true, is_relocated: false, folders, files })
+}
+
+pub(super) fn live_table(inner: &Inner, name: &Name) -> Option<LiveTable> {
+    let table = inner.store.metadata(inner.catalog.get(name)?).filter(|table| !table.tombstone)?;
+    let mut partitions = BTreeMap::new();
+    for file in &table.files {
+        *partitions.entry(Value::from(file.partition.clone()).to_string()).or_default() += file.rows;
+    }
+    let missing = table.files.iter().filter(|file| inner.store.get(&file.location).is_none());
+    Some(LiveTable {
+        uuid: table.uuid,
+        columns: (1..).take(table.columns.len()).collect(),
+        files: table.files.iter().map(|file| LocationKey::of(&file.location)).collect(),
+        partitions: Some(partitions),
+        damaged: missing.map(|file| format!("{} is missing", file.location)).collect(),
+    })
+}

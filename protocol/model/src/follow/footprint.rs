@@ -1,0 +1,197 @@
+//! The storage that tables occupy: the files that a removal would delete, and the tables that use a location.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::FileId;
+use crate::ids::{ConnectionName, TableName, TableUuid};
+use crate::problem::Problem;
+
+/// A location in the form in which two are compared. Locations that may be the same have the same key: it leaves out
+/// HDFS's name node and Azure's account, because each has several spellings. Links are resolved before a key is made.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct LocationKey(String);
+
+impl LocationKey {
+    /// The key of an absolute path or a URI.
+    #[must_use]
+    pub fn of(location: &str) -> Self {
+        let (scheme, rest) = match location.split_once(':') {
+            Some(parts) if !location.starts_with('/') => parts,
+            _ => ("file", location),
+        };
+        let (authority, path) = match rest.strip_prefix("//") {
+            Some(rest) if !location.starts_with('/') => rest.split_once('/').unwrap_or((rest, "")),
+            _ => ("", rest),
+        };
+        let root = match scheme.to_ascii_lowercase().as_str() {
+            "file" => "file:".to_owned(),
+            "hdfs" | "webhdfs" | "swebhdfs" => "hdfs:".to_owned(),
+            "s3" | "s3a" | "s3n" => format!("s3:{}", authority.rsplit('@').next().unwrap_or(authority)),
+            "az" | "azure" | "abfs" | "abfss" | "wasb" | "wasbs" => {
+                format!("az:{}", authority.split('@').next().unwrap_or(authority))
+            }
+            other => format!("{other}:{authority}"),
+        };
+        let mut parts = vec![root.as_str()];
+        for part in path.split('/') {
+            match part {
+                "" | "." => {}
+                ".." => parts.truncate((parts.len() - 1).max(1)),
+                name => parts.push(name),
+            }
+        }
+        Self(parts.join("/") + "/")
+    }
+
+    /// The key of a path below this folder.
+    #[must_use]
+    pub fn join(&self, path: &str) -> Self {
+        Self(format!("{}{path}/", self.0))
+    }
+
+    /// Its last part.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        self.0.rsplit('/').nth(1).unwrap_or_default()
+    }
+
+    /// The folder around it. A root is its own parent.
+    #[must_use]
+    pub fn parent(&self) -> Self {
+        self.0.rmatch_indices('/').nth(1).map_or_else(|| self.clone(), |(end, _)| Self(self.0[..=end].to_owned()))
+    }
+
+    /// Whether it is one of `folders`, or is inside one.
+    #[must_use]
+    pub fn is_within(&self, folders: &BTreeSet<Self>) -> bool {
+        self.0.match_indices('/').any(|(end, _)| folders.contains(&self.0[..=end]))
+    }
+
+    /// Whether one of `locations` is this folder, or is inside it.
+    #[must_use]
+    pub fn encloses_any(&self, locations: &BTreeSet<Self>) -> bool {
+        locations.range::<Self, _>(self..).next().is_some_and(|next| next.0.starts_with(&self.0))
+    }
+}
+
+impl std::borrow::Borrow<str> for LocationKey {
+    fn borrow(&self) -> &str {
+        &self.0
+    }
+}
+
+/// Asks for every file in a source's folders, whether or not its table shows it.
+#[derive(Debug, Clone)]
+pub struct ContentsRequest {
+    /// Source connection.
+    pub connection: ConnectionName,
+    /// The source's name now. It may have been dropped.
+    pub dataset: TableName,
+    /// Its folder when it was migrated.
+    pub location: String,
+    /// Further folders that it is known to have had.
+    pub folders: Vec<String>,
+}
+
+/// The folders of a source, and their files.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct SourceContents {
+    /// Whether the connection has a table of the source's name and kind.
+    pub has_table: bool,
+    /// Whether the connection's `locations` has it read from a copy.
+    pub is_relocated: bool,
+    /// The folders of the table and its partitions. None is inside another.
+    pub folders: Vec<SourceFolder>,
+    /// The files below them, links not followed. Empty for an Iceberg table, whose purge deletes only the files that it names.
+    pub files: Vec<StoredFile>,
+}
+
+impl SourceContents {
+    /// The keys of its folders.
+    #[must_use]
+    pub fn folder_keys(&self) -> BTreeSet<LocationKey> {
+        self.folders.iter().map(|folder| folder.key.clone()).collect()
+    }
+}
+
+/// A folder that was listed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SourceFolder {
+    /// Its location, links resolved.
+    pub location: String,
+    /// Its key.
+    pub key: LocationKey,
+    /// Whether there is anything to remove.
+    pub exists: bool,
+}
+
+/// A file in a source's folder.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredFile {
+    /// Its key.
+    pub key: LocationKey,
+    /// Its path below the folder.
+    pub path: String,
+    /// The id that a listing of the table gives it.
+    pub id: FileId,
+    /// Length in bytes.
+    pub bytes: u64,
+    /// When it was last written or, where the file system tells, moved. Milliseconds since 1970.
+    pub changed_at: u64,
+    /// Whether it is a symlink manifest, which names data files and holds no rows.
+    pub is_manifest: bool,
+}
+
+/// How a table uses a location.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum LocationUse {
+    /// It is the folder of the table or of a partition.
+    Folder,
+    /// It is a link on the way to the table's files, or the target of one.
+    Link,
+    /// The table names files directly in this folder.
+    Files,
+    /// A tag or a branch of the table does.
+    Reference,
+}
+
+/// The locations that one table uses.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TableFootprint {
+    /// Its name.
+    pub name: TableName,
+    /// Identifies the metastore or description that has it. Absent for a table that is only a folder.
+    pub catalog: Option<String>,
+    /// Its uuid, if it is an Iceberg table.
+    pub uuid: Option<TableUuid>,
+    /// The locations.
+    pub uses: BTreeSet<(LocationUse, LocationKey)>,
+    /// Why there may be further ones.
+    pub problem: Option<Problem>,
+}
+
+/// An Iceberg table as its readers find it, whatever its owners have done to it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LiveTable {
+    /// Its uuid; nil if its name points at no Iceberg metadata.
+    pub uuid: TableUuid,
+    /// The field ids of its columns.
+    pub columns: BTreeSet<i32>,
+    /// The data and delete files of its current snapshot.
+    pub files: Vec<LocationKey>,
+    /// The rows of its data files by [partition](super::TargetFile::partition). Absent if some have another partitioning
+    /// than Skein gave the table.
+    pub partitions: Option<BTreeMap<String, u64>>,
+    /// Its files that are missing or have another length, and its metadata that cannot be parsed.
+    pub damaged: Vec<String>,
+}
+
+impl LiveTable {
+    /// A table without columns and files.
+    #[must_use]
+    pub fn empty(uuid: TableUuid) -> Self {
+        Self { uuid, columns: BTreeSet::new(), files: Vec::new(), partitions: None, damaged: Vec::new() }
+    }
+}

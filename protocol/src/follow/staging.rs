@@ -1,0 +1,47 @@
+//! The folder of a table that leaves its staging database at the cut-over. Hive deletes the folder of a database when that
+//! is dropped, and after the renames a staging database looks empty.
+
+use crate::ids::TableName;
+use crate::planner::check_target_name;
+
+/// Keeps the folder apart from the source's where both are in one warehouse. No Hive table has a hyphen in its name.
+const SUFFIX: &str = "-iceberg";
+
+/// The folder for a new table that is published as `staged` and renamed to `name`, if `usual` is not safe for it.
+#[must_use]
+pub fn final_location(usual: &str, staged: &TableName, name: &TableName) -> Option<String> {
+    let warehouse = usual.strip_suffix(&format!("/{}/{}", staged.database, staged.table))?;
+    let moves = staged.database != name.database && check_target_name(name, name).is_ok();
+    moves.then(|| format!("{warehouse}/{}/{}{SUFFIX}", name.database, name.table))
+}
+
+/// The warning for such a table if `location`, its folder or a file of it, is in the staging database's folder.
+#[must_use]
+pub fn warning(location: &str, staged: &TableName, name: &TableName) -> Option<String> {
+    let database = &staged.database;
+    let location = format!("{location}/");
+    let (warehouse, _) = location.rsplit_once(&format!("/{database}/{}/", staged.table))?;
+    (*database != name.database).then(|| {
+        format!(
+            "the new table is stored below {warehouse}/{database}: if that is the location of the database {database}, \
+             DROP DATABASE deletes the table's files although the database looks empty"
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_renamed_table_is_stored_outside_of_its_staging_database_or_warned_of() {
+        let staged = TableName::new("stage", "t");
+        let name = TableName::new("db", "t");
+        assert_eq!(final_location("/w/stage/t", &staged, &name).as_deref(), Some("/w/db/t-iceberg"));
+        assert_eq!(final_location("/w/db/new", &TableName::new("db", "new"), &name), None);
+        assert_eq!(warning("/w/db/t-iceberg", &staged, &name), None);
+        for location in ["/w/stage/t", "/w/stage/t/metadata/0.json"] {
+            assert!(warning(location, &staged, &name).is_some_and(|warning| warning.contains("below /w/stage:")));
+        }
+    }
+}
