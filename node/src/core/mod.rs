@@ -25,6 +25,8 @@ use skein_protocol::data_plane::{DataPlane, Failure};
 use skein_protocol::hash::{Hash256, canonical_json};
 use skein_protocol::ids::{NodeId, PolicyName};
 use skein_protocol::ledger::{Answer, Entry, Migration, Seat, State};
+use skein_protocol::plan::{Plan, Planned};
+use skein_protocol::planner;
 use skein_protocol::policy::{self, Policy};
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::secret::Secrets;
@@ -322,12 +324,31 @@ impl Core {
     where
         T: DeserializeOwned + Send + 'static,
     {
+        self.parsed(what, hash, move |bytes| serde_json::from_slice(bytes).map_err(|error| bad(what, &error))).await
+    }
+
+    /// Reads a plan to work by it. Unlike [`Self::document`], it refuses what this build does not know.
+    pub(crate) async fn executable_plan(&self, hash: Hash256) -> Result<Plan, DocumentError> {
+        self.parsed("the plan", hash, |bytes| planner::format::read(bytes).map_err(DocumentError::Bad)).await
+    }
+
+    /// Refuses a plan that some node of the fleet would not understand.
+    pub(crate) fn admit_plan(&self, planned: Planned) -> Planned {
+        planner::format::admit(planned, self.ledger.read(skein_protocol::ledger::fold::Fold::format))
+    }
+
+    async fn parsed<T: Send + 'static>(
+        &self,
+        what: &'static str,
+        hash: Hash256,
+        parse: impl FnOnce(&[u8]) -> Result<T, DocumentError> + Send + 'static,
+    ) -> Result<T, DocumentError> {
         let bytes = self.ledger.blobs().get(hash).await?;
         let bytes = bytes.ok_or_else(|| bad(what, &format!("its blob {hash} is missing")))?;
         if bytes.len() <= PARSED_IN_PLACE_BYTES {
-            return serde_json::from_slice(&bytes).map_err(|error| bad(what, &error));
+            return parse(&bytes);
         }
-        self.compute(move || serde_json::from_slice(&bytes)).await?.map_err(|error| bad(what, &error))
+        self.compute(move || parse(&bytes)).await?
     }
 
     /// Runs work that needs the processor for a while. A panic of it is a bad document.

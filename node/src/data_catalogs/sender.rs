@@ -15,8 +15,6 @@ use crate::config::{DataCatalog, DataCatalogKind};
 use crate::core::Core;
 use crate::host::OutboundMethod;
 
-/// The first format that has these outboxes.
-const FORMAT: Format = Format(7);
 const PAUSE: Duration = Duration::from_secs(1);
 /// Milestones whose delivery one entry records.
 const PER_ENTRY: usize = 50;
@@ -30,7 +28,7 @@ pub(super) async fn run(core: Arc<Core>, catalog: DataCatalog) {
         // Rounds that end before the catalog has an outbox are never told, so it gets one at once.
         let has_outbox = core.ledger.read(|state| state.exports().contains_key(&catalog.name));
         pause = if has_outbox { PAUSE } else { PAUSE / 20 };
-        if !core.ledger.is_leader() || !core.may_act() || core.ledger.read(Fold::format) < FORMAT {
+        if !core.ledger.is_leader() || !core.may_act() || core.ledger.read(Fold::format) < Format::DATA_CATALOGS {
             continue;
         }
         let due = core.ledger.read(|state| {

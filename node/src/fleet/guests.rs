@@ -6,7 +6,6 @@
 use std::sync::{Arc, PoisonError};
 
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 use skein_protocol::data_plane::{BatchRequest, BatchResult, Failure, Outcome, StagedFile};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::NodeId;
@@ -103,7 +102,7 @@ pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<
             BatchAnswer::Done(json(&result)?)
         }
         // The owner may reach the catalog, or hold the keys of the table's folder, where this node does not. An owner of
-        // release 0.1 can execute its own plan.
+        // another release can execute its own plan.
         Err(failure)
             if matches!(failure.code(), Code::CatalogUnavailable | Code::PlanChanged)
                 && failure.outcome == Outcome::NotDone =>
@@ -131,7 +130,8 @@ async fn run(core: &Core, call: BatchCall) -> Result<BatchResult, Failure> {
     }
     let mut prior: Vec<StagedFile> = Vec::new();
     for hash in &call.prior {
-        let result: BatchResult = document(core, "the result of an earlier stage", *hash, call.owner).await?;
+        fetch(core, *hash, call.owner).await;
+        let result: BatchResult = core.document("the result of an earlier stage", *hash).await.map_err(unread)?;
         prior.extend(result.files);
     }
     let request = BatchRequest {
@@ -151,7 +151,8 @@ async fn plan(core: &Core, call: &BatchCall) -> Result<Arc<Plan>, Failure> {
     if let Some(plan) = plans().get(&call.plan) {
         return Ok(plan.clone());
     }
-    let plan: Arc<Plan> = Arc::new(document(core, "the plan", call.plan, call.owner).await?);
+    fetch(core, call.plan, call.owner).await;
+    let plan = Arc::new(core.executable_plan(call.plan).await.map_err(unread)?);
     let mut plans = plans();
     if plans.len() >= PLANS_KEPT {
         plans.pop_first();
@@ -160,18 +161,16 @@ async fn plan(core: &Core, call: &BatchCall) -> Result<Arc<Plan>, Failure> {
     Ok(plan)
 }
 
-/// A document that the owner has, wherever else it is.
-async fn document<T: DeserializeOwned + Send + 'static>(
-    core: &Core,
-    what: &'static str,
-    hash: Hash256,
-    owner: NodeId,
-) -> Result<T, Failure> {
+/// Asks the owner for a document that this node lacks.
+async fn fetch(core: &Core, hash: Hash256, owner: NodeId) {
     if let Err(error) = core.ledger.blobs().fetch_missing(hash, owner).await {
         tracing::debug!(%error, %owner, "the owner did not give a document; others are asked");
     }
-    core.document(what, hash).await.map_err(|error| match error {
+}
+
+fn unread(error: DocumentError) -> Failure {
+    match error {
         DocumentError::Bad(problem) => Failure::transient(problem),
         DocumentError::Ledger(error) => Failure::transient(error.problem()),
-    })
+    }
 }

@@ -9,8 +9,9 @@ use skein_protocol::ledger::Entry;
 use skein_protocol::ledger::fold::Fold;
 use skein_protocol::ledger::members::pool::PoolLimits;
 use skein_protocol::problem::Problem;
-use skein_protocol::scaling::{self, Order, Scaler};
+use skein_protocol::scaling::{Order, Scaler};
 use skein_protocol::shown;
+use skein_protocol::wire::Format;
 use tokio::time::{sleep, timeout};
 
 use super::view::source::record;
@@ -44,7 +45,7 @@ pub(super) async fn serve(core: Arc<Core>, config: ScalingConfig) {
     loop {
         sleep(Duration::from_millis(config.settings.interval_millis())).await;
         let leads = core.ledger.is_leader() && has_quorum(&core) && !core.fleet.is_leaving();
-        if !leads || core.ledger.read(Fold::format) < scaling::FORMAT {
+        if !leads || core.ledger.read(Fold::format) < Format::SCALING {
             continue;
         }
         let number = core.ledger.raft_view().term;

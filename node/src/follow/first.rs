@@ -58,7 +58,7 @@ pub(crate) async fn plan(
             (Planned::Ready(_), Some(Err(failure))) => {
                 Err(skein_protocol::data_plane::Failure::transient(failure.problem).into())
             }
-            (planned, _) => Ok(match tried(core, policy, planned, deletes).await? {
+            (planned, _) => Ok(match tried(core, policy, core.admit_plan(planned), deletes).await? {
                 Planned::Ready(plan) => {
                     let approval = change::approval(&plan);
                     FirstPlan::Made(Planned::Ready(plan), approval, adoptable)
@@ -84,7 +84,9 @@ pub(crate) async fn plan(
     let of = policy.clone();
     let plan = move || first::plan(&of, (id, generation, &target), (&listing, busy), inspection);
     Ok(match core.compute(plan).await?.filter(|_| !has_moved) {
-        Some((planned, approval)) => FirstPlan::Made(tried(core, policy, planned, Vec::new()).await?, approval, 0),
+        Some((planned, approval)) => {
+            FirstPlan::Made(tried(core, policy, core.admit_plan(planned), Vec::new()).await?, approval, 0)
+        }
         None => {
             FirstPlan::Wait(core.now() + follow.settle.millis(), "the source changed while it was inspected".to_owned())
         }

@@ -12,7 +12,6 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{ConnectionName, Run, TableName, TableUuid};
 use skein_protocol::ledger::Migration;
 use skein_protocol::ledger::tasks::Restore;
-use skein_protocol::plan::Plan;
 
 use super::FollowError;
 use crate::core::{Core, DocumentError};
@@ -73,7 +72,7 @@ impl Published {
         let mut index = match self.base.clone() {
             IndexBase::Stored(blob) => core.document("the table's index", blob).await?,
             IndexBase::First(plan, run, results) => {
-                let plan: Plan = core.document("the plan", plan).await?;
+                let plan = core.executable_plan(plan).await?;
                 let results: Vec<BatchResult> = documents(core, "a batch's result", results).await?;
                 core.compute(move || TableIndex::of_first(&plan, run, results)).await?
             }

@@ -28,8 +28,6 @@ const HANDOVER: Duration = Duration::from_secs(TIMEOUT.as_secs() + 5);
 const AFTER_REFUSAL: Duration = Duration::from_secs(900);
 /// From this refusal in a row on, a refused message is dropped.
 const REFUSALS: u32 = 3;
-/// The first format that can record that.
-const DROPS_REFUSED: Format = Format(7);
 
 /// How one attempt ended.
 enum Attempt {
@@ -131,7 +129,7 @@ async fn attempt(
             return (message, Attempt::Skipped);
         }
         if let Err(undelivered) = send(core, config, &message).await {
-            if is_last && undelivered.is_lasting && core.ledger.read(Fold::format) >= DROPS_REFUSED {
+            if is_last && undelivered.is_lasting && core.ledger.read(Fold::format) >= Format::DROPPED_MESSAGES {
                 match core.record(Entry::MessageRefused { message: message.id }).await {
                     Ok(_) => {
                         tracing::error!(receiver = %message.to, why = undelivered.why, "a refused message was dropped")

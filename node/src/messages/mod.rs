@@ -14,6 +14,7 @@ use skein_protocol::ledger::State;
 use skein_protocol::ledger::fold::Fold;
 use skein_protocol::ledger::outbox::{QueuedMessage, Recipient};
 use skein_protocol::messages::{self, Event};
+use skein_protocol::wire::Format;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
@@ -64,7 +65,7 @@ async fn queue(core: Arc<Core>, config: Arc<MessagesConfig>) {
     loop {
         sleep(LOOK).await;
         let decide = |index: u64, state: &State| {
-            let is_news = settled_at != Some(index) && state.format() >= messages::FORMAT;
+            let is_news = settled_at != Some(index) && state.format() >= Format::MESSAGES;
             is_news.then(|| (index, messages::decide(state, &config.rules, config.gather_millis, core.now())))
         };
         let Some((index, decision)) = core.ledger.is_leader().then(|| core.ledger.read_at(decide)).flatten() else {

@@ -1,17 +1,24 @@
-//! Plans of release 0.1 with a filter or a check are replaced before any work is done by them.
+//! Plans of release 0.1 with a filter or a check are replaced before any work is done by them. Plans of a later
+//! release are refused.
 
+use serde_json::{Value, json};
 use skein_node::ledger::Ledger;
 use skein_protocol::hash::canonical_json;
 use skein_protocol::ledger::entry::Request;
 use skein_protocol::ledger::{Answer, Entry, Phase, State};
 use skein_protocol::machine::outcome;
 use skein_protocol::plan::{Dialect, Plan, Planned};
+use skein_protocol::wire::Format;
 use skein_testing::scripted::Call;
 
 use crate::support::site::{DAWN, Ground, Site, add_tables, policy, simulate};
 
 /// A node whose ledger has an approved plan for the table `a`, as release 0.1 left it.
 async fn upgraded(rules: &str) -> Site {
+    with_stored_plan(rules, |plan| json!(Plan { dialect: Dialect::DataFusion, ..plan })).await
+}
+
+async fn with_stored_plan(rules: &str, rewrite: impl FnOnce(Plan) -> Value) -> Site {
     let ground = Ground::new(7);
     add_tables(&ground.world, &["a"], 4, 3);
     let site = ground.start(DAWN).await.unwrap();
@@ -23,14 +30,14 @@ async fn upgraded(rules: &str) -> Site {
     let ledger = Ledger::<State>::open(&ground.env(DAWN), ground.config.ledger.clone()).await.unwrap();
     let record = async |entry| assert_eq!(ledger.propose(entry, "0.1").await.unwrap().1, Answer::Applied);
     let plan: Plan = serde_json::from_slice(&ledger.blobs().get(hash).await.unwrap().unwrap()).unwrap();
-    let old = Plan { dialect: Dialect::DataFusion, ..plan };
-    let hash = ledger.blobs().put(canonical_json(&old).unwrap().into_bytes()).await.unwrap();
+    let stored = rewrite(plan.clone());
+    let hash = ledger.blobs().put(canonical_json(&stored).unwrap().into_bytes()).await.unwrap();
     for request in [Request::Pause, Request::Retry] {
         record(Entry::Requested { migrations: vec![id], request, reason: String::new() }).await;
     }
     let fence = ledger.read(|state| state.migration(id).unwrap().fence());
     record(Entry::PreparationStarted(vec![fence])).await;
-    record(outcome::prepared(fence, (&Planned::Ready(Box::new(old)), hash), None, Vec::new())).await;
+    record(outcome::prepared(fence, (&Planned::Ready(Box::new(plan)), hash), None, Vec::new())).await;
     record(Entry::Approved { items: vec![(id, hash)], reason: "before the upgrade".to_owned() }).await;
     ledger.shutdown().await.unwrap();
     drop(ledger);
@@ -58,5 +65,39 @@ fn an_old_plan_without_expressions_runs_as_it_was_approved() {
         let site = upgraded("").await;
         site.until_committed().await;
         assert_eq!(site.look("a", |one| one.run.0), 2);
+    });
+}
+
+#[test]
+fn a_plan_of_a_later_release_runs_no_batch_and_a_retry_plans_again() {
+    for field in ["format", "sampling"] {
+        simulate(async {
+            let later = |plan| {
+                let mut plan = json!(plan);
+                plan[field] = json!(200);
+                plan
+            };
+            let site = with_stored_plan("", later).await;
+            site.until_phase("a", Phase::Quarantined).await;
+            let problem = site.look("a", |one| one.problem.clone().unwrap());
+            assert!(problem.why.contains(field), "{problem}");
+            assert_eq!(site.world.calls(Call::RunBatch), 0);
+            site.act("retry", "a").await;
+            site.until_phase("a", Phase::Approval).await;
+        });
+    }
+}
+
+#[test]
+fn no_plan_is_recorded_that_a_node_of_the_fleet_would_misread() {
+    simulate(async {
+        let mut ground = Ground::new(7);
+        ground.config.reads = Format::OLDEST;
+        add_tables(&ground.world, &["a"], 4, 3);
+        let site = ground.start(DAWN).await.unwrap();
+        site.apply(&policy("  filter: id >= 0")).await;
+        site.until_phase("a", Phase::Quarantined).await;
+        let problem = site.look("a", |one| one.problem.clone().unwrap());
+        assert!(problem.why.contains("needs format 3 for its expressions"), "{problem}");
     });
 }

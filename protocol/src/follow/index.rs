@@ -18,7 +18,7 @@ use crate::plan::Plan;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TableIndex {
     /// The plan of its rows, without files and batches.
-    #[serde(rename = "follow")]
+    #[serde(rename = "follow", deserialize_with = "crate::planner::format::understood")]
     pub rules: Box<Plan>,
     /// Every live data file is in exactly one of them.
     pub groups: Vec<FileGroup>,

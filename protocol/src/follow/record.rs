@@ -51,6 +51,7 @@ pub struct RoundRecord {
     #[serde(rename = "follow")]
     pub changes: Vec<GroupChange>,
     /// The rules from now on, if they are other than before.
+    #[serde(default, deserialize_with = "crate::planner::format::understood")]
     pub rules: Option<Box<Plan>>,
     /// The changes that lead back to the index before it, in order. Absent if it changed the rules for rows or columns.
     pub undo: Option<Vec<GroupChange>>,

@@ -12,10 +12,7 @@ use crate::hash::Hash256;
 use crate::ids::{Generation, MigrationId};
 use crate::ledger::migration::Migration;
 use crate::ledger::state::State;
-use crate::wire::Format;
 
-/// The first format that has sessions of the identity provider.
-pub const PEOPLE_FORMAT: Format = Format(5);
 /// Earlier generations of a policy that are searched for an approval: whoever changes a policy more often without approving
 /// anything begins anew.
 const EARLIER_GENERATIONS: usize = 100;

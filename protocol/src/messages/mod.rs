@@ -17,12 +17,9 @@ use crate::access::groups::TEAM;
 use crate::hash::Hash256;
 use crate::ledger::outbox::{QueuedMessage, Recipient};
 use crate::ledger::{Entry, State};
-use crate::wire::Format;
 use incidents::{Cause, Group, Incident};
 pub use wording::{no_quorum, test};
 
-/// The first format that has the outbox.
-pub const FORMAT: Format = Format(5);
 /// A message waits until its cause has had no new incident for this long, unless configured.
 pub const DEFAULT_GATHER_MILLIS: u64 = 30_000;
 /// The first message about a cause waits at most this long for further incidents.

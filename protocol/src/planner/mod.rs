@@ -8,6 +8,7 @@ pub mod carry;
 mod columns;
 mod conversion;
 pub mod existing;
+pub mod format;
 pub mod merge;
 mod rejects;
 pub mod revised;

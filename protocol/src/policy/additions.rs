@@ -62,21 +62,21 @@ impl Policy {
         }
         let mut expressions = spec.filter.iter().chain(spec.validate.checks.iter().map(|check| &check.sql));
         let mut calls = expressions.clone().flat_map(|sql| sql.functions());
-        if let Some((name, _)) = calls.find(|call| format < Format(7) && is_since_format_7(call)) {
+        if let Some((name, _)) = calls.find(|call| format < Format::TRANSFORMS && is_since_format_7(call)) {
             return Some(format!("function {name}"));
         }
         let waits_long =
             spec.validate.witness.as_ref().is_some_and(|witness| witness.time_limit.seconds() > 7 * 24 * 3_600);
-        if waits_long && format < Format(7) {
+        if waits_long && format < Format::ROUNDS {
             return Some("a witness's timeLimit above 7d".to_owned());
         }
-        if let Some((key, _)) = keys.into_iter().find(|(_, is_set)| *is_set && format < Format(7)) {
+        if let Some((key, _)) = keys.into_iter().find(|(_, is_set)| *is_set && format < Format::ROUNDS) {
             return Some(format!("policy key {key}"));
         }
-        if format < Format(6) && self.spec.validate.tolerances.invalid_utf8_percent.is_some() {
+        if format < Format::AGED_TABLES && self.spec.validate.tolerances.invalid_utf8_percent.is_some() {
             return Some("policy key validate.tolerances.invalidUtf8Percent".to_owned());
         }
-        if format >= Format(3) {
+        if format >= Format::WITNESS {
             return None;
         }
         let validate = &self.spec.validate;

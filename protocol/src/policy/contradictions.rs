@@ -206,7 +206,7 @@ impl Finder<'_> {
             } else if let Some(own) = kind.key_of_add.filter(|_| self.columns.added.contains(&known)) {
                 let hint = format!("rules name the source's columns; give the added column its {own} at once");
                 self.say(path, format!("column `{name}` is added and {done}"), Some(&hint));
-            } else if let Some(from) = old_name.filter(|_| key == "cast" || kind.since > Format(6)) {
+            } else if let Some(from) = old_name.filter(|_| key == "cast" || kind.since >= Format::TRANSFORMS) {
                 // Released rules but `cast` may name a column that another one replaces.
                 let message = format!("`{name}` is a new name, and rules name the source's columns");
                 self.say(path, message, Some(&format!("name it `{from}`")));

@@ -14,13 +14,10 @@ use std::collections::BTreeMap;
 
 use crate::ids::ConnectionName;
 use crate::ledger::State;
-use crate::wire::Format;
 pub use demand::{Demand, demand};
 pub use leaving::{idle_nodes, working_nodes};
 pub use scaler::{Order, Scaler};
 
-/// The first stored format that has a pool.
-pub const FORMAT: Format = Format(4);
 /// Gossip carries no more identities.
 pub const MAX_NODES: u32 = 1000;
 

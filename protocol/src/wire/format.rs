@@ -53,6 +53,46 @@ impl Payload {
     }
 }
 
+/// The gates: a feature is used only when the fleet has its format.
+impl Format {
+    /// Expressions mean what they mean in Hive.
+    pub const HIVE_EXPRESSIONS: Self = Self(3);
+    /// The legacy engine as a witness, and `onlyNulls`.
+    pub const WITNESS: Self = Self(3);
+    /// The fleet records its wanted size.
+    pub const SCALING: Self = Self(4);
+    /// Nodes record their names.
+    pub const NODE_NAMES: Self = Self(5);
+    /// The outbox of messages to people.
+    pub const MESSAGES: Self = Self(5);
+    /// Readers that follow Hive's versions; containers and transactional tables.
+    pub const HIVE_READERS: Self = Self(5);
+    /// The tolerance for strings that are not UTF-8.
+    pub const AGED_TABLES: Self = Self(6);
+    /// Approvals recognise one person behind several names.
+    pub const SAME_PERSON: Self = Self(6);
+    /// Further SerDes and encodings, partitions with other types, and `source.read`.
+    pub const EXTENDED_READERS: Self = Self(7);
+    /// Following, tasks and cut-overs, and the other policy keys that came with them.
+    pub const ROUNDS: Self = Self(7);
+    /// A retry keeps finished batches.
+    pub const KEPT_BATCHES: Self = Self(7);
+    /// Computed and masked columns with their functions, merges, rejects, changes of existing tables.
+    pub const TRANSFORMS: Self = Self(7);
+    /// Files are adopted where they are.
+    pub const ADOPTION: Self = Self(7);
+    /// Partitions are scored against the table's history.
+    pub const ANOMALIES: Self = Self(7);
+    /// The agent's proposals.
+    pub const AGENT: Self = Self(7);
+    /// The outboxes of data catalogs.
+    pub const DATA_CATALOGS: Self = Self(7);
+    /// A message that its receiver refuses for good is dropped.
+    pub const DROPPED_MESSAGES: Self = Self(7);
+    /// Nodes read a plan's format, and refuse fields that they do not know.
+    pub const CHECKED_PLANS: Self = Self(8);
+}
+
 impl Format {
     /// The oldest one that this build reads and writes.
     pub const OLDEST: Self = Self(2);

@@ -218,7 +218,7 @@ impl Worker {
     async fn load_plan(&self) -> Result<Arc<Plan>, DocumentError> {
         let load = || async {
             let hash = self.context.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan")))?;
-            self.core.document::<Plan>("the plan", hash).await.map(Arc::new)
+            self.core.executable_plan(hash).await.map(Arc::new)
         };
         self.plan.get_or_try_init(load).await.cloned()
     }

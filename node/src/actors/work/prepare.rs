@@ -4,7 +4,7 @@ use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::entry::{RulesApproval, Work};
 use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::machine::outcome;
-use skein_protocol::plan::{Plan, Planned};
+use skein_protocol::plan::Planned;
 use skein_protocol::planner::carry;
 
 use super::validate::ValidateError;
@@ -42,14 +42,14 @@ impl Worker {
         approval: Option<RulesApproval>,
     ) -> Result<Entry, ValidateError> {
         let (core, mut kept) = (&self.core, Vec::new());
-        let (document, planned) = match planned {
+        let (document, planned) = match core.admit_plan(planned) {
             Planned::Refused(refusal) => {
                 let (hash, refusal) = core.store(refusal).await?;
                 (hash, Planned::Refused(refusal))
             }
             Planned::Ready(mut plan) => {
                 if let Some(run) = migration.earlier.clone().filter(|run| run.results.iter().any(Option::is_some)) {
-                    let earlier: Plan = core.document("the earlier plan", run.plan).await?;
+                    let earlier = core.executable_plan(run.plan).await?;
                     (kept, plan) =
                         core.compute(move || (carry::keep_batches(&mut plan, &earlier, &run.results), plan)).await?;
                 }

@@ -128,7 +128,7 @@ pub async fn ask(api: &Api, caller: &Caller, request: AgentRequest) -> Result<Ve
         }
     };
     let format = core.ledger.read(Fold::format);
-    if format < Format(7) {
+    if format < Format::AGENT {
         return Err(LedgerError::NotStorable {
             source: WireError::NotInFormat { format: format.0, what: "the agent".to_owned() },
         }

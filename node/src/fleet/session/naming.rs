@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skein_protocol::ledger::fold::Fold;
-use skein_protocol::ledger::members::NAMES_FORMAT;
 use skein_protocol::ledger::{Entry, Standing};
+use skein_protocol::wire::Format;
 use tokio::time::sleep;
 
 use crate::core::Core;
@@ -23,7 +23,7 @@ pub(in crate::fleet) async fn record(core: Arc<Core>) {
             let is_active = member.is_some_and(|member| member.standing == Standing::Active);
             (
                 member.and_then(|member| member.name.as_ref()) == name.as_ref(),
-                is_active && state.format() >= NAMES_FORMAT,
+                is_active && state.format() >= Format::NODE_NAMES,
             )
         });
         // Until its session opens, a node may not have applied its own last name.

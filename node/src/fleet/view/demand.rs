@@ -3,6 +3,7 @@
 use skein_protocol::api::FleetDemand;
 use skein_protocol::ledger::fold::Fold;
 use skein_protocol::scaling;
+use skein_protocol::wire::Format;
 
 use crate::core::Core;
 
@@ -13,7 +14,7 @@ pub fn demand(core: &Core) -> FleetDemand {
     core.ledger.read(|state| {
         let (demand, pool) = (scaling::demand(state, &settings, now), state.pool());
         let present = state.size_point(pool.target.machines, now);
-        let outdated = (state.format() < scaling::FORMAT)
+        let outdated = (state.format() < Format::SCALING)
             .then(|| "scaling begins when all nodes are upgraded; `skein fleet show` names the others".to_owned());
         FleetDemand {
             enabled,

@@ -31,14 +31,14 @@ pub use masking::Masking;
 pub use strategy::{Strategy, StrategyKind};
 use witness_scope::Witnessed;
 
-/// Version of the plan's document form.
+/// The [`Plan::format`] of a plan that needs no stored format above 7.
 pub const PLAN_FORMAT: u32 = 1;
 
 /// A plan that can be executed.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Plan {
-    /// [`PLAN_FORMAT`] of this document.
+    /// The least stored format that a node must read to execute it. Formats up to 7 are written as 1.
     pub format: u32,
     /// The migration.
     pub migration: MigrationId,

@@ -132,7 +132,8 @@ impl State {
         waits_for(migration, plan, "approval")?;
         let applied_by = self.policies.get(&migration.policy).map(|record| record.applied_by.as_str());
         // Nodes of earlier formats compare whole names, and all nodes must fold alike.
-        let is_actor = |name: &str| name == actor || (self.format() >= Format(6) && is_same_person(name, actor));
+        let is_actor =
+            |name: &str| name == actor || (self.format() >= Format::SAME_PERSON && is_same_person(name, actor));
         if rule.not_by_submitter && applied_by.is_some_and(is_actor) {
             let why = format!("{actor} applied the policy, which wants somebody else to approve its plans");
             return Err(another(migration, why));

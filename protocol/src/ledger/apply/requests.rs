@@ -15,9 +15,6 @@ use crate::policy::Approval;
 use crate::problem::{Code, Problem};
 use crate::wire::Format;
 
-/// The first format in which a retry keeps batches. Nodes of earlier formats must fold a retry alike.
-const KEEPS_BATCHES: Format = Format(7);
-
 pub(super) fn approved(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationId, Hash256)], reason: &str) -> Answer {
     // Thousands of plans of one policy may be approved at once: what it wants is read once.
     let mut rules: BTreeMap<PolicyName, Approval> = BTreeMap::new();
@@ -117,7 +114,7 @@ pub(super) fn requested(
                     rounds::discard(migration);
                     "the round is planned again"
                 }
-                Request::Retry if stamp.format >= KEEPS_BATCHES && is_paused_by_source(migration) => {
+                Request::Retry if stamp.format >= Format::KEPT_BATCHES && is_paused_by_source(migration) => {
                     next_run_keeping(migration);
                     "the next run begins"
                 }

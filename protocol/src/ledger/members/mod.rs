@@ -13,8 +13,6 @@ use crate::hash::Hash256;
 use crate::ids::{NodeId, SessionNo};
 use crate::wire::Format;
 
-/// The first format in which nodes have names.
-pub const NAMES_FORMAT: Format = Format(5);
 /// Between the version of a program and the newest format that it reads.
 const READS: &str = "+format.";
 

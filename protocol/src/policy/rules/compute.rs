@@ -14,7 +14,7 @@ pub(super) const KIND: RuleKind = RuleKind {
     column_key: Some("name"),
     key_of_add: Some("default"),
     transforms: true,
-    since: Format(7),
+    since: Format::TRANSFORMS,
 };
 
 keys! {

@@ -18,7 +18,7 @@ pub(super) const KIND: RuleKind = RuleKind {
     column_key: Some("column"),
     key_of_add: Some("default"),
     transforms: true,
-    since: Format(7),
+    since: Format::TRANSFORMS,
 };
 
 /// Most characters that `keepLast` leaves readable.

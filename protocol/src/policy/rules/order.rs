@@ -11,7 +11,7 @@ pub(super) const KIND: RuleKind = RuleKind {
     column_key: None,
     key_of_add: None,
     transforms: true,
-    since: Format(7),
+    since: Format::TRANSFORMS,
 };
 
 named_column! {

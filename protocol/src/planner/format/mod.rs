@@ -1,0 +1,86 @@
+//! Keeps a plan from nodes that would not understand all of it. It is refused when it is made, if the fleet has such a node,
+//! and when it is read for execution.
+
+mod needs;
+#[cfg(test)]
+mod tests;
+
+use serde::de::{DeserializeOwned, Error};
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
+
+use crate::hash::canonical_json;
+use crate::plan::{Plan, Planned, Refusal};
+use crate::problem::{Code, Problem};
+use crate::wire::Format;
+
+/// Gives a plan the format that it needs, or refuses it if that is above the fleet's.
+#[must_use]
+pub fn admit(planned: Planned, fleet: Format) -> Planned {
+    let Planned::Ready(mut plan) = planned else { return planned };
+    let (needed, feature) = needs::least_format(&plan);
+    if needed > fleet {
+        let why = format!("it needs format {} for {feature}, and the fleet uses format {}", needed.0, fleet.0);
+        let next = "upgrade or remove the nodes of earlier versions, which `skein fleet show` names, then retry";
+        let problems = vec![Problem::new(Code::PlanChanged, "the plan", why, next).of(&plan.source.dataset)];
+        let target = Some(plan.target.name);
+        return Planned::Refused(Refusal { dataset: plan.source.dataset, target, problems, notes: plan.notes });
+    }
+    // A plan that an earlier release could have made keeps its hash, and with that its approvals.
+    if needed >= Format::CHECKED_PLANS {
+        plan.format = needed.0.into();
+    }
+    Planned::Ready(plan)
+}
+
+/// Reads a stored plan for execution.
+///
+/// # Errors
+/// `PLAN_CHANGED`, with the format, field or value that this build does not know.
+pub fn read(json: &[u8]) -> Result<Plan, Problem> {
+    // A plan may name a million files. One that is written back byte for byte needs no tree of its JSON.
+    if let Ok(plan) = serde_json::from_slice::<Plan>(json)
+        && plan.format <= Format::NEWEST.0.into()
+        && canonical_json(&plan).is_ok_and(|again| again.as_bytes() == json)
+    {
+        return Ok(plan);
+    }
+    understood(&mut serde_json::Deserializer::from_slice(json)).map_err(|error| {
+        let next = "upgrade this node to the version that made the plan, or retry the migration to plan it again";
+        Problem::new(Code::PlanChanged, "this node cannot execute the plan", error.to_string(), next)
+    })
+}
+
+/// Deserializes a plan, which may be boxed or optional, unless some of it would be ignored.
+pub(crate) fn understood<'de, D, P>(deserializer: D) -> Result<P, D::Error>
+where
+    D: Deserializer<'de>,
+    P: Serialize + DeserializeOwned,
+{
+    let stored = Value::deserialize(deserializer)?;
+    let newest = u64::from(Format::NEWEST.0);
+    if let Some(format) = stored["format"].as_u64().filter(|format| *format > newest) {
+        return Err(Error::custom(format!("the plan needs format {format}, and this node reads up to {newest}")));
+    }
+    let plan = P::deserialize(&stored).map_err(Error::custom)?;
+    match ignored_field(&stored, &serde_json::to_value(&plan).map_err(Error::custom)?) {
+        Some(path) => Err(Error::custom(format!("this node does not know the field plan{path}"))),
+        None => Ok(plan),
+    }
+}
+
+/// The path of the first field that has a value in `stored` and is missing in `known`.
+fn ignored_field(stored: &Value, known: &Value) -> Option<String> {
+    match stored {
+        Value::Object(fields) => fields.iter().find_map(|(name, value)| match known.get(name) {
+            Some(known) => ignored_field(value, known).map(|path| format!(".{name}{path}")),
+            None if value.is_null() || value.as_array().is_some_and(Vec::is_empty) => None,
+            None => Some(format!(".{name}")),
+        }),
+        Value::Array(items) => items
+            .iter()
+            .enumerate()
+            .find_map(|(index, item)| ignored_field(item, &known[index]).map(|path| format!("[{index}]{path}"))),
+        _ => None,
+    }
+}

@@ -1,0 +1,68 @@
+//! The features that plans have gained since the oldest format. Every new field or variant that changes what a node must do
+//! gets a line here. Grants and scores that only warn have none: they decide nothing about a table.
+
+use crate::inspection::{OrcFormat, ParquetFormat, RecordFormat, SourceFormat, TextEncoding};
+use crate::plan::{Origin, Plan, StrategyKind};
+use crate::wire::Format;
+
+/// The first format whose nodes all execute `plan` as it is meant, and the feature that needs it.
+pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
+    let Plan { source, checks, .. } = plan;
+    let declared = Format(u8::try_from(plan.format).unwrap_or(u8::MAX));
+    let readers = source.other_formats.iter().map(|other| reader_format(&other.format));
+    let readers = readers.fold(reader_format(&source.format), Format::max);
+    let computes = plan.target.columns.iter().any(|column| matches!(column.origin, Origin::Computed { .. }));
+    let hides_dropped = checks.witness.as_ref().is_some_and(|witness| witness.hides_dropped);
+    let features = [
+        (true, declared, "its kind of work"),
+        (true, readers, "the way in which its files are read"),
+        (plan.has_expressions(), Format::HIVE_EXPRESSIONS, "its expressions"),
+        (checks.witness.is_some(), Format::WITNESS, "its witness"),
+        (!checks.only_nulls.is_empty(), Format::WITNESS, "onlyNulls"),
+        (!source.other_formats.is_empty(), Format::HIVE_READERS, "partitions with formats of their own"),
+        (source.described_by.acid().is_some(), Format::HIVE_READERS, "a transactional table"),
+        (checks.invalid_utf8_percent.is_some(), Format::AGED_TABLES, "invalidUtf8Percent"),
+        (!source.reading.is_empty(), Format::EXTENDED_READERS, "source.read"),
+        (plan.follow.is_some(), Format::ROUNDS, "following"),
+        (computes || !plan.masking.is_empty(), Format::TRANSFORMS, "computed or masked columns"),
+        (hides_dropped, Format::TRANSFORMS, "a witness that leaves out dropped columns"),
+        (!checks.rows.is_empty(), Format::TRANSFORMS, "checks of rows"),
+        (!plan.merged.is_empty(), Format::TRANSFORMS, "a merge"),
+        (plan.rejects.is_some(), Format::TRANSFORMS, "a table of rejects"),
+        (plan.change.is_some(), Format::TRANSFORMS, "a change of an existing table"),
+        (plan.strategy.kind == StrategyKind::Adopt, Format::ADOPTION, "adoption"),
+        (plan.anomalies.is_some_and(|planned| planned.pauses), Format::ANOMALIES, "a pause at anomalies"),
+    ];
+    let used = features.into_iter().filter(|(is_used, ..)| *is_used).map(|(_, format, name)| (format, name));
+    used.max_by_key(|(format, _)| *format).expect("every plan has the first two features")
+}
+
+/// Options that are newer than these come [wrapped](SourceFormat::guarded) as `Extended`.
+fn reader_format(format: &SourceFormat) -> Format {
+    use RecordFormat::{Lines, Text};
+    use SourceFormat as F;
+    let is_plain = match format {
+        F::Extended(_) | F::Lines(_) | F::SequenceFile(Lines(_)) | F::RcFile(Lines(_)) => {
+            return Format::EXTENDED_READERS;
+        }
+        F::Text(text) | F::SequenceFile(Text(text)) | F::RcFile(Text(text))
+            if matches!(text.encoding, TextEncoding::Other(_)) =>
+        {
+            return Format::EXTENDED_READERS;
+        }
+        F::SequenceFile(_) | F::RcFile(_) => false,
+        F::Parquet(parquet) => *parquet == ParquetFormat::default(),
+        F::Orc(orc) => *orc == OrcFormat::default(),
+        F::Avro(avro) => {
+            avro.schema.is_none()
+                && !avro.case_sensitive
+                && avro.writer_time_zone.is_none()
+                && avro.hive_version.is_none()
+        }
+        F::Text(text) => text.skip_footer_lines == 0 && text.encoding.is_utf8() && text.hive_version.is_none(),
+        F::OpenCsv(csv) => csv.skip_footer_lines == 0,
+        F::JsonLines(json) => json.skip_footer_lines == 0 && !json.null_empty_lines && json.hive_version.is_any(),
+        F::Iceberg(_) => true,
+    };
+    if is_plain { Format::OLDEST } else { Format::HIVE_READERS }
+}

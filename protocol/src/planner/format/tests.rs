@@ -1,0 +1,54 @@
+use serde_json::json;
+
+use super::*;
+use crate::follow::TableIndex;
+use crate::ids::Run;
+use crate::planner::sample;
+
+/// A plain plan with one more field, or another value, in the object at `pointer`.
+fn stored(pointer: &str, name: &str, value: Value) -> Value {
+    let mut plan = json!(sample(""));
+    plan.pointer_mut(pointer).unwrap()[name] = value;
+    plan
+}
+
+#[test]
+fn a_plan_is_refused_below_the_format_that_it_needs_and_keeps_its_hash_from_there_on() {
+    for (pointer, name, value, needed) in [
+        ("", "undo", json!("a plain copy"), 2),
+        ("/checks", "sql", json!([{"name": "some", "sql": "count(*) > 0"}]), 3),
+        ("/source", "format", json!({"kind": "parquet", "byPosition": true}), 5),
+        ("/source", "reading", json!({"subfolders": true, "names": {}}), 7),
+        ("/strategy", "kind", json!("adopt"), 7),
+        ("", "format", json!(8), 8),
+    ] {
+        let planned = Planned::Ready(serde_json::from_value(stored(pointer, name, value)).unwrap());
+        assert_eq!(admit(planned.clone(), Format(needed)), planned, "{name}");
+        let Planned::Refused(refusal) = admit(planned, Format(needed - 1)) else { panic!("{name} is admitted") };
+        assert!(refusal.problems[0].why.contains(&format!("needs format {needed}")), "{refusal:?}");
+    }
+}
+
+#[test]
+fn a_plan_with_anything_unknown_is_refused_by_name_also_within_an_index() {
+    for (pointer, name, value, named) in [
+        ("", "format", json!(200), "format 200"),
+        ("", "sampling", json!({}), "plan.sampling"),
+        ("/source/format", "skipRows", json!(0), "plan.source.format.skipRows"),
+        ("/target/columns/1/conversion", "rounds", json!(true), "plan.target.columns[1].conversion.rounds"),
+        ("/strategy", "kind", json!("teleport"), "teleport"),
+    ] {
+        let plan = stored(pointer, name, value);
+        let problem = read(canonical_json(&plan).unwrap().as_bytes()).unwrap_err();
+        assert!(problem.code == Code::PlanChanged && problem.why.contains(named), "{problem}");
+        let mut index = json!(TableIndex::of_first(&sample(""), Run(1), Vec::new()));
+        index["follow"] = plan;
+        assert!(serde_json::from_value::<TableIndex>(index).unwrap_err().to_string().contains(named));
+    }
+}
+
+#[test]
+fn a_plan_is_read_whatever_its_spacing_and_its_empty_fields() {
+    let plan = serde_json::to_vec_pretty(&stored("/target", "sort", json!([]))).unwrap();
+    assert_eq!(read(&plan), Ok(sample("")));
+}
