@@ -8,6 +8,7 @@ use serde::Deserialize;
 use skein_protocol::wire::{self, Kind};
 
 const LOG: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("log");
+const BLOBS: TableDefinition<'_, [u8; 32], &[u8]> = TableDefinition::new("blobs");
 const SNAPSHOT: TableDefinition<'_, u32, &[u8]> = TableDefinition::new("snapshot");
 
 /// What a snapshot holds, but for what no later release has changed here.
@@ -115,4 +116,11 @@ pub(super) fn read(data: &Path) -> (Folded, Vec<Proposal>) {
         }
     }
     (folded, proposals)
+}
+
+/// The documents in the folder of a node that does not run.
+pub(super) fn blobs(data: &Path) -> Vec<Vec<u8>> {
+    let database = Database::open(data.join("ledger/ledger.redb")).expect("it is a ledger");
+    let blobs = database.begin_read().expect("it can be read").open_table(BLOBS).expect("it has blobs");
+    blobs.iter().expect("it can be read").map(|entry| entry.expect("it can be read").1.value().to_vec()).collect()
 }

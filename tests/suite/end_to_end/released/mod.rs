@@ -10,15 +10,20 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use schema::{Comparison, Written};
-use serde_json::Value;
+use serde_json::{Value, json};
 use skein_tests::{Node, Options, Program, World, free_address, until};
 use tempfile::TempDir;
 
 /// Release 0.1.
 const FIRST: &str = "b38120a";
+/// The first release that follows tables and hands them over.
+const WITH_ROUNDS: &str = "808dedf";
 /// Each release, with a table that it published and one that it rolled back.
-const RELEASES: [(&str, &str, &str); 2] =
-    [(FIRST, "music.plays_parquet", "music.plays_text"), ("f315e69", "committed.t0", "plain.t2")];
+const RELEASES: [(&str, &str, &str); 3] = [
+    (FIRST, "music.plays_parquet", "music.plays_text"),
+    ("f315e69", "committed.t0", "plain.t2"),
+    (WITH_ROUNDS, "committed.t0", "plain.t2"),
+];
 /// Where the released node had its folders.
 const FOLDERS: &str = "/srv/skein";
 
@@ -93,6 +98,51 @@ fn what_a_released_node_stored_opens_and_work_goes_on() {
     }
 }
 
+/// Leaves a watched table's row what polls cannot change. Its unpacked source has other files than it had.
+fn without_live_state(row: &mut Value) {
+    if let Some(follow) = row.get("follow").filter(|follow| follow.is_object()) {
+        let follow = json!({
+            "rounds": follow["rounds"], "rows": follow["rows"], "held": follow["held"],
+            "verified": follow["verified"], "handover": follow["handover"],
+        });
+        *row = json!({"id": row["id"], "dataset": row["dataset"], "target": row["target"], "follow": follow});
+    }
+}
+
+#[test]
+fn every_plan_that_a_release_stored_is_understood() {
+    for (release, ..) in RELEASES {
+        let folders = Folders::unpacked(release, "one-node.tar.zst");
+        let mut plans = 0;
+        for blob in grown::blobs(&folders.path("node")) {
+            let document: Value = serde_json::from_slice(&blob).unwrap_or_default();
+            // An index and a round's record hold a plan too.
+            let places = [&document, &document["follow"], &document["rules"]];
+            for plan in places.into_iter().filter(|plan| plan.get("script").is_some()) {
+                let read = skein_protocol::planner::format::read(plan.to_string().as_bytes());
+                assert_eq!(read.err(), None, "{release}");
+                plans += 1;
+            }
+        }
+        assert!(plans > 10, "{release} has {plans} plans");
+    }
+}
+
+#[test]
+fn the_rounds_and_cutovers_of_a_release_are_shown_as_they_were() {
+    let folders = Folders::unpacked(WITH_ROUNDS, "one-node.tar.zst");
+    let node = folders.start("node.yaml", "127.0.0.1:27400", "node");
+    let rounds = document(&folders.path("expected-rounds.json"));
+    assert_eq!(lost(&rounds, &node.cli.document(&["rounds", "followed.t0"]), ""), None);
+    let cutovers = node.cli.document(&["cutovers"]);
+    for (index, expected) in document(&folders.path("expected-cutovers.json")).as_array().unwrap().iter().enumerate() {
+        for field in ["number", "policy", "step", "waitedMillis"] {
+            assert_eq!(cutovers[index][field], expected[field], "{cutovers:#}");
+        }
+    }
+    node.stop();
+}
+
 fn opens_and_goes_on(release: &str, published: &str, rolled_back: &str) {
     let folders = Folders::unpacked(release, "one-node.tar.zst");
     let node = folders.start("node.yaml", "127.0.0.1:27400", "node");
@@ -107,6 +157,7 @@ fn opens_and_goes_on(release: &str, published: &str, rolled_back: &str) {
             // It grows at each start of the owner.
             migration.remove("epoch");
         }
+        expected.get_mut("items").and_then(Value::as_array_mut).into_iter().flatten().for_each(without_live_state);
         // The addresses of the nodes that were asked.
         expected.as_object_mut().expect("it is an object").remove("compared");
         assert_eq!(
