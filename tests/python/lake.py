@@ -9,6 +9,8 @@
   lake.py --catalog CATALOG compact NAMESPACE.TABLE       rewrites all rows into new files, as somebody else
   lake.py --catalog CATALOG create NAMESPACE.TABLE DIR    makes a table of somebody else, with one row, under DIR
   lake.py --catalog CATALOG remove NAMESPACE.TABLE        takes the name out of the catalog
+  lake.py --catalog CATALOG eval NAMESPACE.TABLE EXPR...  evaluates expressions over `table`, and prints the last
+  lake.py --catalog CATALOG gzip NAMESPACE.TABLE          compresses the metadata file in place, and prints its path
 
 Prints JSON. `files` are all local paths that the current metadata refers to, itself included.
 """
@@ -16,6 +18,7 @@ Prints JSON. `files` are all local paths that the current metadata refers to, it
 from __future__ import annotations
 
 import argparse
+import gzip
 import json
 import sys
 from pathlib import Path
@@ -81,7 +84,8 @@ def described(catalog_file: Path, tables: iceberg_target.PyIcebergTables) -> dic
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--catalog", type=Path, required=True)
-    parser.add_argument("verb", choices=["list", "rows", "count", "bounds", "append", "delete", "compact", "create", "remove"])
+    verbs = ["list", "rows", "count", "bounds", "append", "delete", "compact", "create", "remove", "eval", "gzip"]
+    parser.add_argument("verb", choices=verbs)
     parser.add_argument("rest", nargs="*")
     args = parser.parse_args()
     tables = iceberg_target.PyIcebergTables(args.catalog)
@@ -108,6 +112,14 @@ def main() -> int:
     elif args.verb == "compact":
         table = tables.load(iceberg_target.find(args.catalog, args.rest[0]))
         table.overwrite(table.scan().to_arrow())
+    elif args.verb == "eval":
+        table = tables.load(iceberg_target.find(args.catalog, args.rest[0]))
+        for expression in args.rest[1:]:
+            answer = eval(expression, {"table": table})
+    elif args.verb == "gzip":
+        path = Path(local_path(iceberg_target.find(args.catalog, args.rest[0]).metadata_location))
+        path.write_bytes(gzip.compress(path.read_bytes()))
+        answer = path
     elif args.verb == "create":
         catalog = SqlCatalog("skein", uri=f"sqlite:///{args.catalog}", warehouse=f"file://{args.rest[1]}")
         namespace, _, _ = args.rest[0].rpartition(".")

@@ -184,6 +184,7 @@ impl Parts {
             rejects: Default::default(),
             replaced: Default::default(),
             profiles: Default::default(),
+            adopted_sums: Default::default(),
         })
     }
 

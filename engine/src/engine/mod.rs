@@ -517,7 +517,7 @@ impl DataPlane for Engine {
         let target = self.target(&request.connection)?;
         let files = self.files.clone();
         blocking("removing staged files", move |_| {
-            let live = || round::live_files(&files, &*target.catalog, &request.name);
+            let live = || round::referenced_files(&files, &*target.catalog, &request);
             collect::collect(&files, &target.warehouse, &request, &live)
         })
         .await
@@ -572,8 +572,8 @@ impl DataPlane for Engine {
         let connection =
             self.connections.get(&request.connection).ok_or_else(|| self.unknown(&request.connection))?.clone();
         let change = move |_: &_| {
-            let service = connection.metastore().filter(|_| matches!(connection, Connection::HiveMetastore(_)));
-            crate::metastore::change_entry(service, &request)
+            let metastore = if let Connection::HiveMetastore(metastore) = &connection { Some(metastore) } else { None };
+            crate::metastore::change_entry(metastore, &request)
         };
         unclear(blocking("changing a source's entry", change).await)
     }

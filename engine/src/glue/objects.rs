@@ -60,6 +60,14 @@ struct GlueColumn {
     comment: Option<String>,
 }
 
+impl GlueTable {
+    /// The comment that Glue has for a column.
+    pub(crate) fn column_comment(&self, name: &str) -> Option<&str> {
+        let columns = self.storage_descriptor.as_ref()?.columns.as_ref()?;
+        columns.iter().find(|column| column.name.eq_ignore_ascii_case(name))?.comment.as_deref()
+    }
+}
+
 fn filled(text: Option<String>) -> Option<String> {
     text.filter(|text| !text.is_empty())
 }

@@ -23,15 +23,15 @@ struct Head {
     properties: HashMap<String, String>,
 }
 
-/// What the metadata file at `metadata_location` says. A file that Skein cannot have written (where no
-/// connection reaches, missing, compressed, no JSON) is somebody else's table: its uuid is nil, which no table of Skein has.
+/// What the metadata file at `metadata_location` says. One that is missing, out of reach or damaged gives a table that
+/// [is unreadable](LoadedTable::is_unreadable): its name is taken, and nobody knows by whom.
 ///
 /// # Errors
 /// When the file is there and cannot be read.
 pub(super) fn load(files: &Files, metadata_location: String) -> Result<LoadedTable, Failure> {
     let head = match table_place(&metadata_location) {
         Ok(place) => match files.read(&place) {
-            Ok(bytes) => serde_json::from_slice::<Head>(&bytes).ok(),
+            Ok(bytes) => super::metadata_file::parse::<Head>(&bytes).ok(),
             // The bucket may be one that no connection of this node has.
             Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::InvalidInput) => None,
             Err(error) => return Err(failure::of_io("reading a table's metadata", &metadata_location, &error)),
@@ -39,7 +39,7 @@ pub(super) fn load(files: &Files, metadata_location: String) -> Result<LoadedTab
         Err(_) => None,
     };
     if head.is_none() {
-        tracing::info!(metadata_location, "table_of_others");
+        tracing::info!(metadata_location, "a table's metadata cannot be read");
     }
     let uuid = head.as_ref().and_then(|head| head.table_uuid).unwrap_or(Uuid::nil());
     let tombstone = head.is_some_and(|head| head.properties.get(TOMBSTONE_PROPERTY).is_some_and(|mark| mark == "true"));

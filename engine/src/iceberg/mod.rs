@@ -10,6 +10,7 @@
 pub(crate) mod adopted;
 pub mod catalog;
 pub mod collect;
+pub(crate) mod metadata_file;
 pub mod names;
 pub mod partition;
 pub mod read;

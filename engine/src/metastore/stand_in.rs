@@ -1,6 +1,6 @@
 //! A server that answers as a test tells it to, down to the last byte.
 
-use std::io::Write;
+use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::thread;
 
@@ -30,15 +30,23 @@ pub(super) fn start(answer: impl FnMut(&str, i32) -> Reaction + Send + 'static) 
 
 /// The same, where requests come in frames.
 pub(super) fn serve(framed: bool, mut answer: impl FnMut(&str, i32) -> Reaction + Send + 'static) -> SocketAddr {
+    serve_requests(framed, move |call, sequence, _| answer(call, sequence))
+}
+
+/// The same, where `answer` also gets the bytes of each request.
+pub(super) fn serve_requests(
+    framed: bool,
+    mut answer: impl FnMut(&str, i32, &[u8]) -> Reaction + Send + 'static,
+) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     thread::spawn(move || {
         let mut silent = Vec::new();
         for stream in listener.incoming() {
             let mut stream = stream.unwrap();
-            while let Some((call, sequence)) = request(&stream, framed) {
+            while let Some((call, sequence, bytes)) = request(&stream, framed) {
                 // Whoever asked may have hung up on a long answer.
-                match answer(&call, sequence) {
+                match answer(&call, sequence, &bytes) {
                     Reaction::Send(bytes) => drop(stream.write_all(&bytes)),
                     Reaction::SendAndClose(bytes) => {
                         drop(stream.write_all(&bytes));
@@ -55,15 +63,29 @@ pub(super) fn serve(framed: bool, mut answer: impl FnMut(&str, i32) -> Reaction 
     address
 }
 
+struct Recording<'a> {
+    stream: &'a TcpStream,
+    bytes: Vec<u8>,
+}
+
+impl Read for Recording<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.stream.read(buffer)?;
+        self.bytes.extend(&buffer[..count]);
+        Ok(count)
+    }
+}
+
 /// Reads a call to its end.
-fn request(stream: &TcpStream, framed: bool) -> Option<(String, i32)> {
-    let mut input = TBinaryInputProtocol::new(stream, true);
+fn request(stream: &TcpStream, framed: bool) -> Option<(String, i32, Vec<u8>)> {
+    let mut recording = Recording { stream, bytes: Vec::new() };
+    let mut input = TBinaryInputProtocol::new(&mut recording, true);
     if framed {
         input.read_i32().ok()?;
     }
     let begin = input.read_message_begin().ok()?;
     input.skip(TType::Struct).ok()?;
-    Some((begin.name, begin.sequence_number))
+    Some((begin.name, begin.sequence_number, recording.bytes))
 }
 
 /// The configuration of a connection to `addresses`.

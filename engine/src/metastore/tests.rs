@@ -5,6 +5,8 @@ use std::sync::mpsc;
 
 use skein_model::connection::HiveMetastore;
 use skein_model::data_plane::Class;
+use skein_model::follow::{EntryChange, EntryRequest};
+use skein_model::ids::{TableName, TableUuid};
 use skein_model::problem::Code;
 use thrift::protocol::{
     TBinaryInputProtocol, TInputProtocol, TListIdentifier, TMapIdentifier, TMessageType, TOutputProtocol, TType,
@@ -296,4 +298,46 @@ fn an_unreadable_answer_stops_a_table_only_if_a_new_connection_gives_one_too() {
         let target = skein_model::inspection::TargetState { location: "/none".to_owned(), occupied_by: None };
         assert_eq!(source.inspect(&skein_model::ids::TableName::new("db", "t"), target).unwrap_err().code(), code);
     }
+}
+
+fn external_table(output: &mut Output<'_>) {
+    structure(output, |output| {
+        field(output, 9, TType::Map, |output| {
+            output.write_map_begin(&TMapIdentifier::new(TType::String, TType::String, 1)).unwrap();
+            output.write_string("EXTERNAL").unwrap();
+            output.write_string("TRUE").unwrap();
+        });
+        text_field(output, 12, "EXTERNAL_TABLE");
+    });
+}
+
+#[test]
+fn an_entry_of_another_catalog_is_read_and_dropped_there_and_never_renamed() {
+    let (tell, asked) = mpsc::channel();
+    let address = stand_in::serve_requests(false, move |call, sequence, bytes| {
+        tell.send(String::from_utf8_lossy(bytes).into_owned()).unwrap();
+        Reaction::Send(match call {
+            "get_table_req" => reply(call, sequence, TType::Struct, |output| {
+                structure(output, |output| field(output, 1, TType::Struct, external_table));
+            }),
+            _ => message(TMessageType::Reply, call, sequence, |_| ()),
+        })
+    });
+    let metastore = HiveMetastore { catalog: Some("spark".to_owned()), ..config(&[address]) };
+    let change = |change| {
+        let request = EntryRequest {
+            connection: "legacy".into(),
+            dataset: TableName::new("music", "plays"),
+            target: TableName::new("music", "new"),
+            uuid: TableUuid(uuid::Uuid::nil()),
+            change,
+        };
+        super::change_entry(Some(&metastore), &request)
+    };
+    for swap in [EntryChange::CheckSwap, EntryChange::Swap] {
+        assert!(change(swap).unwrap_err().problem.why.contains("catalog spark"));
+    }
+    change(EntryChange::Drop(String::new())).unwrap();
+    let asked: Vec<String> = asked.try_iter().collect();
+    assert!(matches!(&asked[..], [read, drop] if read.contains("spark") && drop.contains("@spark#music")), "{asked:?}");
 }

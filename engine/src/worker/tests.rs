@@ -37,6 +37,7 @@ impl Scripts {
             rejects: Default::default(),
             replaced: Default::default(),
             profiles: Default::default(),
+            adopted_sums: Default::default(),
         };
         let moved = EngineMetrics { rows_read: 7, ..EngineMetrics::default() };
         let done = Done { outcome: Ok(Answer::Batch(Box::new(result))), moved, held_bytes: 1 };

@@ -138,7 +138,9 @@ impl Poll {
         let request =
             ListRequest { connection, dataset, scope, known_version, may_be_missing: memory.is_empty, reading };
         let listing = super::list(core, &self.policy.metadata.owner, request).await?;
-        let is_target_known = self.published.head(core).await?.is_some_and(|head| self.published.is_as_recorded(&head));
+        let is_target_known = self.published.head(core).await?.is_some_and(|head| {
+            self.published.is_as_recorded(&head) && self.published.forgotten_handover(core, &head).is_none()
+        });
         let rules = (&self.follow, Revision::key(&self.policy, &self.dataset));
         let mut found = memory.watch.observe(&listing, rules, in_step_at, (began, core.now()));
         if !is_target_known {

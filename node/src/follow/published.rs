@@ -3,15 +3,17 @@
 use futures::stream::{self, StreamExt, TryStreamExt};
 use skein_protocol::data_plane::{BatchResult, Failure};
 use skein_protocol::follow::compaction::{Accepted, Compaction};
+use skein_protocol::follow::owners;
 use skein_protocol::follow::restore::Rollback;
 use skein_protocol::follow::{
     FileReadings, GroupChange, ListRequest, PartitionScope, ReadFilesRequest, RoundRecord, Survey, SurveyRequest,
     TableIndex, TargetFile, TargetHead, TargetVersion,
 };
 use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{ConnectionName, Run, TableName, TableUuid};
+use skein_protocol::ids::{ConnectionName, MigrationId, Run, TableName, TableUuid};
 use skein_protocol::ledger::Migration;
 use skein_protocol::ledger::tasks::Restore;
+use skein_protocol::problem::Problem;
 
 use super::FollowError;
 use crate::core::{Core, DocumentError};
@@ -21,6 +23,7 @@ const READS_AT_ONCE: usize = 16;
 /// The ledger's facts about a published table.
 #[derive(Debug, Clone)]
 pub(crate) struct Published {
+    migration: MigrationId,
     pub(crate) connection: ConnectionName,
     pub(crate) name: TableName,
     pub(crate) uuid: TableUuid,
@@ -56,6 +59,7 @@ impl Published {
         let unfolded =
             following.map(|one| one.records[one.records.len().saturating_sub(one.unfolded as usize)..].to_vec());
         Some(Self {
+            migration: migration.id,
             connection: migration.target_connection.clone(),
             name: migration.target.clone(),
             uuid: intent.table.uuid,
@@ -85,6 +89,11 @@ impl Published {
     /// The table as the catalog has it now.
     pub(crate) async fn head(&self, core: &Core) -> Result<Option<TargetHead>, Failure> {
         core.act(|plane| plane.target_head(self.connection.clone(), self.name.clone())).await
+    }
+
+    /// The problem that forbids every change, if the table was handed over and the ledger does not know.
+    pub(crate) fn forgotten_handover(&self, core: &Core, head: &TargetHead) -> Option<Problem> {
+        core.ledger.read(|state| owners::forgotten_handover(state, state.migration(self.migration)?, &head.ownership))
     }
 
     /// Whether nobody else has changed the table's rows or schema.

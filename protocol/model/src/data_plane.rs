@@ -303,12 +303,35 @@ pub enum Registered {
 /// What a name points at.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LoadedTable {
-    /// The table's uuid, from its metadata file.
+    /// The table's uuid, from its metadata file. Nil if it has none, or that [cannot be read](Self::is_unreadable).
     pub uuid: TableUuid,
     /// The metadata file.
     pub metadata_location: String,
     /// Whether it is a tombstone of ours.
     pub tombstone: bool,
+}
+
+impl LoadedTable {
+    const NO_METADATA: &str = "(none: ";
+
+    /// A catalog's entry that is no Iceberg table, but `what`.
+    #[must_use]
+    pub fn of_other_kind(what: &str) -> Self {
+        let metadata_location = format!("{}it is {what})", Self::NO_METADATA);
+        Self { uuid: TableUuid(uuid::Uuid::nil()), metadata_location, tombstone: false }
+    }
+
+    /// Whether it has a metadata file.
+    #[must_use]
+    pub fn is_iceberg(&self) -> bool {
+        !self.metadata_location.starts_with(Self::NO_METADATA)
+    }
+
+    /// Whether its metadata file is missing, out of reach or damaged. It may be anybody's table then, also Skein's.
+    #[must_use]
+    pub fn is_unreadable(&self) -> bool {
+        self.is_iceberg() && self.uuid.0.is_nil()
+    }
 }
 
 /// Asks for the metadata file of a tombstone: an empty table that keeps a name from late registrations.
@@ -358,8 +381,10 @@ pub enum Replaced {
 pub struct CollectRequest {
     /// Target connection.
     pub connection: ConnectionName,
-    /// The table's name. A file that the table of this name lists is never removed.
+    /// The table's name. A file that any snapshot of the table of this name lists is never removed.
     pub name: TableName,
+    /// The name that a cut-over may have given the table instead.
+    pub renamed: Option<TableName>,
     /// The table's location.
     pub table_location: String,
     /// The migration whose files may be removed.

@@ -11,6 +11,7 @@ pub mod drift;
 pub mod first;
 mod index;
 pub mod integrity;
+pub mod owners;
 mod poll;
 mod record;
 pub mod restore;

@@ -77,12 +77,33 @@ pub fn publish_verdict(
             format!("it was changed right after it was published; it points at {}", found.metadata_location),
             Code::TargetModified,
         )
+    } else if found.is_unreadable() {
+        return PublishVerdict::Taken(unreadable(target, found));
     } else {
         (format!("another table stands there, with metadata {}", found.metadata_location), Code::TargetTaken)
     };
     let next =
         "cancel the migration and choose another name for the target; the table that stands there stays as it is";
     PublishVerdict::Taken(Problem::new(code, format!("target {target}"), why, next))
+}
+
+/// The problem of a table whose metadata does not tell whose it is.
+#[must_use]
+pub fn unreadable(target: &TableName, found: &LoadedTable) -> Problem {
+    let why = format!(
+        "its metadata {} is missing, out of this node's reach or cannot be parsed, so Skein cannot tell whose table it is",
+        found.metadata_location
+    );
+    let next = "the table stays as it is; make that file readable or drop the table, then try again";
+    Problem::new(Code::TargetModified, format!("target {target}"), why, next)
+}
+
+/// Whether the name may have the run's table although its metadata does not say so. A run that was never found published counts
+/// only metadata beside its own, so that it can be cancelled when a table in another store has taken its name.
+#[must_use]
+pub fn may_be_ours(found: &LoadedTable, tombstone: &Tombstone, was_published: bool) -> bool {
+    let folder = |location: &str| location.rsplit_once('/').map(|(folder, _)| folder.to_owned());
+    found.is_unreadable() && (was_published || folder(&found.metadata_location) == folder(&tombstone.location))
 }
 
 /// What the owner of a withdrawal does after it looked at the target's name.

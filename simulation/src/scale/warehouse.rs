@@ -255,6 +255,7 @@ impl Warehouse {
             rejects: Default::default(),
             replaced: Default::default(),
             profiles: Default::default(),
+            adopted_sums: Default::default(),
         }
     }
 

@@ -213,6 +213,7 @@ impl Lake {
         let request = CollectRequest {
             connection: "lake".into(),
             name: self.plan.target.name.clone(),
+            renamed: None,
             table_location: self.plan.target.location.clone(),
             migration: self.plan.migration,
             run: Run(1),

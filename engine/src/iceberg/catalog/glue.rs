@@ -62,7 +62,7 @@ impl GlueCatalog {
             });
             let type_text = types::column(field, false).type_text;
             let mut column = json!({ "Name": field.name, "Type": type_text, "Parameters": parameters });
-            if let Some(comment) = &field.doc {
+            if let Some(comment) = field.doc.as_deref().or_else(|| present?.column_comment(&field.name)) {
                 column["Comment"] = one_line(comment, MAX_COMMENT_CHARS).into();
             }
             column
@@ -143,7 +143,9 @@ fn refused(name: &TableName, why: &str) -> Failure {
 impl Catalog for GlueCatalog {
     fn load(&self, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
         let Some(table) = self.glue.table(name)? else { return Ok(None) };
-        let location = pointer(&table).unwrap_or_else(|| "(none: it is not an Iceberg table)".to_owned());
+        let Some(location) = pointer(&table) else {
+            return Ok(Some(LoadedTable::of_other_kind("not an Iceberg table")));
+        };
         head::load(&self.files, location).map(Some)
     }
 

@@ -22,6 +22,7 @@ fn request(table: &Path, up_to: u64, keep: Vec<String>) -> CollectRequest {
     CollectRequest {
         connection: ConnectionName::from("lake"),
         name: skein_model::ids::TableName::new("db", "t"),
+        renamed: None,
         table_location: table.display().to_string(),
         migration: MIGRATION,
         run: Run(1),

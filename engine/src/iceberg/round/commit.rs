@@ -6,19 +6,21 @@ use std::io::ErrorKind;
 use iceberg::spec::TableMetadata;
 use serde_json::{Value, json};
 use skein_model::data_plane::Failure;
-use skein_model::follow::{CommitRequest, HANDOVER_TAG, TagRequest};
+use skein_model::follow::{
+    CommitRequest, HANDOVER_PROPERTY, HANDOVER_REVERTED, HANDOVER_TAG, HandoverMark, SnapshotExpiry, TagRequest,
+};
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
 use uuid::Uuid;
 
-use super::{Head, manifests_of, parse, read, spelt, updated};
+use super::{Head, manifests_of, parse, read, retention, spelt, updated};
 use crate::failure::{internal, of_io};
 use crate::files::Files;
 use crate::iceberg::catalog::Catalog;
 use crate::iceberg::names::METADATA_FOLDER;
 use crate::iceberg::stage::write_metadata_files;
 
-/// Snapshots that the main branch keeps at most. Each makes the metadata file longer, which every reader loads.
+/// Snapshots that the main branch keeps at most, unless its owners want more. Each makes the metadata file longer, which every reader loads.
 const SNAPSHOTS_KEPT: usize = 100;
 /// Loads of a table while it is tagged. The second one usually shows the tag.
 const TAG_TRIES: usize = 4;
@@ -86,7 +88,7 @@ pub fn commit(files: &Files, catalog: &dyn Catalog, request: &CommitRequest) -> 
             }
         }
     }
-    let history = request.expire_before.map(|before| History::of(&metadata, &head, before)).unwrap_or_default();
+    let history = request.expiry.map(|expiry| History::of(&metadata, &head, expiry)).unwrap_or_default();
     // One update for each: Java's catalogs take no more.
     updates.extend(history.expired.iter().map(|id| json!({"action": "remove-snapshots", "snapshot-ids": [id]})));
     let next = updated(&metadata, &base, &updates).map_err(|failure| unsendable(failure.problem.why))?;
@@ -113,28 +115,31 @@ pub fn commit(files: &Files, catalog: &dyn Catalog, request: &CommitRequest) -> 
     Ok(())
 }
 
-/// Gives a snapshot the hand-over's tag, unless it has it.
+/// Records a hand-over or its revert in the table, unless the table shows it.
 ///
 /// # Errors
 /// When the table or the snapshot is gone, or the catalog does not show the tag afterwards.
 pub fn tag(files: &Files, catalog: &dyn Catalog, request: &TagRequest) -> Result<(), Failure> {
-    let what = format!("tagging snapshot {} of {}", request.snapshot, request.name);
+    let what = format!("recording who writes {}", request.name);
     let gone = |why: &str| {
         let next = "Run `skein cutover --revert` for the table, and find out who changed it";
         Failure::permanent(Problem::new(Code::TargetModified, &what, why, next))
     };
     for _ in 0..TAG_TRIES {
-        let base = catalog.load(&request.name)?.filter(|table| table.uuid == request.uuid);
+        let base = catalog.load(&request.name)?.filter(|table| table.uuid == request.uuid || table.is_unreadable());
         let base = base.ok_or_else(|| gone("the table is no longer under its name"))?.metadata_location;
         let bytes = read(files, &base)?;
         let (head, metadata): (Head, TableMetadata) = (parse(&base, &bytes)?, parse(&base, &bytes)?);
-        if head.refs.get(HANDOVER_TAG).is_some_and(|tag| tag["snapshot-id"] == request.snapshot) {
+        if head.table_uuid != request.uuid.0 {
+            return Err(gone("another table has its name"));
+        }
+        let updates = marking(&head, request);
+        if updates.is_empty() {
             return Ok(());
         }
-        metadata.snapshot_by_id(request.snapshot).ok_or_else(|| gone("the snapshot has been expired"))?;
-        let updates = [
-            json!({"action": "set-snapshot-ref", "ref-name": HANDOVER_TAG, "type": "tag", "snapshot-id": request.snapshot}),
-        ];
+        if let HandoverMark::HandedOver(Some(snapshot)) = request.mark {
+            metadata.snapshot_by_id(snapshot).ok_or_else(|| gone("the snapshot has been expired"))?;
+        }
         let next = updated(&metadata, &base, &updates)?.metadata;
         let body = json!({"requirements": [{"type": "assert-table-uuid", "uuid": request.uuid}], "updates": updates});
         catalog.commit(&TableCommit { name: &request.name, base: &base, request: body, files, next: &next })?;
@@ -142,6 +147,32 @@ pub fn tag(files: &Files, catalog: &dyn Catalog, request: &TagRequest) -> Result
     let (why, next) =
         ("the catalog does not show the tag", "Check who else commits to the table; Skein retries automatically");
     Err(Failure::transient(Problem::new(Code::CatalogUnavailable, what, why, next)))
+}
+
+/// The updates that the table still lacks. Only a later run overrules the property, so that a late call does no harm.
+fn marking(head: &Head, request: &TagRequest) -> Vec<Value> {
+    let set = |value: &str| json!({"action": "set-properties", "updates": {HANDOVER_PROPERTY: value}});
+    let handed_over = head.ownership().handed_over;
+    let mut updates = Vec::new();
+    match request.mark {
+        HandoverMark::Reverted => {
+            if handed_over.is_some_and(|run| run <= request.run) {
+                updates.push(set(HANDOVER_REVERTED));
+            }
+        }
+        HandoverMark::HandedOver(snapshot) => {
+            if handed_over.is_none_or(|run| run < request.run) {
+                updates.push(set(&request.run.0.to_string()));
+            }
+            let tagged = head.refs.get(HANDOVER_TAG).and_then(|tag| tag["snapshot-id"].as_i64());
+            if snapshot.is_some() && snapshot != tagged {
+                updates.push(
+                    json!({"action": "set-snapshot-ref", "ref-name": HANDOVER_TAG, "type": "tag", "snapshot-id": snapshot}),
+                );
+            }
+        }
+    }
+    updates
 }
 
 fn unsendable(why: String) -> Failure {
@@ -173,18 +204,18 @@ struct History {
 }
 
 impl History {
-    fn of(metadata: &TableMetadata, head: &Head, expire_before: u64) -> Self {
+    fn of(metadata: &TableMetadata, head: &Head, expiry: SnapshotExpiry) -> Self {
         if metadata.properties().get("gc.enabled").is_some_and(|enabled| enabled.eq_ignore_ascii_case("false")) {
             return Self::default();
         }
-        let parent = |snapshot: &&iceberg::spec::SnapshotRef| metadata.snapshot_by_id(snapshot.parent_snapshot_id()?);
-        let main: Vec<_> = std::iter::successors(metadata.current_snapshot(), parent).collect();
+        let expire_before = expiry.now.saturating_sub(expiry.keep_millis);
+        let main: Vec<_> = retention::ancestors(metadata, metadata.current_snapshot_id()).collect();
         let recent =
             main.iter().take(SNAPSHOTS_KEPT - 1).take_while(|one| one.timestamp_ms().unsigned_abs() >= expire_before);
-        let (kept, old) = main.split_at(recent.count().max(1).min(main.len()));
-        let named: BTreeSet<i64> =
-            head.refs.values().filter_map(|reference| reference["snapshot-id"].as_i64()).collect();
-        let expired: Vec<i64> = old.iter().map(|one| one.snapshot_id()).filter(|id| !named.contains(id)).collect();
+        let retained = retention::retained(metadata, &head.refs, expiry.now);
+        let unbroken = main.iter().take_while(|one| retained.contains(&one.snapshot_id()));
+        let (kept, old) = main.split_at(recent.count().max(unbroken.count()));
+        let expired: Vec<i64> = old.iter().map(|one| one.snapshot_id()).filter(|id| !retained.contains(id)).collect();
         let newer: Vec<i64> = kept.iter().rev().skip(1).map(|one| one.snapshot_id()).collect();
         let all = metadata.snapshots().map(|one| one.snapshot_id());
         Self { guards: all.filter(|id| !expired.contains(id) && !newer.contains(id)).collect(), expired }

@@ -1,17 +1,18 @@
 //! Reads the form and the live files of a table that a migration is to change.
 
+use std::collections::BTreeSet;
+use std::io::ErrorKind;
 use std::path::Path;
 
 use iceberg::spec::{
     DataFileFormat, ManifestContentType, NestedField, PrimitiveType, TableMetadata, Transform as IcebergTransform, Type,
 };
-use skein_model::data_plane::Failure;
-use skein_model::ids::TableName;
+use skein_model::data_plane::{CollectRequest, Failure};
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::change::{ExistingRequest, ExistingTable, TableDefinition, TableLayout, marker_property};
 
 use super::survey::target_file;
-use super::{Head, entries_of, manifests_of, parse, read};
+use super::{Head, entries_of, manifests_of, metadata_at, parse, read, spelt};
 use crate::files::Files;
 use crate::iceberg::catalog::Catalog;
 use crate::iceberg::names::table_place;
@@ -43,7 +44,12 @@ pub fn existing_table(
     }
     .at(&location);
     head.marker = metadata.properties().get(&marker_property(request.migration)).cloned();
-    let layout = layout(files, &metadata, warehouse);
+    let is_own = metadata.properties().get("skein.migration") == Some(&request.migration.to_string());
+    let layout = if is_own && head.ownership.handed_over.is_some() {
+        Err("this migration has published it and handed it over already".to_owned())
+    } else {
+        layout(files, &metadata, warehouse)
+    };
     let mut table = ExistingTable { head, layout, files: Vec::new(), deletes: Vec::new(), odd_file: None };
     let fields = metadata.default_partition_type().fields();
     let kinds: Vec<PrimitiveType> =
@@ -66,19 +72,42 @@ pub fn existing_table(
     Ok(Some(table))
 }
 
-/// The locations of the files in the current snapshot of the table called `name`.
+/// The locations of the files in all snapshots of a table: its branches, tags and history need theirs too.
 ///
 /// # Errors
 /// When the catalog or the table's metadata cannot be read.
-pub fn live_files(files: &Files, catalog: &dyn Catalog, name: &TableName) -> Result<Vec<String>, Failure> {
-    let Some(table) = catalog.load(name)?.filter(|table| !table.tombstone) else { return Ok(Vec::new()) };
-    let metadata: TableMetadata = parse(&table.metadata_location, &read(files, &table.metadata_location)?)?;
-    let mut live = Vec::new();
-    for manifest in manifests_of(files, &metadata, metadata.current_snapshot_id())? {
-        let entries = entries_of(files, &manifest)?;
-        live.extend(entries.iter().filter(|entry| entry.is_alive()).map(|entry| entry.file_path().to_owned()));
+pub fn referenced_files(
+    files: &Files,
+    catalog: &dyn Catalog,
+    request: &CollectRequest,
+) -> Result<Vec<String>, Failure> {
+    for name in std::iter::once(&request.name).chain(&request.renamed) {
+        if let Some(table) = catalog.load(name)?.filter(|table| table.is_iceberg() && !table.tombstone) {
+            return files_of_snapshots(files, &metadata_at(files, &table.metadata_location)?);
+        }
     }
-    Ok(live)
+    Ok(Vec::new())
+}
+
+fn files_of_snapshots(files: &Files, metadata: &TableMetadata) -> Result<Vec<String>, Failure> {
+    let is_gone =
+        |list: &str| files.length(&spelt(files, list)).is_err_and(|error| error.kind() == ErrorKind::NotFound);
+    let mut seen = BTreeSet::new();
+    let mut referenced = BTreeSet::new();
+    for snapshot in metadata.snapshots() {
+        let id = Some(snapshot.snapshot_id());
+        let manifests = match manifests_of(files, metadata, id) {
+            // Nobody can read that snapshot any more, and waiting for it would stop the table's rounds.
+            Err(_) if id != metadata.current_snapshot_id() && is_gone(snapshot.manifest_list()) => continue,
+            manifests => manifests?,
+        };
+        for manifest in manifests.iter().filter(|manifest| seen.insert(manifest.manifest_path.clone())) {
+            let entries = entries_of(files, manifest)?;
+            referenced
+                .extend(entries.iter().filter(|entry| entry.is_alive()).map(|entry| entry.file_path().to_owned()));
+        }
+    }
+    Ok(referenced.into_iter().collect())
 }
 
 fn layout(files: &Files, metadata: &TableMetadata, warehouse: &str) -> Result<TableLayout, String> {

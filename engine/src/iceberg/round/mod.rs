@@ -1,11 +1,13 @@
 //! Changes a published table: reads its state, compares it with what Skein knows, and stages and commits further snapshots.
 
 mod commit;
+mod edits;
 mod existing;
 mod live;
 mod reading;
+mod retention;
 mod stage;
-pub use existing::{existing_table, live_files};
+pub use existing::{existing_table, referenced_files};
 mod survey;
 
 use std::collections::BTreeMap;
@@ -16,10 +18,11 @@ use iceberg::spec::{
     TableMetadataBuildResult,
 };
 use serde::Deserialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 use skein_model::data_plane::Failure;
-use skein_model::follow::{TargetHead, TargetVersion};
-use skein_model::ids::{TableName, TableUuid};
+use skein_model::follow::{HANDOVER_PROPERTY, HANDOVER_REVERTED, HANDOVER_TAG, Ownership, TargetHead, TargetVersion};
+use skein_model::ids::{Run, TableName, TableUuid};
 use skein_model::problem::{Code, Problem};
 use uuid::Uuid;
 
@@ -53,6 +56,8 @@ struct Head {
     properties: BTreeMap<String, String>,
     #[serde(default)]
     refs: BTreeMap<String, Value>,
+    #[serde(default)]
+    metadata_log: Option<Vec<IgnoredAny>>,
 }
 
 impl Head {
@@ -65,7 +70,22 @@ impl Head {
             sequence: self.last_sequence_number,
             last_field_id: self.last_column_id,
             marker: self.properties.get(MARKER).cloned(),
+            ownership: self.ownership(),
         }
+    }
+
+    fn ownership(&self) -> Ownership {
+        let handed_over = match self.properties.get(HANDOVER_PROPERTY).map(String::as_str) {
+            Some(HANDOVER_REVERTED) => None,
+            // No recorded revert is later than a run that cannot be read.
+            Some(run) => Some(Run(run.parse().unwrap_or(u32::MAX))),
+            None => self.refs.contains_key(HANDOVER_TAG).then_some(Run(0)),
+        };
+        let refs = self.refs.keys().filter(|name| !["main", HANDOVER_TAG].contains(&name.as_str())).cloned().collect();
+        // Not every catalog keeps a log.
+        let has_commits = self.metadata_log.as_ref().is_some_and(|log| !log.is_empty())
+            || self.last_sequence_number > super::metadata::FIRST_SEQUENCE_NUMBER;
+        Ownership { handed_over, refs, has_commits }
     }
 }
 
@@ -83,12 +103,12 @@ fn read(files: &Files, location: &str) -> Result<Vec<u8>, Failure> {
     files.read(&table_place(location)?).map_err(|error| unreadable(location, &error))
 }
 
-fn parse<'a, T: Deserialize<'a>>(location: &str, bytes: &'a [u8]) -> Result<T, Failure> {
-    serde_json::from_slice(bytes).map_err(|error| unreadable(location, &error))
+fn parse<T: DeserializeOwned>(location: &str, bytes: &[u8]) -> Result<T, Failure> {
+    super::metadata_file::parse(bytes).map_err(|error| unreadable(location, &error))
 }
 
 fn unreadable(location: &str, error: &dyn std::fmt::Display) -> Failure {
-    let next = "Check the target's store, and that the table's metadata is not compressed; Skein retries automatically";
+    let next = "Check the target's store, and that other engines can read the table; Skein retries automatically";
     Failure::transient(Problem::new(
         Code::Io,
         "reading the published table failed",

@@ -8,7 +8,7 @@ use skein_model::data_plane::{Failure, StagedTable};
 use skein_model::follow::{StageRoundRequest, StagedRound, TargetFile, TargetVersion};
 use skein_model::hash::Hash256;
 
-use super::{MARKER, entries_of, manifests_of, metadata_at, partition_of, spelt, updated};
+use super::{MARKER, edits, entries_of, manifests_of, metadata_at, partition_of, spelt, updated};
 use crate::failure::internal;
 use crate::files::Files;
 use crate::iceberg::manifest::{self, Entry, EntryHistory, ListHeader};
@@ -23,7 +23,7 @@ use crate::iceberg::value;
 const MERGED_FROM: usize = 50;
 
 /// Properties that keep the metadata folder from growing, unless the table's owners have set them.
-const BOUNDS: [(&str, &str); 2] =
+pub(super) const BOUNDS: [(&str, &str); 2] =
     [("write.metadata.delete-after-commit.enabled", "true"), ("write.metadata.previous-versions-max", "10")];
 
 /// The manifests of a new snapshot, while they are written.
@@ -93,8 +93,7 @@ pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<StagedR
 
     let mut updates = Vec::new();
     if round.is_some_and(|round| round.changes_schema) {
-        updates.push(json!({"action": "add-schema", "schema": manifest::schema_value(&shape.schema)}));
-        updates.push(json!({"action": "set-current-schema", "schema-id": -1}));
+        updates = edits::schema_updates(request, &metadata, &shape.schema);
     }
     let schema = updated(&metadata, &base.metadata_location, &updates)?.metadata.current_schema_id();
     let mut snapshot = json!({
@@ -117,7 +116,7 @@ pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<StagedR
     let unset = BOUNDS.into_iter().filter(|(name, _)| !metadata.properties().contains_key(*name));
     let mut properties: BTreeMap<&str, &str> =
         unset.chain([(MARKER, marker.as_str())]).filter(|_| round.is_some()).collect();
-    properties.extend(request.properties.iter().map(|(name, value)| (name.as_str(), value.as_str())));
+    properties.extend(edits::properties(request, &metadata));
     updates.push(json!({"action": "add-snapshot", "snapshot": snapshot}));
     updates.push(
         json!({"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": header.snapshot_id}),

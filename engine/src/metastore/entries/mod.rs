@@ -2,7 +2,7 @@
 
 mod tree;
 
-use skein_model::connection::MetastoreService;
+use skein_model::connection::HiveMetastore;
 use skein_model::data_plane::Failure;
 use skein_model::follow::{EntryChange, EntryRequest, SourceEntry, backup_name};
 use skein_model::ids::TableName;
@@ -10,25 +10,26 @@ use skein_model::problem::{Code, Problem};
 use thrift::protocol::TType;
 
 use super::call::Argument;
+use super::catalogs::in_catalog;
 use super::request::TableRequest;
 use super::write::Context;
 use super::{MetastoreError, Session, Table, wire};
 use tree::Tree;
 
+/// The catalog in which Iceberg tables are published.
+const DEFAULT_CATALOG: &str = "hive";
+
 /// Carries out a request.
 ///
 /// # Errors
 /// `CUTOVER_FAILED` if the entries do not allow it; when the metastore refuses or cannot be reached.
-pub(crate) fn change_entry(
-    service: Option<MetastoreService<'_>>,
-    request: &EntryRequest,
-) -> Result<SourceEntry, Failure> {
+pub(crate) fn change_entry(metastore: Option<&HiveMetastore>, request: &EntryRequest) -> Result<SourceEntry, Failure> {
     let refused = |why: String| {
         let next =
             "Leave spec.cutover.rename out of the policy, and point readers and writers at the target's own name";
         Failure::permanent(Problem::new(Code::CutoverFailed, format!("renaming {}", request.dataset), why, next))
     };
-    let Some(service) = service else {
+    let Some(metastore) = metastore else {
         let renames = matches!(request.change, EntryChange::CheckSwap | EntryChange::Swap | EntryChange::SwapBack);
         return if renames {
             Err(refused("its connection has no metastore".to_owned()))
@@ -36,9 +37,17 @@ pub(crate) fn change_entry(
             Ok(SourceEntry::Unregistered)
         };
     };
+    let catalog = match (&request.change, metastore.catalog.as_deref()) {
+        (EntryChange::CheckSwap | EntryChange::Swap, Some(other)) if !other.eq_ignore_ascii_case(DEFAULT_CATALOG) => {
+            return Err(refused(format!("it is in the catalog {other}, and Hive moves no table between catalogs")));
+        }
+        // Names were only ever swapped in the default catalog.
+        (EntryChange::SwapBack, _) => None,
+        (_, catalog) => catalog,
+    };
     let apply = || {
-        let mut session = Session::open(service)?;
-        let source = session.table(&request.dataset)?;
+        let mut session = Session::open(metastore.service())?;
+        let source = session.table_of(catalog, &request.dataset)?;
         let entry = match source.as_ref().filter(|table| !table.properties.contains_key("metadata_location")) {
             None => SourceEntry::Missing,
             Some(table) if is_external(table) && !is_set(table, "external.table.purge") => SourceEntry::KeepsFiles,
@@ -49,13 +58,14 @@ pub(crate) fn change_entry(
             EntryChange::Drop(identity) => {
                 let created_at = source.and_then(|table| table.created_at).map(|at| at.to_string()).unwrap_or_default();
                 if entry == SourceEntry::KeepsFiles && created_at == *identity {
-                    session.drop_table(&request.dataset)?;
+                    let database = in_catalog(catalog, &request.dataset.database);
+                    session.drop_table(&TableName::new(database, request.dataset.table.clone()))?;
                 }
                 Ok(Vec::new())
             }
             _ => {
-                let backup = session.table(&backup_name(&request.dataset))?;
-                renames(request, [source, backup, session.table(&request.target)?])
+                let backup = session.table_of(catalog, &backup_name(&request.dataset))?;
+                renames(request, [source, backup, session.table_of(catalog, &request.target)?])
             }
         };
         for (from, to) in renames.iter().flatten() {

@@ -4,11 +4,10 @@
 //! lack (`check`).
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use flate2::read::MultiGzDecoder;
 use iceberg::spec::{
     MappedField, NameMapping, NestedField, PrimitiveType, TableMetadata, TableProperties, Transform, Type,
 };
@@ -19,17 +18,13 @@ use skein_model::partitioning::{self, PartitionField};
 use skein_model::problem::{Code, Problem};
 
 use super::{raw, text};
+use crate::iceberg::metadata_file::{self, MAX_METADATA_BYTES};
 use crate::iceberg::schema::plan_type;
 use crate::source::findings::Findings;
 use crate::source::location::places::object;
 use crate::source::location::{self, Roots, forbidden, unreadable};
 
 const NAME_MAPPING: &str = TableProperties::PROPERTY_DEFAULT_NAME_MAPPING;
-
-/// Longest metadata file: those of tables with tens of thousands of snapshots have tens of megabytes.
-const MAX_METADATA_BYTES: u64 = 1 << 30;
-/// First bytes of a compressed metadata file.
-const GZIP: [u8; 2] = [0x1f, 0x8b];
 
 /// A table as its metadata describes it.
 #[derive(Debug)]
@@ -82,24 +77,13 @@ pub(super) fn damaged(location: &str, why: &str) -> Problem {
     )
 }
 
-fn plain(location: &str, bytes: Vec<u8>) -> Result<Vec<u8>, Problem> {
-    if !bytes.starts_with(&GZIP) {
-        return Ok(bytes);
-    }
-    let mut unpacked = Vec::new();
-    let read = MultiGzDecoder::new(bytes.as_slice()).take(MAX_METADATA_BYTES + 1).read_to_end(&mut unpacked);
-    match read {
-        Err(error) => Err(damaged(location, &error.to_string())),
-        Ok(bytes) if bytes as u64 > MAX_METADATA_BYTES => Err(damaged(location, "it is too long when it is unpacked")),
-        Ok(_) => Ok(unpacked),
-    }
-}
-
 impl Table {
     /// Reads the metadata file at `location`; none if nothing more can be known.
     pub(super) fn read(roots: &Roots, location: &str, findings: &mut Findings) -> Option<Self> {
         let document = || -> Result<(Value, Vec<u8>), Problem> {
-            let bytes = plain(location, read_file(roots, location)?)?;
+            let bytes = read_file(roots, location)?;
+            let bytes =
+                metadata_file::json(&bytes).map_err(|error| damaged(location, &error.to_string()))?.into_owned();
             let value = serde_json::from_slice(&bytes).map_err(|error| damaged(location, &error.to_string()))?;
             Ok((value, bytes))
         };

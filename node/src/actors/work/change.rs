@@ -217,7 +217,8 @@ impl Worker {
             summary: self.summary(plan, &self.context.plan.unwrap_or_default()),
         };
         let properties = BTreeMap::from([(marker_property(fence.migration), state.marker(fence.run))]);
-        let request = StageRoundRequest { added, base, removed: Arc::new(delta.removed.clone()), properties };
+        let request =
+            StageRoundRequest { added, base, removed: Arc::new(delta.removed.clone()), properties, last_written: None };
         self.core.act(|plane| plane.stage_round(request)).await
     }
 
@@ -239,7 +240,7 @@ impl Worker {
         let files = delta.added.iter().map(|file| file.location.clone()).collect();
         match self
             .core
-            .act(|plane| plane.commit_round(CommitRequest { connection, name, staged, files, expire_before: None }))
+            .act(|plane| plane.commit_round(CommitRequest { connection, name, staged, files, expiry: None }))
             .await
         {
             Err(failure) if failure.outcome == Outcome::NotDone => Err(failure),

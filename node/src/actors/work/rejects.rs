@@ -6,6 +6,7 @@ use skein_protocol::data_plane::{ReadRequest, RegisterRequest, ReplaceRequest, S
 use skein_protocol::evidence::{RejectsEvidence, TableEvidence};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::entry::Entry;
+use skein_protocol::machine::publishing::unreadable;
 use skein_protocol::plan::Plan;
 use skein_protocol::plan::rejects::PlannedRejects;
 use skein_protocol::problem::{Code, Problem};
@@ -49,7 +50,8 @@ impl Worker {
         Ok(self.core.document::<TableEvidence>("the table's evidence", intent.evidence).await?.rejects)
     }
 
-    /// Gives the intended table of rejects its name. Returns the entry that pauses the migration if another table has it.
+    /// Gives the intended table of rejects its name. Returns the entry that pauses the migration if another table has it,
+    /// or one of an earlier run that others have committed to.
     pub(super) async fn publish_rejects(&self) -> Result<Option<Entry>, ValidateError> {
         let Some(RejectsEvidence { table: name, metadata_location, .. }) = self.intended_rejects().await? else {
             return Ok(None);
@@ -61,6 +63,14 @@ impl Worker {
             last = match core.act(|plane| plane.load(connection.clone(), name.clone())).await? {
                 Some(found) if found.metadata_location == metadata_location => return Ok(None),
                 Some(found) if found.uuid == PlannedRejects::uuid(fence.migration) => {
+                    let head = core.act(|plane| plane.target_head(connection.clone(), name.clone())).await?;
+                    if head.is_some_and(|head| head.ownership.has_commits) {
+                        let why =
+                            format!("somebody else has committed to it; it points at {}", found.metadata_location);
+                        let next = "that table stays as it is; rename or drop it, then resume";
+                        let problem = Problem::new(Code::TargetModified, format!("table of rejects {name}"), why, next);
+                        return Ok(Some(Entry::Differs { fence, batch: None, problem, evidence: None }));
+                    }
                     let request = ReplaceRequest {
                         connection,
                         name,
@@ -68,6 +78,14 @@ impl Worker {
                         replacement: Some(metadata_location),
                     };
                     core.act(|plane| plane.replace(request)).await.err()
+                }
+                Some(found) if found.is_unreadable() => {
+                    return Ok(Some(Entry::Differs {
+                        fence,
+                        batch: None,
+                        problem: unreadable(&name, &found),
+                        evidence: None,
+                    }));
                 }
                 Some(found) if !found.tombstone => {
                     let why = format!("another table has its name, with metadata {}", found.metadata_location);

@@ -6,7 +6,9 @@ use skein_protocol::ids::TableUuid;
 use skein_protocol::ledger::Entry;
 use skein_protocol::ledger::entry::Work;
 use skein_protocol::ledger::migration::Tombstone;
-use skein_protocol::machine::publishing::{WithdrawVerdict, tombstone_until, withdraw_verdict};
+use skein_protocol::machine::publishing::{
+    WithdrawVerdict, may_be_ours, tombstone_until, unreadable, withdraw_verdict,
+};
 
 use super::super::job::{End, JobError};
 use super::{LOOKS, Worker};
@@ -45,6 +47,17 @@ impl Worker {
                     Ok(Some(Err(problem))) => WithdrawVerdict::Modified(problem),
                     Err(error) => return self.finish(Work::Withdraw, Err(error)).await,
                 };
+            }
+            let was_published = self.context.committed_at.is_some();
+            if verdict == WithdrawVerdict::NotOurs
+                && let Some(found) = found.filter(|found| may_be_ours(found, &tombstone, was_published))
+            {
+                let problem = unreadable(target, &found);
+                if !was_published {
+                    // A refusal would record the table as published.
+                    return self.failed(Work::Withdraw, &Failure::permanent(problem)).await;
+                }
+                verdict = WithdrawVerdict::Modified(problem);
             }
             if matches!(verdict, WithdrawVerdict::Done | WithdrawVerdict::NotOurs)
                 && let Err(error) = self.remove_rejects().await

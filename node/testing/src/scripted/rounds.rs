@@ -72,6 +72,7 @@ pub(super) fn head(inner: &Inner, name: &Name) -> Option<TargetHead> {
         sequence: history.sequence,
         last_field_id: i32::try_from(columns.len()).expect("a handful of columns"),
         marker: history.marker.clone(),
+        ownership: Default::default(),
     })
 }
 

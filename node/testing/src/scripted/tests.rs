@@ -288,6 +288,7 @@ fn files_are_written_once_and_stay_while_a_name_leads_to_them() {
         let mut keep: Vec<String> = files.iter().map(|file| file.location.clone()).collect();
         let collect = |keep: Vec<String>| CollectRequest {
             connection: lake(),
+            renamed: None,
             table_location: hand.plan.target.location.clone(),
             migration: hand.plan.migration,
             run: Run(1),

@@ -1,9 +1,13 @@
 //! Requests with which a table is handed over: the tag of its proved snapshot, and changes of its Hive entry.
 
-use crate::ids::{ConnectionName, TableName, TableUuid};
+use crate::ids::{ConnectionName, Run, TableName, TableUuid};
 
 /// The tag of the snapshot that was handed over.
 pub const HANDOVER_TAG: &str = "skein-handover";
+/// The table property with the run of the last hand-over, or [`HANDOVER_REVERTED`].
+pub const HANDOVER_PROPERTY: &str = "skein.handover";
+/// The value of [`HANDOVER_PROPERTY`] after a revert, which leaves the tag.
+pub const HANDOVER_REVERTED: &str = "reverted";
 /// Ends the name of a Hive table that was renamed aside. No policy selects such a table.
 pub const BACKUP_SUFFIX: &str = "_skein_backup";
 
@@ -13,7 +17,7 @@ pub fn backup_name(dataset: &TableName) -> TableName {
     TableName::new(dataset.database.clone(), format!("{}{BACKUP_SUFFIX}", dataset.table))
 }
 
-/// Asks to give a snapshot the [`HANDOVER_TAG`].
+/// Asks to record a hand-over or its revert in the table, where a restored backup of the ledger cannot undo it.
 #[derive(Debug, Clone)]
 pub struct TagRequest {
     /// Target connection.
@@ -22,8 +26,19 @@ pub struct TagRequest {
     pub name: TableName,
     /// Its uuid. Another table under its name is left alone.
     pub uuid: TableUuid,
-    /// The snapshot.
-    pub snapshot: i64,
+    /// The run that asks.
+    pub run: Run,
+    /// What is recorded.
+    pub mark: HandoverMark,
+}
+
+/// A change of who writes a table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum HandoverMark {
+    /// Its owners do. This snapshot gets the [`HANDOVER_TAG`]; a table may never have had one.
+    HandedOver(Option<i64>),
+    /// Skein does again, unless a later run has handed it over.
+    Reverted,
 }
 
 /// Asks about a source table's entry in its metastore, or changes it. No file is touched.

@@ -16,7 +16,10 @@ use serde::{Deserialize, Serialize};
 pub use footprint::{
     ContentsRequest, LiveTable, LocationKey, LocationUse, SourceContents, SourceFolder, StoredFile, TableFootprint,
 };
-pub use handover::{BACKUP_SUFFIX, EntryChange, EntryRequest, HANDOVER_TAG, SourceEntry, TagRequest, backup_name};
+pub use handover::{
+    BACKUP_SUFFIX, EntryChange, EntryRequest, HANDOVER_PROPERTY, HANDOVER_REVERTED, HANDOVER_TAG, HandoverMark,
+    SourceEntry, TagRequest, backup_name,
+};
 pub use index::{FileGroup, GroupChange, GroupId, GroupSource, TargetFile};
 pub use listing::{
     FileId, Fingerprint, ListRequest, Partition, PartitionFiles, PartitionScope, SourceListing, Writer, partition_name,
@@ -24,7 +27,8 @@ pub use listing::{
 pub use reading::{FileReading, FileReadings, ReadFilesRequest};
 pub use sketch::RowSketch;
 pub use target::{
-    CommitRequest, ReadRoundRequest, StageRoundRequest, StagedRound, Survey, SurveyRequest, TargetHead, TargetVersion,
+    CommitRequest, Ownership, ReadRoundRequest, SnapshotExpiry, StageRoundRequest, StagedRound, Survey, SurveyRequest,
+    TargetHead, TargetVersion,
 };
 pub use verify::{CheckRequest, DamagedFile, PartitionSum, PlannedVerification, Probe, RowDetails, VerifiedBatch};
 

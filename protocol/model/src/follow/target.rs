@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::index::TargetFile;
 use crate::data_plane::{ReadRequest, StageRequest, StagedTable};
-use crate::ids::{ConnectionName, TableName, TableUuid};
+use crate::ids::{ConnectionName, Run, TableName, TableUuid};
 use crate::plan::PlanTarget;
 
 /// The ids that decide what readers of a table see. Snapshot expiry and changed properties leave them alone.
@@ -39,6 +39,20 @@ pub struct TargetHead {
     pub last_field_id: i32,
     /// The property `skein.round`. It names the last round that was committed, and survives snapshot expiry.
     pub marker: Option<String>,
+    /// Empty in a head that was stored with a plan or a record: only a fresh one can tell.
+    #[serde(skip)]
+    pub ownership: Ownership,
+}
+
+/// Signs that a table is no longer Skein's alone, which its [version](TargetVersion) does not show.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Ownership {
+    /// The run that handed it over, unless the table shows a revert. 0 if it has only the tag, as before format 8.
+    pub handed_over: Option<Run>,
+    /// Its branches and tags, but for `main` and the hand-over's.
+    pub refs: Vec<String>,
+    /// Whether anything was committed since it was created.
+    pub has_commits: bool,
 }
 
 impl TargetHead {
@@ -86,6 +100,8 @@ pub struct StageRoundRequest {
     pub removed: Arc<Vec<TargetFile>>,
     /// Table properties to set.
     pub properties: BTreeMap<String, String>,
+    /// The table as Skein last wrote it. Comments and properties that differ from this are its owners', and stay.
+    pub last_written: Option<PlanTarget>,
 }
 
 /// A snapshot that is written and not committed.
@@ -126,6 +142,15 @@ pub struct CommitRequest {
     pub staged: StagedRound,
     /// Locations of the data files that it adds, which must still exist.
     pub files: Vec<String>,
-    /// Snapshots from before this time are expired, milliseconds since 1970. A table of others keeps all.
-    pub expire_before: Option<u64>,
+    /// Absent for a table of others, which keeps all its snapshots.
+    pub expiry: Option<SnapshotExpiry>,
+}
+
+/// The snapshots that a commit expires, unless the table's own retention keeps them.
+#[derive(Debug, Clone, Copy)]
+pub struct SnapshotExpiry {
+    /// The time of the commit, milliseconds since 1970.
+    pub now: u64,
+    /// Older snapshots are expired.
+    pub keep_millis: u64,
 }

@@ -8,7 +8,7 @@ use crate::ledger::entry::{Answer, Fence};
 use crate::ledger::following::Lag;
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::State;
-use crate::ledger::tasks::{Comparison, Depth, Handover, Task, TaskEnd};
+use crate::ledger::tasks::{Comparison, Depth, Handover, REVERTED, Task, TaskEnd};
 use crate::problem::{Code, Problem};
 use crate::shown;
 
@@ -191,7 +191,7 @@ pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &Tas
             }
             TaskEnd::Reverted => {
                 following.handover = None;
-                "the hand-over is reverted: the source counts again".to_owned()
+                REVERTED.to_owned()
             }
             TaskEnd::Retired { document, .. } => {
                 following

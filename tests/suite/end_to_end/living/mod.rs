@@ -4,6 +4,7 @@ mod adopting;
 mod cutover;
 mod damage;
 mod following;
+mod owners;
 mod retiring;
 mod rollback;
 mod verifying;

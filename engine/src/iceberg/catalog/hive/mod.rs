@@ -238,8 +238,7 @@ impl Catalog for HiveCatalog {
         match Self::standing(&mut self.session()?, name)? {
             Standing::Free => Ok(None),
             Standing::Iceberg(location) => head::load(&self.files, location).map(Some),
-            // Its uuid is nil, which no table of Skein has.
-            Standing::Other(kind) => head::load(&self.files, format!("(none: it is a {kind} of Hive)")).map(Some),
+            Standing::Other(kind) => Ok(Some(LoadedTable::of_other_kind(&format!("a {kind} of Hive")))),
         }
     }
 

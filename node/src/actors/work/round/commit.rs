@@ -4,7 +4,7 @@
 use skein_protocol::data_plane::{Failure, Outcome};
 use skein_protocol::defects::{self, Defect};
 use skein_protocol::follow::compaction::modified;
-use skein_protocol::follow::{CommitRequest, CommitVerdict, RoundRecord, commit_verdict};
+use skein_protocol::follow::{CommitRequest, CommitVerdict, RoundRecord, SnapshotExpiry, commit_verdict, owners};
 use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::problem::{Code, Problem};
 
@@ -28,6 +28,7 @@ impl Worker {
         let mut last = None;
         for _ in 0..LOOKS {
             let head = published.head(core).await?;
+            let handed_over = head.as_ref().and_then(|head| published.forgotten_handover(core, head));
             match commit_verdict(&staged, head.as_ref()) {
                 CommitVerdict::Committed if last.is_some() && defects::is(Defect::RoundCommittedTwice) => {
                     (staged.base, last) = (head.ok_or_else(unintended)?, None);
@@ -38,6 +39,10 @@ impl Worker {
                     return Ok(Entry::RoundClosed { fence: self.context.fence, recorded: None, behind: None });
                 }
                 CommitVerdict::Send => {}
+            }
+            // A backup may hold a round that was planned before the hand-over.
+            if let Some(problem) = handed_over {
+                return Ok(Entry::Differs { fence: self.context.fence, batch: None, problem, evidence: None });
             }
             let plan = self.load_plan().await?;
             let written = self
@@ -56,7 +61,7 @@ impl Worker {
                 name: self.context.target.clone(),
                 staged: staged.clone(),
                 files: written.chain(restored.map(|file| file.location.clone())).collect(),
-                expire_before: Some(core.now().saturating_sub(keep.millis())),
+                expiry: Some(SnapshotExpiry { now: core.now(), keep_millis: keep.millis() }),
             };
             match core.act(|plane| plane.commit_round(request)).await {
                 Ok(()) => {}
@@ -82,6 +87,10 @@ impl Worker {
         // An earlier call that had no answer may have placed the tombstone just now.
         let tombstone = skein_protocol::ids::TableUuid::tombstone(migration.id, migration.run);
         let Some(head) = published.head(core).await?.filter(|head| head.uuid != tombstone) else { return Ok(None) };
+        let handed_over = published.forgotten_handover(core, &head);
+        if let Some(problem) = handed_over.or_else(|| owners::lost_refs(&published.name, &head.ownership)) {
+            return Ok(Some(Err(problem)));
+        }
         let mut index = published.index(core).await?;
         if let Some(intent) = migration.intent.as_ref().filter(|_| migration.round().is_some()) {
             let record: RoundRecord = core.document("the round's record", intent.evidence).await?;

@@ -2,7 +2,7 @@
 
 use skein_protocol::data_plane::Failure;
 use skein_protocol::follow::verify::{foreign_changes, target_name};
-use skein_protocol::follow::{EntryChange, EntryRequest, SourceEntry, TableIndex, TagRequest};
+use skein_protocol::follow::{EntryChange, EntryRequest, HandoverMark, SourceEntry, TableIndex, TagRequest};
 use skein_protocol::ledger::cutover::Cutover;
 use skein_protocol::ledger::tasks::TaskEnd;
 use skein_protocol::ledger::{Entry, Migration};
@@ -44,19 +44,23 @@ impl Worker {
         self.core.act(|plane| plane.change_entry(request)).await
     }
 
+    async fn mark_table(&self, published: &Published, mark: HandoverMark) -> Result<(), Failure> {
+        let request = TagRequest {
+            connection: published.connection.clone(),
+            name: published.name.clone(),
+            uuid: published.uuid,
+            run: self.context.fence.run,
+            mark,
+        };
+        self.core.act(|plane| plane.tag(request)).await
+    }
+
     pub(super) async fn hand_over(&self, migration: &Migration, published: &Published) -> Result<Entry, ValidateError> {
         let (core, renames) = (&self.core, self.cutover(migration).is_some_and(|cutover| cutover.settings.rename));
         // The names are swapped after the tag, so a table that has left its own name is tagged.
-        if let Some(snapshot) = migration.verified().and_then(|verified| verified.version.snapshot)
-            && !(renames && published.head(core).await?.is_none())
-        {
-            let request = TagRequest {
-                connection: published.connection.clone(),
-                name: published.name.clone(),
-                uuid: published.uuid,
-                snapshot,
-            };
-            core.act(|plane| plane.tag(request)).await?;
+        if !(renames && published.head(core).await?.is_none()) {
+            let snapshot = migration.verified().and_then(|verified| verified.version.snapshot);
+            self.mark_table(published, HandoverMark::HandedOver(snapshot)).await?;
         }
         if renames {
             self.change_entry(published, &published.index(core).await?, EntryChange::Swap).await?;
@@ -103,6 +107,9 @@ impl Worker {
             cutover::run_command(core, &cutover, &[migration.id], "revert")
                 .await
                 .map_err(|problem| Failure::transient(Problem { next, ..problem }))?;
+        }
+        if head.ownership.handed_over.is_some() {
+            self.mark_table(published, HandoverMark::Reverted).await?;
         }
         Ok(self.task_ended(TaskEnd::Reverted))
     }

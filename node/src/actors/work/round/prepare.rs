@@ -28,6 +28,12 @@ impl Worker {
         let paused =
             |why: &str| Entry::Differs { fence, batch: None, problem: modified(&published.name, why), evidence: None };
         let Some(base) = published.head(core).await? else { return Ok(paused("it was dropped")) };
+        if let Some(problem) = published.forgotten_handover(core, &base) {
+            return Ok(match migration.open_task() {
+                Some(_) => self.task_refused(problem),
+                None => Entry::Differs { fence, batch: None, problem, evidence: None },
+            });
+        }
         let mut planner = self.planner(migration, published, base).await?;
         match (published.regroup(core, (&planner.index, &planner.base), fence.run).await?, migration.open_task()) {
             (regrouped, Some(Task::Repair(_))) => {

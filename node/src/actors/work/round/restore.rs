@@ -22,6 +22,9 @@ impl Worker {
         let Some(base) = published.head(core).await? else {
             return Ok(self.task_refused(modified(&published.name, "it was dropped")));
         };
+        if let Some(problem) = published.forgotten_handover(core, &base) {
+            return Ok(self.task_refused(problem));
+        }
         let mut index = published.index(core).await?;
         let compaction = match published.regroup(core, (&index, &base), run).await? {
             Ok(change) => change,

@@ -35,6 +35,7 @@ impl Worker {
         let (expected, now) = (self.expected(), core.now());
         let (index, mut results, of) =
             (published.index(core).await?, self.load_last_results(&plan).await?, plan.clone());
+        let last_written = Some(index.rules.target.clone());
         let (anomalies, outcome, results) = core
             .compute(move || {
                 let round = of.round().expect("it was just read from this plan");
@@ -63,8 +64,13 @@ impl Worker {
                 at_millis: core.now(),
                 summary,
             };
-            let request =
-                StageRoundRequest { added, base, removed: removed.clone(), properties: outcome.properties.clone() };
+            let request = StageRoundRequest {
+                added,
+                base,
+                removed: removed.clone(),
+                properties: outcome.properties.clone(),
+                last_written,
+            };
             let snapshot = match core.act(|plane| plane.stage_round(request)).await {
                 Err(failure) if round.restored.is_some() && failure.code() == Code::StagedFileChanged => {
                     return Ok(self.files_are_gone(&failure.problem.why));
