@@ -9,6 +9,7 @@ use arrow::array::RecordBatch;
 use arrow::datatypes::SchemaRef;
 use parquet::arrow::ArrowSchemaConverter;
 use parquet::arrow::arrow_writer::{ArrowColumnWriter, ArrowRowGroupWriterFactory, compute_leaves};
+use parquet::column::writer::ColumnCloseResult;
 use parquet::errors::{ParquetError, Result};
 use parquet::file::properties::{EnabledStatistics, WriterProperties, WriterPropertiesPtr};
 use parquet::file::writer::SerializedFileWriter;
@@ -206,18 +207,31 @@ impl<W: Write + Send> FileEncoder<W> {
             return Ok(());
         }
         let mut group = self.file.next_row_group()?;
+        // Bounds leave NaN out, so DuckDB and pyarrow would skip its rows. The count of nulls goes too: with it, a manifest would take
+        // the chunk for one without numbers, and have the bounds of the others.
+        let mut has_nan = self.nans.seen();
+        let mut drop_misleading = |close: &mut ColumnCloseResult| -> Result<()> {
+            if has_nan.next() == Some(true) {
+                close.metadata = close.metadata.clone().into_builder().clear_statistics().build()?;
+                close.column_index = None;
+            }
+            Ok(())
+        };
         for (at, column) in std::mem::take(&mut self.group).into_iter().enumerate() {
             match column {
                 Column::Here(mut chunk) => {
                     if chunk.gives_up() {
                         format.dictionaries[at] = false;
                     }
-                    let (bytes, close) = chunk.finish(codec)?;
+                    let (bytes, mut close) = chunk.finish(codec)?;
+                    drop_misleading(&mut close)?;
                     group.append_column(&bytes, close)?;
                 }
                 Column::There(leaves) => {
                     for leaf in leaves {
-                        leaf.close()?.append_to_row_group(&mut group)?;
+                        let mut chunk = leaf.close()?;
+                        drop_misleading(chunk.close_mut())?;
+                        chunk.append_to_row_group(&mut group)?;
                     }
                 }
             }

@@ -43,6 +43,11 @@ impl NanCounts {
         Self { leaves, columns }
     }
 
+    /// For each leaf, whether it has had a NaN so far.
+    pub(super) fn seen(&self) -> impl Iterator<Item = bool> {
+        self.leaves.iter().map(|count| count.is_some_and(|count| count > 0))
+    }
+
     /// Counts what is in `batch`.
     pub(super) fn add(&mut self, batch: &RecordBatch) {
         for at in 0..self.columns.len() {

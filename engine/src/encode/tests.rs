@@ -215,8 +215,7 @@ fn bounds_enclose_all_values() {
     // The greatest text is cut, to one that is above it.
     let greatest = std::str::from_utf8(text.max_opt().unwrap().data()).unwrap();
     assert!(greatest > long.as_str() && greatest.len() <= 64 && !text.max_is_exact(), "{greatest}");
-    let Statistics::Double(double) = statistics(1) else { panic!("doubles") };
-    assert_eq!((double.min_opt(), double.max_opt()), (Some(&-1.5), Some(&0.0)));
+    assert!(metadata.row_group(0).column(1).statistics().is_none(), "no bounds enclose NaN");
     let Statistics::Float(zero) = statistics(2) else { panic!("floats") };
     assert!(zero.min_opt().unwrap().is_sign_negative() && zero.max_opt().unwrap().is_sign_positive());
     assert!(statistics(3).min_bytes_opt().is_none());
