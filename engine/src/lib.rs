@@ -10,6 +10,7 @@ mod dictionaries;
 pub mod encode;
 pub mod engine;
 mod expression;
+mod extremes;
 pub mod failure;
 pub mod files;
 #[cfg(any(test, feature = "fuzzing"))]

@@ -10,7 +10,7 @@ use skein_model::plan::BatchInput;
 use super::work::{Counters, Work};
 use crate::dictionaries::TextForm;
 use crate::failure::internal;
-use crate::source::{InputReader, read_input_as};
+use crate::source::{Audited, InputReader, read_input_as};
 
 /// How values were read, by column of the source.
 pub(crate) type Readings = BTreeMap<String, ColumnReading>;
@@ -36,8 +36,8 @@ pub(crate) struct Sources<'a> {
     pub(super) footer_rows: Option<u64>,
     /// How values were read, by column of the source.
     pub(super) readings: Readings,
-    /// In a batch that adopts, the first file whose values Hive shows otherwise than it stores them.
-    pub(super) misread: Option<u32>,
+    /// In a batch that adopts, the audits of its files by position.
+    pub(super) audits: BTreeMap<u32, Audited>,
 }
 
 impl<'a> Sources<'a> {
@@ -68,7 +68,7 @@ impl<'a> Sources<'a> {
             reader: None,
             footer_rows: Some(0),
             readings,
-            misread: None,
+            audits: BTreeMap::new(),
         }
     }
 
@@ -86,7 +86,7 @@ impl<'a> Sources<'a> {
                 continue;
             };
             match reader.next().transpose()? {
-                None => self.close(),
+                None => self.close()?,
                 Some(batch) if batch.num_rows() == 0 => {}
                 Some(batch) => {
                     let here = *place;
@@ -111,7 +111,9 @@ impl<'a> Sources<'a> {
             plan.table_of(input.file).ok_or_else(|| internal("reading a batch", "the plan has no such file"))?;
         let mut reader =
             read_input_as(&self.files, table, &BatchInput { file: own, ..input }, self.work.batch_rows, self.texts)?;
-        self.note_misread(&mut reader, input.file);
+        if self.work.adopts() {
+            reader.begin_audit()?;
+        }
         self.footer_rows = self.footer_rows.zip(reader.footer_rows()).map(|(sum, rows)| sum + rows);
         let file = plan
             .source
@@ -136,15 +138,9 @@ impl<'a> Sources<'a> {
         Ok(())
     }
 
-    fn note_misread(&mut self, reader: &mut InputReader, file: u32) {
-        if self.work.adopts() && !reader.is_as_stored() {
-            self.misread.get_or_insert(file);
-        }
-    }
-
-    fn close(&mut self) {
-        let Some((mut reader, place)) = self.reader.take() else { return };
-        self.note_misread(&mut reader, place.file);
+    fn close(&mut self) -> Result<(), Failure> {
+        let Some((mut reader, place)) = self.reader.take() else { return Ok(()) };
+        self.audits.extend(reader.end_audit()?.map(|audited| (place.file, audited)));
         for (column, reading) in reader.unparsable() {
             let plan = self.work.plan();
             let united = plan
@@ -153,5 +149,6 @@ impl<'a> Sources<'a> {
                 .and_then(|_| plan.source.columns.iter().find(|one| super::union::is_same(&one.name, &column)));
             self.readings.entry(united.map_or(column, |one| one.name.clone())).or_default().merge(&reading);
         }
+        Ok(())
     }
 }

@@ -28,7 +28,6 @@ pub use cancel::{Cancel, CancelOnDrop};
 use dedup::{identify, matching, resolve};
 pub(crate) use trial::try_plan;
 pub use work::{Counters, Work};
-pub(crate) use write::Extremes;
 
 /// Rows of a record batch, where nothing else is asked for: its columns stay in a processor's cache from decoding to
 /// encoding, and the work round each batch does not show yet.

@@ -11,9 +11,9 @@ use skein_model::types::DataType;
 
 use super::CheckError;
 use super::distinct::DistinctCount;
-use crate::batch::Extremes;
 use crate::checksum::RowHasher;
 use crate::expression::Evaluator;
+use crate::extremes::Extremes;
 use crate::failure::{internal, of_io};
 use crate::types::arrow_type;
 

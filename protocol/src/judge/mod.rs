@@ -54,6 +54,9 @@ pub fn batch(plan: &Plan, id: BatchId, evidence: &BatchEvidence) -> Option<Diffe
         })
 }
 
+/// Most batches for which a table's evidence says why they were copied and not adopted.
+const NAMED_UNADOPTED: usize = 10;
+
 /// Adds all batches up and joins what reading the staged table found.
 #[must_use]
 pub fn table(location: &str, batches: &[BatchEvidence], reading: TableReading) -> TableEvidence {
@@ -85,6 +88,9 @@ pub fn table(location: &str, batches: &[BatchEvidence], reading: TableReading) -
             evidence.spark.get_or_insert_default().merge(spark);
         }
     }
+    let checks = batches.iter().flat_map(|batch| &batch.rules);
+    let unadopted = checks.filter(|check| check.rule == crate::inspection::ADOPTION_RULE && !check.found.is_empty());
+    evidence.checks.extend(unadopted.take(NAMED_UNADOPTED).cloned());
     evidence
 }
 

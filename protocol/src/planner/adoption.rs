@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::columns::RESERVED;
 use super::stages;
 use crate::follow::{Partition, partition_name};
 use crate::inspection::{Inspection, SourceFile, SourceFormat};
@@ -62,6 +63,11 @@ fn copied(inspection: &Inspection) -> BTreeMap<String, BTreeSet<&Partition>> {
         .filter(|file| [&file.path, &inspection.location].iter().any(|path| path.contains(['%', '#', '?', '*', '['])))
     {
         copied.entry("a file's path has one of % # ? * [".to_owned()).or_default().insert(&file.partition);
+    }
+    let is_reserved = |name: &str| RESERVED.iter().any(|one| one.eq_ignore_ascii_case(name));
+    if let Some(column) = inspection.columns.iter().find(|column| is_reserved(&column.name)) {
+        let why = format!("Iceberg's readers have a column {} of their own", column.name);
+        copied.entry(why).or_default().extend(all.iter().map(|file| &file.partition));
     }
     for (why, partitions) in &inspection.adoption.misread {
         copied.entry(why.clone()).or_default().extend(partitions);

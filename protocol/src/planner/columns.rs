@@ -12,7 +12,7 @@ use crate::problem::{Code, Problem};
 use crate::types::DataType;
 
 /// Names that Iceberg's readers give to columns of their own: a file's name, a row's place in it, and so on.
-const RESERVED: [&str; 7] =
+pub(super) const RESERVED: [&str; 7] =
     ["_file", "_pos", "_deleted", "_spec_id", "_partition", "_row_id", "_last_updated_sequence_number"];
 
 /// The mapping of one dataset's columns, and what was found on the way.

@@ -3,12 +3,12 @@
 use skein_model::data_plane::Failure;
 use skein_model::evidence::RowSum;
 
-use super::extremes::Columns;
 use super::layout::Layout;
 use super::rows::add;
 use crate::batch::failures::refused;
 use crate::batch::work::Work;
 use crate::checksum::RowHasher;
+use crate::extremes::Columns;
 use crate::failure::internal;
 use crate::types::source_schema;
 

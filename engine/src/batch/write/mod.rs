@@ -5,7 +5,6 @@
 
 mod adopt;
 mod expected;
-mod extremes;
 mod layout;
 mod profile;
 mod read_back;
@@ -27,11 +26,10 @@ use skein_model::plan::Rule;
 use super::dedup::duplicate_rows::DuplicateRows;
 use super::input::Readings;
 use super::work::{Counters, Work};
+use crate::extremes::Columns;
 use crate::failure::{internal, of_io};
 use crate::files::Unsynced;
 use expected::{Expected, Expecting};
-use extremes::Columns;
-pub(crate) use extremes::Extremes;
 use layout::Layout;
 use read_back::Found;
 pub(super) use rows::transformed;

@@ -15,7 +15,6 @@ use skein_model::data_plane::{Failure, StagedFile};
 use skein_model::evidence::{Difference, RowSum, Sum128};
 
 use super::expected::Expected;
-use super::extremes::Columns;
 use super::layout::Layout;
 use super::rows::{RowPass, add};
 use super::witness::WitnessRows;
@@ -24,6 +23,7 @@ use crate::batch::failures::{changed, refused};
 use crate::batch::work::{Counters, Work};
 use crate::checksum::{EvolvedHasher, RowHasher};
 use crate::dictionaries;
+use crate::extremes::Columns;
 use crate::failure::internal;
 use crate::iceberg::schema::writer_schema;
 

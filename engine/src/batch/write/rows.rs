@@ -85,7 +85,7 @@ pub(crate) struct RowPassTotals<'a> {
     pub(crate) witness: Option<WitnessRows<'a>>,
     pub(crate) checks: Vec<RuleCheck>,
     pub(crate) readings: Readings,
-    pub(crate) misread: Option<u32>,
+    pub(crate) audits: std::collections::BTreeMap<u32, crate::source::Audited>,
     pub(crate) sources: Vec<SourceEvidence>,
 }
 
@@ -365,7 +365,7 @@ impl<'a> RowPass<'a> {
             witness: self.witness,
             checks,
             readings: sources.readings,
-            misread: sources.misread,
+            audits: sources.audits,
         })
     }
 }

@@ -25,6 +25,7 @@ use super::formats::avro::AvroReader;
 use super::formats::kind::Container;
 use super::formats::orc::OrcReader;
 use super::formats::parquet::ParquetReader;
+use super::formats::parquet::audit::Audited;
 use super::formats::records::RecordReader;
 use super::formats::text::{self, Record, TextError, TextReader};
 use super::location::places::{Places, place_of};
@@ -67,9 +68,9 @@ pub(super) trait Decode: Send {
     /// How the values were read so far, column by column.
     fn unparsable(&self) -> Vec<ColumnReading>;
 
-    /// As [`InputReader::is_as_stored`].
-    fn is_as_stored(&mut self) -> bool {
-        false
+    /// The decoder itself, if it is that of Parquet.
+    fn as_parquet(&mut self) -> Option<&mut ParquetReader> {
+        None
     }
 }
 
@@ -96,8 +97,8 @@ macro_rules! decode {
 
 decode!(
     ParquetReader,
-    fn is_as_stored(&mut self) -> bool {
-        Self::is_as_stored(self)
+    fn as_parquet(&mut self) -> Option<&mut ParquetReader> {
+        Some(self)
     }
 );
 decode!(OrcReader);
@@ -273,14 +274,24 @@ impl InputReader {
         names.zip(self.decoder.unparsable()).collect()
     }
 
-    /// Whether every value since the first call of this is as a Parquet file stores it.
-    pub(crate) fn is_as_stored(&mut self) -> bool {
-        self.decoder.is_as_stored()
+    /// Begins to check whether the file can be adopted. No batch may have been read.
+    pub(crate) fn begin_audit(&mut self) -> Result<(), Failure> {
+        guarded(|| self.decoder.as_parquet().map_or(Ok(()), ParquetReader::begin_audit))
+            .map_err(|why| self.failure(why))
+    }
+
+    /// The result of that check, after the last batch. Only Parquet has one.
+    pub(crate) fn end_audit(&mut self) -> Result<Option<Audited>, Failure> {
+        guarded(|| self.decoder.as_parquet().map_or(Ok(None), ParquetReader::end_audit))
+            .map_err(|why| self.failure(why))
+    }
+
+    fn failure(&self, why: DecodeFailure) -> Failure {
+        decode_failure(why, &self.places, &self.path, &self.file, &self.dataset)
     }
 
     fn read(&mut self) -> Result<Option<RecordBatch>, Failure> {
-        let batch = guarded(|| self.decoder.next_batch(self.batch_rows))
-            .map_err(|failure| decode_failure(failure, &self.places, &self.path, &self.file, &self.dataset))?;
+        let batch = guarded(|| self.decoder.next_batch(self.batch_rows)).map_err(|why| self.failure(why))?;
         let Some(batch) = batch else {
             // Each request for an object names its entity tag, which HDFS and disks lack.
             if super::location::places::object(&self.path).is_none() || self.file.version.is_empty() {

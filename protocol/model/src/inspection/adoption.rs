@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::follow::Partition;
 
+/// The rule of a batch's check about adoption. It has found something only if the batch was copied after all.
+pub const ADOPTION_RULE: &str = "adopt";
+
 /// What the footers of a Parquet table say about adopting its files.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]

@@ -3,7 +3,7 @@
 //! In: nothing (plain types). Out: [`Inspection`], the input of `planner`. Not here: how it is found (the engine).
 
 mod adoption;
-pub use adoption::{Adoptability, AdoptedColumn};
+pub use adoption::{ADOPTION_RULE, Adoptability, AdoptedColumn};
 
 mod lines;
 mod reading;

@@ -64,6 +64,29 @@ fn a_file_whose_stored_values_are_not_those_that_hive_shows_is_copied() {
 }
 
 #[test]
+fn a_file_is_adopted_only_if_readers_can_trust_its_footer() {
+    let world = World::empty();
+    let folder = world.warehouse().join("music.db").display().to_string();
+    let reasons = world.readers.document("footers.py", &["write", &folder]);
+    let node = world.start();
+    node.cli.apply(&adopting(""));
+    let mut wrong = Vec::new();
+    for (name, reason) in reasons.as_object().unwrap() {
+        let table = format!("music.{name}");
+        let checks = &node.cli.document(&["report", &table])["table"]["checks"];
+        let told = format!("{checks} {}", node.cli.run(&["show", &table, "--plan"]).ended_with(0).stdout);
+        let written = contents(&world.lake().join("music").join(name));
+        let is_copied = written.keys().any(|file| file.extension().is_some_and(|ending| ending == "parquet"));
+        if is_copied != reason.is_string() || !told.contains(reason.as_str().unwrap_or_default()) {
+            wrong.push(format!("{name}: copied is {is_copied}, with {checks}"));
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+    let catalog = world.catalog().display().to_string();
+    assert_eq!(world.readers.document("footers.py", &["check", &folder, &catalog]), json!([]));
+}
+
+#[test]
 fn an_adopted_table_is_synced_and_detached_and_then_needs_its_source_no_more() {
     let world = three_days();
     let node = world.start();

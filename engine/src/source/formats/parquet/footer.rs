@@ -11,7 +11,7 @@ use parquet::file::metadata::{
 };
 use parquet::schema::types::SchemaDescPtr;
 
-use crate::dictionaries::TextForm;
+use super::portable;
 use crate::files::Opened;
 use crate::source::formats::tail::{MAX_SHARED_SCHEMAS, Tail};
 use crate::source::schema::calendar::{REFORM_DAY, WriterCalendar};
@@ -50,7 +50,7 @@ impl Shapes {
 
 /// What a file's footer tells.
 pub(crate) fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
-    let metadata = guarded(|| load(&file, TextForm::Plain))?;
+    let metadata = guarded(|| load(&file))?;
     let groups = metadata.row_groups().iter().map(|group| u64::try_from(group.num_rows()));
     let row_groups: Vec<u64> = groups
         .collect::<Result<_, _>>()
@@ -58,30 +58,21 @@ pub(crate) fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFail
     let about = metadata.file_metadata();
     let schema = shapes.shared(about.schema_descr_ptr())?;
     let calendar = WriterCalendar::of(about.created_by(), about.key_value_metadata());
-    let unadoptable = guarded(|| unadoptable(&file, &metadata, &calendar))?;
+    let unadoptable = match portable::obstacle(&metadata, &schema.fields) {
+        None => guarded(|| julian_days(&file, &metadata, &calendar))?,
+        obstacle => obstacle,
+    };
     Ok(Tail { unadoptable, ..Tail::of_groups(row_groups, schema, calendar) })
 }
 
-fn unadoptable(
+fn julian_days(
     file: &Opened,
     metadata: &ParquetMetaData,
     calendar: &WriterCalendar,
 ) -> Result<Option<&'static str>, ParquetError> {
-    use parquet::basic::{Compression as C, ConvertedType, Encoding as E};
+    use parquet::basic::ConvertedType;
     use parquet::file::statistics::Statistics;
     let chunks = || metadata.row_groups().iter().flat_map(|group| group.columns());
-    if !chunks().all(|chunk| matches!(chunk.compression(), C::UNCOMPRESSED | C::SNAPPY | C::GZIP(_) | C::ZSTD(_))) {
-        return Ok(Some("not every reader knows a file's compression"));
-    }
-    let is_rare = |encoding| {
-        matches!(
-            encoding,
-            E::DELTA_BINARY_PACKED | E::DELTA_LENGTH_BYTE_ARRAY | E::DELTA_BYTE_ARRAY | E::BYTE_STREAM_SPLIT
-        )
-    };
-    if chunks().flat_map(|chunk| chunk.encodings()).any(is_rare) {
-        return Ok(Some("not every reader knows a file's encodings"));
-    }
     if !calendar.julian_dates || !chunks().any(|chunk| chunk.column_descr().converted_type() == ConvertedType::DATE) {
         return Ok(None);
     }
@@ -97,15 +88,11 @@ fn unadoptable(
 }
 
 /// A file's metadata, without statistics. The encodings of its pages tell which columns can keep their dictionary.
-pub(super) fn load(file: &Opened, texts: TextForm) -> Result<Arc<ParquetMetaData>, ParquetError> {
-    let encodings = match texts {
-        TextForm::Plain => ParquetStatisticsPolicy::SkipAll,
-        TextForm::Dictionary => ParquetStatisticsPolicy::KeepAll,
-    };
+pub(super) fn load(file: &Opened) -> Result<Arc<ParquetMetaData>, ParquetError> {
     let options = ParquetMetaDataOptions::new()
         .with_column_stats_policy(ParquetStatisticsPolicy::SkipAll)
         .with_size_stats_policy(ParquetStatisticsPolicy::SkipAll)
-        .with_encoding_stats_policy(encodings);
+        .with_encoding_stats_policy(ParquetStatisticsPolicy::KeepAll);
     let metadata = ParquetMetaDataReader::new().with_metadata_options(Some(options)).parse_and_finish(file)?;
     let about = metadata.file_metadata();
     // Some writers leave the file's total at zero. Hive goes by the row groups, and the decoder would read nothing.

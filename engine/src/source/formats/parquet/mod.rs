@@ -3,9 +3,11 @@
 //! In: files, described columns. Out: tails, record batches. Not here: partition columns and checks for changed
 //! files (`read`), what is made of differences between files (`columns`).
 
+pub(crate) mod audit;
 pub(crate) mod by_id;
 mod chunks;
 mod footer;
+mod portable;
 mod reader;
 mod schema;
 

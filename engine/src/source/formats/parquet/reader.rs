@@ -14,6 +14,7 @@ use parquet::schema::types::SchemaDescriptor;
 use skein_model::evidence::ColumnReading;
 use skein_model::inspection::{IcebergFormat, ParquetFormat, SourceColumn};
 
+use super::audit::{Audit, Audited};
 use super::by_id;
 use super::footer::{load, with_schema};
 use super::schema::without_strings;
@@ -38,6 +39,8 @@ pub(crate) struct ParquetReader {
     done: usize,
     /// The types of the columns that are read, once a string was not UTF-8. From then on strings are decoded as bytes.
     repaired: Option<Fields>,
+    /// Present if the file is to be adopted: its audit so far, or why it has failed.
+    audit: Option<Result<Audit, String>>,
 }
 
 /// The part of a file that is read.
@@ -79,7 +82,7 @@ impl ParquetReader {
         texts: TextForm,
     ) -> Result<Self, DecodeFailure> {
         let watched = Watched::new(file);
-        let metadata = guarded(|| load(watched.file(), texts))?;
+        let metadata = guarded(|| load(watched.file()))?;
         let about = metadata.file_metadata();
         let file_schema = guarded(|| FileSchema::of(about.schema_descr()))?;
         let calendar = WriterCalendar::of(about.created_by(), about.key_value_metadata());
@@ -100,7 +103,7 @@ impl ParquetReader {
         texts: TextForm,
     ) -> Result<Self, DecodeFailure> {
         let watched = Watched::new(file);
-        let metadata = guarded(|| load(watched.file(), texts))?;
+        let metadata = guarded(|| load(watched.file()))?;
         let file_schema = guarded(|| FileSchema::of(metadata.file_metadata().schema_descr()))?;
         let matched = by_id::matched(columns, &format.fields, &file_schema).map_err(DecodeFailure::Conflict)?;
         let (adapted, positions) = Adapted::find(columns, &matched.schema, &by_id::calendar(), Reading::default())?;
@@ -126,7 +129,7 @@ impl ParquetReader {
         let file_schema = FileSchema { fields, ..file_schema.clone() };
         let selection = Selection { metadata, groups, positions, batch_rows };
         let batches = selection.batches(&watched, &file_schema, 0)?;
-        Ok(Self { batches, watched, adapted, rows, selection, done: 0, repaired: None })
+        Ok(Self { batches, watched, adapted, rows, selection, done: 0, repaired: None, audit: None })
     }
 
     /// Rows that the footer promises in the row groups that are read.
@@ -139,9 +142,21 @@ impl ParquetReader {
         self.adapted.unparsable().to_vec()
     }
 
-    /// Begins to compare the values that it gives with those that are stored, and tells whether all have been the same since.
-    pub(crate) fn is_as_stored(&mut self) -> bool {
-        *self.adapted.is_as_stored.get_or_insert(true) && self.repaired.is_none()
+    /// Begins to compare the values that it gives with those that are stored, and these with the file's statistics.
+    pub(crate) fn begin_audit(&mut self) -> Result<(), DecodeFailure> {
+        self.adapted.is_as_stored = Some(true);
+        self.audit = Some(Audit::begin(&self.watched, Arc::clone(&self.selection.metadata)));
+        self.watched.take_failure().map_or(Ok(()), |error| Err(error.into()))
+    }
+
+    /// The result of the audit, after the last batch.
+    pub(crate) fn end_audit(&mut self) -> Result<Option<Audited>, DecodeFailure> {
+        let Some(audit) = self.audit.take() else { return Ok(None) };
+        if self.adapted.is_as_stored != Some(true) || self.repaired.is_some() {
+            return Ok(Some(Err("Hive shows other values than it stores".to_owned())));
+        }
+        let audited = audit.and_then(|audit| audit.finish(&self.watched));
+        self.watched.take_failure().map_or(Ok(Some(audited)), |error| Err(error.into()))
     }
 
     /// The next batch; `None` at the end.
@@ -168,6 +183,11 @@ impl ParquetReader {
             let repaired =
                 columns.and_then(|columns| RecordBatch::try_new(Arc::new(Schema::new(fields.clone())), columns));
             batch = repaired.map_err(|error| DecodeFailure::Damaged(error.to_string()))?;
+        }
+        if let Some(Ok(audit)) = &mut self.audit
+            && let Err(why) = audit.add(&batch)
+        {
+            self.audit = Some(Err(why));
         }
         self.adapted.apply(&batch).map(Some)
     }

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use arrow::array::{
-    Array, ArrayRef, ArrowNativeTypeOp, ArrowPrimitiveType, AsArray, BinaryArray, BooleanArray, PrimitiveArray,
-    StringArray,
+    Array, ArrayRef, ArrowNativeTypeOp, ArrowPrimitiveType, AsArray, BinaryArray, BooleanArray, Int32Array,
+    PrimitiveArray, StringArray,
 };
 use arrow::compute;
 use arrow::datatypes::{
@@ -26,7 +26,11 @@ pub(crate) struct Extremes(Option<ArrayRef>);
 
 impl Extremes {
     pub(crate) fn add(&mut self, array: &ArrayRef) -> Result<(), ArrowError> {
-        let Some(new) = bounds(&dictionaries::unpack(array)?) else { return Ok(()) };
+        let new = match dictionaries::parts(array) {
+            Some((keys, texts)) => bounds_by_keys(keys, texts),
+            None => bounds(&dictionaries::unpack(array)?),
+        };
+        let Some(new) = new else { return Ok(()) };
         self.0 = match &self.0 {
             None => Some(new),
             Some(before) => bounds(&compute::concat(&[before, &new])?),
@@ -62,6 +66,20 @@ fn least_and_greatest<T: ArrowNativeTypeOp>(values: &[T]) -> Option<[T; 2]> {
         greatest = if value.is_gt(greatest) { *value } else { greatest };
     }
     Some([least, greatest])
+}
+
+/// Compares each string of a dictionary once, however many rows have it.
+fn bounds_by_keys(keys: &Int32Array, texts: &StringArray) -> Option<ArrayRef> {
+    let mut is_used = vec![false; texts.len()];
+    let mut mark = |keys: &[i32]| keys.iter().for_each(|key| is_used[*key as usize] = true);
+    match keys.nulls() {
+        None => mark(keys.values()),
+        Some(nulls) => nulls.valid_slices().for_each(|(from, to)| mark(&keys.values()[from..to])),
+    }
+    let mut used = (0..texts.len()).filter(|key| is_used[*key]).map(|key| texts.value(key));
+    let first = used.next()?;
+    let (least, greatest) = used.fold((first, first), |(least, greatest), text| (least.min(text), greatest.max(text)));
+    Some(Arc::new(StringArray::from(vec![least, greatest])))
 }
 
 fn bounds(array: &ArrayRef) -> Option<ArrayRef> {
@@ -102,6 +120,34 @@ fn bounds(array: &ArrayRef) -> Option<ArrayRef> {
         }
         _ => return None,
     })
+}
+
+/// Counts and extremes of some values of one column.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct ValueSummary {
+    pub(crate) nulls: u64,
+    pub(crate) nans: u64,
+    /// Of the values that are not NaN.
+    pub(crate) extremes: Extremes,
+}
+
+impl ValueSummary {
+    pub(crate) fn add(&mut self, array: &ArrayRef) -> Result<(), ArrowError> {
+        self.nulls += array.logical_null_count() as u64;
+        let is_nan = match array.data_type() {
+            ArrowType::Float32 => BooleanArray::from_unary(array.as_primitive::<Float32Type>(), f32::is_nan),
+            ArrowType::Float64 => BooleanArray::from_unary(array.as_primitive::<Float64Type>(), f64::is_nan),
+            _ => return self.extremes.add(array),
+        };
+        self.nans += is_nan.true_count() as u64;
+        self.extremes.add(&compute::nullif(array, &is_nan)?)
+    }
+
+    pub(crate) fn merge(&mut self, other: &Self) -> Result<(), ArrowError> {
+        self.nulls += other.nulls;
+        self.nans += other.nans;
+        other.extremes.0.as_ref().map_or(Ok(()), |both| self.extremes.add(both))
+    }
 }
 
 /// Extremes and null counts of all columns of a table.

@@ -1,0 +1,79 @@
+//! A value of a file's statistics or of its rows, in the order by which readers filter.
+
+use arrow::array::{ArrayRef, AsArray};
+use arrow::compute::cast;
+use arrow::datatypes::{DataType as ArrowType, Decimal128Type, Float32Type, Float64Type, Int64Type};
+use parquet::basic::{ConvertedType, Type as PhysicalType};
+use parquet::schema::types::ColumnDescriptor;
+
+use crate::extremes::ValueSummary;
+
+#[derive(Debug, PartialEq, PartialOrd)]
+pub(super) enum Bound {
+    /// Also booleans, dates, timestamps and unscaled decimals.
+    Integer(i128),
+    Float(f64),
+    Bytes(Vec<u8>),
+}
+
+impl Bound {
+    /// None if the bytes are no value of the column.
+    pub(super) fn parse(bytes: &[u8], column: &ColumnDescriptor) -> Option<Self> {
+        Some(match (column.physical_type(), column.converted_type()) {
+            (PhysicalType::BOOLEAN, _) => Self::Integer(u8::from_le_bytes(bytes.try_into().ok()?).into()),
+            (PhysicalType::INT32, _) => Self::Integer(i32::from_le_bytes(bytes.try_into().ok()?).into()),
+            (PhysicalType::INT64, _) => Self::Integer(i64::from_le_bytes(bytes.try_into().ok()?).into()),
+            (PhysicalType::FLOAT, _) => Self::Float(f32::from_le_bytes(bytes.try_into().ok()?).into()),
+            (PhysicalType::DOUBLE, _) => Self::Float(f64::from_le_bytes(bytes.try_into().ok()?)),
+            (PhysicalType::BYTE_ARRAY, ConvertedType::UTF8) => Self::Bytes(str::from_utf8(bytes).ok()?.into()),
+            (PhysicalType::BYTE_ARRAY, ConvertedType::NONE) => Self::Bytes(bytes.to_vec()),
+            (PhysicalType::FIXED_LEN_BYTE_ARRAY, ConvertedType::DECIMAL)
+                if i32::try_from(bytes.len()) == Ok(column.type_length()) =>
+            {
+                let sign = i128::from(bytes.first()?.cast_signed());
+                Self::Integer(bytes[1..].iter().fold(sign, |high, byte| high << 8 | i128::from(*byte)))
+            }
+            _ => return None,
+        })
+    }
+
+    /// The least and the greatest value, if there are any.
+    pub(super) fn extremes(summary: &ValueSummary) -> Option<[Self; 2]> {
+        Some([Self::of(&summary.extremes.least()?), Self::of(&summary.extremes.greatest()?)])
+    }
+
+    fn of(value: &ArrayRef) -> Self {
+        match value.data_type() {
+            ArrowType::Utf8 => Self::Bytes(value.as_string::<i32>().value(0).into()),
+            ArrowType::Binary => Self::Bytes(value.as_binary::<i32>().value(0).into()),
+            ArrowType::Float32 => Self::Float(value.as_primitive::<Float32Type>().value(0).into()),
+            ArrowType::Float64 => Self::Float(value.as_primitive::<Float64Type>().value(0)),
+            ArrowType::Decimal128(..) => Self::Integer(value.as_primitive::<Decimal128Type>().value(0)),
+            _ => {
+                let wide =
+                    cast(value, &ArrowType::Int64).expect("all other types with extremes are stored as integers");
+                Self::Integer(wide.as_primitive::<Int64Type>().value(0).into())
+            }
+        }
+    }
+
+    pub(super) fn is_nan(&self) -> bool {
+        matches!(self, Self::Float(value) if value.is_nan())
+    }
+
+    /// The bytes that a Bloom filter hashes for a value of the column.
+    pub(super) fn stored(&self, column: &ColumnDescriptor) -> Vec<u8> {
+        match (self, column.physical_type()) {
+            (Self::Bytes(bytes), _) => bytes.clone(),
+            (Self::Float(value), PhysicalType::FLOAT) => (*value as f32).to_le_bytes().into(),
+            (Self::Float(value), _) => value.to_le_bytes().into(),
+            (Self::Integer(value), PhysicalType::BOOLEAN) => value.to_le_bytes()[..1].into(),
+            (Self::Integer(value), PhysicalType::INT32) => value.to_le_bytes()[..4].into(),
+            (Self::Integer(value), PhysicalType::INT64) => value.to_le_bytes()[..8].into(),
+            (Self::Integer(value), _) => {
+                let bytes = value.to_be_bytes();
+                bytes[bytes.len().saturating_sub(column.type_length() as usize)..].into()
+            }
+        }
+    }
+}

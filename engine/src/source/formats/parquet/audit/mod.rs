@@ -1,0 +1,174 @@
+//! Compares the statistics of a file with its rows while they are decoded. Readers skip row groups and pages by these statistics, so
+//! a file is adopted only if all of them hold. A reason names columns, and never a value.
+
+mod bound;
+mod claims;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use arrow::array::{Array, ArrayRef, AsArray, RecordBatch};
+use arrow::compute::{is_null, nullif};
+use arrow::datatypes::DataType as ArrowType;
+use arrow::error::ArrowError;
+use parquet::bloom_filter::Sbbf;
+use parquet::file::metadata::ParquetMetaData;
+use parquet::schema::types::ColumnDescPtr;
+
+use super::portable;
+use crate::extremes::ValueSummary;
+use crate::source::formats::watched::Watched;
+use crate::source::schema::decoding::guarded;
+use crate::source::schema::file_schema::FileSchema;
+use bound::Bound;
+use claims::ChunkClaims;
+
+/// The summaries of a file's flat columns by name, or why it cannot be adopted.
+pub(crate) type Audited = Result<BTreeMap<String, ValueSummary>, String>;
+
+/// The audit of one file, which must get all its rows and columns in order.
+pub(super) struct Audit {
+    metadata: Arc<ParquetMetaData>,
+    leaves: Vec<LeafAudit>,
+}
+
+impl Audit {
+    pub(super) fn begin(file: &Watched, metadata: Arc<ParquetMetaData>) -> Result<Self, String> {
+        let schema = metadata.file_metadata().schema_descr();
+        // The plan may be that of an earlier version, which admitted more.
+        let fields = FileSchema::of(schema).map_err(|error| error.to_string())?.fields;
+        if let Some(why) = portable::obstacle(&metadata, &fields) {
+            return Err(why.to_owned());
+        }
+        let claims = claims::read(file, schema).ok_or("its footer or page index has malformed counts or bounds")?;
+        let leaves =
+            schema.columns().iter().cloned().zip(claims).map(|(column, claims)| LeafAudit::new(column, claims));
+        Ok(Self { leaves: leaves.collect(), metadata })
+    }
+
+    pub(super) fn add(&mut self, batch: &RecordBatch) -> Result<(), String> {
+        let schema = self.metadata.file_metadata().schema_descr();
+        if batch.num_columns() != schema.root_schema().get_fields().len() {
+            return Err("it has columns that the table lacks".to_owned());
+        }
+        let mut leaves = self.leaves.iter_mut().enumerate();
+        leaves.try_for_each(|(position, leaf)| leaf.add(batch.column(schema.get_column_root_idx(position))))
+    }
+
+    pub(super) fn finish(self, file: &Watched) -> Audited {
+        let mut summaries = BTreeMap::new();
+        for leaf in &self.leaves {
+            if leaf.chunks.len() != leaf.claims.len() {
+                return Err("it has fewer rows than its footer says".to_owned());
+            }
+            if let [name] = leaf.column.path().parts() {
+                let whole: &mut ValueSummary = summaries.entry(name.clone()).or_default();
+                leaf.chunks.iter().try_for_each(|chunk| whole.merge(chunk)).map_err(unchecked)?;
+            }
+        }
+        self.probe_bloom_filters(file)?;
+        Ok(summaries)
+    }
+
+    /// Looks up the extremes of each chunk. That finds a filter that is empty or hashed otherwise, without a hash for every row.
+    fn probe_bloom_filters(&self, file: &Watched) -> Result<(), String> {
+        for (number, group) in self.metadata.row_groups().iter().enumerate() {
+            for (chunk, leaf) in group.columns().iter().zip(&self.leaves) {
+                let has_extremes = |filter: Sbbf| {
+                    let mut extremes = Bound::extremes(&leaf.chunks[number]).into_iter().flatten();
+                    extremes.all(|value| filter.check(&value.stored(&leaf.column)))
+                };
+                let probe = || Sbbf::read_from_column_chunk(chunk, file).map(|filter| filter.is_none_or(has_extremes));
+                if !matches!(guarded(probe), Ok(true)) {
+                    return Err(format!("its Bloom filter for {} is damaged or leaves values out", leaf.column.path()));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn unchecked(error: ArrowError) -> String {
+    format!("its statistics cannot be checked: {error}")
+}
+
+/// The audit of one primitive column, at any depth.
+struct LeafAudit {
+    column: ColumnDescPtr,
+    claims: Vec<ChunkClaims>,
+    /// The values of the finished row groups, of the finished pages of the current one, and of its current page.
+    chunks: Vec<ValueSummary>,
+    chunk: ValueSummary,
+    page: ValueSummary,
+    page_number: usize,
+    /// Rows of the current page so far.
+    page_rows: usize,
+}
+
+impl LeafAudit {
+    fn new(column: ColumnDescPtr, claims: Vec<ChunkClaims>) -> Self {
+        let empty = ValueSummary::default;
+        Self { column, claims, chunks: Vec::new(), chunk: empty(), page: empty(), page_number: 0, page_rows: 0 }
+    }
+
+    /// Takes the next rows of the top-level column that holds the leaf.
+    fn add(&mut self, root: &ArrayRef) -> Result<(), String> {
+        let mut done = 0;
+        while done < root.len() {
+            let claims = self.claims.get(self.chunks.len()).ok_or("it has more rows than its footer says")?;
+            let left = claims.pages[self.page_number].rows - self.page_rows;
+            let rows = left.min(root.len() - done);
+            let values = leaf_values(root.slice(done, rows), &self.column.path().parts()[1..]).map_err(unchecked)?;
+            self.page.add(&values).map_err(unchecked)?;
+            self.page_rows += rows;
+            done += rows;
+            if rows == left {
+                self.end_page()?;
+            }
+        }
+        Ok(())
+    }
+
+    fn end_page(&mut self) -> Result<(), String> {
+        let claims = &self.claims[self.chunks.len()];
+        let page = std::mem::take(&mut self.page);
+        if let Some(fault) = claims.pages[self.page_number].fault(&page, &self.column) {
+            return Err(format!("its page index for {} has {fault}", self.column.path()));
+        }
+        self.chunk.merge(&page).map_err(unchecked)?;
+        self.page_rows = 0;
+        self.page_number += 1;
+        if self.page_number < claims.pages.len() {
+            return Ok(());
+        }
+        if let Some(fault) = claims.whole.fault(&self.chunk, &self.column) {
+            return Err(format!("its footer for {} has {fault}", self.column.path()));
+        }
+        self.chunks.push(std::mem::take(&mut self.chunk));
+        self.page_number = 0;
+        Ok(())
+    }
+}
+
+/// The values at a Parquet `path` below `array`. The fields of a null struct are null.
+fn leaf_values(array: ArrayRef, path: &[String]) -> Result<ArrayRef, ArrowError> {
+    let within = |items: &dyn Array, offsets: &[i32]| {
+        items.slice(offsets[0] as usize, (offsets[offsets.len() - 1] - offsets[0]) as usize)
+    };
+    let missing = || ArrowError::SchemaError(format!("no field {}", path.join(".")));
+    match (array.data_type(), path) {
+        (_, []) => Ok(array),
+        (ArrowType::Struct(_), [name, rest @ ..]) => {
+            let field = array.as_struct().column_by_name(name).ok_or_else(missing)?;
+            leaf_values(nullif(field, &is_null(&array)?)?, rest)
+        }
+        (ArrowType::List(_), [_list, _element, rest @ ..]) => {
+            let list = array.as_list::<i32>();
+            leaf_values(within(list.values(), list.value_offsets()), rest)
+        }
+        (ArrowType::Map(..), [_key_value, rest @ ..]) => {
+            leaf_values(within(array.as_map().entries(), array.as_map().value_offsets()), rest)
+        }
+        _ => Err(missing()),
+    }
+}
