@@ -2,6 +2,7 @@
 //!
 //! It reaches tables through a [`Workbench`] and a model through an [`Endpoint`]. It records nothing and applies nothing.
 
+mod ambiguity;
 mod effect;
 mod mend;
 mod model;

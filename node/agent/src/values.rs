@@ -6,6 +6,8 @@ use skein_protocol::inspection::SourceColumn;
 use skein_protocol::policy::{CastColumn, PolicyEdit};
 use skein_protocol::types::DataType;
 
+use crate::ambiguity::{Ambiguity, Clue};
+
 /// Patterns as a policy writes them, and as chrono does. The first is the ISO form, which needs no format.
 const DATES: [(&str, &str); 12] = [
     ("yyyy-M-d", "%Y-%m-%d"),
@@ -71,6 +73,8 @@ pub(crate) struct Reading {
     /// Completes "the values are …".
     pub(crate) what: String,
     pub(crate) doubt: Option<String>,
+    /// Present if other rows could mean something else by the same notation.
+    pub(crate) ambiguity: Option<Ambiguity>,
     /// Whether some values become null.
     pub(crate) has_markers: bool,
 }
@@ -106,7 +110,14 @@ impl Cleaned<'_> {
         } else {
             format!("{what}, with {} for a missing value", markers.join(" or "))
         };
-        Reading { edit, fitting: fitting + self.markers.len(), what, doubt, has_markers: !markers.is_empty() }
+        Reading {
+            edit,
+            fitting: fitting + self.markers.len(),
+            what,
+            doubt,
+            ambiguity: None,
+            has_markers: !markers.is_empty(),
+        }
     }
 }
 
@@ -141,6 +152,8 @@ pub(crate) fn as_time(column: &SourceColumn, values: &[&str], wanted: &DataType)
     });
     // A rival that reads only values which the best one reads too is ruled out by the others.
     let doubt = doubt.filter(|_| counts[1].1 == count || count < others.len());
+    let doubt = doubt.or_else(|| doubt_of_years(&format, &others));
+    let ambiguity = (format.starts_with(['d', 'M']) && !format.contains("MMM")).then_some(Ambiguity::DayAndMonth);
     let has_time = format.contains(':') || iso.iter().any(|value| value.contains(':'));
     let data_type = if has_time && *wanted == DataType::Date { DataType::Timestamp } else { wanted.clone() };
     let kind = if has_time { "times" } else { "dates" };
@@ -156,7 +169,14 @@ pub(crate) fn as_time(column: &SourceColumn, values: &[&str], wanted: &DataType)
     } else {
         PolicyEdit::Cast { column, data_type, format }
     };
-    Some(cleaned.reading(edit, count + iso.len(), &what, doubt))
+    Some(Reading { ambiguity, ..cleaned.reading(edit, count + iso.len(), &what, doubt) })
+}
+
+/// Eight digits can also be a key, or `yyMMddHH`. The year 9999 commonly stands for an open end.
+fn doubt_of_years(format: &str, values: &[&str]) -> Option<String> {
+    let is_likely = |value: &&str| ["19", "20", "9999"].iter().any(|century| value.starts_with(century));
+    (format.starts_with("yyyyMMdd") && !values.iter().all(is_likely))
+        .then(|| "some years would be before 1900 or after 2099, so the digits may mean something else".to_owned())
 }
 
 fn as_epoch(column: &SourceColumn, cleaned: &Cleaned<'_>, wanted: &DataType) -> Option<Reading> {
@@ -216,15 +236,28 @@ pub(crate) fn as_number(column: &SourceColumn, values: &[&str], wanted: &DataTyp
     } else {
         format!("numbers with {}", traits.join(" and "))
     };
-    let is_ambiguous = thousands.is_some() && bare.iter().all(|value| value.matches([',', '.']).count() <= 1);
-    let doubt = is_ambiguous.then(|| "the separator of thousands could also be a decimal point".to_owned());
+    // In a column that should have integers, one such value is enough, whatever the others show.
+    let has_two_meanings = match wanted {
+        DataType::Int | DataType::BigInt if thousands.is_none() => {
+            cleaned.values.iter().any(|value| Ambiguity::Separator.clue(value) == Clue::TwoMeanings)
+        }
+        _ if thousands.is_some() => bare.iter().all(|value| value.matches([',', '.']).count() <= 1),
+        _ => Ambiguity::Separator.of_all(&cleaned.values) == Clue::TwoMeanings,
+    };
+    let doubt = has_two_meanings.then(|| match thousands {
+        Some(_) => "the separator of thousands could also be a decimal point".to_owned(),
+        None => {
+            format!("{point:?} before three digits is taken for a decimal point, and could also separate thousands")
+        }
+    });
     let (column, is_plain) = (column.name.clone(), traits.is_empty() && !cleaned.is_changed);
     let edit = if is_plain {
         PolicyEdit::Cast { column, data_type, format: String::new() }
     } else {
         PolicyEdit::Compute { column, sql, data_type }
     };
-    Some(cleaned.reading(edit, numbers.len(), &what, doubt))
+    let ambiguity = bare.iter().any(|value| value.contains([',', '.'])).then_some(Ambiguity::Separator);
+    Some(Reading { ambiguity, ..cleaned.reading(edit, numbers.len(), &what, doubt) })
 }
 
 /// `wanted` if it holds these numbers, or else a wider type with room to spare.
@@ -284,6 +317,22 @@ mod tests {
         assert_eq!(read(&["1", "-7"]), "cast x to int");
         assert_eq!(read(&["1", "3000000000"]), "cast x to bigint");
         assert_eq!(read(&["1", "2.125"]), "cast x to decimal(18,3)");
+    }
+
+    #[test]
+    fn a_separator_before_three_digits_is_a_doubt_unless_other_values_explain_it() {
+        let money = DataType::Decimal { precision: 9, scale: 2 };
+        for (values, wanted, has_doubt) in [
+            (["959", "1.147"], &DataType::Int, true),
+            (["959", "-1,147"], &DataType::Int, true),
+            (["2.5", "1.147"], &DataType::Int, true),
+            (["959", "1.147"], &money, true),
+            (["2.5", "1.147"], &money, false),
+            (["0.147", "1234.147"], &DataType::Int, false),
+            (["1.147", "1.147.000"], &DataType::Int, false),
+        ] {
+            assert_eq!(as_number(&column(), &values, wanted).unwrap().doubt.is_some(), has_doubt, "{values:?}");
+        }
     }
 
     proptest! {

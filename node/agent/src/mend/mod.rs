@@ -1,6 +1,7 @@
 //! Proposals for a table that is stuck. A fix may uncover the next problem, so fixes are added until the table passes.
 
 mod people;
+mod risks;
 mod rules;
 
 use std::collections::BTreeMap;
@@ -87,7 +88,12 @@ pub async fn mend(bench: &dyn Workbench, policy: &PolicyText, stuck: &Stuck) -> 
         let fix = match (verify::check(bench, Arc::new(tried), &focus).await, changed) {
             (Err(Setback::Away(failure)), _) => return Err(failure),
             (Ok(sample), Some(changed)) => {
+                if let Some(copy) = risks::copy_in_subfolder(&change.edits, &sample.plan) {
+                    return Ok(advise(&policy.policy, &Problem { next: copy, ..problem }));
+                }
+                let risks = risks::of(&change.edits, &sample);
                 let Ok(mut advice) = verify::passed(&policy.policy, change, &changed, &[sample]) else { break };
+                advice.body.doubts.extend(risks);
                 for fix in fixes.into_values() {
                     advice.effect = advice.effect.max(fix.least_effect);
                     advice.wants_model |= matches!(fix.edit, PolicyEdit::Uncast { .. });

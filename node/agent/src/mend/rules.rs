@@ -120,6 +120,9 @@ impl<'a> Evidence<'a> {
 
     /// The best reading of all values of a column that any sample has had, and how many these are.
     fn read(&mut self, sample: &Sample, column: &SourceColumn, wanted: &DataType) -> Option<(Reading, usize)> {
+        let rules = self.rules();
+        let rule = rules.cast.iter().find(|rule| same_name(&rule.column, &column.name));
+        let stated = rule.and_then(|rule| rule.format.clone());
         let known = self.values.entry(column.name.clone()).or_default();
         known.extend(sample.values(&column.name).into_iter().map(str::to_owned));
         let all: Vec<&str> = known.iter().map(String::as_str).collect();
@@ -130,7 +133,16 @@ impl<'a> Evidence<'a> {
             _ if is_time(wanted) => values::as_time(column, &all, wanted),
             _ => None,
         };
-        Some((reading?, all.len()))
+        let mut reading = reading?;
+        let doubts = [
+            reading.doubt.take(),
+            stated
+                .map(|format| format!("the policy states the format {format}, and values in it may be read otherwise")),
+            reading.ambiguity.and_then(|ambiguity| ambiguity.doubt(sample, &column.name)),
+            (reading.fitting < all.len()).then(|| format!("some values of {} have another notation", column.name)),
+        ];
+        reading.doubt = doubts.into_iter().flatten().next();
+        Some((reading, all.len()))
     }
 
     fn failed_cast(&mut self, problem: &Problem, sample: &Sample, fixes: &BTreeMap<String, Fix>) -> Option<Fix> {

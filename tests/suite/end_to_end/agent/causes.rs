@@ -87,7 +87,7 @@ const CAUSES: [(&str, &str, &str, &str, &str); 26] = [
     ),
     ("checked", "i - 2 AS x ROWS", "validate: { rows: [{ sql: x >= 0 }] }", LOSES, "i - 2 ROWS WHERE i >= 2"),
     ("monthly", "DAY::VARCHAR AS x ROWS", "", LOSSLESS, "DAY ROWS"),
-    ("nested", "i AS x ROWS", "", LOSSLESS, "i ROWS"),
+    ("nested", "i AS x ROWS", "", LOSES, "i ROWS"),
     ("ambiguous", "", "", LOSSLESS, "i, -i ROWS"),
     ("latin", "", "validate: { tolerances: { invalidUtf8Percent: 0 } }", CHANGES, "'Köln ' || i ROWS"),
     ("nulls", "", "", LOSES, "NULL ROWS"),
@@ -253,4 +253,44 @@ fn unattended_only_the_certain_proposal_is_accepted_and_no_other_table_is_touche
     cli.rest();
     cli.expect("a.doubtful", "approval", "");
     cli.expect("a.lossy", "quarantined", "CAST_FAILED");
+}
+
+#[test]
+fn what_the_data_cannot_decide_is_never_accepted_unattended() {
+    let european = "strftime(DAY, '%d/%m/%Y') AS x FROM range(60) t(i)";
+    let files = [
+        ("thousands.db/t/a", "replace(format('{:,}', i * 137), ',', '.') AS x ROWS"),
+        ("points.db/t/src=de/a", "(i + 1) || '.125' AS x FROM range(5) t(i)"),
+        ("points.db/t/src=us/a", "i || '.5' AS x FROM range(5) t(i)"),
+        ("partitions.db/t/src=eu/a", european),
+        ("partitions.db/t/src=us/a", "strftime(DAY, '%m/%d/%Y') AS x FROM range(5) t(i)"),
+        ("mixed.db/t/a", "i < 12 AS us, if(i < 12, strftime(DAY, '%m/%d/%Y'), strftime(DAY, '%d/%m/%Y')) AS x ROWS"),
+        ("dots.db/t/a", "strftime(DAY, '%m.%d.%Y') AS x FROM range(12) t(i)"),
+        ("hours.db/t/a", "strftime(DAY, '%y%m%d01') AS x FROM range(12) t(i)"),
+        ("stated.db/t/a", european),
+        ("backup.db/t/dt=1/a", "i AS x ROWS"),
+        ("backup.db/t/dt=1/bak/a", "i AS x ROWS"),
+    ];
+    let cases = [
+        ("thousands", TO_INT, "could also separate thousands"),
+        ("points", TO_MONEY, "in src=de/a shows whether the separator"),
+        ("partitions", TO_DATE, "in src=us/a shows whether the day"),
+        ("mixed", TO_DATE, "one value of us"),
+        ("dots", TO_DATE, "whether the day"),
+        ("hours", "schema: { cast: [{ column: x, type: timestamp }] }", "after 2099"),
+        ("stated", "schema: { cast: [{ column: x, type: date, format: M/d/yyyy }] }", "states the format"),
+        ("backup", "", "may double rows"),
+    ];
+    let files = files.map(|(path, columns)| (path, query(columns)));
+    let world = World::with(&files.each_ref().map(|(path, sql)| (*path, sql.as_str())));
+    let node = world.start();
+    for (name, rules, _) in cases {
+        node.cli.apply(&policy(name, &format!("{name}.*"), &format!("agent: {{ accept: lossless }}\n{rules}")));
+    }
+    for (name, _, told) in cases {
+        let row = until(name, || node.cli.document(&["proposals", "--all", "--policy", name]).get(0).cloned());
+        let body = &act(&node.cli, "show", &row)["body"];
+        assert!(json!([body["doubts"], body["next"]]).to_string().contains(told), "{name}: {body:#}");
+        assert_eq!(row["state"], "open", "{name}");
+    }
 }
