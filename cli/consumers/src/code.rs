@@ -105,6 +105,20 @@ fn jinja_name(expression: &str) -> String {
     }
 }
 
+/// How many of Jinja's blocks are open at the end of `text`. None if it leaves a block or branch that began before it.
+pub(crate) fn open_blocks(text: &str) -> Option<usize> {
+    let mut depth = 0_usize;
+    for tag in text.split("{%").skip(1) {
+        match tag.split(|c: char| !c.is_alphabetic()).find(|word| !word.is_empty()) {
+            Some("if" | "for" | "macro" | "call" | "block") => depth += 1,
+            Some("endif" | "endfor" | "endmacro" | "endcall" | "endblock") => depth = depth.checked_sub(1)?,
+            Some("else" | "elif") if depth == 0 => return None,
+            _ => {}
+        }
+    }
+    Some(depth)
+}
+
 /// The start of the line of `at`.
 pub(crate) fn line_start(text: &str, at: usize) -> usize {
     text[..at].rfind('\n').map_or(if text.starts_with('\u{feff}') { at.min(3) } else { 0 }, |end| end + 1)

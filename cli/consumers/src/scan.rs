@@ -1,6 +1,6 @@
 //! Scans all files, decides what is rewritten, and gives the findings.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Mutex;
 
 use serde::Serialize;
@@ -13,6 +13,7 @@ use crate::names::Tables;
 use crate::repository::dbt;
 use crate::repository::files::{File, Files, Language};
 use crate::repository::reader::{self, Reader, Reading, Unit};
+use crate::repository::sharing;
 use crate::repository::variables::Variables;
 use crate::sql::{self, Rewrite, Session};
 
@@ -96,7 +97,7 @@ impl Scan {
     #[must_use]
     pub fn of(files: &Files, options: &Options) -> Self {
         let tables = Tables::of(options);
-        Self::finished(files, read(&files.read, &tables))
+        Self::finished(files, read(files, &tables))
     }
 
     /// The same, with the model's edits for statements that no rule can rewrite.
@@ -105,7 +106,7 @@ impl Scan {
     /// When `ask` fails.
     pub fn with_model(files: &Files, options: &Options, ask: Ask<'_>) -> anyhow::Result<Self> {
         let tables = Tables::of(options);
-        let mut readings = read(&files.read, &tables);
+        let mut readings = read(files, &tables);
         for (file, reading) in files.read.iter().zip(&mut readings).filter(|(file, _)| file.language == Language::Sql) {
             let text = file.text();
             for unit in reading.units.iter_mut().filter(|unit| unit.rewrite.is_held() && unit.anchor.is_some()) {
@@ -198,7 +199,8 @@ impl Scan {
     }
 }
 
-fn read<'m>(files: &[File], tables: &Tables<'m>) -> Vec<Reading<'m>> {
+fn read<'m>(all: &Files, tables: &Tables<'m>) -> Vec<Reading<'m>> {
+    let files = all.read.as_slice();
     let definitions = each(files.len(), |file| reader::definitions(&files[file]));
     let (mut variables, mut broken) = (Variables::of(files, definitions, &tables.options.variables), Vec::new());
     for (position, file) in
@@ -209,15 +211,19 @@ fn read<'m>(files: &[File], tables: &Tables<'m>) -> Vec<Reading<'m>> {
             Err(why) => broken.push((position, why)),
         }
     }
-    let mut readings = each(files.len(), |file| Reader { tables, variables: &variables, files, file }.read());
+    let programs_set_mode = files.iter().any(crate::host::sets_mode);
+    let mut readings =
+        each(files.len(), |file| Reader { tables, variables: &variables, files, file, programs_set_mode }.read());
     broken.into_iter().for_each(|(file, why)| readings[file].unread.push((0, why, false)));
-    let bound: HashSet<(usize, usize)> = readings.iter().flat_map(|reading| reading.bound.clone()).collect();
+    let held = sharing::held_settings(all, tables, &variables, &mut readings);
+    let bound: HashSet<(usize, usize)> =
+        readings.iter().flat_map(|reading| &reading.bound).flat_map(|(value, _)| value.places()).collect();
     for (file, reading) in readings.iter_mut().enumerate() {
         let mut seen = HashSet::new();
         for mention in reading
             .mentions
             .drain(..)
-            .filter(|one| !bound.contains(&(file, one.range.start)) && seen.insert(one.range.start))
+            .filter(|one| !bound.contains(&(file, one.range.start)) && seen.insert((one.range.start, &one.table.old)))
         {
             let range = mention.range.clone();
             reading.units.push(Unit {
@@ -228,18 +234,20 @@ fn read<'m>(files: &[File], tables: &Tables<'m>) -> Vec<Reading<'m>> {
         }
         reading.units.sort_by_key(|unit| unit.range.start);
     }
-    hold_together(&mut readings);
+    hold_together(&mut readings, &held);
     readings
 }
 
 /// A setting moves all that use it, so it is changed only if all of them are rewritten.
-fn hold_together(readings: &mut [Reading<'_>]) {
+fn hold_together(readings: &mut [Reading<'_>], held: &HashMap<(usize, usize), String>) {
     let mut pinned: HashSet<(usize, usize)> = readings.iter().flat_map(|reading| reading.pinned.clone()).collect();
     let mut known = usize::MAX;
     while std::mem::replace(&mut known, pinned.len()) != pinned.len() {
         for unit in readings.iter_mut().flat_map(|reading| &mut reading.units) {
             let settings: Vec<_> = unit.rewrite.remote.iter().map(|(file, edit)| (*file, edit.start)).collect();
-            if settings.iter().any(|setting| pinned.contains(setting)) {
+            if let Some(why) = settings.iter().find_map(|setting| held.get(setting)) {
+                unit.rewrite.hold(why);
+            } else if settings.iter().any(|setting| pinned.contains(setting)) {
                 unit.rewrite.hold("the setting that names its table is also used by code that cannot move with it");
             }
             pinned.extend(settings.into_iter().filter(|_| unit.rewrite.is_held()));

@@ -169,6 +169,122 @@ fn a_variable_is_changed_where_its_job_sets_it_and_only_if_all_that_use_it_can_m
     assert_eq!((scan.count(ConsumerState::NeedsPerson), new[2].as_str()), (2, "source=music.plays"));
 }
 
+const OVERWRITE: &str = "INSERT OVERWRITE TABLE music.towns PARTITION (dt) SELECT 1, 2";
+const MODE: &str = "spark.sql.sources.partitionOverwriteMode";
+
+#[test]
+fn a_setting_stays_while_code_that_no_rule_knows_may_use_it() {
+    let reader = ("count.sql", "SELECT count(*) FROM ${towns_table}");
+    let setting = ("conf.yaml", "towns_table: music.towns\nother_table: x.y\n");
+    for (name, text, stays) in [
+        ("a.py", "df.write.mode('overwrite').insertInto(conf['towns_table'])", true),
+        ("a.py", "for name in conf.values():\n    df.write.insertInto(name, True)", true),
+        ("a.py", "df.write.insertInto(conf[kind + '_table'], True)", true),
+        ("a.py", "library.load(into=conf.towns_table)", true),
+        ("a.py", "from conf import towns_table as t\nload(t)", true),
+        ("a.py", "load(os.environ['TOWNS_TABLE'])", true),
+        ("a.py", "load('{}'.format(towns_table))", true),
+        ("a.py", "load(towns_table, 'open", true),
+        ("a.py", "# MAGIC INSERT OVERWRITE ${towns_table} SELECT 1", true),
+        ("A.java", "load(conf.getTownsTable());", true),
+        ("a.sh", "spark-sql -e \"INSERT OVERWRITE $towns_table SELECT 1\"", true),
+        ("a.sh", "load ${towns_table:-x} count.sql", true),
+        ("a.sh", "load --into=${towns_table}", true),
+        ("a.sql", "{% set t = towns_table %} INSERT OVERWRITE {{ t }} SELECT 1", true),
+        ("a.r", "insertInto(df, conf$towns_table)", true),
+        ("a.py", "# towns_table\ndf.write.insertInto(conf['other_table'])", false),
+        ("a.py", "from conf import towns_table\nspark.sql('SELECT id FROM {t}'.format(t=towns_table))", false),
+        ("a.sql", "SELECT towns_table FROM x.y; INSERT OVERWRITE ${towns_table} SELECT 1, 2", false),
+    ] {
+        let (scan, new) = rewrite_with(&options(), &[reader, setting, (name, text)]);
+        assert_eq!(new[1] == setting.1, stays, "{text}");
+        let writes = scan.uses.iter().any(|one| one.consumer.writes);
+        assert!(!stays || writes || !scan.unread.is_empty(), "{text}");
+    }
+}
+
+#[test]
+fn a_setting_is_followed_through_the_variables_that_pass_it_on() {
+    for (more, stays) in [
+        ("", false),
+        ("spark-sql -e \"INSERT OVERWRITE TABLE ${TBL} PARTITION (dt) SELECT 1, 2\"", true),
+        ("load $SAME", true),
+        ("spark-sql -d src=${TBL} \\\n -f /elsewhere/load.sql", true),
+    ] {
+        let script = format!("TBL=music.towns\nSAME=${{TBL}}\nspark-sql -d src=${{SAME}} -f count.sql\n{more}");
+        let (_, new) = rewrite_with(&options(), &[("count.sql", "SELECT id FROM ${src}"), ("run.sh", &script)]);
+        assert_eq!(new[1] == script, stays, "{more}");
+    }
+}
+
+#[test]
+fn a_write_is_edited_only_where_its_conditions_stay_as_they_are() {
+    for (name, text, is_edited) in [
+        ("A.scala", "if (!dry(1))\n  CALL", false),
+        ("A.scala", "if (!dry) // why\nCALL", false),
+        ("A.scala", "if (dry) log()\nelse\nCALL", false),
+        ("A.scala", "for { day <- days }\nCALL", false),
+        ("A.scala", "while (more)\nCALL", false),
+        ("A.scala", "val load = () =>\n  CALL", false),
+        ("A.scala", "def load() =\n  CALL", false),
+        ("A.scala", "cached getOrElse\n  CALL", false),
+        ("A.java", "if (!dry)\n  CALL;", false),
+        ("a.py", "if not dry: CALL", false),
+        ("a.py", "df.write.mode('append' if daily else 'overwrite').insertInto('music.towns')", false),
+        ("a.py", "df.write.insertInto('music.towns', overwrite=overwrite)", false),
+        ("A.scala", "df.write.mode(if (a) SaveMode.Append else SaveMode.Overwrite).insertInto(\"music.towns\")", false),
+        ("a.sql", "{% if a %} SET MODE=dynamic; {% endif %} WRITE", false),
+        ("a.sql", "SET MODE=dynamic; SET MODE=${mode}; WRITE", false),
+        ("a.sql", "{% if a %} WITH w AS (SELECT 1) {% endif %} WRITE", false),
+        ("a.sql", "ALTER TABLE music.towns DROP PARTITION (dt='a') {% if b %}, PARTITION (dt='b') {% endif %}", false),
+        ("A.scala", "if (!dry) {\n  CALL\n}", true),
+        ("A.scala", "if (a) {\n  log()\n}\nCALL\nCALL", true),
+        ("A.scala", "days.foreach { day =>\n  CALL\n}", true),
+        ("A.scala", "kind match {\n  case 1 =>\n    CALL\n}", true),
+        ("A.scala", "df.write.mode(SaveMode.Overwrite).insertInto(\"music.towns\")", true),
+        ("a.sql", "{% if a %} WRITE; {% endif %}", true),
+    ] {
+        let text = text.replace("CALL", "spark.sql(\"WRITE\")").replace("WRITE", OVERWRITE).replace("MODE", MODE);
+        let (scan, new) = rewrite_with(&options(), &[(name, &text)]);
+        assert_eq!(new[0].contains("lake."), is_edited, "{}", new[0]);
+        assert_eq!(scan.count(ConsumerState::NeedsPerson) == 0, is_edited, "{text}");
+    }
+}
+
+#[test]
+fn an_overwrite_relies_on_no_uncertain_mode_and_restores_that_of_its_program() {
+    let moved = OVERWRITE.replace("music.towns", "lake.music_v2.cities");
+    for before in [format!("if a:\n    spark.sql('SET {MODE}=dynamic')"), format!("spark.conf.set('{MODE}', mode)")] {
+        let new = format!(
+            "{before}\nskein_saved_mode = spark.conf.get(\"{MODE}\")\nspark.sql(\"SET {MODE}=dynamic\")\n\
+             spark.sql('{moved}')\nspark.conf.set(\"{MODE}\", skein_saved_mode)"
+        );
+        becomes("a.py", &[(&format!("{before}\nspark.sql('{OVERWRITE}')"), &new)]);
+    }
+    for before in [format!("SET {MODE}=dynamic; RESET"), format!("SET {}=dynamic", MODE.to_lowercase())] {
+        let new = format!("{before};\nSET {MODE}=dynamic;\n{moved};\nRESET {MODE}");
+        becomes("a.sql", &[(&format!("{before};\n{OVERWRITE}"), &new)]);
+    }
+}
+
+#[test]
+fn a_name_in_code_that_no_rule_knows_is_a_writer_unless_it_is_plainly_read() {
+    for (name, text, writes) in [
+        ("a.sh", "hive -e \"INSERT OVERWRITE TABLE music.plays SELECT 1\"", true),
+        ("a.sh", "beeline <<END\nDELETE\nFROM\n  music.plays\nEND", true),
+        ("a.sh", "sqoop import --hive-table music.plays", true),
+        ("a.sh", "hdfs dfs -put new /hive/plays/dt=1", true),
+        ("a.pig", "STORE a INTO 'music.plays'", true),
+        ("a.py", "helper('music.plays')", true),
+        ("a.yaml", "target: music.plays", true),
+        ("a.sh", "hive -e \"INSERT INTO x.y SELECT * FROM\n music.plays\"", false),
+        ("a.ipynb", "\"select 1 from a join\\n\",\n \"music.plays\"", false),
+    ] {
+        let (scan, _) = rewrite_with(&options(), &[(name, text)]);
+        assert_eq!(scan.uses.iter().map(|one| one.consumer.writes).collect::<Vec<_>>(), [writes], "{text}");
+    }
+}
+
 #[test]
 fn a_source_of_dbt_moves_in_its_definition() {
     let sources = "sources:\n  - name: music # ours\n    tables:\n      - name: plays\n      - name: towns\n";

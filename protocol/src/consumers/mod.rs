@@ -212,6 +212,7 @@ impl State {
     }
 
     /// The code that would go on writing the sources of these migrations, each as `repository: file:line (table)`.
+    /// Files that were not understood may write any table, so they count too.
     #[must_use]
     pub fn unmoved_writers(&self, policy: &PolicyName, migrations: &[MigrationId]) -> Vec<String> {
         let tables: std::collections::BTreeSet<&TableName> =
@@ -221,6 +222,11 @@ impl State {
             let left = scan.consumers.iter().filter(|one| one.writes && one.state.is_left());
             let left = left.filter(|one| tables.contains(&one.table));
             writers.extend(left.map(|one| format!("{repository}: {}:{} ({})", one.file, one.line, one.table)));
+            match scan.unread_files {
+                0 => {}
+                1 => writers.push(format!("{repository}: 1 file that is not understood and may write")),
+                count => writers.push(format!("{repository}: {count} files that are not understood and may write")),
+            }
         }
         writers
     }

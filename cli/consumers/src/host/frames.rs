@@ -5,6 +5,7 @@ use std::ops::Range;
 use skein_protocol::consumers::{ColumnFate, TableMapping};
 
 use super::lexer::{Program, Text, variable};
+use crate::code::Hole;
 use crate::edit::{Edit, Nesting};
 use crate::names::{Legacy, Named, has_same_shape, lost_columns, old_shape, quoted};
 use crate::repository::reader::{Reader, Reading};
@@ -22,6 +23,8 @@ pub(super) struct Call {
     /// The masked text of the first.
     range: Range<usize>,
     text: Option<Text>,
+    /// Whether the first is an expression with strings, such as `settings["table"]`.
+    is_computed: bool,
 }
 
 /// Finds the calls, and makes a hole of each argument that is no string.
@@ -50,7 +53,8 @@ pub(super) fn calls(program: &mut Program<'_>) -> Vec<Call> {
         if text.is_none() && !has_strings {
             program.code.cut(range.clone(), variable(&program.code.original[range.clone()]));
         }
-        calls.extend((text.is_some() || !has_strings).then_some(Call { method, arguments, first, range, text }));
+        let is_computed = text.is_none() && has_strings;
+        calls.push(Call { method, arguments, first, range, text, is_computed });
     }
     calls
 }
@@ -63,6 +67,13 @@ pub(super) fn read<'m>(
     reading: &mut Reading<'m>,
 ) -> Option<Range<usize>> {
     let method = program.tokens[call.method].text;
+    reading.explained.push(program.tokens[call.method].range());
+    if call.is_computed {
+        if matches!(method, "insertInto" | "saveAsTable" | "writeTo" | "toTable") {
+            note_computed_writer(reader, program, call, reading);
+        }
+        return None;
+    }
     let whole = [lexer::Token {
         kind: lexer::Kind::Text,
         start: call.range.start,
@@ -127,6 +138,22 @@ pub(super) fn read<'m>(
     Some(call.first.clone())
 }
 
+/// Lists a writer whose table an expression names, unless its last string shows that it is none of the policy's.
+fn note_computed_writer(reader: Reader<'_, '_>, program: &Program<'_>, call: &Call, reading: &mut Reading<'_>) {
+    let Some(last) = program.texts.iter().rfind(|text| call.first.contains(&text.tokens.start)) else { return };
+    let string = &program.code.text[last.range.clone()];
+    // The string is the key of a setting, or else the end of the name.
+    let values = reader.values(&Hole { range: last.range.clone(), name: variable(string).to_owned() });
+    let mut names: Vec<&str> = values.iter().map(|value| value.text.as_str()).collect();
+    if last.tokens.end == call.first.end && string.contains('.') && program.code.holes_in(&last.range).is_empty() {
+        names = vec![string.trim_start_matches('.')];
+    }
+    reading.writes_any_table |= names.is_empty();
+    if names.is_empty() || names.iter().any(|name| !matches!(reader.tables.find(name, None), Named::Other)) {
+        reading.unread.push((call.range.start, "it writes a table whose name the program computes".to_owned(), false));
+    }
+}
+
 /// A string literal that Python, Scala and Java read alike.
 pub(super) fn literal(text: &str) -> String {
     serde_json::Value::from(text).to_string()
@@ -172,6 +199,16 @@ fn chain(program: &Program<'_>, call: &Call) -> Option<(usize, String)> {
     let (mut cursor, mut mode) = (program.cursor(write + 1), String::new());
     cursor.eat("( )");
     let mut is_mode = |argument: &Range<usize>| {
+        let mut value = program.cursor(argument.start);
+        value.eat("mode|saveMode|overwrite =");
+        let is_constant = match &program.tokens[value.at..argument.end] {
+            [only] => only.kind == lexer::Kind::Text || only.is("true|false"),
+            [.., class, _, _] => class.text == "SaveMode" && value.name().is_some_and(|name| name.end == argument.end),
+            _ => false,
+        };
+        if !is_constant {
+            return false;
+        }
         let last = program.tokens[argument.end - 1].text.trim_matches(['"', '\'']).to_lowercase();
         mode = match last.as_str() {
             "overwrite" | "true" => "overwrite".to_owned(),
@@ -215,6 +252,11 @@ fn write(program: &Program<'_>, call: &Call, found: &mut Use<'_>) -> Result<Vec<
         ("overwrite", true) => {
             found.change("it calls overwritePartitions, or it would erase all other partitions");
             "overwritePartitions()"
+        }
+        ("overwrite", false)
+            if program.is_python && program.cursor(program.starts[write]).sees("else|elif|except|finally|case") =>
+        {
+            return Err("it needs an import before it: give it a line of its own".to_owned());
         }
         ("overwrite", false) => {
             found.change("it overwrites all rows, or it would replace the table and its partitioning");

@@ -3,20 +3,22 @@
 
 mod frames;
 mod lexer;
+mod mode;
 mod sensors;
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 
-use crate::code::{FILLER, Hole, indentation};
+use crate::code::{FILLER, indentation};
 use crate::edit::{Edit, Nesting};
 use crate::names::Named;
 use crate::repository::files::Language;
-use crate::repository::reader::{Reader, Reading, Unit, mode_statements};
+use crate::repository::reader::{Reader, Reading, Unit};
 use crate::repository::variables::{self, Definition};
+use crate::sql::Use;
 use crate::sql::lexer::Kind;
-use crate::sql::{Session, Use};
-use lexer::{Program, Text, variable};
+use lexer::{Program, Text};
+pub(crate) use mode::sets_mode;
 
 /// How SQL begins, and a word that must follow.
 const BEGINNINGS: [(&str, &str); 9] = [
@@ -51,11 +53,11 @@ pub(crate) fn definitions(text: &str, language: Language) -> Vec<Definition> {
                 (value.unwrap_or_default(), text.range.clone())
             }
             (_, Some(path)) if ends(path.end) && tokens[path.end - 1].text == name => continue,
-            (_, Some(path)) if ends(path.end) => (format!("${{{}}}", tokens[path.end - 1].text), next),
+            (_, Some(path)) if ends(path.end) => (format!("${{{}}}", tokens[path.end - 1].text), program.bytes(&path)),
             _ if tokens[at + 1].kind == Kind::Number && ends(at + 2) => (tokens[at + 1].text.to_owned(), next),
             _ => ("${?}".to_owned(), next),
         };
-        found.push(Definition { name, value, range });
+        found.push(Definition { name, key: key.range(), value, range });
     }
     for string in program.texts.iter().filter(|text| program.beginning(text).is_none()) {
         let settings = variables::in_settings(text, string.range.clone()).into_iter();
@@ -112,28 +114,6 @@ impl Program<'_> {
             unit.rewrite.hold(&why);
         }
     }
-
-    /// Sets the mode of overwriting around `spark.sql(…)`, if that is a whole statement.
-    fn set_mode(&self, text: &Text, unit: &mut Unit<'_>, session: &Session) {
-        let Some((before, after)) = mode_statements(&unit.rewrite, session) else { return };
-        let (first, mut cursor) = (self.starts[text.tokens.start], self.cursor(self.starts[text.tokens.start]));
-        let callee =
-            cursor.name().filter(|name| name.end + 1 == text.tokens.start && self.tokens[name.end - 1].is("sql"));
-        let is_whole = cursor.group().is_some() && self.starts.get(cursor.at).is_none_or(|start| *start != first);
-        let Some(callee) = callee.filter(|_| is_whole) else {
-            return unit
-                .rewrite
-                .hold(&format!("it needs `{before}` in its session, and no rule finds a place for that"));
-        };
-        let (callee, indent) =
-            (&self.code.original[self.bytes(&callee)], indentation(self.code.original, self.anchor(first)));
-        unit.rewrite.edits.push(self.line_before(first, &format!("{callee}(\"{before}\")")));
-        unit.rewrite.edits.push(Edit::insert(
-            self.tokens[cursor.at - 1].end(),
-            Nesting::EndsStatement,
-            format!("\n{indent}{callee}(\"{after}\")"),
-        ));
-    }
 }
 
 pub(crate) fn read<'m>(reader: Reader<'_, 'm>, text: &str, reading: &mut Reading<'m>) {
@@ -150,18 +130,35 @@ pub(crate) fn read<'m>(reader: Reader<'_, 'm>, text: &str, reading: &mut Reading
     for string in program.texts.iter().filter(|text| !is_explained(text.tokens.start)) {
         read_text(reader, program, string, reading);
     }
-    let (tokens, mut seen) = (&program.tokens, HashSet::new());
-    for (at, token) in tokens.iter().enumerate().filter(|(_, token)| token.kind == Kind::Word) {
-        let is_set = program.cursor(at + 1).sees("=|:") || tokens[program.starts[at]].is("import|from");
-        let is_passed = tokens[program.starts[at]..at].iter().any(|before| before.is("format|%"))
-            || (at > 0 && tokens[at - 1].is("=") && program.starts[at] + 2 == at);
-        if !is_set
-            && !is_passed
-            && !is_explained(at)
-            && program.code.holes_in(&token.range()).is_empty()
-            && seen.insert(token.text)
-        {
-            reading.pinned.extend(reader.places(&Hole { range: token.range(), name: variable(token.text).to_owned() }));
+    for string in &program.texts {
+        explain_arguments(program, string, reading);
+    }
+    // An import under the same name only leads to further occurrences of it.
+    for (at, token) in program.tokens.iter().enumerate().filter(|(_, token)| token.kind == Kind::Word) {
+        let start = program.starts[at];
+        let is_import =
+            program.tokens[start].is("import|from") && !program.tokens[start..at].iter().any(|one| one.is(";"));
+        if is_import && !program.cursor(at + 1).sees("as|=>") {
+            reading.explained.push(token.range());
+        }
+    }
+}
+
+/// The variables that are given to a string's `format` or `%` are explained if the fields that they fill are.
+fn explain_arguments(program: &Program<'_>, text: &Text, reading: &mut Reading<'_>) {
+    let mut cursor = program.cursor(text.tokens.end);
+    cursor.eat(")");
+    if !cursor.eat("%") && !cursor.eat(". format") {
+        return;
+    }
+    let Some(arguments) = cursor.group().or_else(|| cursor.name()) else { return };
+    for argument in cursor.items(arguments) {
+        let tokens = &program.tokens[argument.clone()];
+        let Some(last) = tokens.last() else { continue };
+        let mut fields = program.code.holes_in(&text.range).iter().filter(|hole| hole.name == last.text).peekable();
+        let is_plain = tokens.iter().all(|token| token.is_name() || token.is(".|="));
+        if is_plain && fields.peek().is_some() && fields.all(|hole| reading.explained.contains(&hole.range)) {
+            reading.explained.push(program.bytes(&argument));
         }
     }
 }
@@ -171,6 +168,7 @@ fn read_text<'m>(reader: Reader<'_, 'm>, program: &Program<'_>, text: &Text, rea
     let is_alone =
         program.starts[first] == first && program.starts.get(text.tokens.end).is_none_or(|start| *start != first);
     if program.is_python && is_alone {
+        reading.explained.push(text.range.clone());
         return;
     }
     // Prose can begin as SQL does. It is taken for SQL only with a further sign.
@@ -189,17 +187,20 @@ fn read_text<'m>(reader: Reader<'_, 'm>, program: &Program<'_>, text: &Text, rea
         // The database may be a variable, or be added before the string.
         let last = content.rsplit_once('.').filter(|(database, _)| database.bytes().all(|byte| byte == b'_'));
         if let Some(named @ Named::Perhaps(_)) = last.map(|(_, table)| reader.tables.find(table, None)) {
-            reading.mentions.extend(Use::new(named, text.range.clone(), false));
+            reading.mentions.extend(Use::new(named, text.range.clone(), reader.may_write(text.range.start)));
         }
         return;
     }
     let holder = (first > 1 && program.tokens[first - 1].is("=")).then(|| program.tokens[first - 2].text);
     let is_extended = |pair: &[crate::sql::lexer::Token<'_>]| Some(pair[0].text) == holder && pair[1].is("+|+=");
     let is_partial = program.cursor(text.tokens.end).sees("+") || program.tokens.windows(2).any(is_extended);
+    // A program need not run its strings in the order of its lines, nor all of them.
+    reading.session.mode = None;
+    reading.session.is_mode_unknown = false;
     reader.script(&program.code, text.range.clone(), is_partial, reading, &|unit, session| {
         unit.anchor = Some(program.anchor(first));
         program.fit(text, unit);
-        program.set_mode(text, unit, session);
+        program.set_mode(text, unit, session, reader.programs_set_mode);
         if is_partial {
             unit.sql = Some(Err("the program puts the statement together".to_owned()));
         }

@@ -116,7 +116,7 @@ pub(crate) fn sources(tables: &Tables<'_>, file: usize, text: &str) -> Result<Ve
         let setting = edits.map_or(Setting::Fixed(why), Setting::By);
         // A schema that Jinja fills is not known.
         for (table, text) in own.into_iter().filter(|(_, name)| !name.contains('{')) {
-            found.push((format!("source:{}.{}", source.text, table.text), Value { text, setting: setting.clone() }));
+            found.push((format!("source:{}.{}", source.text, table.text), Value::new(text, setting.clone())));
         }
     }
     Ok(found)

@@ -13,6 +13,8 @@ const MAX_FILE_BYTES: u64 = 4 << 20;
 /// Folders of tools and their output. `target` is Maven's, sbt's and dbt's, if such a project is beside it.
 const SKIPPED: [&str; 7] = [".git", ".hg", ".svn", "node_modules", "__pycache__", "dbt_packages", ".tox"];
 const BUILDS: [&str; 3] = ["pom.xml", "build.sbt", "dbt_project.yml"];
+/// Endings of prose, data and tools' output. Any other text file may be a script.
+const NO_CODE: &str = "md rst adoc html css svg map lock log out csv tsv psv dat jsonl ndjson sarif diff patch orig";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Language {
@@ -138,8 +140,21 @@ impl Files {
         Ok(())
     }
 
+    /// Adds a file with an unknown ending, or none, if it can be a script.
+    fn add_unknown(&mut self, name: &str, path: &Path) -> Result<()> {
+        let ending = path.extension().unwrap_or_default();
+        if NO_CODE.split(' ').any(|one| ending.eq_ignore_ascii_case(one)) || path.metadata()?.len() > MAX_FILE_BYTES {
+            return Ok(());
+        }
+        let bytes = std::fs::read(path)?;
+        if !bytes.contains(&0) {
+            self.read.push(File { name: name.to_owned(), bytes, language: Language::Other, path: path.to_owned() });
+        }
+        Ok(())
+    }
+
     fn add_file(&mut self, name: &str, path: &Path) -> Result<()> {
-        let Some(language) = Language::of(path) else { return Ok(()) };
+        let Some(language) = Language::of(path) else { return self.add_unknown(name, path) };
         if path.metadata()?.len() > MAX_FILE_BYTES {
             bail!("it has more than {MAX_FILE_BYTES} bytes");
         }

@@ -3,4 +3,5 @@
 pub(crate) mod dbt;
 pub(crate) mod files;
 pub(crate) mod reader;
+pub(crate) mod sharing;
 pub(crate) mod variables;

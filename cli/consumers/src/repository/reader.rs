@@ -1,10 +1,13 @@
 //! Reads one file into units: statements and calls, each of which is rewritten whole or not at all.
 
+use std::collections::HashSet;
 use std::ops::Range;
 
+use skein_protocol::consumers::TableMapping;
+
 use super::files::{File, Language};
-use super::variables::{self, Definition, Setting, Value, Variables};
-use crate::code::{Code, Hole, indentation, line_start};
+use super::variables::{self, Definition, Value, Variables};
+use crate::code::{Code, Hole, indentation, line_start, open_blocks};
 use crate::edit::{Edit, Nesting};
 use crate::names::{Named, Tables};
 use crate::sql::lexer::{self, Token};
@@ -13,6 +16,8 @@ use crate::sql::{self, Rewrite, Session, Site, Use, statement};
 
 /// Most values of a variable that are tried.
 const MAX_VALUES: usize = 500;
+/// How much of the text before a name is searched for the keywords of a read.
+const CONTEXT_BYTES: usize = 400;
 
 #[derive(Debug, Default)]
 pub(crate) struct Unit<'m> {
@@ -34,8 +39,12 @@ pub(crate) struct Reading<'m> {
     pub(crate) unread: Vec<(usize, String, bool)>,
     /// Names and folders of tables in strings and settings that no unit explains so far.
     pub(crate) mentions: Vec<Use<'m>>,
-    /// The settings that its units take names from.
-    pub(crate) bound: Vec<(usize, usize)>,
+    /// The values that its units take as whole names, each with the old table that it means.
+    pub(crate) bound: Vec<(Value, Option<&'m TableMapping>)>,
+    /// The bytes in which a setting's name is no unknown use of that setting.
+    pub(crate) explained: Vec<Range<usize>>,
+    /// Whether it is a program that writes a table whose name may come from any setting.
+    pub(crate) writes_any_table: bool,
     /// The settings that it uses otherwise than as whole names of tables, and which therefore must stay.
     pub(crate) pinned: Vec<(usize, usize)>,
     pub(crate) session: Session,
@@ -47,6 +56,8 @@ pub(crate) struct Reader<'a, 'm> {
     pub(crate) variables: &'a Variables,
     pub(crate) files: &'a [File],
     pub(crate) file: usize,
+    /// Whether any program changes the mode of overwriting in a running session.
+    pub(crate) programs_set_mode: bool,
 }
 
 /// The variables that a file sets.
@@ -63,6 +74,7 @@ pub(crate) fn definitions(file: &File) -> Vec<Definition> {
                 let range = tokens.get(equals + 1)?.start..tokens.last()?.end();
                 Some(Definition {
                     name: tokens[equals - 1].text.to_owned(),
+                    key: tokens[equals - 1].range(),
                     value: text[range.clone()].to_owned(),
                     range,
                 })
@@ -108,6 +120,10 @@ impl<'m> Reader<'_, 'm> {
                 let rest = text[unit.range.end..].trim_start().strip_prefix(';').unwrap_or(&text[unit.range.end..]);
                 unit.rewrite.edits.push(Edit::replace(start..text.len() - rest.len(), ""));
             }
+            let leaves_branch = unit.rewrite.mode.is_some() && open_blocks(&text[unit.range.clone()]) != Some(0);
+            if leaves_branch {
+                unit.rewrite.hold("it needs a mode of overwriting, and begins and ends in different branches of Jinja");
+            }
         });
         // dbt writes a model's table by the name of its file.
         let name = &self.files[self.file].name;
@@ -131,8 +147,7 @@ impl<'m> Reader<'_, 'm> {
     }
 
     pub(crate) fn places(&self, hole: &Hole) -> Vec<(usize, usize)> {
-        let places = |value: Value| if let Setting::At(places) = value.setting { places } else { Vec::new() };
-        self.values(hole).into_iter().flat_map(places).map(|(file, range)| (file, range.start)).collect()
+        self.values(hole).iter().flat_map(Value::places).collect()
     }
 
     /// Reads the statements of `range`. `finish` fits each unit's edits to what encloses it. A script that `is_partial` goes on
@@ -164,6 +179,9 @@ impl<'m> Reader<'_, 'm> {
             statement.is_opaque |= is_partial;
             let mut unit = self.unit(code, tokens, reading, |site| site.rewrite(&statement));
             finish(&mut unit, &reading.session);
+            if unit.rewrite.edits.iter().any(|edit| code.original[edit.start..edit.end].contains("{%")) {
+                unit.rewrite.hold("its edit would remove a tag of Jinja");
+            }
             let value = |hole: &Hole| self.values(hole).into_iter().next();
             let after =
                 Site { tables: self.tables, code, tokens, session: &reading.session, value: &value }.after(&statement);
@@ -218,10 +236,20 @@ impl<'m> Reader<'_, 'm> {
         if choices > MAX_VALUES {
             reading.unread.push((range.start, format!("a variable of it has more than {MAX_VALUES} values"), false));
         }
-        for (hole, ..) in &holes {
-            let is_name = first.whole_names.contains(&hole.range.start);
-            if is_name { &mut reading.bound } else { &mut reading.pinned }.extend(self.places(hole));
+        for (hole, _, values) in &holes {
+            if first.whole_names.contains(&hole.range.start) {
+                self.bind(hole, values, &first, reading);
+            } else {
+                reading.pinned.extend(self.places(hole));
+            }
         }
+        let is_plain_word = |token: &&Token<'_>| {
+            token.is_name()
+                && code.holes_in(&token.range()).is_empty()
+                && !code.text[..token.start].ends_with(['$', '&', '@', ':', '{', '%'])
+        };
+        reading.explained.extend(tokens.iter().filter(is_plain_word).map(Token::range));
+        reading.writes_any_table |= first.writes_any_table && self.files[self.file].language != Language::Sql;
         let lacks = |hole: &Hole| format!("the variable {} has no known value: give one with --var", hole.name);
         reading.unread.extend(
             first.open.iter().map(|hole| (hole.range.start, format!("it names a table, and {}", lacks(hole)), true)),
@@ -231,21 +259,55 @@ impl<'m> Reader<'_, 'm> {
         Unit { range, rewrite: first, sql: Some(sql), ..Unit::default() }
     }
 
+    /// Notes the values of a variable that is a table's whole name in a unit.
+    fn bind(&self, hole: &Hole, values: &[Value], rewrite: &Rewrite<'m>, reading: &mut Reading<'m>) {
+        let edited: HashSet<_> = rewrite.remote.iter().map(|(file, edit)| (*file, edit.start)).collect();
+        for value in values {
+            let table = match self.tables.find(&value.text, reading.session.database.as_deref()) {
+                Named::Old(table) => Some(table),
+                _ => None,
+            };
+            reading.bound.push((value.clone(), table));
+            reading.pinned.extend(value.places().into_iter().filter(|place| !edited.contains(place)));
+        }
+        if !values.is_empty() {
+            reading.explained.push(hole.range.clone());
+        }
+    }
+
+    /// Whether code that no rule knows may write the table that it names at `start`. Only the words of a read rule that out.
+    pub(crate) fn may_write(&self, start: usize) -> bool {
+        let before = &self.files[self.file].bytes[start.saturating_sub(CONTEXT_BYTES)..start];
+        let before = String::from_utf8_lossy(before).to_lowercase().replace("\\n", " ");
+        let mut words =
+            before.rsplit(|c: char| c.is_whitespace() || "\"'\\(,;=".contains(c)).filter(|word| !word.is_empty());
+        match words.next().unwrap_or_default() {
+            "join" => false,
+            "from" => words.take_while(|word| *word != "select").any(|word| word == "delete"),
+            call => !["spark.table", "read.table", "read.parquet", "read.orc"].iter().any(|read| call.ends_with(read)),
+        }
+    }
+
     /// Notes the qualified names and the folders of old tables in `text`, which begins at `start`.
     pub(crate) fn find_mentions(&self, text: &str, start: usize, reading: &mut Reading<'m>) {
         for word in text.split(|c: char| !(c.is_alphanumeric() || "_.`/:-*".contains(c))) {
             let start = start + (word.as_ptr().addr() - text.as_ptr().addr());
             if let Some((table, _)) = self.tables.at(word).filter(|_| word.contains('/')) {
-                reading.mentions.extend(sql::folder_use(table, start..start + word.len(), false));
+                reading.mentions.extend(sql::folder_use(table, start..start + word.len(), self.may_write(start)));
                 continue;
             }
             for name in word.split(['/', ':', '-']).filter(|name| name.contains('.')) {
                 let (start, name) = (start + (name.as_ptr().addr() - word.as_ptr().addr()), name.trim_end_matches('.'));
                 if let named @ Named::Old(_) = self.tables.find(name, None) {
-                    reading.mentions.extend(Use::new(named, start..start + name.len(), false).map(|mut found| {
-                        found.refuse("it names the table in a way that no rule knows, so it may read or write it");
-                        found
-                    }));
+                    reading.mentions.extend(Use::new(named, start..start + name.len(), self.may_write(start)).map(
+                        |mut found| {
+                            found.refuse(match found.writes {
+                                true => "it names the table in a way that no rule knows, so it may read or write it",
+                                false => "it reads the table in code that no rule can rewrite",
+                            });
+                            found
+                        },
+                    ));
                 }
             }
         }

@@ -16,6 +16,8 @@ const MAX_DEPTH: usize = 8;
 #[derive(Debug, Clone)]
 pub(crate) struct Definition {
     pub(crate) name: String,
+    /// Where the name is written.
+    pub(crate) key: Range<usize>,
     /// It may hold `${other}`.
     pub(crate) value: String,
     /// Where the value is written.
@@ -30,6 +32,22 @@ pub(crate) type Place = (usize, Range<usize>);
 pub(crate) struct Value {
     pub(crate) text: String,
     pub(crate) setting: Setting,
+    /// The values of the variables that pass it on, such as `${other}`.
+    pub(crate) aliases: Vec<Place>,
+}
+
+impl Value {
+    pub(crate) fn new(text: String, setting: Setting) -> Self {
+        Self { text, setting, aliases: Vec::new() }
+    }
+
+    /// The files and positions where it is written whole.
+    pub(crate) fn places(&self) -> Vec<(usize, usize)> {
+        match &self.setting {
+            Setting::At(places) => places.iter().map(|(file, range)| (*file, range.start)).collect(),
+            Setting::By(_) | Setting::Fixed(_) => Vec::new(),
+        }
+    }
 }
 
 /// How a value that is a table's name is changed.
@@ -55,7 +73,7 @@ pub(crate) struct Variables {
     namesakes: HashMap<String, usize>,
 }
 
-fn base_name(path: &str) -> &str {
+pub(crate) fn base_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }
 
@@ -90,7 +108,7 @@ impl Variables {
         }
         for (name, text) in given {
             let why = format!("{name} is set outside of the scanned files: scan the folder that sets it too");
-            variables.known.insert(name.clone(), Value { text: text.clone(), setting: Setting::Fixed(why) });
+            variables.known.insert(name.clone(), Value::new(text.clone(), Setting::Fixed(why)));
         }
         Self { definitions, ..variables }
     }
@@ -99,6 +117,15 @@ impl Variables {
     pub(crate) fn define(&mut self, name: String, value: Value) {
         let twice = Setting::Fixed(format!("{name} is defined more than once: scan one project at a time"));
         self.known.entry(name).and_modify(|known| known.setting = twice).or_insert(value);
+    }
+
+    pub(crate) fn of_file(&self, file: usize) -> &[Definition] {
+        &self.definitions[file]
+    }
+
+    /// The definitions whose value begins at a position of a file.
+    pub(crate) fn defined_at(&self, (file, start): (usize, usize)) -> impl Iterator<Item = &Definition> {
+        self.definitions[file].iter().filter(move |one| one.range.start == start)
     }
 
     /// The values that can fill a hole of `file`; none if one of them is not known.
@@ -114,8 +141,12 @@ impl Variables {
         for (file, definition) in self.settings(files, at, name).filter(|_| depth < MAX_DEPTH)? {
             for value in self.expanded(files, file, definition, depth)? {
                 match (values.iter_mut().find(|known| known.text == value.text), value) {
-                    (Some(Value { setting: Setting::At(known), .. }), Value { setting: Setting::At(more), .. }) => {
+                    (
+                        Some(Value { setting: Setting::At(known), aliases, .. }),
+                        Value { setting: Setting::At(more), aliases: further, .. },
+                    ) => {
                         known.extend(more);
+                        aliases.extend(further);
                     }
                     (Some(known), value @ Value { setting: Setting::Fixed(_), .. }) => *known = value,
                     (Some(_), _) => {}
@@ -127,17 +158,21 @@ impl Variables {
     }
 
     fn expanded(&self, files: &[File], file: usize, definition: &Definition, depth: usize) -> Option<Vec<Value>> {
-        let Definition { name, value, range } = definition;
+        let Definition { name, value, range, .. } = definition;
         let mut code = Code::new(value);
         code.mask_templates(0..value.len());
         let inner = |hole: &Hole| self.resolved(files, (file, range.start), &hole.name, depth + 1);
         match code.holes.as_slice() {
-            [] => Some(vec![Value { text: value.clone(), setting: Setting::At(vec![(file, range.clone())]) }]),
-            [hole] if hole.range.len() == value.len() => inner(hole),
+            [] => Some(vec![Value::new(value.clone(), Setting::At(vec![(file, range.clone())]))]),
+            [hole] if hole.range.len() == value.len() => {
+                let mut values = inner(hole)?;
+                values.iter_mut().for_each(|value| value.aliases.push((file, range.clone())));
+                Some(values)
+            }
             _ => {
                 let only = |hole: &Hole| <[Value; 1]>::try_from(inner(hole)?).ok().map(|[value]| value.text);
                 let why = format!("{} puts {name} together from other variables", files[file].name);
-                Some(vec![Value { text: code.expanded(0..value.len(), only).ok()?, setting: Setting::Fixed(why) }])
+                Some(vec![Value::new(code.expanded(0..value.len(), only).ok()?, Setting::Fixed(why))])
             }
         }
     }
@@ -179,9 +214,16 @@ pub(crate) fn in_settings(text: &str, range: Range<usize>) -> Vec<Definition> {
             continue;
         }
         let mut add = |name: &str, from: usize, length: usize| {
+            let key_start = name.as_ptr().addr() - text.as_ptr().addr();
+            let key = key_start..key_start + name.len();
             let (name, value) = (name.rsplit('.').next().unwrap_or(name), &line[from..from + length]);
             let range = offset + from..offset + from + length;
-            found.push(Definition { name: name.trim_start_matches("-D").to_owned(), value: value.to_owned(), range });
+            found.push(Definition {
+                name: name.trim_start_matches("-D").to_owned(),
+                key,
+                value: value.to_owned(),
+                range,
+            });
         };
         let element =
             |open: &str| line.find(open).and_then(|at| Some((at + open.len(), line[at + open.len()..].find('<')?)));

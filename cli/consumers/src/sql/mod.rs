@@ -13,7 +13,7 @@ use std::ops::Range;
 
 use skein_protocol::consumers::TableMapping;
 
-use crate::code::{Code, Hole};
+use crate::code::{Code, Hole, open_blocks};
 use crate::edit::{self, Edit};
 use crate::names::{Named, Tables};
 use crate::repository::variables::Value;
@@ -28,6 +28,8 @@ pub(crate) struct Session {
     pub(crate) temporary: HashSet<String>,
     /// The value that the file gave to [`writes::MODE`].
     pub(crate) mode: Option<String>,
+    /// Whether that value depends on a branch or a variable.
+    pub(crate) is_mode_unknown: bool,
 }
 
 /// A statement in its place.
@@ -69,6 +71,8 @@ pub(crate) struct Rewrite<'m> {
     pub(crate) is_removed: bool,
     /// Variables without a value that name tables.
     pub(crate) open: Vec<Hole>,
+    /// Whether one of them is the whole name of a table that it writes.
+    pub(crate) writes_any_table: bool,
     /// The names of all its tables, also of those that stay.
     pub(crate) names: Vec<Range<usize>>,
     /// The starts of the holes that are whole names of tables.
@@ -156,9 +160,16 @@ impl<'m> Site<'_, 'm> {
             Effect::Use(name) => session.database = text(name),
             Effect::Temporary(name) => session.temporary.extend(text(name)),
             _ => {
-                let whole = text(&(0..self.tokens.len()))?;
-                let (_, value) = whole.split_once(&writes::MODE.to_lowercase())?;
-                session.mode = value.split_once('=').map(|(_, value)| value.trim().to_owned());
+                let range = self.bytes(&(0..self.tokens.len()));
+                let setting = self.code.text[self.tokens[0].end()..range.end].replace('`', "");
+                // Spark's keys are case-sensitive, and `RESET` alone resets all of them.
+                session.mode = match setting.split_once('=') {
+                    Some((key, value)) if key.trim() == writes::MODE => Some(value.trim().to_lowercase()),
+                    None if self.tokens[0].is("RESET") && ["", writes::MODE].contains(&setting.trim()) => None,
+                    _ => return None,
+                };
+                session.is_mode_unknown =
+                    !self.code.holes_in(&range).is_empty() || open_blocks(&self.code.original[..range.end]) != Some(0);
             }
         }
         Some(session)

@@ -30,6 +30,7 @@ impl<'m> Site<'_, 'm> {
                 let last = &self.tokens[name.end - 1];
                 let is_other = !self.has_hole(name.end - 1) && !self.tables.is_table_name(&last.content());
                 rewrite.open.extend((!is_other && hole.name != "ref:").then(|| hole.clone()));
+                rewrite.writes_any_table |= writes && self.whole_hole(&range).is_some();
                 return None;
             }
         };

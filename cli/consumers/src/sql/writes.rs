@@ -273,7 +273,9 @@ impl<'m> Writer<'_, '_, 'm> {
     }
 
     fn mode(&mut self, mode: &'static str, why: &str) {
-        if self.site.session.mode.as_deref() != Some(mode) {
+        if self.site.session.is_mode_unknown {
+            self.found.refuse(format!("a branch or a variable sets {MODE}, and it must overwrite {why}"));
+        } else if self.site.session.mode.as_deref() != Some(mode) {
             self.found.change(format!("it overwrites {why}"));
             self.rewrite.mode = Some(mode);
         }

@@ -68,6 +68,15 @@ fn a_cutover_names_the_writers_that_have_not_moved_and_needs_an_override() {
     cutover(&["--abort"]).ended_with(0);
     report("rewrite").ended_with(0);
     cutover(&["--dry-run"]).ended_with(1);
+    for (name, text, told) in [
+        ("nightly", format!("hive -e \"{WRITER}\""), "jobs: nightly:1 (music.plays)"),
+        ("any.sql", "INSERT INTO ${target} SELECT 1".to_owned(), "jobs: 1 file that is not understood"),
+    ] {
+        std::fs::write(repository.path().join(name), text).unwrap();
+        report("scan").ended_with(2);
+        assert!(cutover(&["--dry-run"]).ended_with(1).stdout.contains(told), "{told}");
+        std::fs::remove_file(repository.path().join(name)).unwrap();
+    }
     report("scan").ended_with(0);
     cutover(&["--dry-run"]).ended_with(0);
     let list =
