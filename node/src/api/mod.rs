@@ -3,8 +3,6 @@
 //! The hidden modules are public for `skein-console` alone, whose forms end in the same handlers.
 
 #[doc(hidden)]
-pub mod drift;
-#[doc(hidden)]
 pub mod error;
 #[doc(hidden)]
 pub mod handlers;
@@ -24,6 +22,9 @@ mod selecting;
 pub mod server;
 #[doc(hidden)]
 pub mod streaming;
+
+#[doc(hidden)]
+pub use crate::follow::drift;
 
 use std::sync::{Arc, OnceLock};
 

@@ -4,6 +4,7 @@
 
 pub(crate) mod cutover;
 mod discovery;
+pub mod drift;
 pub(crate) mod first;
 mod gather;
 pub(crate) mod inputs;

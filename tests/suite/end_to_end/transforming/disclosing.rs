@@ -72,6 +72,9 @@ fn a_mask_that_is_added_later_names_the_rewrite_and_the_clear_values_that_remain
             assert_has(&said(cli, &["list", "--policy", name], ""), &["rules changed"]);
             assert_has(&cli.run_with(&["plan", "-"], &masked).ended_with(0).stdout, &["readers see ssn in clear"]);
         }
+        if name == "once" {
+            assert_has(&cli.run(&["verify", &id, "--quick"]).ended_with(3).stdout, &["rules changed"]);
+        }
         for verb in cure {
             match *verb {
                 "sync" => drop(cli.run(&["sync", &id, "--wait"]).ended_with(0)),

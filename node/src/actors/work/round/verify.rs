@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use skein_protocol::api::RulesEffect;
 use skein_protocol::data_plane::{Class, Failure};
 use skein_protocol::follow::verify::{self, Findings, Verification};
 use skein_protocol::follow::{
@@ -15,6 +16,7 @@ use skein_protocol::problem::Code;
 use crate::actors::work::validate::ValidateError;
 use crate::actors::work::witness::Heard;
 use crate::actors::work::{Worker, defect};
+use crate::follow::drift;
 use crate::follow::published::{self, Published, list_request};
 
 impl Worker {
@@ -60,6 +62,14 @@ impl Worker {
                         Comparison::Behind,
                         "the source's definition or the policy has changed since it was copied",
                     );
+                }
+                // A first copy without `follow` records no hash of its policy.
+                if planner.index.rules.follow.is_none()
+                    && let Some(table) = drift::of_migration(core, migration.id).await
+                    && let Some(old_rules) = table.effect.summary()
+                {
+                    let is_known = table.effect != RulesEffect::Unknown;
+                    findings.add(if is_known { Comparison::Behind } else { Comparison::Unknown }, old_rules);
                 }
                 if depth == Depth::Final && survey == Survey::default() && !findings.has_difference() {
                     self.prove(migration, (published, &planner), &listing, &mut findings).await?;
