@@ -6,7 +6,6 @@ use std::ops::Range;
 
 use arrow::array::{Array, AsArray, RecordBatch};
 use arrow::datatypes::{DataType as ArrowType, Date32Type, TimestampMicrosecondType};
-use skein_model::time::civil::date_parts;
 
 use super::calendar::REFORM_DAY;
 use super::decoding::DecodeFailure;
@@ -38,10 +37,11 @@ impl OddDays {
             return Ok(());
         }
         for (field, column) in batch.schema_ref().fields().iter().zip(batch.columns()) {
-            if let Some(found) = self.first(column) {
-                let (name, (year, month, day)) = (field.name(), date_parts(found));
+            // The column may be masked, so the message has no value.
+            if self.first(column).is_some() {
+                let name = field.name();
                 return Err(DecodeFailure::Value(format!(
-                    "column {name:?} has a value on {year:04}-{month:02}-{day:02}, which Hive shows in another year or on another day; \
+                    "column {name:?} has a value before 0001-01-03 or just before the calendar reform of 1582, which Hive shows in another year or on another day; \
                      correct the value, or leave hiveVersion out to keep the writer's days from the year 1 on"
                 )));
             }
