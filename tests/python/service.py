@@ -3,7 +3,7 @@
 
   service.py seaweedfs DIR    S3 and an Iceberg REST catalog over it
   service.py postgres DIR     PostgreSQL
-  service.py metastore DIR    a Hive Metastore (needs the packages of `spark.txt` and Java 17)
+  service.py metastore DIR    a Hive Metastore (needs the packages of `spark/requirements.txt` and Java 17)
   service.py rest DIR         Iceberg's own REST catalog over a folder (needs the same)
   service.py nessie DIR S3    Nessie over the SeaweedFS at the address S3 (needs micromamba)
 

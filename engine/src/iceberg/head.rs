@@ -31,7 +31,7 @@ struct Head {
 pub(super) fn load(files: &Files, metadata_location: String) -> Result<LoadedTable, Failure> {
     let head = match table_place(&metadata_location) {
         Ok(place) => match files.read(&place) {
-            Ok(bytes) => super::metadata_file::parse::<Head>(&bytes).ok(),
+            Ok(bytes) => super::metadata::file::parse::<Head>(&bytes).ok(),
             // The bucket may be one that no connection of this node has.
             Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::InvalidInput) => None,
             Err(error) => return Err(failure::of_io("reading a table's metadata", &metadata_location, &error)),

@@ -10,7 +10,7 @@
 pub(crate) mod adopted;
 pub mod catalog;
 pub mod collect;
-pub(crate) mod metadata_file;
+pub(crate) mod metadata;
 pub mod names;
 pub mod partition;
 pub mod read;
@@ -26,7 +26,6 @@ mod bounds;
 mod calendar;
 mod head;
 mod manifest;
-mod metadata;
 mod statistics;
 
 #[cfg(test)]

@@ -16,7 +16,6 @@ mod messages;
 mod migrations;
 mod policies;
 mod proposals;
-mod published;
 mod quarantine;
 mod reports;
 mod views;
@@ -67,6 +66,7 @@ pub use migrations::verification::{
     VerifyRequest,
 };
 pub use migrations::{BatchRow, MigrationDetail, MigrationRow, OutsiderProof, ReaderHint, Report};
+pub use policies::published::{PublishedTable, RulesEffect};
 pub use policies::{
     ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, PlanLine, PlanTotals, PlannedDataset, PolicyDetail,
     PolicyFilter, PolicyRow, PreviewColumn, PreviewQuery, RowsPreview,
@@ -75,7 +75,6 @@ pub use proposals::{
     AgentRequest, MAX_WISH_CHARS, ModelExchange, ProposalBody, ProposalDecision, ProposalDetail, ProposalFilter,
     ProposalRow,
 };
-pub use published::{PublishedTable, RulesEffect};
 pub use quarantine::{
     CauseRow, EvidenceBlob, FailedBatch, QuarantineFilter, QuarantineRequest, QuarantineRow, SHOWN_BATCHES,
     SHOWN_HISTORY,

@@ -3,14 +3,12 @@
 //! A [poll](TableWatch) compares a listing with the table's [index](TableIndex). Partitions that differ and have settled get a
 //! [round](RoundPlanner), whose [record](RoundRecord) changes the index. [`compaction`] judges commits of others.
 
-pub mod clear_values;
 pub mod compaction;
 pub(crate) mod coupling;
 pub mod cutover;
 pub mod drift;
 pub mod first;
 mod index;
-pub mod integrity;
 pub mod owners;
 mod poll;
 mod record;

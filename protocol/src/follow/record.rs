@@ -75,7 +75,7 @@ impl RoundRecord {
             history::update(&mut index.profiles, &index.rules.source.columns, &self.profiles);
         }
         if let Some(rules) = &self.rules {
-            index.replaced_columns.extend(super::clear_values::replaced_columns(&index.rules, rules));
+            index.replaced_columns.extend(super::drift::clear_values::replaced_columns(&index.rules, rules));
             index.rules.clone_from(rules);
         }
     }

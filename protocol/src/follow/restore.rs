@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use super::verify::integrity;
 use super::{
     FileGroup, FileReadings, GroupChange, GroupId, Partition, PlannedRound, RoundRecord, TableIndex, TargetFile,
-    TargetHead, integrity, rules,
+    TargetHead, rules,
 };
 use crate::api::RestoredPartition;
 use crate::data_plane::{StagedFile, StagedKind};

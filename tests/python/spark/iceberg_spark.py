@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Spark with Iceberg's own implementation, for as long as standard input is open.
 
-  iceberg_spark.py          (needs the packages of `spark.txt`, the jars of `iceberg_jars.txt` and Java 17)
+  iceberg_spark.py          (needs the packages of `requirements.txt`, the jars of `iceberg_jars.txt` and Java 17)
 
 In:    lines of JSON on standard input: a text is a statement of SQL, an object has settings (`spark.sql.catalog.NAME.…`).
 Out:   first the line `null`; then for each line one of JSON: the statement's rows, or the beginning of the error's text.

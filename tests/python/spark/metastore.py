@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A real Hive Metastore with tables that Spark wrote, for as long as standard input is open.
 
-  metastore.py          (needs the packages of `spark.txt` and Java 17)
+  metastore.py          (needs the packages of `requirements.txt` and Java 17)
 
 In:    statements of SQL on standard input, one JSON string a line; each is run by Spark and answered with one line, `null` or the error's text in JSON.
        `!hiveserver2` starts Spark's Thrift server over the same tables, and is answered with its port.

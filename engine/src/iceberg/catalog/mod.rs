@@ -109,7 +109,7 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
 fn metadata(files: &Files, location: &str) -> Result<TableMetadata, Failure> {
     const DOING: &str = "reading a table's metadata";
     let bytes = files.read(&table_place(location)?).map_err(|error| failure::of_io(DOING, location, &error))?;
-    super::metadata_file::parse(&bytes).map_err(|error| failure::internal(DOING, error.to_string()))
+    super::metadata::file::parse(&bytes).map_err(|error| failure::internal(DOING, error.to_string()))
 }
 
 /// The commit of a catalog whose `replace` is one conditional update.

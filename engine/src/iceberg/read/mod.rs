@@ -82,7 +82,7 @@ impl Contents {
     pub fn read(files: &Files, location: &str) -> Result<Self, Failure> {
         let bytes = read_file(files, location)?;
         let metadata: TableMetadata =
-            super::metadata_file::parse(&bytes).map_err(|error| damaged(location, &error.to_string()))?;
+            super::metadata::file::parse(&bytes).map_err(|error| damaged(location, &error.to_string()))?;
         let (mut manifests, mut summary_rows) = (Vec::new(), 0);
         if let Some(snapshot) = metadata.current_snapshot() {
             let total =

@@ -104,7 +104,7 @@ fn read(files: &Files, location: &str) -> Result<Vec<u8>, Failure> {
 }
 
 fn parse<T: DeserializeOwned>(location: &str, bytes: &[u8]) -> Result<T, Failure> {
-    super::metadata_file::parse(bytes).map_err(|error| unreadable(location, &error))
+    super::metadata::file::parse(bytes).map_err(|error| unreadable(location, &error))
 }
 
 fn unreadable(location: &str, error: &dyn std::fmt::Display) -> Failure {

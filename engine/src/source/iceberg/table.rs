@@ -18,7 +18,7 @@ use skein_model::partitioning::{self, PartitionField};
 use skein_model::problem::{Code, Problem};
 
 use super::{raw, text};
-use crate::iceberg::metadata_file::{self, MAX_METADATA_BYTES};
+use crate::iceberg::metadata::file::{self as metadata_file, MAX_METADATA_BYTES};
 use crate::iceberg::schema::plan_type;
 use crate::source::findings::Findings;
 use crate::source::location::places::object;

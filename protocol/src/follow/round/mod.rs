@@ -272,10 +272,10 @@ impl RoundPlanner {
         plan.notes.extend(question.clone());
         if is_rewritten {
             plan.notes.push("every partition is copied again".to_owned());
-            let replaced = super::clear_values::replaced_columns(&self.index.rules, &plan);
-            let masked = super::clear_values::masked_among(&self.policy, &plan, &replaced);
+            let replaced = super::drift::clear_values::replaced_columns(&self.index.rules, &plan);
+            let masked = super::drift::clear_values::masked_among(&self.policy, &plan, &replaced);
             if !masked.is_empty() {
-                let warning = super::clear_values::in_history(&self.index.rules, &plan.target.name, &masked);
+                let warning = super::drift::clear_values::in_history(&self.index.rules, &plan.target.name, &masked);
                 plan.notes.insert(0, format!("warning: {warning}"));
             }
         }

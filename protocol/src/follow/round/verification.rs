@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use super::{Choice, RoundPlanner};
 use crate::defects::{self, Defect};
 use crate::follow::rules::{self, Outdated};
+use crate::follow::verify::integrity;
 use crate::follow::{
     FileId, GroupId, PartitionFiles, PartitionScope, PlannedRound, PlannedVerification, SourceListing, Survey,
-    TargetFile, integrity,
+    TargetFile,
 };
 use crate::inspection::{Inspection, SourceFile, TargetState};
 use crate::ledger::entry::RulesApproval;

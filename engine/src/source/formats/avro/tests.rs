@@ -277,7 +277,9 @@ fn days_before_the_year_1_are_refused_unless_nothing_describes_the_table() {
     let date = json!({"type": "int", "logicalType": "date"});
     assert_eq!(in_hive(&date, &[json!(-719_164)], "date").unwrap(), ["0001-01-01"]);
     let refused = in_hive(&json!({"type": "array", "items": date}), &[json!([0, -719_165])], "array<date>");
-    assert!(matches!(refused, Err(DecodeFailure::Value(why)) if why.contains("0000-12-31")));
+    assert!(
+        matches!(refused, Err(DecodeFailure::Value(why)) if why.contains("before 0001-01-03") && !why.contains("0000"))
+    );
     assert!(in_hive(&json!("long"), &[json!(-70_000_000_000_000_i64)], "timestamp").is_err());
     let own = record("r", &json!([{"name": "a", "type": date}]));
     assert_eq!(described(&own, &[json!({"a": -719_165})], "a date", &AvroFormat::default()).unwrap(), ["0000-12-31"]);

@@ -1,9 +1,11 @@
 //! Compares a published table with a version of its policy: whether it has that version's rules, and how it would get them.
 
+pub(super) mod clear_values;
+
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::TableIndex;
 use super::rules::{self, Outdated};
-use super::{TableIndex, clear_values};
 use crate::api::{PublishedTable, RulesEffect};
 use crate::ledger::{Migration, Phase};
 use crate::plan::{Plan, PlanSource, difference};

@@ -5,23 +5,23 @@
 
 use std::collections::BTreeSet;
 
-use super::{DamagedFile, FileGroup, FileReading, FileReadings, TargetFile};
 use crate::defects::{self, Defect};
 use crate::evidence::RowSum;
+use crate::follow::{DamagedFile, FileGroup, FileReading, FileReadings, TargetFile};
 use crate::shown;
 
 /// Whether each file of a group can be proved without the others.
-pub(super) fn is_proved_by_file(group: &FileGroup) -> bool {
+pub(crate) fn is_proved_by_file(group: &FileGroup) -> bool {
     group.files.iter().all(|file| file.content.is_some() || file.sum.is_some())
 }
 
 /// Whether the index has no checksum for some rows of a group, because the policy turned checksums off.
-pub(super) fn lacks_checksum(group: &FileGroup) -> bool {
+pub(crate) fn lacks_checksum(group: &FileGroup) -> bool {
     group.sum.is_none() && !is_proved_by_file(group)
 }
 
 /// The files of some groups, each in the form in which [`flaws`] needs it read.
-pub fn files_to_read<'a>(groups: impl IntoIterator<Item = &'a FileGroup>) -> Vec<TargetFile> {
+pub(crate) fn files_to_read<'a>(groups: impl IntoIterator<Item = &'a FileGroup>) -> Vec<TargetFile> {
     let mut files = Vec::new();
     for group in groups {
         if group.sum.is_some() && !is_proved_by_file(group) {
@@ -34,7 +34,7 @@ pub fn files_to_read<'a>(groups: impl IntoIterator<Item = &'a FileGroup>) -> Vec
 }
 
 /// Every reason why the files of `groups` are not known to hold the rows that were copied.
-pub fn flaws<'a>(groups: impl IntoIterator<Item = &'a FileGroup>, readings: &FileReadings) -> Vec<DamagedFile> {
+pub(crate) fn flaws<'a>(groups: impl IntoIterator<Item = &'a FileGroup>, readings: &FileReadings) -> Vec<DamagedFile> {
     groups.into_iter().flat_map(|group| flaws_of_group(group, readings)).collect()
 }
 

@@ -3,6 +3,8 @@
 //! In: a target's shape, its snapshot. Out: the document as bytes. Holds: the properties that every table gets.
 //! Not here: names and the disk (`stage`, `tombstone`), the catalog.
 
+pub(crate) mod file;
+
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};

@@ -1,5 +1,7 @@
 //! Policies: checked, planned, applied, listed.
 
+pub(super) mod published;
+
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;

@@ -3,6 +3,8 @@
 //! A verification makes two comparisons. The table's files against the index ([`integrity`]) can only find a difference. The source
 //! against the table also finds that the table is behind.
 
+pub(super) mod integrity;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
@@ -11,7 +13,7 @@ use serde_json::Value;
 use super::coupling::Coupling;
 use super::{
     DamagedFile, FileGroup, FileReading, FileReadings, GroupChange, GroupId, Partition, PlannedVerification,
-    RowDetails, SourceListing, Survey, TableIndex, TargetFile, TargetVersion, VerifiedBatch, integrity,
+    RowDetails, SourceListing, Survey, TableIndex, TargetFile, TargetVersion, VerifiedBatch,
 };
 use crate::api::{Finding, SampleRow, VerificationReport, partitions};
 use crate::defects::{self, Defect};

@@ -10,7 +10,7 @@ use crate::policy::Policy;
 use crate::policy::rules::exception::is_part_of;
 
 /// The columns that `before` publishes without a mask, or with masks of some fields only, and that `after` makes in another way.
-pub(super) fn replaced_columns(before: &Plan, after: &Plan) -> BTreeSet<String> {
+pub(crate) fn replaced_columns(before: &Plan, after: &Plan) -> BTreeSet<String> {
     let is_replaced = |old: &&TargetColumn| {
         let name = name_in_rules(old);
         let was_masked = before.masking.hides(name) && old.data_type.is_primitive();
@@ -20,13 +20,13 @@ pub(super) fn replaced_columns(before: &Plan, after: &Plan) -> BTreeSet<String> 
 }
 
 /// Those of `columns` that the policy masks, in whole or in part.
-pub(super) fn masked_among(policy: &Policy, plan: &Plan, columns: &BTreeSet<String>) -> Vec<String> {
+pub(crate) fn masked_among(policy: &Policy, plan: &Plan, columns: &BTreeSet<String>) -> Vec<String> {
     let rules = policy.spec.schema_of(&plan.source.dataset);
     columns.iter().filter(|column| rules.mask.iter().any(|mask| is_part_of(&mask.column, column))).cloned().collect()
 }
 
 /// The warning that a table keeps clear values of `columns` after it is rewritten.
-pub(super) fn in_history(published: &Plan, table: &TableName, columns: &[String]) -> String {
+pub(crate) fn in_history(published: &Plan, table: &TableName, columns: &[String]) -> String {
     let name = quote_text(&format!("{}.{}", quote_identifier(&table.database), quote_identifier(&table.table)));
     let mut text = format!(
         "clear values of {} remain in the earlier snapshots of {table} and their data files until its owners remove them: \
