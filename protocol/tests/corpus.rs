@@ -131,7 +131,11 @@ fn write_seeds() {
     for (number, (target, bytes)) in seeds().into_iter().enumerate() {
         let folder = folder().join("corpus").join(target);
         std::fs::create_dir_all(&folder).unwrap();
-        let write = |name: &str, bytes: &[u8]| std::fs::write(folder.join(format!("{name}-{number}")), bytes).unwrap();
+        if kept(target).iter().any(|(_, kept)| *kept == bytes) {
+            continue;
+        }
+        let file = |name: &str| folder.join(format!("{name}-{number}-format-{}", wire::VERSION));
+        let write = |name: &str, bytes: &[u8]| std::fs::write(file(name), bytes).unwrap();
         write("whole", &bytes);
         write("cut", &bytes[..bytes.len() / 2]);
         // A length of 2^64 - 1, of 4 GiB, and of 30 MiB where the first number is.
@@ -149,6 +153,6 @@ fn the_seeds_are_in_the_corpus() {
     }
     for (target, bytes) in seeds() {
         let there = kept(target).iter().any(|(_, kept)| *kept == bytes);
-        assert!(there, "{target} changed its form: run this test with {WRITE}=1, and keep the old files");
+        assert!(there, "{target} changed its form: run this test with {WRITE}=1");
     }
 }
