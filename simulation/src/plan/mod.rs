@@ -88,6 +88,8 @@ pub(crate) struct Plan {
     pub(crate) rows_per_file: Option<usize>,
     /// Whether tables are small enough to run beside a node's slots.
     pub(crate) has_small_tables: bool,
+    /// Whether a damaged table is cut over when everything else has ended.
+    pub(crate) ends_with_damage: bool,
     /// Entries of the log between two snapshots.
     pub(crate) snapshot_every: u64,
     /// When each machine comes; zero for those that are there from the beginning.
@@ -125,6 +127,7 @@ impl Plan {
             longest_call,
             rows_per_file,
             has_small_tables: false,
+            ends_with_damage: false,
             snapshot_every,
             arrivals,
             policies,

@@ -9,9 +9,10 @@ use std::time::Duration;
 use skein_protocol::api::MAX_PAGE;
 use skein_protocol::ids::PolicyName;
 use skein_protocol::ledger::{Standing, State};
-use skein_testing::scripted::World;
+use skein_testing::scripted::{Change, World};
 
 use super::arrivals::Arrivals;
+use super::finishing;
 use super::inflict::Inflicting;
 use super::outside::Outside;
 use super::people::People;
@@ -125,6 +126,9 @@ impl Course {
             let now = self.now();
             self.people.take_care(&self.fleet, now, &mut self.outside);
             if self.is_time_to_look() && self.people.are_done() && self.is_done() {
+                if self.cut_over_a_damaged_table(now) {
+                    continue;
+                }
                 let page = self.list()?;
                 self.settle()?;
                 return self.outside.ended(now, &[page]);
@@ -137,6 +141,23 @@ impl Course {
                 return Err(format!("liveness: not everything has ended: {}", self.describe()));
             }
         }
+    }
+
+    /// Once in some seeds, when every table is in step: a file rots, its source is touched, and its cut-over is asked for. Under
+    /// faults, few cut-overs of a damaged table get as far as a hand-over. Returns whether it was asked for.
+    fn cut_over_a_damaged_table(&mut self, now: Duration) -> bool {
+        if !std::mem::take(&mut self.plan.ends_with_damage) {
+            return false;
+        }
+        let Some((machine, node)) =
+            self.fleet.machines.iter().enumerate().find_map(|(number, one)| Some((number, one.node()?)))
+        else {
+            return false;
+        };
+        let table = node.read(|state| state.followed().find(|table| state.allows_cutover(table).is_ok()).cloned());
+        let Some(table) = table.filter(|table| self.world.rot(&table.target)) else { return false };
+        self.world.change(&table.dataset, &Change::Touch);
+        self.people.ask(&self.fleet, machine, now, finishing::cut_over(&table), &mut self.outside)
     }
 
     /// One quantum of time, and everybody who acts at its end.
@@ -257,6 +278,7 @@ impl Course {
             let Some(node) = machine.node() else { return false };
             if node.is_changing_voters()
                 || !node.read(|state| open(state).next().is_none() && self.behind(state).is_empty())
+                || !node.read(|state| state.cutovers().values().all(|cutover| cutover.step.is_end()))
             {
                 return false;
             }

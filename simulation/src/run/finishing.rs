@@ -34,6 +34,11 @@ pub(super) fn question(name: &str, table: &Migration, state: &State) -> Option<Q
     }
 }
 
+/// The request for the cut-over of one table.
+pub(super) fn cut_over(table: &Migration) -> Question {
+    Question::Post { path: "/v1/cutovers".to_owned(), body: json!({ "migrations": [table.id] }) }
+}
+
 fn decide(cutover: &Cutover, decision: CutoverDecision) -> Option<Question> {
     post(format!("/v1/cutovers/{}/decision", cutover.number), json!({ "decision": decision }))
 }

@@ -121,7 +121,14 @@ impl People {
         Ok(())
     }
 
-    fn ask(&mut self, fleet: &Fleet, machine: usize, now: Duration, question: Question, outside: &mut Outside) -> bool {
+    pub(super) fn ask(
+        &mut self,
+        fleet: &Fleet,
+        machine: usize,
+        now: Duration,
+        question: Question,
+        outside: &mut Outside,
+    ) -> bool {
         let (path, body) = question.call();
         let Some(underway) = client::call(&fleet.machines[machine], Call::post(path, body)) else { return false };
         let id = outside.asked(now, &question);
