@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    FileGroup, FileShare, Fingerprint, GroupChange, GroupId, GroupSource, Partition, SourceListing, TargetFile, rules,
+    FileGroup, FileShare, Fingerprint, GroupChange, GroupId, GroupSource, HiddenValues, Partition, SourceListing,
+    TargetFile, rules,
 };
 use crate::anomaly::{self, PartitionProfile, history};
 use crate::data_plane::{BatchResult, StagedFile};
@@ -31,6 +32,9 @@ pub struct TableIndex {
     /// Columns whose values a change of the rules has replaced. Earlier snapshots have them as they were.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub replaced_columns: BTreeSet<String>,
+    /// The values that rounds have left in the source. The first copy's are found in its plan and evidence.
+    #[serde(default, skip_serializing_if = "HiddenValues::is_empty")]
+    pub hidden_values: HiddenValues,
 }
 
 /// What the index knows of a source partition.
@@ -53,6 +57,7 @@ impl TableIndex {
             held: BTreeSet::new(),
             profiles,
             replaced_columns: BTreeSet::new(),
+            hidden_values: HiddenValues::default(),
         }
     }
 

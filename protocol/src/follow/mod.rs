@@ -8,6 +8,7 @@ pub(crate) mod coupling;
 pub mod cutover;
 pub mod drift;
 pub mod first;
+mod hidden_values;
 mod index;
 pub mod owners;
 mod poll;
@@ -21,6 +22,7 @@ pub mod staging;
 mod tests;
 pub mod verify;
 
+pub use hidden_values::HiddenValues;
 pub use index::TableIndex;
 pub use poll::{Observation, Settled, TableWatch, next_slot};
 pub use record::{CommitVerdict, RoundOutcome, RoundRecord, commit_verdict};

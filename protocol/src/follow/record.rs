@@ -1,10 +1,11 @@
 //! The end of a round: whether it needs a snapshot, its record, and what the catalog's state says about its commit.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use super::compaction::{FIRST_NUMBER, merged_sources};
+use super::hidden_values::extra_columns;
 use super::index::groups_of;
 use super::{
     FileGroup, GroupChange, Partition, PartitionChanges, PlannedRound, StagedRound, TableIndex, TargetFile, TargetHead,
@@ -64,6 +65,9 @@ pub struct RoundRecord {
     /// The profiles of the partitions that it changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub profiles: Vec<PartitionProfile>,
+    /// The [extra columns](super::HiddenValues::extra_columns) of the files that it read.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub extra_columns: BTreeSet<String>,
 }
 
 impl RoundRecord {
@@ -71,6 +75,7 @@ impl RoundRecord {
     pub fn apply(&self, index: &mut TableIndex) {
         self.changes.iter().for_each(|change| index.change(change));
         index.held = self.held.iter().cloned().collect();
+        index.hidden_values.add(&self.extra_columns, &self.evidence);
         if !self.profiles.is_empty() {
             history::update(&mut index.profiles, &index.rules.source.columns, &self.profiles);
         }
@@ -103,6 +108,7 @@ pub struct RoundOutcome {
     totals: (u64, u64),
     /// The profiles of the partitions that it changes, and those that the table had.
     profiles: (Vec<PartitionProfile>, Vec<PartitionProfile>),
+    extra_columns: BTreeSet<String>,
 }
 
 impl RoundOutcome {
@@ -153,7 +159,17 @@ impl RoundOutcome {
         let change = GroupChange { removed: round.replaced.clone(), added };
         let undo = Some(vec![index.change_undoably(&change), ungrouped]).filter(|_| has_same_rows);
         let totals = index.files().fold((0, 0), |(rows, bytes), file| (rows + file.rows, bytes + file.bytes));
-        Self { removed, restored, properties, change, undo, rules, totals, profiles }
+        Self {
+            removed,
+            restored,
+            properties,
+            change,
+            undo,
+            rules,
+            totals,
+            profiles,
+            extra_columns: extra_columns(plan),
+        }
     }
 
     /// Scores the partitions that the round has read, unless it changes no row.
@@ -201,6 +217,7 @@ impl RoundOutcome {
             held: round.held.clone(),
             is_rollback: round.restored.is_some(),
             profiles: self.profiles.0,
+            extra_columns: self.extra_columns,
         }
     }
 }

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
+use std::iter::successors;
 
 use iceberg::spec::{ManifestContentType, ManifestEntry, PrimitiveType, TableMetadata};
 use skein_model::connection::is_object;
 use skein_model::data_plane::Failure;
-use skein_model::follow::{LiveTable, LocationKey, LocationUse, TargetFile};
+use skein_model::follow::{HANDOVER_TAG, LiveTable, LocationKey, LocationUse, TargetFile};
 use skein_model::ids::{TableName, TableUuid};
 use skein_model::plan::PlanTarget;
 
@@ -46,6 +47,7 @@ fn read_snapshot(files: &Files, location: &str, target: &PlanTarget, table: &mut
     let kinds = TableShape::of(target)?.partition_primitives();
     table.columns = metadata.current_schema().as_struct().fields().iter().map(|field| field.id).collect();
     table.partitions = Some(BTreeMap::new());
+    table.is_rolled_back = is_rolled_back(&metadata);
     let Some(snapshot) = metadata.current_snapshot() else { return Ok(()) };
     let manifests = || manifests_of(files, &metadata, Some(snapshot.snapshot_id()));
     let mut live = Vec::new();
@@ -62,6 +64,15 @@ fn read_snapshot(files: &Files, location: &str, target: &PlanTarget, table: &mut
     let unconfirmed = not_listed(files, &metadata, live)?;
     table.damaged.extend(damaged(files, &unconfirmed)?.into_iter().map(|file| file.why));
     Ok(())
+}
+
+/// Whether the ancestors that have not expired go back past the snapshot that was handed over, without containing it.
+fn is_rolled_back(metadata: &TableMetadata) -> bool {
+    let Some(handed_over) = metadata.snapshot_for_ref(HANDOVER_TAG) else { return false };
+    successors(metadata.current_snapshot(), |snapshot| metadata.snapshot_by_id(snapshot.parent_snapshot_id()?))
+        .take(metadata.snapshots().len())
+        .find(|ancestor| ancestor.sequence_number() <= handed_over.sequence_number())
+        .is_some_and(|ancestor| ancestor.snapshot_id() != handed_over.snapshot_id())
 }
 
 fn count_rows(table: &mut LiveTable, entry: &ManifestEntry, spec: i32, kinds: &[PrimitiveType]) {

@@ -6,10 +6,11 @@ mod surroundings;
 use skein_protocol::access::Rights;
 use skein_protocol::connection::{Connection, HiveMetastore};
 use skein_protocol::data_plane::{Class, Failure};
+use skein_protocol::evidence::TableEvidence;
 use skein_protocol::follow::retire::{self, HandoverFacts, Inventory, RetirementRecord};
 use skein_protocol::follow::{
-    ContentsRequest, EntryChange, EntryRequest, FileReading, FileReadings, ListRequest, PartitionScope, SourceContents,
-    SourceEntry, backup_name,
+    ContentsRequest, EntryChange, EntryRequest, FileReading, FileReadings, HiddenValues, ListRequest, PartitionScope,
+    SourceContents, SourceEntry, backup_name,
 };
 use skein_protocol::ids::TableName;
 use skein_protocol::ledger::Migration;
@@ -153,17 +154,18 @@ pub(crate) async fn change_entry(
 pub(crate) async fn advise(
     core: &Core,
     table: &Migration,
-    facts: HandoverFacts,
+    mut facts: HandoverFacts,
     inventory: &Inventory,
     rights: &Rights,
 ) -> Result<RetirementRecord, FollowError> {
+    if let Some(first) = table.first_publication() {
+        let plan: Plan = core.document("the plan", first.intent.plan).await?;
+        let evidence: TableEvidence = core.document("the table's evidence", first.intent.evidence).await?;
+        facts.index.hidden_values.merge(HiddenValues::of(&plan, &evidence));
+    }
     let surroundings = surroundings::of(core, table, &facts, inventory, rights).await;
     let connection = core.config.connections.get(&facts.index.rules.source.connection);
     let mut record = core.compute(move || retire::advise(&facts, &surroundings)).await?;
-    if let Some(first) = table.first_publication() {
-        let plan: Plan = core.document("the plan", first.intent.plan).await?;
-        record.advice.only_in_source.extend(retire::unmigrated_columns(&plan));
-    }
     if let Some(Connection::HiveMetastore(HiveMetastore { catalog: Some(catalog), .. })) = connection {
         record.advice.notes.push(format!("the source is the table of this name in the metastore's catalog {catalog}"));
     }

@@ -71,5 +71,6 @@ pub(super) fn live_table(inner: &Inner, name: &Name) -> Option<LiveTable> {
         files: table.files.iter().map(|file| LocationKey::of(&file.location)).collect(),
         partitions: Some(partitions),
         damaged: missing.map(|file| format!("{} is missing", file.location)).collect(),
+        is_rolled_back: false,
     })
 }

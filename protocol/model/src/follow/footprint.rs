@@ -186,12 +186,21 @@ pub struct LiveTable {
     pub partitions: Option<BTreeMap<String, u64>>,
     /// Its files that are missing or have another length, and its metadata that cannot be parsed.
     pub damaged: Vec<String>,
+    /// Whether its current snapshot is known not to descend from the one that was handed over.
+    pub is_rolled_back: bool,
 }
 
 impl LiveTable {
     /// A table without columns and files.
     #[must_use]
     pub fn empty(uuid: TableUuid) -> Self {
-        Self { uuid, columns: BTreeSet::new(), files: Vec::new(), partitions: None, damaged: Vec::new() }
+        Self {
+            uuid,
+            columns: BTreeSet::new(),
+            files: Vec::new(),
+            partitions: None,
+            damaged: Vec::new(),
+            is_rolled_back: false,
+        }
     }
 }

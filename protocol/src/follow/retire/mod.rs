@@ -20,7 +20,6 @@ use crate::api::Retirement;
 use crate::shown;
 pub use facts::{HandoverFacts, NOT_INTACT};
 pub use inventory::{Inventory, Overlap};
-pub use only_in_source::unmigrated_columns;
 pub use probation::{alert, new_strays, vanished_partitions};
 
 /// Items that a message names; further ones are counted.

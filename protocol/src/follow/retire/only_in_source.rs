@@ -1,13 +1,15 @@
 //! Names the data that the policy or the new table's owners have left out, and that a removal therefore ends.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{HandoverFacts, listed};
 use crate::follow::verify::target_name;
+use crate::follow::{HiddenValues, TableIndex};
 use crate::plan::{Conversion, Origin, Plan, Rule};
 
 pub(super) fn of(facts: &HandoverFacts) -> Vec<String> {
     let mut lost = by_rules(&facts.index.rules);
+    lost.extend(never_shown(&facts.index));
     if facts.is_iceberg_source() {
         lost.push("its earlier snapshots, tags and branches".to_owned());
     }
@@ -16,6 +18,9 @@ pub(super) fn of(facts: &HandoverFacts) -> Vec<String> {
     let dropped = target.columns.iter().zip(target.field_ids()).filter(|(_, ids)| !table.columns.contains(&ids.id));
     let dropped: Vec<String> = dropped.map(|(column, _)| column.name.clone()).collect();
     lost.extend(named("columns that were dropped since the hand-over", &dropped));
+    if table.is_rolled_back {
+        lost.push("the rows that the new table lost when it was rolled back to before the hand-over".to_owned());
+    }
     lost.extend(gone_partitions(facts));
     let shrunk = partitions_where(facts, |before, now| (1..before).contains(&now));
     lost.extend(named("rows of partitions that have fewer than at the hand-over", &shrunk));
@@ -27,9 +32,16 @@ pub(super) fn of(facts: &HandoverFacts) -> Vec<String> {
     lost
 }
 
-/// The notes of a first plan on columns that files have and their table lacks. The index does not keep notes.
-pub fn unmigrated_columns(first: &Plan) -> impl Iterator<Item = String> {
-    first.notes.iter().filter(|note| note.contains("NOT migrated")).cloned()
+fn never_shown(index: &TableIndex) -> Vec<String> {
+    let HiddenValues { extra_columns, misfit_columns } = &index.hidden_values;
+    // The description may have gained a column since.
+    let described: BTreeSet<String> =
+        index.rules.source.columns.iter().map(|column| format!("{:?}", column.name)).collect();
+    let extra: Vec<String> = extra_columns.difference(&described).cloned().collect();
+    let misfits: Vec<String> = misfit_columns.iter().cloned().collect();
+    let extra = named("columns that its files have and its description lacks", &extra);
+    let misfits = named("the original values that were read as null, shortened or had invalid bytes, in", &misfits);
+    extra.into_iter().chain(misfits).collect()
 }
 
 fn by_rules(plan: &Plan) -> Vec<String> {

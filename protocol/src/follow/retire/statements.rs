@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{HandoverFacts, files};
 use crate::follow::{FileId, SourceEntry, staging};
+use crate::inspection::SourceFormat;
 
 pub(super) fn drop_table(facts: &HandoverFacts) -> Option<String> {
     let name = &facts.source_name;
@@ -46,6 +47,9 @@ pub(super) fn notes(facts: &HandoverFacts) -> Vec<String> {
     if facts.is_iceberg_source() {
         notes.push(format!("the source is the table of this name in the catalog of {}", rules.source.connection));
         return notes;
+    }
+    if !matches!(rules.source.format.base(), SourceFormat::Parquet(_) | SourceFormat::Orc(_) | SourceFormat::Avro(_)) {
+        notes.push("its files have no schema: fields and keys that its description lacks were not read".to_owned());
     }
     let stored: BTreeSet<FileId> = facts.contents.files.iter().map(|file| file.id).collect();
     let linked = facts.listed_files().filter(|file| !stored.contains(&file.id())).count();

@@ -112,6 +112,8 @@ fn a_removal_is_advised_only_with_proof() {
         (Some("_old/a"), |facts, _| store(facts, "_old/a")),
         (None, |facts, _| store(facts, "dt=1/.a.crc")),
         (None, |facts, _| store(facts, "_SUCCESS")),
+        (None, |facts, _| store(facts, "_committed_8811")),
+        (Some("_committed_1.parquet"), |facts, _| store(facts, "_committed_1.parquet")),
         (Some("after the hand-over (dt=1/a)"), |facts, _| listing(facts).files[0].bytes += 1),
         (None, |facts, _| listing(facts).files.clear()),
         (Some("is another table"), |facts, _| facts.is_dropped = true),

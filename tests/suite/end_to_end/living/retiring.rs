@@ -9,9 +9,13 @@ use skein_tests::{Cli, Options, World, policy, until};
 
 use super::{NO_APPROVAL, PLAYS, follow, rows, three_days, write};
 
+fn apply(cli: &Cli, rules: &str) {
+    cli.apply(&policy("music", "music.*", &format!("{NO_APPROVAL}\ncutover: {{ quiet: 1s, probation: 1s }}\n{rules}")));
+}
+
 /// Migrates `music.*`, cuts it over, and waits for the end of the probation.
 fn hand_over(cli: &Cli, rules: &str) {
-    cli.apply(&policy("music", "music.*", &format!("{NO_APPROVAL}\ncutover: {{ quiet: 1s, probation: 1s }}\n{rules}")));
+    apply(cli, rules);
     cli.run(&["cutover", "--policy", "music", "--yes"]).ended_with(3);
     cli.run(&["cutover", "--policy", "music", "--yes", "--confirm"]).ended_with(0);
     let handed_over = std::time::Instant::now();
@@ -188,6 +192,32 @@ fn retire_names_files_that_were_never_migrated_and_all_that_only_the_source_has(
     for part in ["rm -r", "dropped columns: title", "\"total\"", "the filter", "hand-over: dt=2", "titles.sql:1"] {
         assert!(printed.contains(part), "{part}: {printed}{scan:?}");
     }
+}
+
+#[test]
+fn retire_names_values_that_a_round_left_in_the_source_and_a_rollback_by_the_owners() {
+    let world = three_days();
+    let mut table = described("warehouse/music.db/plays");
+    table["columns"]["title"] = "varchar(6)".into();
+    table["partition_columns"] = json!({ "dt": "string" });
+    world.describe(&json!({ "tables": { PLAYS: table } }));
+    let node = world.start();
+    let rules = "follow: { every: 7d, settle: 1s }";
+    apply(&node.cli, rules);
+    node.cli.expect(PLAYS, "committed", "");
+    world.write(&[(
+        "music.db/plays/dt=1/a",
+        "SELECT i AS id, 'a long title' AS title, 1 AS genre FROM range(100) t(i)",
+    )]);
+    super::sync(&node.cli);
+    hand_over(&node.cli, rules);
+    let named = advice(&node.cli, PLAYS)["onlyInSource"].to_string();
+    assert!(named.contains("genre") && named.contains("in: title") && !named.contains("rolled back"), "{named}");
+
+    let rollback =
+        "table.manage_snapshots().rollback_to_snapshot(table.current_snapshot().parent_snapshot_id).commit()";
+    world.outside(&["eval", PLAYS, rollback]);
+    assert!(advice(&node.cli, PLAYS)["onlyInSource"].to_string().contains("rolled back"));
 }
 
 #[test]
