@@ -116,8 +116,7 @@ pub fn whole(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
             return Some(count("rows by the source's footers, against rows read", promised, evidence.source.rows));
         }
     }
-    let summed = checks.final_checksum && checks.batch_checksum;
-    sums(checks.final_count, summed, &Sums::of_table(evidence))
+    sums(checks.final_count, checks.final_checksum, &Sums::of_table(evidence))
         .or_else(|| columns(checks, &evidence.columns))
         .or_else(|| shares(plan, evidence))
         .or_else(|| rejects(plan, evidence))
