@@ -14,6 +14,7 @@ pub mod course;
 pub mod events;
 pub mod fleet;
 pub mod follow;
+#[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
 pub mod invariant;
 pub mod judge;
@@ -30,6 +31,6 @@ pub mod schedule;
 pub mod wire;
 
 pub use skein_model::{
-    connection, data_plane, defects, error_pages, evidence, expr, hash, ids, inspection, outgoing, partitioning, plan,
-    problem, random, secret, shown, text, time, transactional, types, witness,
+    connection, data_plane, defects, diff, error_pages, evidence, expr, hash, ids, inspection, outgoing, partitioning,
+    plan, problem, random, secret, shown, text, time, transactional, types, witness,
 };

@@ -1,8 +1,6 @@
-//! The numbered formats of what nodes store and send, and their frames.
-//!
-//! In: values of today's types. Out: frames that every build reads which knows the format. Holds: which formats this build
-//! knows. Not here: which one a fleet uses (the ledger's state says it), how older ones are laid out (`older`).
+//! The numbered formats of stored and sent frames. The ledger's state says which one a fleet uses.
 
+use std::borrow::Cow;
 use std::sync::LazyLock;
 
 use serde::de::DeserializeOwned;
@@ -16,14 +14,15 @@ use crate::hash::Hash256;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Format(pub u8);
 
-/// The formats from the oldest on, without the newest.
-static EARLIER: [LazyLock<Layout>; (Format::NEWEST.0 - Format::OLDEST.0) as usize] = [
+/// From the oldest format to the newest, whose file a test compares with today's types.
+static LAYOUTS: [LazyLock<Layout>; (Format::NEWEST.0 - Format::OLDEST.0 + 1) as usize] = [
     LazyLock::new(|| parse(include_str!("../../formats/2.json"))),
     LazyLock::new(|| parse(include_str!("../../formats/3.json"))),
     LazyLock::new(|| parse(include_str!("../../formats/4.json"))),
     LazyLock::new(|| parse(include_str!("../../formats/5.json"))),
     LazyLock::new(|| parse(include_str!("../../formats/6.json"))),
     LazyLock::new(|| parse(include_str!("../../formats/7.json"))),
+    LazyLock::new(|| parse(include_str!("../../formats/8.json"))),
 ];
 
 fn parse(file: &str) -> Layout {
@@ -91,6 +90,8 @@ impl Format {
     pub const DROPPED_MESSAGES: Self = Self(7);
     /// Nodes read a plan's format, and refuse fields that they do not know.
     pub const CHECKED_PLANS: Self = Self(8);
+    /// A node that stops asks the others which of its documents they lack.
+    pub const DOCUMENT_HAND_OVER: Self = Self(8);
 }
 
 impl Format {
@@ -118,9 +119,8 @@ impl Format {
         frame.first().and_then(|version| Self::known(*version).ok()).unwrap_or(Self::OLDEST)
     }
 
-    /// How the format is laid out; None: as today's types are.
-    fn layout(self) -> Option<&'static Layout> {
-        (self < Self::NEWEST).then(|| &*EARLIER[usize::from(self.0.saturating_sub(Self::OLDEST.0))])
+    pub(super) fn layout(self) -> &'static Layout {
+        &LAYOUTS[usize::from(self.0.saturating_sub(Self::OLDEST.0))]
     }
 
     /// Makes a frame.
@@ -142,28 +142,42 @@ impl Format {
     }
 
     fn write<T: Serialize + ?Sized>(self, payload: Payload, value: &T, out: &mut Vec<u8>) -> Result<(), WireError> {
+        let start = out.len();
+        plain::write(value, out).map_err(|why| WireError::NotStorable { kind: payload.kind(), why })?;
+        if self >= Self::NEWEST {
+            return Ok(());
+        }
+        let newest = out.split_off(start);
+        self.downgrade(payload, &newest, out)
+    }
+
+    fn downgrade(self, payload: Payload, newest: &[u8], out: &mut Vec<u8>) -> Result<(), WireError> {
         let kind = payload.kind();
-        let Some(layout) = self.layout() else {
-            return plain::write(value, out).map_err(|why| WireError::NotStorable { kind, why });
-        };
-        older::write(layout, &payload.name(), value, out).map_err(|mismatch| match mismatch {
-            Mismatch::Unknown(what) => WireError::NotInFormat { format: self.0, what },
-            Mismatch::Wrong(why) => WireError::NotStorable { kind, why },
-        })
+        match older::convert(&payload.name(), newest, Self::NEWEST.layout(), self.layout(), out) {
+            Ok(read) if read == newest.len() => Ok(()),
+            Ok(_) => Err(WireError::NotStorable { kind, why: "it is not the type of this kind of frame".to_owned() }),
+            Err(Mismatch::Unknown(what)) => Err(WireError::NotInFormat { format: self.0, what }),
+            Err(Mismatch::Wrong(why)) => Err(WireError::NotStorable { kind, why }),
+        }
     }
 
     /// Reads a payload that was written in this format, whole.
     pub(super) fn read<T: DeserializeOwned>(self, payload: Payload, bytes: &[u8]) -> Result<T, WireError> {
         let kind = payload.kind();
-        let read = match self.layout() {
-            None => plain::read(bytes),
-            Some(layout) => older::read(layout, &payload.name(), bytes).map_err(|error| error.to_string()),
-        };
-        let (value, read) = read.map_err(|why| WireError::Damaged { kind, why })?;
-        match bytes.len() - read {
-            0 => Ok(value),
-            bytes => Err(WireError::Trailing { kind, bytes }),
+        let newest = self.upgrade(payload, bytes)?;
+        let (value, read) = plain::read(&newest).map_err(|why| WireError::Damaged { kind, why })?;
+        check_end(kind, &newest, read).map(|()| value)
+    }
+
+    fn upgrade(self, payload: Payload, bytes: &[u8]) -> Result<Cow<'_, [u8]>, WireError> {
+        if self >= Self::NEWEST {
+            return Ok(Cow::Borrowed(bytes));
         }
+        let kind = payload.kind();
+        let mut newest = Vec::with_capacity(bytes.len());
+        let read = older::convert(&payload.name(), bytes, self.layout(), Self::NEWEST.layout(), &mut newest)
+            .map_err(|mismatch| WireError::Damaged { kind, why: mismatch.to_string() })?;
+        check_end(kind, bytes, read).map(|()| Cow::Owned(newest))
     }
 
     /// Makes a frame, and gives back the value as its readers will have it: its frame is the same again.
@@ -203,6 +217,13 @@ impl Format {
         let mut payload = Vec::new();
         self.write(Payload::Of(Kind::Proposal), proposal, &mut payload)?;
         Ok(Hash256::of(&payload))
+    }
+}
+
+fn check_end(kind: Kind, payload: &[u8], read: usize) -> Result<(), WireError> {
+    match payload.len() - read {
+        0 => Ok(()),
+        bytes => Err(WireError::Trailing { kind, bytes }),
     }
 }
 

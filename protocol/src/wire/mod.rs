@@ -5,7 +5,7 @@
 //! Not here: JSON documents (the API's types, blobs), files, sockets.
 //!
 //! A frame is `format, kind, flags, payload`, and every kind has one type for ever. The newest format is today's types as
-//! bincode lays them out, without names. How older formats are laid out stands in `formats/`, so their frames are read by the
+//! bincode lays them out, without names. How older formats are laid out stands in `formats/`, so their frames are converted by the
 //! names of fields and variants: a type may gain some of them in a new format (`docs/adr/0031-formats-that-grow.md`). Types
 //! whose serde form depends on being asked what they are (`serde_json::Value`, untagged or flattened fields, skipped fields)
 //! cannot be stored; [`check_storable`] finds them before they are.
@@ -24,7 +24,6 @@ use serde::de::DeserializeOwned;
 use format::Payload;
 pub use format::{Format, answer, decode_answer};
 pub use kind::Kind;
-use plain::{empty, is_empty};
 pub use seal::{COMPRESS_FROM_BYTES, HEAD_BYTES, Head, head, open, seal};
 
 /// The newest format, as the first byte of its frames.

@@ -1,73 +1,64 @@
 //! Payloads of the newest format: today's types as bincode lays them out. The only mention of bincode.
 
-use std::io;
-
+use bincode::BorrowDecode;
+use bincode::de::read::{BorrowReader, Reader};
+use bincode::de::{Decoder, DecoderImpl};
+use bincode::error::DecodeError;
+use bincode::serde::BorrowCompat;
 use serde::Serialize;
-use serde::de::{DeserializeOwned, DeserializeSeed};
+use serde::de::DeserializeOwned;
 
 use super::MAX_FRAME_BYTES;
 
 /// bincode counts an integer at its size in memory, which is at most 16 times its encoded size.
 const MEMORY_PER_BYTE: usize = 16;
-/// Frames up to this length may claim memory for [`MEMORY_PER_BYTE`] times as much, and so on upwards: a
-/// wrong length inside of a frame is refused before anything of that length is allocated.
-const SMALL: usize = 64 << 10;
-const MEDIUM: usize = 1 << 20;
-const LARGE: usize = 16 << 20;
-const HUGE: usize = 72 << 20;
+const MAX_MEMORY: usize = MAX_FRAME_BYTES * MEMORY_PER_BYTE;
 
-pub(super) fn write<T: Serialize + ?Sized>(value: &T, out: &mut impl io::Write) -> Result<(), String> {
+pub(super) fn write<T: Serialize + ?Sized>(value: &T, out: &mut Vec<u8>) -> Result<(), String> {
     let written = bincode::serde::encode_into_std_write(value, out, bincode::config::standard());
     written.map(|_| ()).map_err(|error| error.to_string())
 }
 
-/// The value, and how many bytes it had.
+/// Returns the value and its length. A wrong length inside of the payload is refused before it is allocated.
 pub(super) fn read<T: DeserializeOwned>(payload: &[u8]) -> Result<(T, usize), String> {
-    use bincode::config::standard;
-    use bincode::serde::decode_from_slice;
-    let bytes = payload.len();
-    let read = if bytes <= SMALL {
-        decode_from_slice(payload, standard().with_limit::<{ SMALL * MEMORY_PER_BYTE }>())
-    } else if bytes <= MEDIUM {
-        decode_from_slice(payload, standard().with_limit::<{ MEDIUM * MEMORY_PER_BYTE }>())
-    } else if bytes <= LARGE {
-        decode_from_slice(payload, standard().with_limit::<{ LARGE * MEMORY_PER_BYTE }>())
-    } else if bytes <= HUGE {
-        decode_from_slice(payload, standard().with_limit::<{ HUGE * MEMORY_PER_BYTE }>())
-    } else {
-        decode_from_slice(payload, standard().with_limit::<{ MAX_FRAME_BYTES * MEMORY_PER_BYTE }>())
-    };
-    read.map_err(|error| error.to_string())
+    let config = bincode::config::standard().with_limit::<MAX_MEMORY>();
+    let mut decoder = DecoderImpl::new(Unread(payload), config, ());
+    // The limit is a type parameter, and each value of it compiles every decoder again. So there is one, and the part that this
+    // payload may not use is claimed first.
+    let unused = MAX_MEMORY.saturating_sub(payload.len().saturating_add(1).saturating_mul(MEMORY_PER_BYTE));
+    decoder.claim_bytes_read(unused).map_err(|error| error.to_string())?;
+    let BorrowCompat(value) = BorrowCompat::borrow_decode(&mut decoder).map_err(|error| error.to_string())?;
+    Ok((value, payload.len() - decoder.reader().0.len()))
 }
 
-/// Whether a value is empty: none, zero, false, no text, no elements, the first variant, or made of such values alone.
-pub(super) fn is_empty<T: Serialize + ?Sized>(value: &T) -> bool {
-    /// All of these, and nothing else, are written as zeros.
-    struct Zeros;
+/// bincode's own reader of slices does not tell how much is left.
+struct Unread<'a>(&'a [u8]);
 
-    impl io::Write for Zeros {
-        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            if bytes.iter().all(|byte| *byte == 0) { Ok(bytes.len()) } else { Err(io::ErrorKind::InvalidData.into()) }
-        }
-
-        fn flush(&mut self) -> io::Result<()> {
-            Ok(())
-        }
+impl Reader for Unread<'_> {
+    #[inline]
+    fn read(&mut self, bytes: &mut [u8]) -> Result<(), DecodeError> {
+        bytes.copy_from_slice(self.take_bytes(bytes.len())?);
+        Ok(())
     }
-    write(value, &mut Zeros).is_ok()
+
+    #[inline]
+    fn peek_read(&mut self, length: usize) -> Option<&[u8]> {
+        self.0.get(..length)
+    }
+
+    #[inline]
+    fn consume(&mut self, length: usize) {
+        self.0 = self.0.get(length..).unwrap_or_default();
+    }
 }
 
-/// The empty value of a type.
-pub(super) fn empty<'de, S: DeserializeSeed<'de>>(seed: S) -> Result<S::Value, String> {
-    /// See [`is_empty`].
-    struct Zeros;
-
-    impl bincode::de::read::Reader for Zeros {
-        fn read(&mut self, bytes: &mut [u8]) -> Result<(), bincode::error::DecodeError> {
-            bytes.fill(0);
-            Ok(())
-        }
+impl<'a> BorrowReader<'a> for Unread<'a> {
+    #[inline]
+    fn take_bytes(&mut self, length: usize) -> Result<&'a [u8], DecodeError> {
+        let Some((taken, rest)) = self.0.split_at_checked(length) else {
+            return Err(DecodeError::UnexpectedEnd { additional: length - self.0.len() });
+        };
+        self.0 = rest;
+        Ok(taken)
     }
-    let mut decoder = bincode::serde::OwnedSerdeDecoder::from_reader(Zeros, bincode::config::standard());
-    seed.deserialize(decoder.as_deserializer()).map_err(|error| error.to_string())
 }

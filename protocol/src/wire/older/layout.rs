@@ -12,13 +12,13 @@ use super::Mismatch;
 #[derive(Debug, Deserialize)]
 pub(in crate::wire) struct Layout {
     /// What the frames hold, by the names of their kinds.
-    frames: BTreeMap<String, Shape>,
+    pub(super) frames: BTreeMap<String, Shape>,
     /// Structs and enums by their names.
-    types: BTreeMap<String, Container>,
+    pub(super) types: BTreeMap<String, Container>,
 }
 
 /// How a value is laid out.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub(super) enum Shape {
     /// As a struct or enum.
@@ -54,7 +54,7 @@ pub(super) enum Shape {
 }
 
 /// How a struct or enum is laid out.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub(super) enum Container {
     UnitStruct,
@@ -65,7 +65,7 @@ pub(super) enum Container {
 }
 
 /// How the content of a variant is laid out.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub(super) enum Content {
     Unit,
@@ -75,7 +75,7 @@ pub(super) enum Content {
 }
 
 /// A field or a variant; in the file an object with one key.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "BTreeMap<String, T>", bound = "T: Deserialize<'de>")]
 pub(super) struct Named<T> {
     pub(super) name: String,
@@ -105,5 +105,34 @@ impl Layout {
         self.types
             .get(name)
             .ok_or_else(|| Mismatch::Wrong(format!("the layout names {name} and does not say what it is")))
+    }
+
+    /// The length of the empty value: none, zero, false, no elements, the first variant, or made of such values. It is the only
+    /// value that is written as zeros.
+    pub(super) fn empty_length(&self, shape: &Shape) -> Result<usize, Mismatch> {
+        let of_all = |shapes: &[Shape]| shapes.iter().map(|shape| self.empty_length(shape)).sum::<Result<usize, _>>();
+        let of_fields = |fields: &[Named<Shape>]| {
+            fields.iter().map(|field| self.empty_length(&field.value)).sum::<Result<usize, _>>()
+        };
+        Ok(match shape {
+            Shape::Unit => 0,
+            Shape::F32 => 4,
+            Shape::F64 => 8,
+            Shape::Tuple(shapes) => of_all(shapes)?,
+            Shape::TupleArray { content, size } => size * self.empty_length(content)?,
+            Shape::TypeName(name) => match self.container(name)? {
+                Container::UnitStruct => 0,
+                Container::NewTypeStruct(shape) => self.empty_length(shape)?,
+                Container::TupleStruct(shapes) => of_all(shapes)?,
+                Container::Struct(fields) => of_fields(fields)?,
+                Container::Enum(variants) => match variants.get(&0).map(|first| &first.value) {
+                    None | Some(Content::Unit) => 1,
+                    Some(Content::NewType(shape)) => 1 + self.empty_length(shape)?,
+                    Some(Content::Tuple(shapes)) => 1 + of_all(shapes)?,
+                    Some(Content::Struct(fields)) => 1 + of_fields(fields)?,
+                },
+            },
+            _ => 1,
+        })
     }
 }

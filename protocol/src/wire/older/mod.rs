@@ -1,27 +1,23 @@
-//! Values in the forms of older formats.
+//! Converts payloads between an older format and the newest one, by their layouts in `formats/`.
 //!
-//! In: values of today's types, or the payload of an older frame. Out: such a payload, or a value. Holds: the [`Layout`] of a
-//! format, as its file in `formats/` says it, and the two ways through it. Fields and variants are found by their names, so
-//! today's types may have more of them. Not here: frames and their limits, the newest format.
+//! No Rust type takes part, so today's types are compiled with one encoder and one decoder, however many formats there are.
 
+mod convert;
 mod layout;
-mod read;
 #[cfg(test)]
 mod tests;
-mod write;
 
 use std::fmt;
 
+pub(super) use convert::convert;
 pub(super) use layout::Layout;
-pub(super) use read::read;
-pub(super) use write::write;
 
-/// Why a value does not go through a layout.
+/// The reason why a payload cannot be converted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Mismatch {
-    /// The value says something that the format has no place for.
+    /// The value has a field or variant that the target format lacks.
     Unknown(String),
-    /// The bytes, or today's type, are not what the layout says.
+    /// The bytes do not fit their layout, or the layouts do not fit each other.
     Wrong(String),
 }
 
@@ -31,20 +27,6 @@ impl fmt::Display for Mismatch {
             Self::Unknown(what) => write!(f, "it has no {what}"),
             Self::Wrong(why) => f.write_str(why),
         }
-    }
-}
-
-impl std::error::Error for Mismatch {}
-
-impl serde::de::Error for Mismatch {
-    fn custom<T: fmt::Display>(why: T) -> Self {
-        Self::Wrong(why.to_string())
-    }
-}
-
-impl serde::ser::Error for Mismatch {
-    fn custom<T: fmt::Display>(why: T) -> Self {
-        Self::Wrong(why.to_string())
     }
 }
 

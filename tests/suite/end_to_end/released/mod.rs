@@ -2,8 +2,8 @@
 //!
 //! `data/released/` has a folder for each release.
 
-mod grown;
 mod schema;
+mod stored;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -11,6 +11,7 @@ use std::process::Command;
 
 use schema::{Comparison, Written};
 use serde_json::{Value, json};
+use skein_protocol::ledger::{Entry, Standing};
 use skein_tests::{Node, Options, Program, World, free_address, until};
 use tempfile::TempDir;
 
@@ -114,7 +115,7 @@ fn every_plan_that_a_release_stored_is_understood() {
     for (release, ..) in RELEASES {
         let folders = Folders::unpacked(release, "one-node.tar.zst");
         let mut plans = 0;
-        for blob in grown::blobs(&folders.path("node")) {
+        for blob in stored::blobs(&folders.path("node")) {
             let document: Value = serde_json::from_slice(&blob).unwrap_or_default();
             // An index and a round's record hold a plan too.
             let places = [&document, &document["follow"], &document["rules"]];
@@ -209,23 +210,24 @@ fn a_released_ledger_with_a_snapshot_opens_after_a_kill() {
 #[test]
 fn what_a_released_node_stored_reads_into_types_that_have_grown() {
     let folders = Folders::unpacked(FIRST, "with-snapshot.tar.zst");
-    let (folded, proposals) = grown::read(&folders.path("node-many"));
-    assert!(folded.index > 0 && folded.state.regions.is_empty());
+    let (folded, proposals) = stored::read(&folders.path("node-many"));
+    let state = folded.state();
+    assert!(folded.index() > 0 && state.cutovers().is_empty() && state.proposals().is_empty());
     let expected = document(&folders.path("expected-many.json"));
     let rows = expected["items"].as_array().expect("it is a list").len();
-    assert_eq!(folded.state.migrations.len(), rows);
-    let lines = folded.state.migrations.values().flat_map(|migration| &migration.history);
-    assert!(lines.clone().count() > rows && lines.clone().all(|line| line.told_to.is_none() && !line.what.is_empty()));
-    let members: Vec<_> = folded.state.members.values().map(|member| (&member.standing, member.weight)).collect();
-    assert_eq!(members, [(&grown::Standing::Active, 0)]);
-    assert!(proposals.iter().all(|proposal| !proposal.actor.is_empty() && proposal.on_behalf_of.is_none()));
+    assert_eq!(state.migrations().len(), rows);
+    assert!(state.migrations().values().all(|migration| migration.following.is_none()));
+    let lines = state.migrations().values().flat_map(|migration| &migration.history);
+    assert!(lines.clone().count() > rows && lines.clone().all(|line| !line.what.is_empty()));
+    let members: Vec<_> = state.members().values().map(|member| (member.standing, member.pooled)).collect();
+    assert_eq!(members, [(Standing::Active, false)]);
+    assert!(proposals.iter().all(|proposal| !proposal.actor.is_empty()));
     let views = proposals.iter().filter_map(|proposal| match &proposal.entry {
-        grown::Entry::ViewSaved { region, query } => Some((region.as_str(), query.as_str())),
-        grown::Entry::Suspended { node } => panic!("no release suspended node {node}"),
-        grown::Entry::Another => None,
+        Entry::ViewSaved { query, .. } => Some(query),
+        _ => None,
     });
     assert!(views.clone().count() > 0);
-    assert!(views.clone().all(|(region, query)| region.is_empty() && query.starts_with("phase=committed")));
+    assert!(views.clone().all(|query| query.starts_with("phase=committed")));
 }
 
 #[test]

@@ -1,23 +1,20 @@
 //! Every type that travels survives its frame, sealed and opened, whatever its values are; and no bytes do harm.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
+use crate::fleet::load::PeerLoad;
+use crate::fuzzing::TARGETS;
+use crate::hash::Hash256;
+use crate::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, NodeId, Run, SessionNo, StageNo};
+use crate::problem::{Code, Problem};
+use crate::rpc::calls::{
+    BatchAnswer, BatchCall, Heartbeat, LogCall, LogLevel, LogLine, Pulse, StealAnswer, StealRequest,
+};
+use crate::rpc::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, Secret, SignRequest, Signed};
+use crate::wire::{self, Kind};
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use skein_protocol::fleet::load::PeerLoad;
-use skein_protocol::fuzzing::TARGETS;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, NodeId, Run, SessionNo, StageNo};
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::rpc::calls::{
-    BatchAnswer, BatchCall, Heartbeat, LogCall, LogLevel, LogLine, Pulse, StealAnswer, StealRequest,
-};
-use skein_protocol::rpc::peer::{
-    ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, Secret, SignRequest, Signed,
-};
-use skein_protocol::wire::{self, Kind};
 
 fn survives<T: Serialize + DeserializeOwned + PartialEq + std::fmt::Debug>(kind: Kind, value: &T) {
     let plain = wire::check_storable(kind, value).unwrap();

@@ -4,6 +4,11 @@
 //! In: any bytes. Out: nothing; a function panics when a decoder is wrong, that is when what it read does not survive
 //! its own frame. Holds: one function a target of `fuzz/`. Not here: decoders (`wire`), the bytes (`fuzz/corpus`).
 
+#[cfg(test)]
+mod corpus;
+#[cfg(test)]
+mod network_types;
+
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

@@ -1,102 +1,41 @@
-//! What a released node stored, read into types as a later release might have them: with fields and variants more.
+//! Reads the ledger of a released node into today's types, without starting a node.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition};
 use serde::Deserialize;
+use skein_protocol::ledger::fold::{Folded, Proposal};
+use skein_protocol::ledger::{Entry, State};
 use skein_protocol::wire::{self, Kind};
 
 const LOG: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("log");
 const BLOBS: TableDefinition<'_, [u8; 32], &[u8]> = TableDefinition::new("blobs");
 const SNAPSHOT: TableDefinition<'_, u32, &[u8]> = TableDefinition::new("snapshot");
 
-/// What a snapshot holds, but for what no later release has changed here.
-#[derive(Debug, Deserialize)]
-pub(super) struct Folded {
-    pub(super) index: u64,
-    pub(super) state: State,
-}
-
-#[derive(Debug, Deserialize)]
-pub(super) struct State {
-    pub(super) regions: Vec<String>,
-    pub(super) migrations: BTreeMap<uuid::Uuid, Migration>,
-    pub(super) members: BTreeMap<u64, Member>,
-}
-
-#[derive(Debug, Deserialize)]
-pub(super) struct Migration {
-    pub(super) history: Vec<Line>,
-}
-
-#[derive(Debug, Deserialize)]
-pub(super) struct Line {
-    pub(super) told_to: Option<String>,
-    pub(super) what: String,
-}
-
-#[derive(Debug, Deserialize)]
-pub(super) struct Member {
-    pub(super) standing: Standing,
-    pub(super) weight: u32,
-}
-
-#[derive(Debug, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Standing {
-    Suspended {
-        since: u64,
-    },
-    Active,
-    #[serde(other)]
-    Another,
-}
-
-#[derive(Debug, Deserialize)]
+/// Openraft's entry. Frames hold no names, so only the order of fields counts.
+#[derive(Deserialize)]
 struct LogEntry {
+    _term_leader_and_index: (u64, u64, u64),
     payload: Payload,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Deserialize)]
 enum Payload {
-    Normal(Group),
-    #[serde(other)]
-    Another,
+    Blank,
+    Normal(Vec<Batch>),
+    Membership { _voters: Vec<Vec<u64>>, _addresses: BTreeMap<u64, String> },
 }
 
-#[derive(Debug, Deserialize)]
-struct Group {
-    batches: Vec<Batch>,
-}
-
-#[derive(Debug, Deserialize)]
+#[derive(Deserialize)]
 struct Batch {
-    proposals: Vec<Proposal>,
-}
-
-#[derive(Debug, Deserialize)]
-pub(super) struct Proposal {
-    pub(super) actor: String,
-    pub(super) on_behalf_of: Option<String>,
-    pub(super) entry: Entry,
-}
-
-#[derive(Debug, Deserialize)]
-pub(super) enum Entry {
-    Suspended {
-        node: u64,
-    },
-    ViewSaved {
-        region: String,
-        query: String,
-    },
-    #[serde(other)]
-    Another,
+    _session: u64,
+    _settled_below: u64,
+    proposals: Vec<Proposal<Entry>>,
 }
 
 /// The snapshot and the log behind it, from the folder of a node that does not run.
-pub(super) fn read(data: &Path) -> (Folded, Vec<Proposal>) {
+pub(super) fn read(data: &Path) -> (Folded<State>, Vec<Proposal<Entry>>) {
     let database = Database::open(data.join("ledger/ledger.redb")).expect("it is a ledger");
     let transaction = database.begin_read().expect("it can be read");
     let (log, snapshot) = (transaction.open_table(LOG), transaction.open_table(SNAPSHOT));
@@ -111,8 +50,8 @@ pub(super) fn read(data: &Path) -> (Folded, Vec<Proposal>) {
         let frame = entry.expect("it can be read").1.value().to_vec();
         let entry: LogEntry =
             wire::decode(Kind::LogEntry, &frame).expect("the entry is of a format that this build reads");
-        if let Payload::Normal(group) = entry.payload {
-            proposals.extend(group.batches.into_iter().flat_map(|batch| batch.proposals));
+        if let Payload::Normal(batches) = entry.payload {
+            proposals.extend(batches.into_iter().flat_map(|batch| batch.proposals));
         }
     }
     (folded, proposals)

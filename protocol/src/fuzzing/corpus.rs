@@ -1,24 +1,21 @@
 //! The kept corpus of the fuzzers, run on stable: every file through its target, and what is derived from it.
-#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 #![expect(clippy::disallowed_methods, reason = "the corpus lies in files")]
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use skein_protocol::fleet::load::PeerLoad;
-use skein_protocol::fuzzing::TARGETS;
-use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, NodeId, Run, SessionNo, StageNo};
-use skein_protocol::ledger::fold::{Folded, Proposal};
-use skein_protocol::ledger::{Entry, State};
-use skein_protocol::problem::{Code, Problem};
-use skein_protocol::rpc::calls::{
+use crate::fleet::load::PeerLoad;
+use crate::fuzzing::TARGETS;
+use crate::hash::Hash256;
+use crate::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, NodeId, Run, SessionNo, StageNo};
+use crate::ledger::fold::{Folded, Proposal};
+use crate::ledger::{Entry, State};
+use crate::problem::{Code, Problem};
+use crate::rpc::calls::{
     BatchAnswer, BatchCall, Heartbeat, LogCall, LogLevel, LogLine, Pulse, StealAnswer, StealRequest,
 };
-use skein_protocol::rpc::peer::{
-    ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, Secret, SignRequest, Signed,
-};
-use skein_protocol::wire::{self, HEADER_BYTES, Kind};
+use crate::rpc::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, Secret, SignRequest, Signed};
+use crate::wire::{self, HEADER_BYTES, Kind};
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("fuzz")
