@@ -13,6 +13,14 @@ pub(crate) async fn blocking<T: Send + 'static>(
     what: &'static str,
     work: impl FnOnce(&Cancel) -> Result<T, Failure> + Send + 'static,
 ) -> Result<T, Failure> {
+    let result = erased(what, Box::new(move |cancel| Ok(Box::new(work(cancel)?)))).await?;
+    Ok(*result.downcast().expect("the work's result has its type"))
+}
+
+type Erased = Result<Box<dyn Any + Send>, Failure>;
+
+/// Tokio compiles a whole task harness for each type of closure.
+async fn erased(what: &'static str, work: Box<dyn FnOnce(&Cancel) -> Erased + Send>) -> Erased {
     let cancel = Cancel::default();
     let _stops = cancel.on_drop();
     let task = tokio::task::spawn_blocking(move || work(&cancel));

@@ -1,5 +1,6 @@
 //! A tokio task that ends with its owner.
 
+use futures::future::BoxFuture;
 use tokio::task::JoinHandle;
 
 /// A task that is aborted when this is dropped.
@@ -9,6 +10,11 @@ pub(crate) struct Task(JoinHandle<()>);
 impl Task {
     /// Starts it on the current runtime.
     pub(crate) fn start(work: impl Future<Output = ()> + Send + 'static) -> Self {
+        Self::start_boxed(Box::pin(work))
+    }
+
+    /// Tokio compiles a whole task harness for each type of future.
+    fn start_boxed(work: BoxFuture<'static, ()>) -> Self {
         Self(tokio::spawn(work))
     }
 

@@ -144,7 +144,7 @@ pub fn changed<'a>(old: &'a Files, new: &'a Files) -> impl Iterator<Item = (&'a 
 pub fn diff(old: &Files, new: &Files) -> String {
     let one = |(old, new): (&File, &File)| {
         let (before, after) = (String::from_utf8_lossy(&old.bytes), String::from_utf8_lossy(&new.bytes));
-        let diff = similar::TextDiff::from_lines(&*before, &*after);
+        let diff = skein_protocol::diff::lines(&before, &after);
         diff.unified_diff().header(&format!("a/{}", old.name), &format!("b/{}", new.name)).to_string()
     };
     changed(old, new).map(one).collect()

@@ -34,6 +34,12 @@ impl dyn Blocking {
     /// # Errors
     /// When the work panicked, or was never run. In the first case its effects may have happened.
     pub async fn call<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, BlockingError> {
+        let result = self.call_erased(Box::new(move || Box::new(work()))).await?;
+        Ok(*result.downcast().expect("the work's result has its type"))
+    }
+
+    /// The channel and the unwinding are compiled once, and not for each caller.
+    async fn call_erased(&self, work: Box<dyn FnOnce() -> Erased + Send>) -> Result<Erased, BlockingError> {
         let (answer, answered) = oneshot::channel();
         let work = move || {
             let result = catch_unwind(AssertUnwindSafe(work)).map_err(|panic| panic_text(panic.as_ref()));
@@ -47,6 +53,8 @@ impl dyn Blocking {
         }
     }
 }
+
+type Erased = Box<dyn Any + Send>;
 
 fn panic_text(panic: &(dyn Any + Send)) -> String {
     if let Some(text) = panic.downcast_ref::<&str>() {

@@ -6,6 +6,7 @@ pub mod anomaly;
 pub mod connection;
 pub mod data_plane;
 pub mod defects;
+pub mod diff;
 pub mod evidence;
 pub mod expr;
 pub mod follow;

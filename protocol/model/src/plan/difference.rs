@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use similar::{ChangeTag, TextDiff};
 
 use super::{Conversion, OrderBy, Origin, Plan, Rule, TargetColumn};
+use crate::diff::{self, ChangeTag};
 use crate::follow::{PartitionChanges, partition_name};
 use crate::hash::Hash256;
 use crate::partitioning::PartitionField;
@@ -337,9 +337,9 @@ fn script(before: &Plan, after: &Plan) -> Vec<Vec<ScriptLine>> {
     // The header names the generation, which is another one each time.
     let generation = |plan: &Plan| format!(", generation {}\n", plan.generation);
     let earlier = before.script.replacen(&generation(before), &generation(after), 1);
-    let diff = TextDiff::from_lines(earlier.as_str(), after.script.as_str());
+    let diff = diff::lines(&earlier, &after.script);
     let number = |index: Option<usize>| index.and_then(|index| u32::try_from(index + 1).ok());
-    let line = |change: similar::Change<&str>| ScriptLine {
+    let line = |change: diff::Change<&str>| ScriptLine {
         fate: match change.tag() {
             ChangeTag::Equal => Fate::Kept,
             ChangeTag::Delete => Fate::Removed,

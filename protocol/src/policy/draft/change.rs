@@ -81,10 +81,7 @@ impl PolicyChange {
         }
         let patched = patch::patch(text, &before, &after);
         let (keeps_layout, changed) = (patched.is_some(), patched.unwrap_or_else(|| after.write()));
-        let diff = similar::TextDiff::from_lines(text, changed.as_str())
-            .unified_diff()
-            .missing_newline_hint(false)
-            .to_string();
+        let diff = crate::diff::lines(text, &changed).unified_diff().missing_newline_hint(false).to_string();
         Ok(ChangedPolicy { policy: crate::policy::parse(&changed)?, text: changed, diff, keeps_layout })
     }
 }

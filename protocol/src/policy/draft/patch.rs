@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use saphyr_parser::{Event, Marker, Parser, ScalarStyle, Span};
-use similar::{Algorithm, DiffTag};
 
 use super::write::{in_quotes, is_plain};
 use super::{Draft, Part};
+use crate::diff::{self, DiffTag};
 
 /// The text of `after`, as close to `text` as it can be. None if that would mean something else, as when an anchor is edited.
 pub(super) fn patch(text: &str, before: &Draft, after: &Draft) -> Option<String> {
@@ -148,10 +148,13 @@ impl Patcher<'_> {
             return self.edits.push((at.range.clone(), format!("{space}{}", self.flow(None, after))));
         }
         // Entries are known by their keys, and items by their content.
-        let names = |all: &[(Option<&str>, &Part)]| -> Vec<String> {
-            all.iter().map(|(key, part)| key.map_or_else(|| self.flow(None, part), str::to_owned)).collect()
+        let names = |all: &[(Option<&str>, &Part)]| -> String {
+            let names = all.iter().map(|(key, part)| key.map_or_else(|| self.flow(None, part), str::to_owned));
+            names.map(|name| format!("{name:?}\n")).collect()
         };
-        for step in similar::capture_diff_slices(Algorithm::Myers, &names(&old), &names(&new)) {
+        let old_names = names(&old);
+        let new_names = names(&new);
+        for step in diff::lines(&old_names, &new_names).ops() {
             let (tag, gone, come) = step.as_tag_tuple();
             let paired = if tag == DiffTag::Equal || old[0].0.is_none() { gone.len().min(come.len()) } else { 0 };
             for (was, is) in gone.clone().zip(come.clone()).take(paired) {

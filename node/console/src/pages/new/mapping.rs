@@ -9,9 +9,9 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
-use similar::{ChangeTag, TextDiff};
 use skein_protocol::access::Permission;
 use skein_protocol::data_plane::InspectRequest;
+use skein_protocol::diff::{self, ChangeTag};
 use skein_protocol::ids::{Generation, MigrationId, TableName};
 use skein_protocol::inspection::Inspection;
 use skein_protocol::ledger::fold::Fold;
@@ -328,7 +328,7 @@ fn consequences(subject: &Subject, sheet: &Sheet, others: &Markup) -> Markup {
 }
 
 fn difference(before: &str, after: &str) -> Markup {
-    let diff = TextDiff::from_lines(before, after);
+    let diff = diff::lines(before, after);
     html! {
         pre.script tabindex="0" role="region" aria-label="Changed lines of the policy" { code {
             @for (number, part) in diff.grouped_ops(CONTEXT).iter().enumerate() {
