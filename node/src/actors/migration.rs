@@ -85,7 +85,7 @@ impl Actor for MigrationActor {
         match message {
             MigrationMessage::Hand(job) => state.begin(&myself, job, None).await,
             MigrationMessage::HandTo(batch, runner) => state.begin(&myself, Job::Batch(batch), Some(runner)).await,
-            MigrationMessage::Over(job, number, outcome) => state.over(job, number, outcome),
+            MigrationMessage::Over(job, number, outcome) => state.over(job, number, outcome).await,
             MigrationMessage::Look => {
                 state.abort_unwanted()?;
                 state.close_orphans().await
@@ -178,15 +178,32 @@ impl MigrationState {
         Worker { core: self.core.clone(), context, attempt, runner, plan, prior, closing: Arc::default() }
     }
 
-    fn over(&mut self, job: Job, number: u64, outcome: Result<End, JobError>) -> Result<(), ActorProcessingErr> {
+    async fn over(&mut self, job: Job, number: u64, outcome: Result<End, JobError>) -> Result<(), ActorProcessingErr> {
         let Some(open) = self.jobs.get(&job).filter(|open| open.number == number) else { return Ok(()) };
         let precondition = open.precondition;
         self.jobs.remove(&job);
+        // A panic would happen again, so it counts as an attempt. The end of an actor for any other reason does not.
+        if let (Job::Batch(batch), Err(JobError::Panicked { .. })) = (job, &outcome) {
+            self.count_panic(batch).await?;
+        }
         match outcome? {
             // Refused although nothing changed: again at once would be refused again.
             End::Superseded if self.is_wanted(precondition) => self.end(job, superseded(job)),
             end => self.end(job, end),
         }
+    }
+
+    async fn count_panic(&self, panicked: BatchId) -> Result<(), ActorProcessingErr> {
+        let open = self.core.ledger.read(|state| {
+            let migration = state.migration(self.id).filter(|migration| migration.owner == self.core.node)?;
+            let open = migration.running_batches().into_iter().find(|(batch, ..)| *batch == panicked)?;
+            Some((migration.fence(), open))
+        });
+        if let Some((fence, (batch, attempt, failures))) = open {
+            let entry = outcome::interrupted(fence, (batch, attempt), failures, self.core.now(), self.core.random());
+            self.core.record(entry).await?;
+        }
+        Ok(())
     }
 
     fn is_wanted(&self, precondition: Precondition) -> bool {
@@ -221,7 +238,8 @@ impl MigrationState {
         Ok(())
     }
 
-    /// Closes hand-outs that the ledger has as running and that no task here works on.
+    /// Returns hand-outs that the ledger has as running and that no task here works on. Their node lost its session or the
+    /// ledger for a while, which says nothing about the table.
     async fn close_orphans(&mut self) -> Result<(), ActorProcessingErr> {
         let orphans = self.core.ledger.read(|state| {
             let Some(migration) = state.migration(self.id).filter(|migration| migration.owner == self.core.node) else {
@@ -232,9 +250,8 @@ impl MigrationState {
             orphans.map(|orphan| (migration.fence(), orphan)).collect()
         });
         let orphans = if defects::is(Defect::OrphansLeftOpen) { Vec::new() } else { orphans };
-        for (fence, (batch, attempt, failures)) in orphans {
-            let (now, random) = (self.core.now(), self.core.random());
-            let entry = outcome::interrupted(fence, (batch, attempt), failures, now, random);
+        for (fence, (batch, attempt, _)) in orphans {
+            let entry = Entry::BatchReturned { fence, batch, attempt };
             // If it is moot, its end was recorded meanwhile.
             self.core.record(entry).await?;
         }

@@ -94,7 +94,8 @@ async fn expire(core: &Core, leadership: &mut LeaderTerm, now: Duration) -> Resu
     let active: Vec<Member> = core.ledger.read(|state| state.active().cloned().collect());
     // Opening a session is a sign of life. Its first heartbeat may come after this look.
     for member in &active {
-        if leadership.sessions.insert(member.node, member.session) != Some(member.session) {
+        let is_new = leadership.sessions.insert(member.node, member.session) != Some(member.session);
+        if is_new && !defects::is(Defect::NewSessionExpires) {
             core.fleet.heard.note(member.node, now);
         }
     }

@@ -67,7 +67,7 @@ const GOODBYE: Duration = Duration::from_secs(5);
 /// How long a leaving voter waits until another one votes in its place.
 const REPLACED: Duration = Duration::from_secs(8);
 
-/// Tells the fleet that this node leaves: its place among the voters is taken, what it owns is adopted.
+/// Tells the fleet that this node leaves: its place among the voters is taken, its documents are copied, what it owns is adopted.
 pub(crate) async fn say_goodbye(core: &Core) {
     let Some(session) = core.session_number() else { return };
     let others = core.ledger.read(|state| state.active().filter(|member| member.node != core.node).count());
@@ -84,6 +84,7 @@ pub(crate) async fn say_goodbye(core: &Core) {
     if votes() && tokio::time::timeout(REPLACED, replaced).await.is_err() {
         tracing::info!("this node leaves while it votes: it is replaced later");
     }
+    copies::hand_over(core).await;
     let entry = skein_protocol::ledger::Entry::SessionClosed { node: core.node, session };
     match tokio::time::timeout(GOODBYE, core.record(entry)).await {
         Ok(Ok(_)) => {}

@@ -7,7 +7,6 @@ use std::time::Duration;
 use skein_protocol::follow::is_transient_document;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::Migration;
-use skein_protocol::ledger::exports::Milestone;
 use tokio::time::sleep;
 
 use crate::core::{Core, DocumentError};
@@ -35,11 +34,7 @@ async fn sweep(core: &Core, permanent: &mut BTreeSet<Hash256>) -> Result<(), Doc
     let blobs = core.ledger.blobs();
     let stored = blobs.hashes().await?;
     // A replica that lags does not know the newest names.
-    let named = |_, state: &skein_protocol::ledger::State| {
-        let waiting = state.exports().values().flat_map(|queue| &queue.waiting).flat_map(Milestone::documents);
-        state.migrations().values().flat_map(Migration::documents).chain(waiting).collect()
-    };
-    let named: BTreeSet<Hash256> = core.ledger.read_current(named).await?;
+    let named: BTreeSet<Hash256> = core.ledger.read_current(|_, state| state.documents().into_iter().collect()).await?;
     let mut unnamed = BTreeSet::new();
     for hash in stored.into_iter().filter(|hash| !named.contains(hash)) {
         if blobs.is_doomed(hash) {

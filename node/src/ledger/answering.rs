@@ -34,6 +34,7 @@ impl<F: Fold> Ledger<F> {
             Kind::ReadIndex => self.read_index(frame).await,
             Kind::BlobPut => self.put_for(frame).await,
             Kind::BlobGet => self.get_for(frame).await,
+            Kind::BlobsMissing => self.missing_for(frame).await,
             _ => return None,
         })
     }
@@ -82,6 +83,11 @@ impl<F: Fold> Ledger<F> {
         let blobs: Vec<Vec<u8>> = decode(Kind::BlobPut, frame)?;
         let hashes = self.0.blobs.put_here(blobs).await.map_err(|error| error.problem())?;
         encode(frame, &hashes)
+    }
+
+    async fn missing_for(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
+        let hashes: Vec<Hash256> = decode(Kind::BlobsMissing, frame)?;
+        encode(frame, &self.0.blobs.missing(hashes).await.map_err(|error| error.problem())?)
     }
 
     async fn get_for(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {

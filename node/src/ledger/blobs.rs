@@ -16,6 +16,7 @@ use skein_protocol::wire::Kind;
 
 use super::store::{Store, Write};
 use super::{LedgerError, Peers};
+use crate::fabric::CallError;
 use crate::host::Blocking;
 
 /// No blob is larger: the plan of a table with a million files has about 200 MB, and a frame holds no more than this and a little.
@@ -27,6 +28,11 @@ const HASH_IN_PLACE_BYTES: usize = 64 << 10;
 const COPY_DEADLINE: Duration = Duration::from_secs(20);
 /// A holder without which it goes gets less: work waits for it.
 const HELP_DEADLINE: Duration = Duration::from_secs(2);
+
+/// Hashes in one question about missing blobs: half of what its frame holds.
+const ASKED_AT_ONCE: usize = 16 << 10;
+/// Small blobs are given to another node together, up to this many bytes.
+const GIVEN_AT_ONCE_BYTES: usize = 4 << 20;
 
 /// Nodes that should hold a copy of each document, while there are as many: fewer voters than this are helped by learners, so
 /// that a fleet that begins with one voter can lose it.
@@ -148,6 +154,36 @@ impl Blobs {
         Err(LedgerError::Unavailable { why })
     }
 
+    /// Copies to `other` those of `hashes` that are here and that it lacks. Returns how many.
+    pub(crate) async fn give(&self, other: NodeId, hashes: &[Hash256]) -> Result<usize, LedgerError> {
+        let mut given = 0;
+        for hashes in hashes.chunks(ASKED_AT_ONCE) {
+            let answer = self.peers.call(other, Kind::BlobsMissing, hashes, COPY_DEADLINE).await;
+            let missing: Vec<Hash256> = answer.map_err(|error| unanswered(other, &error))?;
+            let mut blobs: Vec<Vec<u8>> = Vec::new();
+            let mut size = 0;
+            for hash in missing {
+                let Some(bytes) = self.get_here(hash).await? else { continue };
+                if size + bytes.len() > GIVEN_AT_ONCE_BYTES {
+                    given += self.put_at(other, std::mem::take(&mut blobs)).await?;
+                    size = 0;
+                }
+                size += bytes.len();
+                blobs.push(bytes);
+            }
+            given += self.put_at(other, blobs).await?;
+        }
+        Ok(given)
+    }
+
+    async fn put_at(&self, other: NodeId, blobs: Vec<Vec<u8>>) -> Result<usize, LedgerError> {
+        if blobs.is_empty() {
+            return Ok(0);
+        }
+        let answer = self.peers.call::<_, Vec<Hash256>>(other, Kind::BlobPut, blobs.as_slice(), COPY_DEADLINE).await;
+        answer.map(|stored| stored.len()).map_err(|error| unanswered(other, &error))
+    }
+
     /// The bytes with this hash, or nothing if they are nowhere. What is fetched from another node stays here.
     ///
     /// # Errors
@@ -261,4 +297,8 @@ impl Blobs {
         }
         Ok(self.blocking.call(move || blobs.into_iter().map(name).collect()).await?)
     }
+}
+
+fn unanswered(node: NodeId, error: &CallError) -> LedgerError {
+    LedgerError::Unavailable { why: format!("node {node}: {error}") }
 }

@@ -84,6 +84,8 @@ fn traced() -> String {
         "BlobPut answer" => Vec<Hash256>,
         "BlobGet" => Hash256,
         "BlobGet answer" => Option<Vec<u8>>,
+        "BlobsMissing" => Vec<Hash256>,
+        "BlobsMissing answer" => Vec<Hash256>,
         "Steal" => StealRequest,
         "Steal answer" => StealAnswer,
         "RunBatch" => BatchCall,

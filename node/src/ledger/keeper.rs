@@ -1,55 +1,66 @@
-//! A voter has every document that the state names, also those that were written before it voted or while it
-//! could not be reached.
-//!
-//! In: the hashes that a state names. Out: blobs fetched from the other voters. Holds: what was seen to be here. Not here: who
-//! names what (the caller says).
+//! Fetches the documents that a voter lacks: those that were written before it voted, or while it could not be reached.
 
 use std::collections::BTreeSet;
 
+use futures::future::join_all;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::NodeId;
 
 use super::{Blobs, LedgerError};
 
-/// Documents that are fetched in one round: bounds what a round costs the others.
-const FETCHED_AT_ONCE: usize = 256;
+/// Documents that are fetched at once. They share one sync of the disk.
+const FETCHED_AT_ONCE: usize = 8;
 /// Hashes that are remembered as being here: 32 bytes each. With more, some are looked up again.
 const REMEMBERED: usize = 1 << 20;
 
-/// What was seen to be here.
+/// Remembers which documents are on this node.
 #[derive(Debug, Default)]
 pub struct BlobReplicator {
     here: BTreeSet<Hash256>,
 }
 
 impl BlobReplicator {
-    /// Fetches what is missing of `named` from `others`; how many documents came, and whether all are here now.
+    /// Fetches the missing ones of `named` from `others`, and returns how many came. A silent node delays this only once.
     ///
     /// # Errors
-    /// When the storage fails, or nobody who may have a document can be asked.
-    pub async fn fetch(
-        &mut self,
-        blobs: &Blobs,
-        named: Vec<Hash256>,
-        others: &[NodeId],
-    ) -> Result<(usize, bool), LedgerError> {
+    /// When the storage fails, or a document is still missing and some node did not answer.
+    pub async fn fetch(&mut self, blobs: &Blobs, named: Vec<Hash256>, others: &[NodeId]) -> Result<usize, LedgerError> {
         let unknown: Vec<Hash256> = named.into_iter().filter(|hash| !self.here.contains(hash)).collect();
-        let missing = blobs.missing(unknown.clone()).await?;
+        let mut missing: BTreeSet<Hash256> = blobs.missing(unknown.clone()).await?.into_iter().collect();
+        let wanted = missing.len();
+        let mut silent = None;
+        for other in others {
+            match fetch_from(blobs, *other, &mut missing).await {
+                Err(error @ LedgerError::Unavailable { .. }) => silent = Some(error),
+                outcome => outcome?,
+            }
+        }
         if self.here.len() > REMEMBERED {
             self.here.clear();
         }
-        let lacking: BTreeSet<&Hash256> = missing.iter().collect();
-        self.here.extend(unknown.iter().filter(|hash| !lacking.contains(hash)));
-        let mut fetched = 0;
-        for hash in missing.iter().take(FETCHED_AT_ONCE) {
-            match blobs.fetch(*hash, others).await? {
-                Some(_) => {
-                    self.here.insert(*hash);
-                    fetched += 1;
-                }
-                None => tracing::error!(%hash, "no node has a document that the ledger names"),
+        self.here.extend(unknown.into_iter().filter(|hash| !missing.contains(hash)));
+        match (missing.first(), silent) {
+            (None, _) => {}
+            (Some(_), Some(error)) => return Err(error),
+            (Some(first), None) => {
+                tracing::error!(count = missing.len(), %first, "no running node has some documents that the ledger names");
             }
         }
-        Ok((fetched, missing.len() <= FETCHED_AT_ONCE))
+        Ok(wanted - missing.len())
     }
+}
+
+/// Removes from `missing` the documents that `other` gives.
+async fn fetch_from(blobs: &Blobs, other: NodeId, missing: &mut BTreeSet<Hash256>) -> Result<(), LedgerError> {
+    let wanted: Vec<Hash256> = missing.iter().copied().collect();
+    let others = [other];
+    for hashes in wanted.chunks(FETCHED_AT_ONCE) {
+        let answers = join_all(hashes.iter().map(|hash| blobs.fetch(*hash, &others))).await;
+        for (hash, answer) in hashes.iter().zip(answers) {
+            if answer?.is_some() {
+                missing.remove(hash);
+            }
+        }
+    }
+    Ok(())
 }

@@ -32,6 +32,7 @@ use std::sync::Arc;
 use openraft::Raft;
 
 pub(crate) use answering::{encode as encode_answer, malformed};
+pub(crate) use blobs::HOLDERS;
 pub use blobs::{Blobs, MAX_BLOB_BYTES};
 pub use boot::{BOOT_FILE, Boot};
 pub use error::LedgerError;

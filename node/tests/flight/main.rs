@@ -17,5 +17,6 @@ mod requests;
 mod same_seed;
 mod sign_in;
 mod support;
+mod turnover;
 mod weather;
 mod whole;

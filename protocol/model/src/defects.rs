@@ -119,6 +119,12 @@ catalogue! {
         "Log entries are acknowledged before they are synced.", seen by "an acknowledged submit survives";
     VoteOnlyInMemory "vote-only-in-memory"
         "A vote is not written down before it is given.", seen by "replicas agree";
+    LeaderDropsOwnVote "leader-drops-own-vote"
+        "A leader proposes voters without itself.", seen by "everything ends";
+    FailedDeviceIsLoss "failed-device-is-loss"
+        "A ledger whose device fails for a moment counts as lost.", seen by "everything ends";
+    NewSessionExpires "new-session-expires"
+        "A new session counts as silent until its first heartbeat.", seen by "no drain loses a batch";
     VoterChangeLeftOpen "voter-change-left-open"
         "A change of voters that stopped between its two entries is never completed.", seen by "everything ends";
     TruncateOnlyInMemory "truncate-only-in-memory"
@@ -257,6 +263,8 @@ catalogue! {
         "A document's hash is given out before its bytes are anywhere.", seen by "everything ends";
     BlobHereOnly "blob-here-only"
         "A document is kept on the node that made it alone.", seen by "everything ends";
+    LeaverKeepsDocuments "leaver-keeps-documents"
+        "A node that stops for good hands over no document.", seen by "everything ends";
     KeyForgotten "key-forgotten"
         "A request with a known idempotency key is done again.", seen by "idempotency keys are honoured";
     HistoryWithoutActor "history-without-actor"

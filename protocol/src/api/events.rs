@@ -54,7 +54,7 @@ kinds! {
     Rejected = "rejected",
     /// A batch was handed out.
     BatchStarted = "batch_started",
-    /// A batch came back untouched; nothing counts as tried.
+    /// A batch came back unfinished; nothing counts as tried.
     BatchReturned = "batch_returned",
     /// A batch is finished, and its evidence is good.
     BatchDone = "batch_done",

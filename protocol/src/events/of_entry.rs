@@ -180,7 +180,7 @@ impl<'a> Moment<'a> {
                 one(EventKind::BatchStarted, fence.migration, detail)
             }
             Entry::BatchReturned { fence, batch, .. } => {
-                one(EventKind::BatchReturned, fence.migration, format!("batch {batch} came back untouched"))
+                one(EventKind::BatchReturned, fence.migration, format!("batch {batch} came back unfinished"))
             }
             Entry::BatchDone { fence, batch, totals, .. } => {
                 let mut detail = format!("batch {batch} is done: {}", rows(totals));

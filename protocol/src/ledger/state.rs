@@ -9,6 +9,7 @@ use super::audit::AuditLog;
 use super::cutover::Cutover;
 use super::due::{Due, Queue};
 use super::entry::{Answer, RequestKey};
+use super::exports::Milestone;
 use super::members::pool::{Pool, SizePoint};
 use super::members::{JoinToken, Member, Standing};
 use super::migration::{Migration, Phase, Tombstone};
@@ -292,6 +293,16 @@ impl State {
     #[must_use]
     pub fn alerts(&self) -> &BTreeMap<Hash256, bool> {
         &self.alerts
+    }
+
+    /// Every document that the state names.
+    #[must_use]
+    pub fn documents(&self) -> Vec<Hash256> {
+        let of_migrations = self.migrations().values().flat_map(Migration::documents);
+        let audited = self.audit().sealed().iter().map(|sealed| sealed.blob);
+        let proposed = self.proposals().values().filter_map(|record| record.made.body);
+        let exported = self.exports().values().flat_map(|queue| &queue.waiting).flat_map(Milestone::documents);
+        of_migrations.chain(audited).chain(proposed).chain(exported).collect()
     }
 
     /// True when a newer generation of its policy took a migration's place: lists leave it out.

@@ -268,6 +268,19 @@ fn a_rolled_back_migration_can_run_again_and_two_never_share_a_target() {
 }
 
 #[test]
+fn an_entry_of_an_earlier_run_is_stale() {
+    let (mut scenario, id) = one();
+    scenario.plan(id, 1, 1);
+    let earlier = scenario.fence(id);
+    scenario.request(id, Request::Cancel);
+    scenario.request(id, Request::Retry);
+    scenario.plan(id, 1, 1);
+    let (batch, attempt) = scenario.start(id, 0);
+    let late = Entry::BatchReturned { fence: earlier, batch, attempt };
+    assert!(refused_with(&scenario.apply(late), Code::Stale));
+}
+
+#[test]
 fn ends_absorb_within_their_run() {
     let (mut scenario, id) = one();
     scenario.commit(id);

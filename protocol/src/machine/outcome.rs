@@ -148,7 +148,14 @@ pub fn batch_failed(
     }
 }
 
-/// The entry for a hand-out whose work went away with the task that did it.
+/// Whether a failure comes from the state of a node or of the ledger. It says nothing about the table, and uses up no attempt.
+#[must_use]
+pub fn is_of_the_fleet(failure: &Failure) -> bool {
+    matches!(failure.code(), Code::NoSession | Code::ShuttingDown | Code::LedgerUnavailable)
+        && failure.class == Class::Transient
+}
+
+/// The entry for a hand-out whose task panicked.
 #[must_use]
 pub fn interrupted(fence: Fence, batch: (BatchId, Attempt), failures: u32, now: u64, random: u64) -> Entry {
     let problem = Problem::new(

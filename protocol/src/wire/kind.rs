@@ -110,5 +110,7 @@ kinds! {
         SignApi = 33, up to SHORT;
         /** When a node last polled the tables that it follows. */
         Polls = 34, up to SHORT;
+        /** Which of some blobs a node lacks. */
+        BlobsMissing = 35, up to 1 << 20;
     }
 }

@@ -17,7 +17,7 @@ impl Worker {
         let entry = match self.run_batch(batch).await {
             Ok(entry) => entry,
             Err(BatchError::Returned(why)) => {
-                tracing::info!(dataset = %self.context.dataset, %batch, %why, "the batch came back untouched");
+                tracing::info!(dataset = %self.context.dataset, %batch, %why, "the batch came back unfinished");
                 Entry::BatchReturned { fence: self.context.fence, batch, attempt: self.attempt }
             }
             Err(BatchError::Outdated(problem)) => return self.replan(Some(batch), problem).await,
@@ -26,6 +26,10 @@ impl Worker {
             {
                 let why = format!("{}: {}", problem.what, problem.why);
                 Entry::Replanned { fence: self.context.fence, batch: Some((batch, self.attempt)), why }
+            }
+            Err(BatchError::Failed(failure)) if outcome::is_of_the_fleet(&failure) => {
+                self.close(Entry::BatchReturned { fence: self.context.fence, batch, attempt: self.attempt }).await?;
+                return Ok(End::Later(failure.problem));
             }
             Err(BatchError::Failed(failure)) => self.batch_failure(batch, &failure),
             Err(BatchError::Document(error)) => self.batch_failure(batch, &Failure::permanent(sort(error)?)),

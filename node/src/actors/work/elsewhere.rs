@@ -8,6 +8,7 @@ use skein_protocol::ids::{BatchId, NodeId, StageNo};
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::rpc::calls::{BatchAnswer, BatchCall};
 use skein_protocol::wire::Kind;
+use tokio::time::sleep;
 
 use super::batch::BatchError;
 use super::{Worker, defect};
@@ -17,6 +18,8 @@ use crate::fabric::CallError;
 
 /// No batch takes longer. A runner that dies is noticed long before, by its connection and its session.
 const RUN_DEADLINE: Duration = Duration::from_secs(12 * 60 * 60);
+/// A dead node's session ends within this many session times, also if it was the leader.
+const SESSIONS_UNTIL_EXPIRY: u64 = 3;
 
 impl Worker {
     /// Lets `runner` run the batch.
@@ -45,12 +48,17 @@ impl Worker {
             Err(error @ (CallError::Unreachable { .. } | CallError::Refused(_))) => {
                 Err(BatchError::Returned(error.to_string()))
             }
-            Err(CallError::Unknown { why }) => Err(BatchError::Failed(Failure::unknown(Problem::new(
-                Code::Interrupted,
-                format!("batch {batch} on node {runner}"),
-                why,
-                "nothing: it is retried; look at that node if it persists",
-            )))),
+            Err(CallError::Unknown { why }) => {
+                // If the runner is gone, the end of its session closes the batch and drops this task. That uses up no attempt,
+                // and lets the ledger see a batch that takes its nodes down.
+                sleep(Duration::from_millis(SESSIONS_UNTIL_EXPIRY * self.core.fleet.config.session_millis)).await;
+                Err(BatchError::Failed(Failure::unknown(Problem::new(
+                    Code::Interrupted,
+                    format!("batch {batch} on node {runner}"),
+                    why,
+                    "nothing: it is retried; look at that node if it persists",
+                ))))
+            }
         }
     }
 }

@@ -196,6 +196,9 @@ impl Worker {
 
     /// Records that work other than a batch failed.
     async fn failed(&self, work: Work, failure: &Failure) -> Result<End, JobError> {
+        if outcome::is_of_the_fleet(failure) {
+            return Ok(End::Later(failure.problem.clone()));
+        }
         self.core.metrics.count(|stats| stats.work_failed += 1);
         tracing::warn!(dataset = %self.context.dataset, ?work, code = %failure.code(), why = %failure.problem.why, "failed");
         let JobContext { fence, failures, .. } = self.context;

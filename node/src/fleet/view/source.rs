@@ -9,6 +9,7 @@ use skein_protocol::problem::Problem;
 
 pub use super::demand::demand;
 use crate::core::Core;
+use crate::fleet::copies;
 pub use crate::fleet::{age_millis, has_quorum, history, issue_token, view};
 
 /// The name of the fleet: the beginning of the hash of its authority.
@@ -28,6 +29,10 @@ pub(crate) async fn drain(core: &Core, node: NodeId, cancel: bool, reason: &str,
 
 /// Removes a node for good: its credentials are refused from now on.
 pub(crate) async fn remove(core: &Core, node: NodeId, reason: &str, actor: &str) -> Result<(), Problem> {
+    // A node that once voted may hold the last copy of a document. One that has no session cannot be asked.
+    if core.ledger.read(|state| state.active().any(|member| member.node == node)) {
+        copies::rescue(core, node).await;
+    }
     record(core, Entry::MemberRemoved { node, reason: reason.to_owned() }, actor).await
 }
 

@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use redb::{Builder, Database, ReadTransaction, ReadableDatabase, StorageBackend};
+use skein_protocol::defects::{self, Defect};
 use skein_protocol::hash::Hash256;
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -231,7 +232,7 @@ fn not_opened(name: &str, error: &redb::Error) -> LedgerError {
         redb::Error::DatabaseAlreadyOpen | redb::Error::UpgradeRequired(_) => false,
         _ => true,
     };
-    if is_lost {
+    if is_lost || defects::is(Defect::FailedDeviceIsLoss) {
         LedgerError::DoesNotOpen { name: name.to_owned(), why: error.to_string() }
     } else {
         LedgerError::storage(error)

@@ -11,7 +11,6 @@ use skein_node::founding;
 use skein_node::host::FileMode;
 use skein_node::ledger::Boot;
 use skein_node::pki::{self, JoinToken};
-use skein_protocol::ledger::Standing;
 use skein_protocol::rpc::peer::{JoinRequest, Joined, Signed};
 use skein_protocol::wire::{self, Kind};
 use skein_testing::memory::{MemoryFabric, MemoryHost};
@@ -27,12 +26,15 @@ const SESSION_MILLIS: u64 = 2_000;
 /// A fleet.
 pub(crate) struct Company {
     pub(crate) world: World,
+    pub(crate) fabric: MemoryFabric,
+    /// `fleet.voters` of the nodes that join next.
+    pub(crate) voters: usize,
     pub(crate) hosts: Vec<MemoryHost>,
     /// The nodes that run.
     pub(crate) sites: Vec<Site>,
 }
 
-fn at(number: usize) -> SocketAddr {
+pub(crate) fn at(number: usize) -> SocketAddr {
     format!("10.0.0.{}:7401", number + 1).parse().unwrap()
 }
 
@@ -44,38 +46,15 @@ impl Company {
 
     /// The same, with a change to the configuration of each.
     pub(crate) async fn with(many: usize, change: impl Fn(usize, &mut Config)) -> Self {
-        let (fabric, world) = (MemoryFabric::new(1), World::new(1));
-        let mut company = Self { world, hosts: Vec::new(), sites: Vec::new() };
-        for number in 0..many {
-            let host = MemoryHost { fabric: fabric.clone(), ..MemoryHost::new(number as u64 + 1) };
-            let fleet = FleetConfig {
-                listen: at(number),
-                voters: many,
-                session_millis: SESSION_MILLIS,
-                stable_millis: SESSION_MILLIS,
-                ..FleetConfig::default()
-            };
-            let mut config = Config { connections: connections(), fleet: Some(fleet), ..Config::for_tests() };
-            change(number, &mut config);
-            let plane = Arc::new(ScriptedPlane::new(company.world.clone()));
-            let wall = company.sites.first().map_or(DAWN, |site| site.clock.wall_millis());
-            let env = Env { clock: Arc::new(VirtualClock::starting_at(wall)), ..host.env(plane) };
-            match company.sites.first() {
-                None => drop(founding::found(&env, 60 * 60 * 1000).unwrap()),
-                Some(founder) => {
-                    let token = founder.post("/v1/fleet/tokens", "{}").await["token"].as_str().unwrap().to_owned();
-                    join(&env, &fabric, at(number), &token).await;
-                }
-            }
-            let ground = Ground { host: host.clone(), world: company.world.clone(), config };
-            company.sites.push(ground.start_in(env).await.unwrap());
-            company.hosts.push(host);
-            for site in &company.sites {
-                let active = move |state: &skein_protocol::ledger::State| {
-                    state.members().values().filter(|member| member.standing == Standing::Active).count() == number + 1
-                };
-                site.until("all are there", active).await;
-            }
+        let mut company = Self {
+            world: World::new(1),
+            fabric: MemoryFabric::new(1),
+            voters: many,
+            hosts: Vec::new(),
+            sites: Vec::new(),
+        };
+        for _ in 0..many {
+            company.add(&change).await;
         }
         let all_vote = async {
             while company.sites[0].node.voters().len() < many {
@@ -84,6 +63,47 @@ impl Company {
         };
         tokio::time::timeout(LONG, all_vote).await.expect("all nodes vote at some time");
         company
+    }
+
+    /// One more node joins, and stays a learner until a voter leaves. No node may have left yet.
+    pub(crate) async fn grow(&mut self) {
+        self.add(&|_, _| ()).await;
+    }
+
+    async fn add(&mut self, change: &dyn Fn(usize, &mut Config)) {
+        let number = self.sites.len();
+        let host = MemoryHost { fabric: self.fabric.clone(), ..MemoryHost::new(number as u64 + 1) };
+        let fleet = FleetConfig {
+            listen: at(number),
+            voters: self.voters,
+            session_millis: SESSION_MILLIS,
+            stable_millis: SESSION_MILLIS,
+            ..FleetConfig::default()
+        };
+        let mut config = Config { connections: connections(), fleet: Some(fleet), ..Config::for_tests() };
+        change(number, &mut config);
+        let plane = Arc::new(ScriptedPlane::new(self.world.clone()));
+        let wall = self.sites.first().map_or(DAWN, |site| site.clock.wall_millis());
+        let env = Env { clock: Arc::new(VirtualClock::starting_at(wall)), ..host.env(plane) };
+        match self.sites.first() {
+            None => drop(founding::found(&env, 60 * 60 * 1000).unwrap()),
+            Some(founder) => {
+                let token = founder.post("/v1/fleet/tokens", "{}").await["token"].as_str().unwrap().to_owned();
+                join(&env, &self.fabric, at(number), &token).await;
+            }
+        }
+        let ground = Ground { host: host.clone(), world: self.world.clone(), config };
+        self.sites.push(ground.start_in(env).await.unwrap());
+        self.hosts.push(host);
+        for site in &self.sites {
+            site.until("all are there", |state| state.active().count() == number + 1).await;
+        }
+    }
+
+    /// A node stops as on SIGTERM, and never returns.
+    pub(crate) async fn stop(&mut self, number: usize) {
+        self.hosts.remove(number);
+        self.sites.remove(number).node.stop().await.unwrap();
     }
 
     /// A machine loses its power; its node is none of the sites any more.

@@ -82,7 +82,7 @@ codes! {
     /** No space is left where files are staged. */ DiskFull = "DISK_FULL",
     /** Memory limit reached. */ MemoryExceeded = "MEMORY_EXCEEDED",
     /** Reading or writing failed. */ Io = "IO",
-    /** An effect was interrupted by the end of its node. */ Interrupted = "INTERRUPTED",
+    /** Work was interrupted before it had a result. */ Interrupted = "INTERRUPTED",
     /** A defect in Skein. */ Internal = "INTERNAL",
     // Validation and publish.
     /** Counts or checksums differ. */ Difference = "DIFFERENCE",

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::defects::{self, Defect};
 use crate::ids::NodeId;
 
 /// A node, as the leader sees it.
@@ -106,6 +107,9 @@ pub fn completing(sets: &[BTreeSet<NodeId>], leader: NodeId) -> Option<BTreeSet<
 /// need its vote.
 #[must_use]
 pub fn proposed(present: &BTreeSet<NodeId>, mut wanted: BTreeSet<NodeId>, leader: NodeId) -> Option<BTreeSet<NodeId>> {
+    if defects::is(Defect::LeaderDropsOwnVote) {
+        return Some(wanted);
+    }
     if !wanted.is_subset(present) {
         wanted.insert(leader);
     }

@@ -215,7 +215,7 @@ pub enum Entry {
         /// Bytes.
         bytes: u64,
     },
-    /// A batch that was handed to another node comes back untouched: nothing counts as tried.
+    /// A batch comes back unfinished, for a reason that is not its own: nothing counts as tried.
     BatchReturned {
         /// For whom.
         fence: Fence,

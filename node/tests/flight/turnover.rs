@@ -1,0 +1,137 @@
+//! Nodes that come and go: documents, voters and sessions hold, and no table uses up its attempts.
+
+use std::time::Duration;
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::ledger::{Phase, State};
+use skein_protocol::problem::{Code, Problem};
+use skein_testing::scripted::{Call, Effect, Fault};
+use tokio::time::{sleep, timeout};
+
+use crate::support::company::{Company, at};
+use crate::support::site::{Site, add_tables, policy, simulate};
+
+/// Any failure that counts quarantines the table.
+const ONE_ATTEMPT: &str = "  run: { attempts: 1 }";
+
+#[test]
+fn plans_survive_when_every_node_that_stored_them_leaves_for_good() {
+    for voters in [1, 3] {
+        simulate(async {
+            let mut company = Company::of(voters).await;
+            let tables: Vec<String> = (0..120).map(|number| format!("t{number}")).collect();
+            let tables: Vec<&str> = tables.iter().map(String::as_str).collect();
+            add_tables(&company.world, &tables, 1, 1);
+            company.sites[0].apply(&policy("  approval: { required: true }")).await;
+            company.sites[0].until("all are planned", |state| state.count(Phase::Approval) == tables.len()).await;
+            for _ in 0..voters {
+                company.grow().await;
+            }
+            company.fabric.links().set_latency(Duration::from_millis(100), Duration::from_millis(120));
+            for _ in 0..voters {
+                company.stop(0).await;
+            }
+            let site = &company.sites[0];
+            for table in &tables {
+                site.approve(table).await;
+            }
+            site.until_committed().await;
+            tables.iter().for_each(|table| site.assert_whole(table));
+        });
+    }
+}
+
+fn runs_a_batch(state: &State) -> bool {
+    state.migrations().values().any(|migration| migration.running() > 0)
+}
+
+#[test]
+fn a_batch_that_is_given_up_while_the_fleet_has_no_quorum_uses_up_no_attempt() {
+    simulate(async {
+        let company = Company::of(3).await;
+        add_tables(&company.world, &["a"], 1, 1);
+        company.world.fault(Fault::once(Call::RunBatch, Effect::Slow(Duration::from_secs(5))));
+        let site = &company.sites[0];
+        site.apply(&policy(ONE_ATTEMPT)).await;
+        site.until("a batch runs", runs_a_batch).await;
+        (0..3).for_each(|number| company.fabric.links().cut_both(at(number), at((number + 1) % 3)));
+        sleep(Duration::from_secs(60)).await;
+        company.fabric.links().heal_all();
+        site.until_committed().await;
+        site.assert_whole("a");
+        let started: u64 = company.sites.iter().map(|site| site.node.stats().batches_started).sum();
+        assert!(started > 1, "no batch was given up");
+    });
+}
+
+#[test]
+fn work_that_fails_for_the_state_of_its_node_uses_up_no_attempt() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 1, 1).await;
+        for call in [Call::RunBatch, Call::Stage] {
+            for code in [Code::NoSession, Code::ShuttingDown, Code::LedgerUnavailable] {
+                let failure = Failure::transient(Problem::new(code, "the node", "it cannot act", "nothing"));
+                site.world.fault(Fault::once(call, Effect::Fail(failure)));
+            }
+        }
+        site.apply(&policy(ONE_ATTEMPT)).await;
+        site.until_committed().await;
+        site.assert_whole("a");
+    });
+}
+
+#[test]
+fn a_plan_survives_the_death_of_the_node_that_has_just_made_it() {
+    simulate(async {
+        let mut company = Company::of(3).await;
+        add_tables(&company.world, &["a"], 1, 1);
+        company.sites[0].apply(&policy("  approval: { required: true }")).await;
+        company.sites[0].until_phase("a", Phase::Approval).await;
+        let owner = company.sites[0].look("a", |migration| migration.owner);
+        company.crash(company.sites.iter().position(|site| site.node.id() == owner).unwrap());
+        let site = &company.sites[0];
+        site.until("another node owns it", |state| state.migrations().values().all(|one| one.owner != owner)).await;
+        site.approve("a").await;
+        site.until_committed().await;
+    });
+}
+
+async fn poll_until(what: &str, holds: impl Fn() -> bool) {
+    let polling = async {
+        while !holds() {
+            sleep(Duration::from_millis(10)).await;
+        }
+    };
+    timeout(Duration::from_secs(120), polling).await.unwrap_or_else(|_| panic!("never: {what}"));
+}
+
+#[test]
+fn a_change_of_voters_that_is_interrupted_between_its_two_entries_is_completed() {
+    simulate(async {
+        let mut company = Company::with(1, |_, config| config.fleet.as_mut().unwrap().voters = 3).await;
+        company.voters = 3;
+        company.grow().await;
+        company.grow().await;
+        let links = company.fabric.links();
+        links.set_latency(Duration::from_millis(50), Duration::from_millis(50));
+        let founder = &company.sites[0].node;
+        poll_until("the change begins", || founder.is_changing_voters()).await;
+        links.partition(&[at(0)], &[at(1), at(2)]);
+        sleep(Duration::from_secs(15)).await;
+        assert!(founder.is_changing_voters());
+        links.heal_all();
+        poll_until("the change ends", || !founder.is_changing_voters() && founder.voters().len() == 3).await;
+    });
+}
+
+#[test]
+fn a_new_session_does_not_expire_before_its_first_heartbeat() {
+    simulate(async {
+        let mut company = Company::of(1).await;
+        sleep(Duration::from_secs(60)).await;
+        company.fabric.links().set_latency(Duration::from_millis(150), Duration::from_millis(150));
+        company.grow().await;
+        sleep(Duration::from_secs(10)).await;
+        assert_eq!(company.sites[0].node.stats().sessions_expired, 0);
+    });
+}
