@@ -1,10 +1,8 @@
-//! Known-bad variants of the nodes: each pinned seed catches its defect, and passes without it.
+//! Known-bad variants of the nodes: each causes its pinned violation.
 //!
 //! Only a build with the feature `defects` has them: `tests/run simulation`.
 
 #![cfg(all(target_os = "linux", feature = "defects"))]
-
-mod size;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -20,28 +18,19 @@ fn program() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_skein-sim"))
 }
 
-/// Runs all of them, in no order; those that ended otherwise than wanted, told in a line each.
-fn disappointments(trials: &[Trial], wanted: impl Fn(&End) -> bool + Sync) -> Vec<String> {
+/// Checks the pins that have seeds, and returns the complaints. Those with tests are run by `tests/run known_bad`.
+fn complaints(check: impl Fn(&Pin) -> Option<String> + Sync) -> Vec<String> {
+    let mut pins = pins().expect("the file has only pins");
+    pins.retain(|pin| !matches!(pin.subject, Subject::Test(..)));
     let next = AtomicUsize::new(0);
     let work = || {
-        let mut told = Vec::new();
-        while let Some(trial) = trials.get(next.fetch_add(1, Ordering::Relaxed)) {
-            let end = trial.run_with(program()).expect("a process starts");
-            if !wanted(&end) {
-                told.push(format!("{trial:?}: {end:?}"));
-            }
-        }
-        told
+        let own = std::iter::from_fn(|| pins.get(next.fetch_add(1, Ordering::Relaxed)));
+        own.filter_map(&check).collect::<Vec<String>>()
     };
     std::thread::scope(|scope| {
         let workers: Vec<_> = (0..JOBS).map(|_| scope.spawn(work)).collect();
         workers.into_iter().flat_map(|worker| worker.join().expect("a worker only asks and compares")).collect()
     })
-}
-
-/// Tests are run by `tests/run known_bad`.
-fn is_test(subject: &Subject) -> bool {
-    matches!(subject, Subject::Test(..))
 }
 
 #[test]
@@ -53,21 +42,25 @@ fn something_is_pinned_for_every_defect() {
 }
 
 #[test]
-fn pinned_seeds_catch_their_defects() {
-    let pins = pins().unwrap();
-    let trials = pins.iter().filter(|pin| !is_test(&pin.subject)).step_by(size::sized(5, 1));
-    let trials: Vec<Trial> = trials.map(|Pin { defect, subject }| Trial::bad(subject.clone(), defect)).collect();
-    let missed = disappointments(&trials, |end| matches!(end, End::Wrong(_)));
-    // Histories move with everything that nodes do, and then some seeds meet their defect no longer.
-    assert!(missed.is_empty(), "not caught any more; hunt and pin again:\n{}", missed.join("\n"));
+fn every_known_mistake_causes_its_pinned_violation() {
+    let missed = complaints(|pin| match pin.search(|trial| trial.run_with(program())).unwrap() {
+        Some(seed) => {
+            if seed != pin.subject {
+                eprintln!("{} is now caught by seed {seed}; `cargo sim hunt --pin` saves the search", pin.defect);
+            }
+            None
+        }
+        None => Some(format!("{}: no seed of its family reports {:?}", pin.defect, pin.violation)),
+    });
+    assert!(missed.is_empty(), "mend the check or the faults, or script a test:\n{}", missed.join("\n"));
 }
 
 #[test]
 fn every_pinned_seed_passes_without_a_defect() {
-    let subjects = pins().unwrap().into_iter().map(|pin| pin.subject).filter(|subject| !is_test(subject));
-    let subjects: BTreeSet<Subject> = subjects.collect();
-    let trials: Vec<Trial> = subjects.into_iter().map(Trial::sound).collect();
-    let failed = disappointments(&trials, |end| *end == End::Well);
+    let failed = complaints(|pin| match Trial::sound(pin.subject.clone()).run_with(program()).unwrap() {
+        End::Well => None,
+        End::Wrong(why) => Some(format!("{}: {why}", pin.subject)),
+    });
     assert!(failed.is_empty(), "a seed that fails anyway catches nothing:\n{}", failed.join("\n"));
 }
 

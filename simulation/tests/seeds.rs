@@ -8,16 +8,6 @@ use std::process::{Command, Output};
 
 use size::sized;
 
-/// Seeds that failed once, and what was wrong.
-const ONCE_FAILED: [(&str, &str); 6] = [
-    ("3385", "a leader took its own vote away and was restarted, and nobody could be elected"),
-    ("1362", "a device that failed for a moment cost a node its ledger, and the fleet its majority"),
-    ("4871", "the same, while the fleet came together"),
-    ("900815", "the same, after a pause"),
-    ("3000852", "a change of voters stopped half-way, so the fleet still needed its founder"),
-    ("1000000065", "a new session expired before its first heartbeat"),
-];
-
 fn simulate(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_skein-sim"))
         .args(arguments)
@@ -36,12 +26,6 @@ fn many_fleets_lose_nothing_come_to_an_end_and_repeat_themselves() {
     let output = simulate(&[&["run"], size].concat());
     println!("{}", said(&output));
     assert!(output.status.success());
-}
-
-#[test]
-fn seeds_that_failed_once_hold() {
-    let failing = ONCE_FAILED.iter().filter(|(seed, _)| !simulate(&["replay", seed]).status.success());
-    assert_eq!(failing.collect::<Vec<_>>(), Vec::<&(&str, &str)>::new());
 }
 
 #[test]

@@ -9,7 +9,7 @@ use skein_node::host::Entropy;
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::{Code, Problem};
-use skein_testing::scripted::{Call, Effect, Fault};
+use skein_testing::scripted::{Call, Change, Effect, Fault};
 
 use crate::support::site::{DAWN, Ground, Site, add_tables, policy, simulate, table};
 
@@ -156,6 +156,35 @@ fn a_staged_file_that_changes_is_found_before_anything_is_published() {
         assert_eq!(site.world.visible(&table("a")), None);
         site.act("cancel", "a").await;
         assert_eq!(site.phase("a"), Phase::Cancelled);
+    });
+}
+
+#[test]
+fn a_lost_null_is_found_by_null_counts_alone_and_by_checksums_alone() {
+    for comparisons in ["eachBatch: [count], final: [count, nulls]", "eachBatch: [count], final: [count, checksum]"] {
+        simulate(async {
+            let site = Site::with_tables(&["a"], 1, 50).await;
+            site.world.fault(Fault::once(Call::RunBatch, Effect::LoseNull));
+            site.apply(&policy(&format!("  validate: {{ {comparisons} }}"))).await;
+            site.until("it ends", |state| state.count(Phase::Paused) + state.count(Phase::Committed) == 1).await;
+            assert_eq!(site.world.visible(&table("a")), None, "{comparisons}");
+            assert_eq!(site.problem("a"), "DIFFERENCE");
+        });
+    }
+}
+
+#[test]
+fn a_source_file_that_is_replaced_with_equal_size_and_time_before_the_intent_pauses() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 1, 5).await;
+        let mut validation = site.world.hold(Call::ReadStaged, None);
+        site.apply(&policy("")).await;
+        validation.entered(1).await;
+        site.world.change(&table("a"), &Change::ReplaceQuietly);
+        validation.release();
+        site.until("it ends", |state| state.count(Phase::Paused) + state.count(Phase::Committed) == 1).await;
+        assert_eq!(site.world.visible(&table("a")), None);
+        assert_eq!(site.problem("a"), "SOURCE_CHANGED");
     });
 }
 

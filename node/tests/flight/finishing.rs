@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use skein_protocol::ledger::Phase;
+use skein_protocol::ledger::cutover::CutoverStep;
 use skein_testing::scripted::{Call, Change, Effect, Fault, ForeignCommit};
 use tokio::time::sleep;
 
@@ -85,6 +86,38 @@ fn a_write_during_the_quiet_time_is_copied_and_the_quiet_time_begins_again() {
         sleep(10 * MINUTE).await;
         assert_eq!(cutover(&site).await["step"], "done");
         site.assert_whole("a");
+    });
+}
+
+#[test]
+fn no_table_is_handed_over_while_the_final_proof_finds_another_one_behind() {
+    simulate(async {
+        let site = Site::with_tables(&["a", "b"], 1, 2).await;
+        site.apply(&policy("")).await;
+        site.until_committed().await;
+        site.post("/v1/cutovers", json!({ "migrations": [site.id("a"), site.id("b")] }).to_string()).await;
+        sleep(MINUTE).await;
+        site.post("/v1/cutovers/1/decision", json!({ "decision": "confirm" }).to_string()).await;
+        site.until("the final proof begins", |state| state.cutovers()[&1].step == CutoverStep::Proof).await;
+        site.world.grow(&table("b"), &[100]);
+        site.until("it is done", |state| state.cutovers()[&1].step.is_end()).await;
+        site.assert_whole("b");
+    });
+}
+
+#[test]
+fn a_late_write_pauses_a_table_that_is_handed_over_and_is_not_copied() {
+    simulate(async {
+        let site = followed(ground(2)).await;
+        begin(&site).await;
+        site.until("it is done", |state| state.cutovers()[&1].step.is_end()).await;
+        let handed_over = site.world.visible(&table("a"));
+        site.world.grow(&table("a"), &[100]);
+        let synced = site.post("/v1/sync", json!({ "migrations": [site.id("a")] }).to_string()).await;
+        assert_eq!(synced["refused"][0]["problem"]["code"], "WRONG_PHASE", "{synced}");
+        sleep(60 * MINUTE).await;
+        assert_eq!((site.phase("a"), site.world.visible(&table("a"))), (Phase::Paused, handed_over));
+        assert_eq!(site.problem("a"), "LATE_WRITE");
     });
 }
 

@@ -198,3 +198,29 @@ fn documents_of_old_rounds_are_removed_and_history_does_not_grow() {
         site.assert_whole("a");
     });
 }
+
+#[test]
+fn a_listing_that_fails_drops_no_partition() {
+    simulate(async {
+        let site = followed(ground(2)).await;
+        site.world
+            .fault(Fault::always(Call::ListSource, Effect::Fail(Failure::transient(problem(Code::SourceUnreadable)))));
+        sleep(3 * A_POLL).await;
+        site.assert_whole("a");
+        assert_eq!((site.phase("a"), &status(&site).await["rounds"]), (Phase::Committed, &json!(0)));
+    });
+}
+
+#[test]
+fn a_partition_that_is_rolled_back_shows_its_earlier_rows_and_stays_so() {
+    simulate(async {
+        let site = followed(ground(2)).await;
+        let earlier = site.world.visible(&table("a"));
+        site.world.change(&table("a"), &Change::Replace);
+        sleep(A_POLL).await;
+        assert_ne!(site.world.visible(&table("a")), earlier);
+        site.post("/v1/migrations/db.a/rollback", json!({ "partitions": ["part=p1"] }).to_string()).await;
+        sleep(3 * A_POLL).await;
+        assert_eq!(site.world.visible(&table("a")), earlier);
+    });
+}

@@ -1,8 +1,10 @@
 //! Opening: identity, restarts, snapshots, neighbours, damage.
 
+use openraft::Vote;
 use skein_node::host::FileMode;
 use skein_node::ledger::{BOOT_FILE, LEDGER_NAME, LedgerError};
 use skein_protocol::problem::Code;
+use skein_protocol::wire::{self, Kind};
 use skein_testing::memory::MemoryHost;
 
 use crate::support::{env, open, propose_all, run};
@@ -194,4 +196,22 @@ fn entries_that_were_truncated_do_not_come_back_with_the_next_start() {
     let host = MemoryHost::new(1);
     let last = run(1, async { skein_node::ledger::truncation::last_after_it(&env(&host)).await.unwrap() });
     assert_eq!(last, Some(2));
+}
+
+#[test]
+fn a_term_that_was_voted_in_is_not_forgotten_by_a_crash() {
+    let host = used(1);
+    let before = run(2, async {
+        let ledger = open(&host).await.unwrap();
+        // The heartbeat of another leader: its vote, no earlier entry, no entries, nothing committed.
+        let vote = Vote::new_committed(100, 7_u64);
+        let no_entries: Vec<u8> = Vec::new();
+        let append = wire::encode(Kind::RaftAppend, &(vote, None::<u8>, no_entries, None::<u8>)).unwrap();
+        ledger.answer(Kind::RaftAppend, &append).await.unwrap().unwrap();
+        host.storage.crash();
+        vote.leader_id.term
+    });
+    host.storage.restart();
+    let after = run(3, async { open(&host).await.unwrap().raft_view().term });
+    assert!(after >= before, "it was in term {before}, and is in term {after}");
 }

@@ -38,7 +38,7 @@ pub struct Arguments {
     /// Goes on where an earlier hunt with this folder ended.
     #[arg(long)]
     resume: Option<PathBuf>,
-    /// Hunts from the first beginning alone and writes the seeds down that the tests pin.
+    /// Updates the seeds in `known_bad.txt`, and pins new mistakes. Those with a scripted test are left out.
     #[arg(long)]
     pin: bool,
     /// Where table and pins go.
@@ -98,15 +98,17 @@ pub fn main(arguments: Arguments) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     let starts = if arguments.pin { 1 } else { arguments.starts.max(1) };
-    // Without pins there is nothing that was caught earlier.
-    let earlier = if arguments.pin { pins::read(&arguments.into).unwrap_or_default() } else { Vec::new() };
+    let earlier = if arguments.pin { pins::read(&arguments.into)? } else { Vec::new() };
+    let is_scripted =
+        |known: &Known| earlier.iter().any(|pin| pin.defect == known.name && matches!(pin.subject, Subject::Test(..)));
+    wanted.retain(|known| !is_scripted(known));
     let plan = pursuit::Plan { seeds: arguments.seeds, starts, jobs: arguments.jobs.max(1), earlier };
     let log = log::Log::open(arguments.resume.as_deref())?;
     let results = pursuit::hunt(&wanted, &plan, &log)?;
     print!("{}", table::markdown(&results, &plan));
     let whole = arguments.defect.is_empty();
     if arguments.pin {
-        pins::write(&arguments.into, &results, whole)?;
+        pins::write(&arguments.into, plan.earlier.clone(), &results)?;
     } else if whole {
         table::write(&arguments.into.join(table::FOLDER), &results, &plan)?;
         arguments.resume.map_or(Ok(()), |folder| table::write(&folder, &results, &plan))?;

@@ -1,7 +1,6 @@
-//! Pins: for each known-bad variant a seed, a crash point or a test of the nodes that catches it, and passes without it.
+//! Pins: for each known mistake, the violation that it must cause in a family of seeds, or a scripted test that it must fail.
 //!
-//! In: what a hunt caught. Out: the file that the tests read. Seeds mean something else whenever the plan of a seed changes:
-//! `skein-sim hunt --pin` writes the file anew.
+//! Histories move with every change of the nodes, so a pinned seed is only the first one to try.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -9,28 +8,60 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 
 use super::pursuit::Chase;
-use super::trial::Subject;
+use super::trial::{End, Subject, Trial};
 
-/// The file beside the package's description.
 const FILE: &str = "known_bad.txt";
 const HEAD: &str = "\
-# Known-bad variants of the nodes, each with a seed, a crash point or a test that catches it and that passes without it.
-# Written by: cargo sim hunt --pin
+# Each known mistake with a scripted test that it fails, or with a seed and words of the violation that it causes.
+# If that seed no longer shows the violation, others of its family are searched. `cargo sim hunt --pin` updates the seeds.
 ";
+/// Families of seeds begin at multiples of this.
+const FAMILY: u64 = 1_000_000_000;
+/// Seeds of a family that are searched. A mistake that needs more than a fifth of them gets a scripted test.
+const SEARCHED: u64 = 100;
 
-/// A defect and what catches it.
+/// A known mistake and what catches it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pin {
-    /// The defect's name.
+    /// The mistake's name.
     pub defect: String,
-    /// The seed, the crash point or the test.
+    /// The test, or the seed that caught it last.
     pub subject: Subject,
+    /// Words of the violation that a seed must report. Empty for a test.
+    pub violation: String,
+}
+
+impl Pin {
+    /// Whether a trial has ended with the pinned violation, and not with another one.
+    #[must_use]
+    pub fn is_shown_by(&self, end: &End) -> bool {
+        matches!(end, End::Wrong(why) if why.contains(&self.violation))
+    }
+
+    /// Finds a seed that shows the violation with the mistake. Unless it is the pinned one, it has also passed without.
+    ///
+    /// # Errors
+    /// When `run` fails.
+    pub fn search(&self, run: impl Fn(&Trial) -> Result<End>) -> Result<Option<Subject>> {
+        if self.is_shown_by(&run(&Trial::bad(self.subject.clone(), &self.defect))?) {
+            return Ok(Some(self.subject.clone()));
+        }
+        let Subject::Seed(pinned) = self.subject else { return Ok(None) };
+        let family = pinned - pinned % FAMILY;
+        for seed in (family + 1..=family + SEARCHED).filter(|seed| *seed != pinned).map(Subject::Seed) {
+            let is_caught = self.is_shown_by(&run(&Trial::bad(seed.clone(), &self.defect))?);
+            if is_caught && run(&Trial::sound(seed.clone()))? == End::Well {
+                return Ok(Some(seed));
+            }
+        }
+        Ok(None)
+    }
 }
 
 /// The pins in this package's folder.
 ///
 /// # Errors
-/// When the file is missing or a line of it is not a name and a number or a crash point.
+/// When the file is missing, or a line of it is no pin.
 pub fn pins() -> Result<Vec<Pin>> {
     read(super::home())
 }
@@ -42,48 +73,39 @@ pub(super) fn read(folder: &Path) -> Result<Vec<Pin>> {
 }
 
 fn parse(text: &str) -> Result<Vec<Pin>> {
-    let lines = text.lines().map(|line| line.split('#').next().unwrap_or_default().trim());
     let pin = |line: &str| {
-        let (defect, seed) = line.split_once(' ').with_context(|| format!("{line:?} has no seed"))?;
-        let subject = match Subject::named(seed.trim()) {
-            Subject::Point(name) if !name.contains('/') => bail!("{line:?} has neither a seed nor a crash point"),
-            subject => subject,
-        };
-        Ok(Pin { defect: defect.to_owned(), subject })
+        let (defect, rest) = line.split_once(' ').with_context(|| format!("{line:?} has no seed or test"))?;
+        let (subject, violation) = rest.split_once(' ').unwrap_or((rest, ""));
+        let subject = Subject::named(subject);
+        match &subject {
+            Subject::Point(_) => bail!("{line:?} has neither a seed nor a test"),
+            Subject::Seed(_) if violation.is_empty() => bail!("{line:?} has no violation after its seed"),
+            Subject::Seed(_) | Subject::Test(..) => {}
+        }
+        Ok(Pin { defect: defect.to_owned(), subject, violation: violation.to_owned() })
     };
-    lines.filter(|line| !line.is_empty()).map(pin).collect()
+    text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(pin).collect()
 }
 
-/// Writes what was caught; where only some defects were hunted, the pins of the others stay.
-pub(super) fn write(folder: &Path, chases: &[Chase], whole: bool) -> Result<()> {
-    let path = folder.join(FILE);
-    let mut pins = if path.exists() { read(folder)? } else { Vec::new() };
-    // No hunt finds tests.
-    pins.retain(|pin| !whole || matches!(pin.subject, Subject::Test(..)));
-    let mut why = std::collections::BTreeMap::new();
+/// Pins the seeds that a hunt has found. A new pin expects the check that failed; add words to it by hand.
+pub(super) fn write(folder: &Path, mut pins: Vec<Pin>, chases: &[Chase]) -> Result<()> {
     for chase in chases {
-        if let Some(caught) = chase.caught().next() {
-            pins.retain(|pin| pin.defect != chase.known.name);
-            pins.push(Pin { defect: chase.known.name.to_owned(), subject: caught.subject.clone() });
-            why.insert(chase.known.name, caught.why.clone());
-        }
-    }
-    pins.sort_unstable_by(|one, other| one.defect.cmp(&other.defect));
-    let before = if path.exists() { std::fs::read_to_string(&path)? } else { String::new() };
-    let mut text = HEAD.to_owned();
-    for Pin { defect, subject } in &pins {
-        match why.get(defect.as_str()) {
-            Some(why) => writeln!(text, "{defect} {subject} # {}", why.replace('#', ""))?,
+        let Some(caught) = chase.starts.iter().flatten().next() else { continue };
+        match pins.iter_mut().find(|pin| pin.defect == chase.known.name) {
+            Some(pin) => pin.subject = caught.subject.clone(),
             None => {
-                let pin = format!("{defect} {subject}");
-                writeln!(
-                    text,
-                    "{}",
-                    before.lines().find(|line| line.starts_with(&format!("{pin} #"))).unwrap_or(&pin)
-                )?;
+                let check = caught.why.split(':').next().unwrap_or_default();
+                let violation = check.split(" at entry").next().unwrap_or_default().to_owned();
+                pins.push(Pin { defect: chase.known.name.to_owned(), subject: caught.subject.clone(), violation });
             }
         }
     }
+    pins.sort_unstable_by(|one, other| one.defect.cmp(&other.defect));
+    let mut text = HEAD.to_owned();
+    for Pin { defect, subject, violation } in &pins {
+        writeln!(text, "{}", format!("{defect} {subject} {violation}").trim_end())?;
+    }
+    let path = folder.join(FILE);
     std::fs::write(&path, text).with_context(|| path.display().to_string())?;
     eprintln!("{} pins are in {}", pins.len(), path.display());
     Ok(())
@@ -94,12 +116,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pins_read_without_their_comments_and_a_line_without_a_seed_is_refused() {
-        let pins = parse("# head\n\none 3 # because: of it\ntwo again/late/disk:7\n").unwrap();
-        let pin = |defect: &str, name: &str| Pin { defect: defect.to_owned(), subject: Subject::named(name) };
-        assert_eq!(pins, [pin("one", "3"), pin("two", "again/late/disk:7")]);
-        assert_eq!(pins[0].subject, Subject::Seed(3));
-        assert!(parse("one").is_err());
-        assert!(parse("one x").is_err());
+    fn a_seed_needs_its_violation_and_a_test_does_not() {
+        let pins = parse("# head\n\none 3 was written twice\ntwo flight@a::b\n").unwrap();
+        assert_eq!((&pins[0].subject, pins[0].violation.as_str()), (&Subject::Seed(3), "was written twice"));
+        assert_eq!(pins[1].subject, Subject::Test("flight".to_owned(), "a::b".to_owned()));
+        for line in ["one", "one 3", "one x"] {
+            assert!(parse(line).is_err(), "{line}");
+        }
+    }
+
+    #[test]
+    fn a_stale_seed_is_replaced_by_one_of_its_family_that_shows_the_violation_only_with_the_mistake() {
+        let pin = parse("one 2000000007 was written twice").unwrap().remove(0);
+        let run = |trial: &Trial| {
+            Ok(match (&trial.subject, &trial.defect) {
+                (Subject::Seed(2_000_000_002), Some(_)) => End::Wrong("liveness: it hangs".to_owned()),
+                (Subject::Seed(2_000_000_003), _) | (Subject::Seed(5 | 2_000_000_009), Some(_)) => {
+                    End::Wrong("world: a was written twice".to_owned())
+                }
+                _ => End::Well,
+            })
+        };
+        assert_eq!(pin.search(run).unwrap(), Some(Subject::Seed(2_000_000_009)));
+        assert_eq!(pin.search(|_| Ok(End::Wrong("panic: another".to_owned()))).unwrap(), None);
     }
 }

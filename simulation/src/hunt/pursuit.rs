@@ -12,7 +12,7 @@ use anyhow::Result;
 use super::Known;
 use super::log::Log;
 use super::pins::Pin;
-use super::trial::{End, Subject, Trial, failing_points};
+use super::trial::{End, Subject, Trial, failing_points, shorten};
 
 /// Seeds of one beginning never meet those of the next: no hunt tries as many.
 const BETWEEN_STARTS: u64 = 10_000;
@@ -108,21 +108,30 @@ fn pursue(defect: &str, start: u64, plan: &Plan, log: &Log) -> Result<Option<Cat
         _ => 0,
     };
     let first = base + start * BETWEEN_STARTS + 1;
-    let earlier = plan.earlier.iter().filter(|pin| pin.defect == defect).map(|pin| pin.subject.clone());
+    let pin = plan.earlier.iter().find(|pin| pin.defect == defect);
     let seeds = (first..first + plan.seeds).map(Subject::Seed);
-    first_that_catches(defect, earlier.filter(|one| matches!(one, Subject::Seed(_))).chain(seeds), log)
+    let violation = pin.map_or("", |pin| &pin.violation);
+    first_that_catches(defect, violation, pin.map(|pin| pin.subject.clone()).into_iter().chain(seeds), log)
 }
 
 /// Tries all crash points; what fails among the others must also fail by itself.
 fn pursue_points(defect: &str, log: &Log) -> Result<Option<Catch>> {
-    first_that_catches(defect, failing_points(defect)?.into_iter().take(MOST_POINTS), log)
+    first_that_catches(defect, "", failing_points(defect)?.into_iter().take(MOST_POINTS), log)
 }
 
-fn first_that_catches(defect: &str, subjects: impl Iterator<Item = Subject>, log: &Log) -> Result<Option<Catch>> {
+fn first_that_catches(
+    defect: &str,
+    violation: &str,
+    subjects: impl Iterator<Item = Subject>,
+    log: &Log,
+) -> Result<Option<Catch>> {
     for (tries, subject) in (1..).zip(subjects) {
         let End::Wrong(why) = log.run(&Trial::bad(subject.clone(), defect))? else { continue };
+        if !why.contains(violation) {
+            continue;
+        }
         if log.run(&Trial::sound(subject.clone()))? == End::Well {
-            return Ok(Some(Catch { subject, tries, why }));
+            return Ok(Some(Catch { subject, tries, why: shorten(&why) }));
         }
         eprintln!("{subject} fails without a defect");
     }

@@ -112,8 +112,11 @@ impl Trial {
         if status.success() {
             return Ok(End::Well);
         }
-        let told = said.lines().find_map(|line| line.strip_prefix(FAILED)).map(str::to_owned);
-        Ok(End::Wrong(shorten(&told.unwrap_or_else(|| format!("{status}: {}", panic_in(&complained))))))
+        let failures: Vec<&str> = said.lines().filter_map(|line| line.strip_prefix(FAILED)).collect();
+        if failures.is_empty() {
+            return Ok(End::Wrong(format!("{status}: {}", panic_in(&complained))));
+        }
+        Ok(End::Wrong(failures.join("; ")))
     }
 }
 
@@ -184,7 +187,7 @@ fn panic_in(complained: &str) -> String {
     }
 }
 
-fn shorten(text: &str) -> String {
+pub(super) fn shorten(text: &str) -> String {
     let text = text.replace('\n', " ");
     match text.char_indices().nth(SHOWN) {
         Some((end, _)) => format!("{}…", &text[..end]),
