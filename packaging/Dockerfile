@@ -1,7 +1,7 @@
 # skein and skein-node in one image. Build it in the root of the repository:
 #   docker build -f packaging/Dockerfile -t skein .
 FROM rust:1.95-bookworm AS build
-RUN apt-get update && apt-get install -y --no-install-recommends python3 && rustup component add llvm-tools
+RUN apt-get update && apt-get install -y --no-install-recommends python3
 WORKDIR /src
 COPY . .
 # The caches hold compiled dependencies over builds.
