@@ -4,11 +4,13 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use skein_node::config::{Config, parse};
+use skein_protocol::ledger::Phase;
 use skein_testing::memory::MemoryOutbound;
+use skein_testing::scripted::Call;
 use tokio::time::sleep;
 
 use crate::support::company::Company;
-use crate::support::site::{DAWN, Ground, add_tables, policy, simulate};
+use crate::support::site::{DAWN, Ground, add_tables, policy, simulate, table};
 
 const URL: &str = "https://marquez.example/api/v1/lineage";
 const HOUR: Duration = Duration::from_secs(3600);
@@ -42,6 +44,26 @@ fn the_next_leader_sends_what_waited_for_a_receiver_that_was_away() {
         outbounds.iter().for_each(|outbound| outbound.set_down(&[]));
         sleep(HOUR).await;
         assert_eq!(outbounds.iter().flat_map(completed).count(), 3);
+    });
+}
+
+#[test]
+fn a_catalog_hears_of_a_table_that_stays_published_because_its_cancellation_came_too_late() {
+    simulate(async {
+        let company = Company::with(1, |_, config| configure(config)).await;
+        add_tables(&company.world, &["a"], 1, 1);
+        let mut registration = company.world.hold(Call::Register, None);
+        let site = &company.sites[0];
+        site.apply(&policy("")).await;
+        registration.entered(1).await;
+        let uuid = site.look("a", |migration| migration.intent.as_ref().unwrap().table.uuid);
+        company.world.point(&table("a"), uuid, "/lake/db/a/metadata/later-commit.json");
+        registration.release();
+        site.until_phase("a", Phase::Paused).await;
+        site.act("cancel", "a").await;
+        site.until_phase("a", Phase::Committed).await;
+        sleep(HOUR).await;
+        assert_eq!(completed(&company.hosts[0].outbound).len(), 1);
     });
 }
 

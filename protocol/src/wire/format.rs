@@ -92,6 +92,8 @@ impl Format {
     pub const CHECKED_PLANS: Self = Self(8);
     /// A node that stops asks the others which of its documents they lack.
     pub const DOCUMENT_HAND_OVER: Self = Self(8);
+    /// Data catalogs hear of a table that stays published because its cancellation came too late.
+    pub const LATE_CANCELLATIONS: Self = Self(8);
 }
 
 impl Format {

@@ -40,7 +40,10 @@ fn never_shown(index: &TableIndex) -> Vec<String> {
     let extra: Vec<String> = extra_columns.difference(&described).cloned().collect();
     let misfits: Vec<String> = misfit_columns.iter().cloned().collect();
     let extra = named("columns that its files have and its description lacks", &extra);
-    let misfits = named("the original values that were read as null, shortened or had invalid bytes, in", &misfits);
+    let misfits = named(
+        "the original values of columns in which some were read as null, shortened or had invalid bytes",
+        &misfits,
+    );
     extra.into_iter().chain(misfits).collect()
 }
 

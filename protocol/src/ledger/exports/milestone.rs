@@ -4,10 +4,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::hash::Hash256;
 use crate::ids::{MigrationId, Run};
+use crate::ledger::fold::Fold;
 use crate::ledger::migration::WithdrawReason;
 use crate::ledger::tasks::TaskEnd;
 use crate::ledger::{Entry, Migration, Phase, State};
 use crate::problem::Code;
+use crate::wire::Format;
 
 /// What happened.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,6 +75,13 @@ impl Milestone {
     pub(in crate::ledger) fn ahead(state: &State, entry: &Entry, now: u64) -> Option<Self> {
         let (fence, kind, evidence) = match entry {
             Entry::Committed { fence, .. } => (fence, MilestoneKind::Published, None),
+            // A cancellation came too late: the table was visible, and others have written it.
+            Entry::WithdrawRefused { fence, .. }
+                if state.format() >= Format::LATE_CANCELLATIONS
+                    && state.migration(fence.migration)?.committed_at.is_none() =>
+            {
+                (fence, MilestoneKind::Published, None)
+            }
             Entry::RoundClosed { fence, recorded: Some(round), .. } if round.is_committed => {
                 (fence, MilestoneKind::Round, Some(round.record))
             }

@@ -212,7 +212,10 @@ fn retire_names_values_that_a_round_left_in_the_source_and_a_rollback_by_the_own
     super::sync(&node.cli);
     hand_over(&node.cli, rules);
     let named = advice(&node.cli, PLAYS)["onlyInSource"].to_string();
-    assert!(named.contains("genre") && named.contains("in: title") && !named.contains("rolled back"), "{named}");
+    assert!(
+        named.contains("genre") && named.contains("invalid bytes: title") && !named.contains("rolled back"),
+        "{named}"
+    );
 
     let rollback =
         "table.manage_snapshots().rollback_to_snapshot(table.current_snapshot().parent_snapshot_id).commit()";
