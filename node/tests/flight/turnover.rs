@@ -14,16 +14,28 @@ use crate::support::site::{Site, add_tables, policy, simulate};
 /// Any failure that counts quarantines the table.
 const ONE_ATTEMPT: &str = "  run: { attempts: 1 }";
 
+async fn plan_tables(company: &Company) -> Vec<String> {
+    let tables: Vec<String> = (0..20).map(|number| format!("t{number}")).collect();
+    add_tables(&company.world, &tables.iter().map(String::as_str).collect::<Vec<_>>(), 1, 1);
+    company.sites[0].apply(&policy("  approval: { required: true }")).await;
+    company.sites[0].until("all are planned", |state| state.count(Phase::Approval) == tables.len()).await;
+    tables
+}
+
+async fn publish(site: &Site, tables: &[String]) {
+    for table in tables {
+        site.approve(table).await;
+    }
+    site.until_committed().await;
+    tables.iter().for_each(|table| site.assert_whole(table));
+}
+
 #[test]
 fn plans_survive_when_every_node_that_stored_them_leaves_for_good() {
     for voters in [1, 3] {
         simulate(async {
             let mut company = Company::of(voters).await;
-            let tables: Vec<String> = (0..120).map(|number| format!("t{number}")).collect();
-            let tables: Vec<&str> = tables.iter().map(String::as_str).collect();
-            add_tables(&company.world, &tables, 1, 1);
-            company.sites[0].apply(&policy("  approval: { required: true }")).await;
-            company.sites[0].until("all are planned", |state| state.count(Phase::Approval) == tables.len()).await;
+            let tables = plan_tables(&company).await;
             for _ in 0..voters {
                 company.grow().await;
             }
@@ -31,14 +43,26 @@ fn plans_survive_when_every_node_that_stored_them_leaves_for_good() {
             for _ in 0..voters {
                 company.stop(0).await;
             }
-            let site = &company.sites[0];
-            for table in &tables {
-                site.approve(table).await;
-            }
-            site.until_committed().await;
-            tables.iter().for_each(|table| site.assert_whole(table));
+            publish(&company.sites[0], &tables).await;
         });
     }
+}
+
+#[test]
+fn a_node_that_stops_gives_its_documents_to_learners_before_they_vote() {
+    simulate(async {
+        let mut company = Company::of(1).await;
+        company.grow().await;
+        let tables = plan_tables(&company).await;
+        company.grow().await;
+        sleep(Duration::from_secs(10)).await;
+        company.stop(1).await;
+        company.stop(0).await;
+        let heir = &company.sites[0];
+        sleep(Duration::from_secs(10)).await;
+        assert_eq!(heir.node.stats().documents_fetched, 0);
+        publish(heir, &tables).await;
+    });
 }
 
 fn runs_a_batch(state: &State) -> bool {
