@@ -6,7 +6,7 @@ use skein_protocol::api::Action;
 use crate::args::{Arguments, Command, Format};
 use crate::client::{Client, sessions};
 use crate::commands::fleet::{messages, node};
-use crate::commands::migrations::finish::{cutover, detach, retire, rollback, verify};
+use crate::commands::migrations::lifecycle::{cutover, detach, retire, rollback, verify};
 use crate::commands::migrations::{
     act, anomalies, approvals, decide, lineage, list, logs, quarantine, rounds, show, view,
 };

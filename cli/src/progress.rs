@@ -48,6 +48,11 @@ impl Progress {
         self.show(&if self.terminal { format!("{bar} {line}") } else { line.to_owned() });
     }
 
+    /// Ends with `line` where an earlier line stays visible, and with nothing otherwise.
+    pub(crate) fn finish(&mut self, line: &str) {
+        self.end(if self.written.is_some() { line } else { "" });
+    }
+
     /// Ends with `line`, or with nothing on a terminal.
     pub(crate) fn end(&mut self, line: &str) {
         let mut out = std::io::stderr().lock();

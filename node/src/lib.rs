@@ -12,15 +12,16 @@ pub mod checks;
 pub mod config;
 #[doc(hidden)]
 pub mod core;
+mod courier;
 mod data_catalogs;
 pub mod env;
 pub mod fabric;
 pub mod fleet;
-mod follow;
 pub mod founding;
 pub mod host;
 mod journal;
 pub mod ledger;
+mod lifecycle;
 mod messages;
 pub mod metrics;
 mod node;

@@ -17,7 +17,6 @@ use skein_protocol::ledger::State;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::actors::{Tree, TreeError};
-use crate::alert::Alerts;
 use crate::api::{self, Frontend, Server, TOKEN_FILE};
 use crate::checks::Broken;
 use crate::config::{ApiCertificate, Config};
@@ -25,12 +24,12 @@ use crate::core::membership::Fleet;
 use crate::core::membership::gossip::inbox;
 use crate::core::membership::session::SessionState;
 use crate::core::{Core, NodeCredentials};
+use crate::courier::Courier;
 use crate::env::Env;
 use crate::fabric::FabricSetup;
 use crate::fleet::{self, FrameRouter, PEERS_FILE};
 use crate::journal::Journal;
 use crate::ledger::{Boot, Ledger, LedgerError, Peers, Subscription};
-use crate::messages::Messages;
 use crate::metrics::NodeStats;
 use crate::pki::{self, Authority, Identity};
 use crate::task::Task;
@@ -176,12 +175,13 @@ impl Node {
             }
         };
         let mut state = core.fleet.session.watch();
-        let tasks: Vec<Task> = fleet::start(&core)
+        let (subscribing, catalogs) = crate::data_catalogs::start(&core);
+        let mut tasks: Vec<Task> = fleet::start(&core)
             .into_iter()
             .chain(certificate)
-            .chain(crate::follow::start(&core))
+            .chain(crate::lifecycle::start(&core))
             .chain(crate::agent::start(&core))
-            .chain(crate::data_catalogs::start(&core))
+            .chain(subscribing)
             .collect();
         if core.fleet.peers.fabric().is_none() {
             // What the last start had begun is over; its migrations get a higher epoch. Whoever is alone need not wait for
@@ -201,8 +201,10 @@ impl Node {
         }
         let tls = core.config.api.tls.is_some();
         tracing::info!(node = %core.node, boot, address = %server.address(), tls, slots = core.config.slots, "node started");
-        let (alerts, messages) = (Alerts::start(&core), Messages::start(&core));
-        Ok(NodeHandle { core, tree, server, router, tasks, alerts, messages })
+        let (queueing, messages) = crate::messages::start(&core).unzip();
+        tasks.extend(queueing);
+        let couriers = catalogs.into_iter().chain(messages).chain(crate::alert::start(&core)).collect();
+        Ok(NodeHandle { core, tree, server, router, tasks, couriers })
     }
 }
 
@@ -260,8 +262,7 @@ pub struct NodeHandle {
     server: Server,
     router: Router,
     tasks: Vec<Task>,
-    alerts: Option<Alerts>,
-    messages: Option<Messages>,
+    couriers: Vec<Courier>,
 }
 
 impl NodeHandle {
@@ -412,7 +413,7 @@ impl NodeHandle {
     /// # Errors
     /// When the ledger does not close cleanly; what was acknowledged is durable all the same.
     pub async fn stop(self) -> Result<(), NodeError> {
-        let Self { core, tree, server, router, tasks, alerts, messages } = self;
+        let Self { core, tree, server, router, tasks, couriers } = self;
         core.fleet.leave();
         let deadline = Instant::now() + Duration::from_millis(core.fleet.config.drain_millis);
         if core.fleet.peers.fabric().is_some() && core.may_act() && fleet::has_quorum(&core) {
@@ -423,9 +424,7 @@ impl NodeHandle {
             }
         }
         // Before the goodbye, which may hand the lead to another node.
-        if let Some(messages) = messages {
-            messages.stop().await;
-        }
+        futures::future::join_all(couriers.into_iter().map(Courier::stop)).await;
         // Streams would go on for ever.
         core.journal.close();
         server.stop().await;
@@ -438,9 +437,6 @@ impl NodeHandle {
             fleet::say_goodbye(&core).await;
         }
         drop(tasks);
-        if let Some(alerts) = alerts {
-            alerts.stop().await;
-        }
         core.ledger.shutdown().await?;
         close(&core.fleet.peers).await;
         tracing::info!(node = %core.node, "node stopped");

@@ -13,12 +13,12 @@ pub mod consumers;
 pub mod course;
 pub mod events;
 pub mod fleet;
-pub mod follow;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
 pub mod invariant;
 pub mod judge;
 pub mod ledger;
+pub mod lifecycle;
 pub mod lineage;
 pub mod machine;
 pub mod messages;

@@ -54,3 +54,10 @@ fn small_tables_that_are_copied_adopted_and_detached_lose_nothing() {
     let output = simulate(&[&["run", "--from=3000000000", "--twice=2"], size].concat());
     assert!(output.status.success(), "{}", said(&output));
 }
+
+#[test]
+fn merges_rejects_renames_and_changes_of_existing_tables_lose_no_row_from_the_first_copy_to_the_hand_over() {
+    let size: &[&str] = sized(&["--seeds=14"], &["--seeds=300", "--demand=10"]);
+    let output = simulate(&[&["run", "--from=4000000000", "--twice=2"], size].concat());
+    assert!(output.status.success(), "{}", said(&output));
+}

@@ -1,7 +1,7 @@
 //! The paced data plane: batches take a stated time, and write small files into a folder that all nodes see.
 //!
 //! In:    the requests of a node.
-//! Out:   a [`DataPlane`] whose evidence a node accepts, and a trace of who did what.
+//! Out:   a data plane whose evidence a node accepts, and a trace of who did what.
 //! Holds: what a real data plane promises (files are created once, a name is created if absent); time is the script's.
 //! Not here: rules that remove rows: a plan with any is refused.
 
@@ -11,21 +11,29 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use skein_protocol::connection::{CheckOptions, CheckStep};
 use skein_protocol::data_plane::{
-    BatchRequest, BatchResult, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable, ReadRequest,
-    RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedFile, StagedKind,
-    StagedTable, TableReading, TombstoneRequest,
+    BatchRequest, BatchResult, BatchRunner, CollectRequest, Collected, Failure, InspectRequest, LoadedTable,
+    ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, SourceReader, StageRequest,
+    StagedFile, StagedKind, StagedTable, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
 };
 use skein_protocol::evidence::RuleCheck;
-use skein_protocol::follow::{ContentsRequest, LiveTable, SourceContents, TableFootprint};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{ConnectionName, TableName, TableUuid};
 use skein_protocol::inspection::{
     DescribedBy, Documentation, Inspection, SourceColumn, SourceFile, SourceFormat, TargetState,
 };
+use skein_protocol::lifecycle::{
+    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, FindRowsRequest, FoundRows,
+    ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
+    StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+};
+use skein_protocol::plan::change::{ExistingRequest, ExistingTable};
+use skein_protocol::plan::trial::{Trial, TrialResult};
 use skein_protocol::plan::{Plan, PlanTarget, SqlCheck};
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::types::DataType;
+use skein_protocol::witness::Answer;
 
 use crate::catalog::Catalog;
 use crate::rows::{self, Row};
@@ -176,16 +184,7 @@ impl Parts {
             partition: Vec::new(),
             adopted: None,
         };
-        Ok(BatchResult {
-            files: vec![file],
-            evidence,
-            follow: None,
-            verified: Default::default(),
-            rejects: Default::default(),
-            replaced: Default::default(),
-            profiles: Default::default(),
-            adopted_sums: Default::default(),
-        })
+        Ok(BatchResult { files: vec![file], evidence, ..BatchResult::default() })
     }
 
     fn stage(&self, request: &StageRequest) -> Result<StagedTable, Failure> {
@@ -219,7 +218,6 @@ impl Parts {
             }
         }
         reading.summary_rows = reading.manifest_rows;
-        reading.checks = request.plan.checks.sql.iter().map(holds).collect();
         Ok(reading)
     }
 
@@ -290,13 +288,13 @@ fn of_batch(call: &str, request: &BatchRequest) -> Value {
     about
 }
 
-fn no_retirement() -> Failure {
-    let why = "the paced data plane hands no table over";
-    Failure::permanent(Problem::new(Code::ConnectionKind, "the retirement", why, "use a node with the engine"))
+fn unsupported<T>(call: &str) -> Result<T, Failure> {
+    let why = "the paced data plane only copies into new tables";
+    Err(Failure::permanent(Problem::new(Code::ConnectionKind, call, why, "use a node with the engine")))
 }
 
 #[async_trait]
-impl DataPlane for PacedPlane {
+impl SourceReader for PacedPlane {
     async fn select(&self, _: SelectRequest) -> Result<Vec<TableName>, Failure> {
         self.call(json!({ "call": "select" }), |parts| Ok(parts.warehouse.names())).await
     }
@@ -307,10 +305,45 @@ impl DataPlane for PacedPlane {
         self.call(about, |parts| parts.inspect(request)).await
     }
 
+    async fn inspect_alone(&self, _: ConnectionName, _: TableName) -> Result<Inspection, Failure> {
+        unsupported("inspect_alone")
+    }
+
+    async fn documentation(&self, _: ConnectionName, _: Vec<TableName>) -> Result<Vec<Documentation>, Failure> {
+        unsupported("documentation")
+    }
+
     async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
         self.0.dataset(&plan.source.dataset).map(Dataset::files)
     }
 
+    async fn list_partitions(&self, _: ListRequest) -> Result<SourceListing, Failure> {
+        unsupported("list_partitions")
+    }
+
+    async fn witness(&self, _: WitnessRequest) -> Result<Answer, Failure> {
+        unsupported("witness")
+    }
+
+    async fn check_connection(&self, _: ConnectionName, _: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
+        unsupported("check_connection")
+    }
+
+    async fn footprints(&self, _: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
+        unsupported("footprints")
+    }
+
+    async fn source_contents(&self, _: ContentsRequest) -> Result<SourceContents, Failure> {
+        unsupported("source_contents")
+    }
+
+    async fn change_entry(&self, _: EntryRequest) -> Result<SourceEntry, Failure> {
+        unsupported("change_entry")
+    }
+}
+
+#[async_trait]
+impl BatchRunner for PacedPlane {
     async fn run_batch(&self, request: BatchRequest) -> Result<BatchResult, Failure> {
         let plan = request.plan.clone();
         if let Some(rule) = plan.rules.first() {
@@ -326,12 +359,88 @@ impl DataPlane for PacedPlane {
         self.call(of_batch("run_batch", &request), move |parts| parts.finish_batch(&request, &read)).await
     }
 
+    async fn try_plan(&self, _: Arc<Plan>, _: Trial, _: u64) -> Result<TrialResult, Failure> {
+        unsupported("try_plan")
+    }
+}
+
+#[async_trait]
+impl TargetStore for PacedPlane {
     async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
         self.call(about("stage", &request.plan), move |parts| parts.stage(&request)).await
     }
 
     async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure> {
         self.call(about("read_staged", &request.plan), move |parts| parts.read_staged(&request)).await
+    }
+
+    async fn stage_round(&self, _: StageRoundRequest) -> Result<StagedRound, Failure> {
+        unsupported("stage_round")
+    }
+
+    async fn read_round(&self, _: ReadRoundRequest) -> Result<TableReading, Failure> {
+        unsupported("read_round")
+    }
+
+    async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
+        self.call(about("stage_tombstone", &request.plan), move |parts| {
+            let plan = &request.plan;
+            let place = format!("{}-{}-{}-{}", plan.migration, request.run, request.epoch, request.attempt);
+            let location = format!("{}/metadata/tombstone-{place}.json", plan.target.location);
+            let TombstoneRequest { uuid, at_millis, .. } = request;
+            parts.write_metadata(&location, &Metadata { uuid, tombstone: true, files: Vec::new(), at_millis })?;
+            Ok(location)
+        })
+        .await
+    }
+
+    async fn survey(&self, _: SurveyRequest) -> Result<Survey, Failure> {
+        unsupported("survey")
+    }
+
+    async fn read_files(&self, _: ReadFilesRequest) -> Result<FileReadings, Failure> {
+        unsupported("read_files")
+    }
+
+    async fn find_rows(&self, _: FindRowsRequest) -> Result<FoundRows, Failure> {
+        unsupported("find_rows")
+    }
+
+    async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure> {
+        Ok(CheckAnswer { checks: request.plan.checks.sql.iter().map(holds).collect(), aggregates: Vec::new() })
+    }
+
+    async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {
+        let about = json!({ "call": "collect", "migration": request.migration.to_string() });
+        self.call(about, move |parts| parts.collect(&request)).await
+    }
+}
+
+#[async_trait]
+impl TargetCatalog for PacedPlane {
+    async fn load(&self, _: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
+        self.call(json!({ "call": "load", "target": name.to_string() }), move |parts| {
+            let Some(metadata_location) = parts.points_at(&name)? else { return Ok(None) };
+            let (metadata, _) = parts.metadata(&metadata_location)?;
+            Ok(Some(LoadedTable { uuid: metadata.uuid, metadata_location, tombstone: metadata.tombstone }))
+        })
+        .await
+    }
+
+    async fn target_state(&self, _: ConnectionName, _: TableName) -> Result<TargetState, Failure> {
+        unsupported("target_state")
+    }
+
+    async fn target_head(&self, _: ConnectionName, _: TableName) -> Result<Option<TargetHead>, Failure> {
+        unsupported("target_head")
+    }
+
+    async fn existing_table(&self, _: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
+        unsupported("existing_table")
+    }
+
+    async fn live_table(&self, _: TableName, _: PlanTarget) -> Result<Option<LiveTable>, Failure> {
+        unsupported("live_table")
     }
 
     async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
@@ -347,27 +456,6 @@ impl DataPlane for PacedPlane {
         registered
     }
 
-    async fn load(&self, _: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
-        self.call(json!({ "call": "load", "target": name.to_string() }), move |parts| {
-            let Some(metadata_location) = parts.points_at(&name)? else { return Ok(None) };
-            let (metadata, _) = parts.metadata(&metadata_location)?;
-            Ok(Some(LoadedTable { uuid: metadata.uuid, metadata_location, tombstone: metadata.tombstone }))
-        })
-        .await
-    }
-
-    async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
-        self.call(about("stage_tombstone", &request.plan), move |parts| {
-            let plan = &request.plan;
-            let place = format!("{}-{}-{}-{}", plan.migration, request.run, request.epoch, request.attempt);
-            let location = format!("{}/metadata/tombstone-{place}.json", plan.target.location);
-            let TombstoneRequest { uuid, at_millis, .. } = request;
-            parts.write_metadata(&location, &Metadata { uuid, tombstone: true, files: Vec::new(), at_millis })?;
-            Ok(location)
-        })
-        .await
-    }
-
     async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure> {
         let about = json!({ "call": "replace", "target": request.name.to_string(), "location": request.replacement });
         self.call(about, move |parts| {
@@ -381,20 +469,11 @@ impl DataPlane for PacedPlane {
         .await
     }
 
-    async fn footprints(&self, _: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
-        Err(no_retirement())
+    async fn commit_round(&self, _: CommitRequest) -> Result<(), Failure> {
+        unsupported("commit_round")
     }
 
-    async fn source_contents(&self, _: ContentsRequest) -> Result<SourceContents, Failure> {
-        Err(no_retirement())
-    }
-
-    async fn live_table(&self, _: TableName, _: PlanTarget) -> Result<Option<LiveTable>, Failure> {
-        Err(no_retirement())
-    }
-
-    async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {
-        let about = json!({ "call": "collect", "migration": request.migration.to_string() });
-        self.call(about, move |parts| parts.collect(&request)).await
+    async fn tag(&self, _: TagRequest) -> Result<(), Failure> {
+        unsupported("tag")
     }
 }

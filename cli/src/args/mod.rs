@@ -6,8 +6,8 @@ mod connections;
 mod consumers;
 mod data;
 mod events;
-mod finish;
 mod fleet;
+mod lifecycle;
 mod list;
 mod local;
 mod report;
@@ -26,10 +26,10 @@ pub(crate) use connections::ConnectionsArgs;
 pub(crate) use consumers::{CodeArgs, ConsumersCommand, EngineArgs, ForgeName, TablesArgs};
 pub(crate) use data::{AnomaliesArgs, LineageArgs};
 pub(crate) use events::EventsArgs;
-pub(crate) use finish::{CutoverArgs, RetireArgs, RollbackArgs, VerifyArgs};
 pub(crate) use fleet::{
     FleetCommand, FleetInit, MessagesCommand, NodeCommand, QuarantineAction, QuarantineCommand, QuarantineFilterArgs,
 };
+pub(crate) use lifecycle::{CutoverArgs, RetireArgs, RollbackArgs, VerifyArgs};
 pub(crate) use list::{FilterArgs, ViewCommand};
 pub(crate) use local::{AssessArgs, CopyArgs, InitArgs, SourceArgs};
 pub(crate) use report::{BundleArgs, PoliciesArgs, PoliciesCommand, ReportArgs};

@@ -99,7 +99,7 @@ fn next_interval(last: Duration, were_active: u32, active: u32) -> Duration {
 
 /// True when nothing goes on without a person.
 pub(crate) fn at_rest(status: &Status) -> bool {
-    status.phases.iter().all(|(phase, count)| *count == 0 || !phase.is_active())
+    status.syncing == 0 && status.phases.iter().all(|(phase, count)| *count == 0 || !phase.is_active())
 }
 
 #[cfg(test)]

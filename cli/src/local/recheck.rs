@@ -10,7 +10,7 @@ use skein_protocol::ledger::Phase;
 use skein_protocol::ledger::tasks::Comparison;
 
 use crate::client::Client;
-use crate::commands::migrations::finish::run_tasks;
+use crate::commands::migrations::lifecycle::run_tasks;
 use crate::commands::migrations::rounds;
 use crate::output;
 

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use arrow::array::RecordBatch;
 use skein_model::data_plane::Failure;
-use skein_model::evidence::ColumnReading;
+use skein_model::evidence::{ColumnReading, RowCounts};
+use skein_model::lifecycle::Partition;
 use skein_model::plan::BatchInput;
 
 use super::work::{Counters, Work};
@@ -36,6 +37,8 @@ pub(crate) struct Sources<'a> {
     pub(super) footer_rows: Option<u64>,
     /// How values were read, by column of the source.
     pub(super) readings: Readings,
+    /// The counts of each source partition. Closing a file adds its strings, if the plan limits invalid ones.
+    pub(super) counts: BTreeMap<&'a Partition, RowCounts>,
     /// In a batch that adopts, the audits of its files by position.
     pub(super) audits: BTreeMap<u32, Audited>,
 }
@@ -68,6 +71,7 @@ impl<'a> Sources<'a> {
             reader: None,
             footer_rows: Some(0),
             readings,
+            counts: BTreeMap::new(),
             audits: BTreeMap::new(),
         }
     }
@@ -147,8 +151,19 @@ impl<'a> Sources<'a> {
                 .merged
                 .first()
                 .and_then(|_| plan.source.columns.iter().find(|one| super::union::is_same(&one.name, &column)));
-            self.readings.entry(united.map_or(column, |one| one.name.clone())).or_default().merge(&reading);
+            let column = united.map_or(column, |one| one.name.clone());
+            if plan.checks.invalid_utf8_percent.is_some() {
+                for target in plan.target.columns.iter().filter(|one| one.origin.source_column() == Some(&column)) {
+                    self.counts_of(place.file).add_strings(&target.name, reading.replaced, reading.values());
+                }
+            }
+            self.readings.entry(column).or_default().merge(&reading);
         }
         Ok(())
+    }
+
+    /// The counts of a file's partition.
+    pub(super) fn counts_of(&mut self, file: u32) -> &mut RowCounts {
+        self.counts.entry(&self.work.plan().source.files[file as usize].partition).or_default()
     }
 }

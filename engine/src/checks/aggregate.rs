@@ -3,9 +3,15 @@
 use std::io;
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray, Decimal128Array, Float64Array, Int64Array, RecordBatch, new_null_array};
+use arrow::array::{
+    Array, ArrayData, ArrayRef, AsArray, BinaryArray, BooleanArray, Decimal128Array, Float64Array, Int64Array,
+    RecordBatch, StringArray, make_array, new_null_array,
+};
+use arrow::buffer::Buffer;
 use arrow::compute;
 use arrow::datatypes::{DataType as ArrowType, Decimal128Type, Float32Type, Float64Type, Int64Type, i256};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use skein_model::data_plane::Failure;
 use skein_model::expr::typed::{AggregateFunction, Aggregated};
 use skein_model::types::DataType;
 
@@ -90,6 +96,45 @@ impl Aggregate {
         Ok(())
     }
 
+    /// Its state as `values:result`. Indexes store this form, so it must not change.
+    pub(super) fn save(&self) -> String {
+        let bound =
+            |bound: Option<ArrayRef>| bound.map(|value| BASE64_STANDARD.encode(bytes_of(&value))).unwrap_or_default();
+        let result = match &self.state {
+            Accumulator::Count => String::new(),
+            Accumulator::Distinct(_) => unreachable!("distinct values are counted over the whole table"),
+            Accumulator::IntegerSum(sum) => sum.to_string(),
+            Accumulator::DoubleSum(sum) => sum.to_bits().to_string(),
+            Accumulator::DecimalSum(sum) => sum.to_string(),
+            Accumulator::Min(extremes) => bound(extremes.least()),
+            Accumulator::Max(extremes) => bound(extremes.greatest()),
+        };
+        format!("{}:{result}", self.values)
+    }
+
+    /// Adds the state of the same aggregate over other rows.
+    pub(super) fn add_saved(&mut self, saved: &str) -> Result<(), Failure> {
+        self.try_add_saved(saved).ok_or_else(|| internal("evaluating a check", "a stored aggregate cannot be read"))
+    }
+
+    fn try_add_saved(&mut self, saved: &str) -> Option<()> {
+        let (values, result) = saved.split_once(':')?;
+        let values: u64 = values.parse().ok()?;
+        self.values += values;
+        match &mut self.state {
+            _ if values == 0 => {}
+            Accumulator::Count => {}
+            Accumulator::Distinct(_) => return None,
+            Accumulator::IntegerSum(sum) => *sum = sum.wrapping_add(result.parse().ok()?),
+            Accumulator::DoubleSum(sum) => *sum += f64::from_bits(result.parse().ok()?),
+            Accumulator::DecimalSum(sum) => *sum = sum.wrapping_add(i256::from_string(result)?),
+            Accumulator::Min(extremes) | Accumulator::Max(extremes) => {
+                extremes.add(&value_of(BASE64_STANDARD.decode(result).ok()?, arrow_type(&self.data_type))?).ok()?;
+            }
+        }
+        Some(())
+    }
+
     /// The result, as an array of one row.
     pub(super) fn finish(self) -> Result<ArrayRef, CheckError> {
         let to = arrow_type(&self.data_type);
@@ -112,6 +157,30 @@ impl Aggregate {
             Accumulator::Max(extremes) => bound(extremes.greatest())?,
         })
     }
+}
+
+/// The only value of an array, as Arrow stores it.
+fn bytes_of(value: &ArrayRef) -> Vec<u8> {
+    match value.data_type() {
+        ArrowType::Boolean => vec![u8::from(value.as_boolean().value(0))],
+        ArrowType::Utf8 => value.as_string::<i32>().value(0).into(),
+        ArrowType::Binary => value.as_binary::<i32>().value(0).into(),
+        other => {
+            let data = value.to_data();
+            let width = other.primitive_width().unwrap_or(0);
+            data.buffers()[0][data.offset() * width..][..width].to_vec()
+        }
+    }
+}
+
+/// The reverse of [`bytes_of`].
+fn value_of(bytes: Vec<u8>, kind: ArrowType) -> Option<ArrayRef> {
+    Some(match kind {
+        ArrowType::Boolean => Arc::new(BooleanArray::from(vec![*bytes.first()? == 1])),
+        ArrowType::Utf8 => Arc::new(StringArray::from(vec![String::from_utf8(bytes).ok()?])),
+        ArrowType::Binary => Arc::new(BinaryArray::from_iter_values([bytes])),
+        other => make_array(ArrayData::builder(other).len(1).add_buffer(Buffer::from_slice_ref(bytes)).build().ok()?),
+    })
 }
 
 /// Gives floats that SQL calls equal the same bits: -0.0 becomes 0.0, and every NaN the one that sorts last.

@@ -1,7 +1,8 @@
-//! The policy's SQL checks: expressions over all rows of a staged table that must be true. One pass answers all of them.
+//! The policy's SQL checks: expressions over all rows of a table that must be true. One pass answers all of them.
 
 mod aggregate;
 mod distinct;
+mod parts;
 #[cfg(test)]
 mod tests;
 
@@ -11,12 +12,14 @@ use skein_model::data_plane::Failure;
 use skein_model::evidence::RuleCheck;
 use skein_model::expr::typed::{AggregateFunction, Objection, Parts};
 use skein_model::expr::{Expression, Kind};
+use skein_model::lifecycle::Aggregates;
 use skein_model::plan::SqlCheck;
 use skein_model::types::DataType;
 
 use crate::expression::Evaluator;
 use crate::types::data_type;
 use aggregate::Aggregate;
+pub use parts::check_table;
 
 /// Why a check has no value.
 #[derive(Debug)]
@@ -51,33 +54,84 @@ pub fn columns_of<'a>(checks: &[SqlCheck], all: &[&'a str]) -> Vec<&'a str> {
 pub fn evaluate(
     checks: &[SqlCheck],
     schema: &Schema,
-    batches: impl Iterator<Item = Result<RecordBatch, Failure>>,
+    mut batches: impl Iterator<Item = Result<RecordBatch, Failure>>,
     memory_bytes: usize,
 ) -> Result<Vec<RuleCheck>, Failure> {
-    let types: Vec<DataType> =
-        schema.fields().iter().map(|field| data_type(field.data_type()).unwrap_or(DataType::Binary)).collect();
-    let columns: Vec<(&str, &DataType)> =
-        schema.fields().iter().map(|field| field.name().as_str()).zip(&types).collect();
-    let parse = |check: &SqlCheck| match Expression::of_plan(&check.sql, Kind::Aggregate) {
-        Ok(expression) => Ok(expression.parts()),
-        Err(errors) => Err(CheckError::Expression(errors.to_string())),
-    };
-    let parts: Vec<Result<Parts, CheckError>> = checks.iter().map(parse).collect();
-    let aggregates = parts.iter().flatten().flat_map(|parts| &parts.aggregates);
-    let distinct = aggregates.filter(|part| part.function == AggregateFunction::CountDistinct).count();
-    let share = memory_bytes / distinct.max(1);
-    let mut running: Vec<_> = parts.into_iter().map(|parts| RunningCheck::new(&parts?, &columns, share)).collect();
-    for batch in batches {
-        let batch = batch?;
-        for check in &mut running {
-            match check.as_mut().map(|check| check.add(&batch)) {
+    let mut running = Checks::new(checks, schema, memory_bytes);
+    batches.try_for_each(|batch| running.add(&batch?))?;
+    running.finish(checks)
+}
+
+/// Checks over the rows seen so far.
+struct Checks {
+    running: Vec<Result<RunningCheck, CheckError>>,
+    counts_distinct: bool,
+}
+
+impl Checks {
+    fn new(checks: &[SqlCheck], schema: &Schema, memory_bytes: usize) -> Self {
+        let types: Vec<DataType> =
+            schema.fields().iter().map(|field| data_type(field.data_type()).unwrap_or(DataType::Binary)).collect();
+        let columns: Vec<(&str, &DataType)> =
+            schema.fields().iter().map(|field| field.name().as_str()).zip(&types).collect();
+        let parse = |check: &SqlCheck| match Expression::of_plan(&check.sql, Kind::Aggregate) {
+            Ok(expression) => Ok(expression.parts()),
+            Err(errors) => Err(CheckError::Expression(errors.to_string())),
+        };
+        let parts: Vec<Result<Parts, CheckError>> = checks.iter().map(parse).collect();
+        let aggregates = parts.iter().flatten().flat_map(|parts| &parts.aggregates);
+        let distinct = aggregates.filter(|part| part.function == AggregateFunction::CountDistinct).count();
+        let share = memory_bytes / distinct.max(1);
+        let running = parts.into_iter().map(|parts| RunningCheck::new(&parts?, &columns, share)).collect();
+        Self { running, counts_distinct: distinct > 0 }
+    }
+
+    fn add(&mut self, batch: &RecordBatch) -> Result<(), Failure> {
+        for check in &mut self.running {
+            match check.as_mut().map(|check| check.add(batch)) {
                 Ok(Err(CheckError::Failed(failure))) => return Err(failure),
                 Ok(Err(error)) => *check = Err(error),
                 Ok(Ok(())) | Err(_) => {}
             }
         }
+        Ok(())
     }
-    checks.iter().zip(running).map(|(check, running)| verdict(check, running.and_then(RunningCheck::finish))).collect()
+
+    /// Adds the same checks over other rows. Returns their aggregates, unless a check has failed on these or on earlier rows.
+    fn add_part(&mut self, part: Self) -> Result<Option<Aggregates>, Failure> {
+        let mut all = Vec::new();
+        for (whole, part) in self.running.iter_mut().zip(part.running) {
+            match (whole.as_mut(), part) {
+                (Err(_), _) => {}
+                (Ok(_), Err(error)) => *whole = Err(error),
+                (Ok(whole), Ok(part)) => {
+                    for (whole, part) in whole.aggregates.iter_mut().zip(&part.aggregates) {
+                        let saved = part.save();
+                        whole.add_saved(&saved)?;
+                        all.push(saved);
+                    }
+                }
+            }
+        }
+        Ok(self.running.iter().all(Result::is_ok).then_some(all))
+    }
+
+    /// Adds the aggregates that [`Self::add_part`] has returned. After a check has failed, the positions no longer fit.
+    fn add_saved(&mut self, saved: &[String]) -> Result<(), Failure> {
+        let checks = self.running.iter_mut().map_while(|check| check.as_mut().ok());
+        let aggregates = checks.flat_map(|check| &mut check.aggregates);
+        aggregates.zip(saved).try_for_each(|(aggregate, saved)| aggregate.add_saved(saved))?;
+        let first_failed = self.running.iter().position(Result::is_err).unwrap_or(self.running.len());
+        for later in self.running.iter_mut().skip(first_failed).filter(|check| check.is_ok()) {
+            *later = Err(CheckError::Expression("unknown, because an earlier check cannot be evaluated".to_owned()));
+        }
+        Ok(())
+    }
+
+    fn finish(self, checks: &[SqlCheck]) -> Result<Vec<RuleCheck>, Failure> {
+        let answers = self.running.into_iter().map(|running| running.and_then(RunningCheck::finish));
+        checks.iter().zip(answers).map(|(check, answer)| verdict(check, answer)).collect()
+    }
 }
 
 /// A check whose aggregates are being computed.

@@ -4,7 +4,7 @@
 use arrow::array::{Array, RecordBatch};
 use arrow::datatypes::Schema;
 use skein_model::evidence::RowSum;
-use skein_model::follow::FieldIds;
+use skein_model::lifecycle::FieldIds;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::{ChecksumError, RowHasher};

@@ -13,22 +13,21 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::iceberg::round;
+use crate::iceberg::lifecycle;
 use async_trait::async_trait;
 use skein_model::connection::{CheckOptions, CheckStep, Connection, Connections, is_object};
 use skein_model::data_plane::{
-    BatchRequest, BatchResult, Class, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable,
-    ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable,
-    TableReading, TombstoneRequest, WitnessRequest,
-};
-use skein_model::evidence::RuleCheck;
-use skein_model::follow::{
-    CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, ListRequest, LiveTable, PartitionScope,
-    ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing, StageRoundRequest, StagedRound,
-    Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+    BatchRequest, BatchResult, BatchRunner, Class, CollectRequest, Collected, Failure, InspectRequest, LoadedTable,
+    ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, SourceReader, StageRequest,
+    StagedTable, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
 };
 use skein_model::ids::{Attempt, BatchId, BatchNo, ConnectionName, Epoch, Run, StageNo, TableName};
 use skein_model::inspection::{Inspection, SourceFile, TargetState};
+use skein_model::lifecycle::{
+    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, FindRowsRequest, FoundRows,
+    ListRequest, LiveTable, PartitionScope, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry,
+    SourceListing, StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+};
 use skein_model::plan::change::{ExistingRequest, ExistingTable};
 use skein_model::plan::trial::{Trial, TrialResult};
 use skein_model::plan::{Plan, PlanTarget};
@@ -43,7 +42,7 @@ use crate::files::{Files, Hdfs, ObjectStores, Vended};
 use crate::hiveserver2::{LegacyServer, no_server};
 use crate::iceberg::catalog::{self, Catalog};
 use crate::iceberg::names::BESIDE;
-use crate::iceberg::read::{self, Scan};
+use crate::iceberg::read;
 use crate::iceberg::{collect, stage, tombstone};
 use crate::io_runtime::IoRuntime;
 use crate::metrics::EngineMetrics;
@@ -306,22 +305,6 @@ fn folder_with_credentials(files: &Files, location: String) -> Result<String, Fa
     Err(refused.unwrap_or_else(|| internal("asking for credentials", "no folder was tried")))
 }
 
-fn run_checks(files: &Files, request: &CheckRequest, cancel: &batch::Cancel) -> Result<Vec<RuleCheck>, Failure> {
-    let plan = &request.plan;
-    if plan.checks.sql.is_empty() {
-        return Ok(Vec::new());
-    }
-    let all: Vec<&str> = plan.target.columns.iter().map(|column| column.name.as_str()).collect();
-    let (location, columns) = (&request.metadata_location, checks::columns_of(&plan.checks.sql, &all));
-    let scan = match &request.files {
-        None => Scan::open(files, location, Some(&columns))?,
-        Some(chosen) => Scan::of_files(files, &round::metadata_at(files, location)?, chosen.clone(), Some(&columns))?,
-    };
-    let (schema, memory) = (scan.schema(), usize::try_from(request.memory_bytes).unwrap_or(usize::MAX));
-    checks::evaluate(&plan.checks.sql, &schema, scan.map(|batch| cancel.check().and(batch)), memory)
-        .map_err(|failure| Failure { problem: failure.problem.of(&plan.source.dataset), ..failure })
-}
-
 /// Runs a call to a catalog in a span of its own.
 async fn in_catalog<T: Send + 'static>(
     what: &'static str,
@@ -340,7 +323,7 @@ fn unclear<T>(outcome: Result<T, Failure>) -> Result<T, Failure> {
 }
 
 #[async_trait]
-impl DataPlane for Engine {
+impl SourceReader for Engine {
     async fn select(&self, request: SelectRequest) -> Result<Vec<TableName>, Failure> {
         let source = self.source(&request.connection)?;
         blocking("listing tables", move |_| source.select()).await
@@ -352,6 +335,11 @@ impl DataPlane for Engine {
         self.inspect_isolated(request.connection, request.dataset, target, (request.scope, request.reading)).await
     }
 
+    async fn inspect_alone(&self, connection: ConnectionName, dataset: TableName) -> Result<Inspection, Failure> {
+        let target = TargetState { location: "/none".to_owned(), occupied_by: None };
+        self.inspect_isolated(connection, dataset, target, (PartitionScope::All, Default::default())).await
+    }
+
     async fn documentation(
         &self,
         connection: ConnectionName,
@@ -361,59 +349,51 @@ impl DataPlane for Engine {
         blocking("reading owners and properties", move |_| source.documentation(&tables)).await
     }
 
-    async fn inspect_alone(&self, connection: ConnectionName, dataset: TableName) -> Result<Inspection, Failure> {
-        let target = TargetState { location: "/none".to_owned(), occupied_by: None };
-        self.inspect_isolated(connection, dataset, target, (PartitionScope::All, Default::default())).await
-    }
-
-    async fn target_state(&self, connection: ConnectionName, name: TableName) -> Result<TargetState, Failure> {
-        let target = self.target(&connection)?;
-        let files = self.files.clone();
-        in_catalog("looking at a target's name", move |_| {
-            target.catalog.fit_for(&name)?;
-            let loaded = target.catalog.load(&name)?;
-            let occupied_by = loaded.filter(|table| !table.tombstone).map(|table| table.metadata_location);
-            let location = format!("{}/{}/{}", target.warehouse, name.database, name.table);
-            let location = if occupied_by.is_some() { location } else { folder_with_credentials(&files, location)? };
-            Ok(TargetState { location, occupied_by })
-        })
-        .await
-    }
-
-    async fn existing_table(&self, request: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
-        let (target, files) = (self.target(&request.connection)?, self.files.clone());
-        blocking("reading an existing table", move |_| {
-            round::existing_table(&files, &*target.catalog, &target.warehouse, &request)
-        })
-        .await
-    }
-
-    async fn try_plan(&self, plan: Arc<Plan>, trial: Trial, memory_bytes: u64) -> Result<TrialResult, Failure> {
-        // Nothing is written, so the hand-out needs no name of its own.
-        let (run, epoch, batch, attempt) =
-            (Run(0), Epoch(0), BatchId { stage: StageNo(0), batch: BatchNo(0) }, Attempt(0));
-        let request = BatchRequest { plan, run, epoch, batch, attempt, prior: Arc::default(), memory_bytes };
-        if let Some(workers) = &self.workers {
-            let vended = if trial == Trial::Touched { self.credentials(&request.plan).await? } else { Vec::new() };
-            return workers.try_plan(&request, trial, vended).await;
-        }
-        let (files, settings, progress) = (self.files.clone(), self.settings.clone(), self.progress.clone());
-        blocking("trying the rules", move |cancel| {
-            let (request, files, counters, progress) = (&request, &files, &Counters::default(), &progress);
-            let (batch_rows, keys) = (settings.batch_rows, &settings.masking_keys);
-            batch::try_plan(
-                &Work { request, files, cancel, counters, progress, batch_rows, legacy_engine: None, keys },
-                &trial,
-            )
-        })
-        .await
-    }
-
     async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
         let source = self.source(&plan.source.connection)?;
         blocking("listing a source", move |_| source.list_files(&plan)).await
     }
 
+    async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure> {
+        let source = self.source(&request.connection)?;
+        blocking("listing a source", move |_| source.list_partitions(&request)).await
+    }
+
+    async fn witness(&self, request: WitnessRequest) -> Result<Answer, Failure> {
+        let name = request.plan.checks.witness.as_ref().map(|witness| witness.connection.clone()).unwrap_or_default();
+        let server = self.legacy.get(&name).cloned().ok_or_else(|| no_server(&name))?;
+        server.ask(request).await
+    }
+
+    async fn check_connection(&self, name: ConnectionName, options: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
+        self.check(&name, options).await
+    }
+
+    async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
+        let source = self.source(&connection)?;
+        let storage = self.storage(&connection)?;
+        blocking("reading the locations of tables", move |cancel| source.footprints(&storage, cancel)).await
+    }
+
+    async fn source_contents(&self, request: ContentsRequest) -> Result<SourceContents, Failure> {
+        let source = self.source(&request.connection)?;
+        let storage = self.storage(&request.connection)?;
+        blocking("listing the folders of a source", move |_| source.contents(&storage, &request)).await
+    }
+
+    async fn change_entry(&self, request: EntryRequest) -> Result<SourceEntry, Failure> {
+        let connection =
+            self.connections.get(&request.connection).ok_or_else(|| self.unknown(&request.connection))?.clone();
+        let change = move |_: &_| {
+            let metastore = if let Connection::HiveMetastore(metastore) = &connection { Some(metastore) } else { None };
+            crate::metastore::change_entry(metastore, &request)
+        };
+        unclear(blocking("changing a source's entry", change).await)
+    }
+}
+
+#[async_trait]
+impl BatchRunner for Engine {
     async fn run_batch(&self, request: BatchRequest) -> Result<BatchResult, Failure> {
         if let Some(workers) = &self.workers {
             let (result, moved) = workers.run_batch(&request, self.credentials(&request.plan).await?).await;
@@ -445,6 +425,30 @@ impl DataPlane for Engine {
         result
     }
 
+    async fn try_plan(&self, plan: Arc<Plan>, trial: Trial, memory_bytes: u64) -> Result<TrialResult, Failure> {
+        // Nothing is written, so the hand-out needs no name of its own.
+        let (run, epoch, batch, attempt) =
+            (Run(0), Epoch(0), BatchId { stage: StageNo(0), batch: BatchNo(0) }, Attempt(0));
+        let request = BatchRequest { plan, run, epoch, batch, attempt, prior: Arc::default(), memory_bytes };
+        if let Some(workers) = &self.workers {
+            let vended = if trial == Trial::Touched { self.credentials(&request.plan).await? } else { Vec::new() };
+            return workers.try_plan(&request, trial, vended).await;
+        }
+        let (files, settings, progress) = (self.files.clone(), self.settings.clone(), self.progress.clone());
+        blocking("trying the rules", move |cancel| {
+            let (request, files, counters, progress) = (&request, &files, &Counters::default(), &progress);
+            let (batch_rows, keys) = (settings.batch_rows, &settings.masking_keys);
+            batch::try_plan(
+                &Work { request, files, cancel, counters, progress, batch_rows, legacy_engine: None, keys },
+                &trial,
+            )
+        })
+        .await
+    }
+}
+
+#[async_trait]
+impl TargetStore for Engine {
     async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
         let files = self.validating.clone();
         blocking("staging a table", move |_| stage::stage(&files, &request)).await
@@ -452,100 +456,12 @@ impl DataPlane for Engine {
 
     async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure> {
         let from = self.validating.clone();
-        blocking("reading a staged table", move |cancel| {
-            let mut reading = read::read_staged(&from, &request)?;
-            let ReadRequest { plan, table, memory_bytes, .. } = request;
-            reading.checks = run_checks(
-                &from,
-                &CheckRequest { plan, metadata_location: table.metadata_location, files: None, memory_bytes },
-                cancel,
-            )?;
-            Ok(reading)
-        })
-        .await
-    }
-
-    async fn witness(&self, request: WitnessRequest) -> Result<Answer, Failure> {
-        let name = request.plan.checks.witness.as_ref().map(|witness| witness.connection.clone()).unwrap_or_default();
-        let server = self.legacy.get(&name).cloned().ok_or_else(|| no_server(&name))?;
-        server.ask(request).await
-    }
-
-    async fn check_connection(&self, name: ConnectionName, options: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
-        self.check(&name, options).await
-    }
-
-    async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
-        let target = self.target(&request.connection)?;
-        unclear(in_catalog("registering a table", move |_| target.catalog.register(&request)).await)
-    }
-
-    async fn load(&self, connection: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
-        let target = self.target(&connection)?;
-        in_catalog("loading a table", move |_| target.catalog.load(&name)).await
-    }
-
-    async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
-        let files = self.files.clone();
-        blocking("staging a tombstone", move |_| tombstone::stage_tombstone(&files, &request)).await
-    }
-
-    async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure> {
-        let target = self.target(&request.connection)?;
-        unclear(in_catalog("replacing a table's metadata", move |_| target.catalog.replace(&request)).await)
-    }
-
-    async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
-        let source = self.source(&connection)?;
-        let storage = self.storage(&connection)?;
-        blocking("reading the locations of tables", move |cancel| source.footprints(&storage, cancel)).await
-    }
-
-    async fn source_contents(&self, request: ContentsRequest) -> Result<SourceContents, Failure> {
-        let source = self.source(&request.connection)?;
-        let storage = self.storage(&request.connection)?;
-        blocking("listing the folders of a source", move |_| source.contents(&storage, &request)).await
-    }
-
-    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
-        let catalog = self.target(&target.connection)?.catalog.clone();
-        let files = self.files.clone();
-        blocking("checking a table's files", move |_| round::live_table(&files, &*catalog, &name, &target)).await
-    }
-
-    async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {
-        let target = self.target(&request.connection)?;
-        let files = self.files.clone();
-        blocking("removing staged files", move |_| {
-            let live = || round::referenced_files(&files, &*target.catalog, &request);
-            collect::collect(&files, &target.warehouse, &request, &live)
-        })
-        .await
-    }
-
-    async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure> {
-        let source = self.source(&request.connection)?;
-        blocking("listing a source", move |_| source.list_partitions(&request)).await
-    }
-
-    async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
-        let (target, files) = (self.target(&connection)?, self.files.clone());
-        in_catalog("loading a table", move |_| round::head(&files, &*target.catalog, &name)).await
-    }
-
-    async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure> {
-        let files = self.files.clone();
-        blocking("reading a published table", move |_| round::survey(&files, &request)).await
-    }
-
-    async fn read_files(&self, request: ReadFilesRequest) -> Result<FileReadings, Failure> {
-        let files = self.files.clone();
-        blocking("reading data files", move |cancel| round::read_files(&files, &request, cancel)).await
+        blocking("reading a staged table", move |_| read::read_staged(&from, &request)).await
     }
 
     async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure> {
         let files = self.files.clone();
-        blocking("staging a round", move |_| round::stage_round(&files, &request)).await
+        blocking("staging a round", move |_| lifecycle::stage_round(&files, &request)).await
     }
 
     async fn read_round(&self, request: ReadRoundRequest) -> Result<TableReading, Failure> {
@@ -553,29 +469,106 @@ impl DataPlane for Engine {
         blocking("reading a staged round", move |_| read::read_round(&files, &request)).await
     }
 
-    async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure> {
-        let (target, files) = (self.target(&request.connection)?, self.files.clone());
-        unclear(in_catalog("committing a round", move |_| round::commit(&files, &*target.catalog, &request)).await)
+    async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
+        let files = self.files.clone();
+        blocking("staging a tombstone", move |_| tombstone::stage_tombstone(&files, &request)).await
     }
 
-    async fn check_table(&self, request: CheckRequest) -> Result<Vec<RuleCheck>, Failure> {
+    async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure> {
         let files = self.files.clone();
-        blocking("checking a published table", move |cancel| run_checks(&files, &request, cancel)).await
+        blocking("reading a published table", move |_| lifecycle::survey(&files, &request)).await
+    }
+
+    async fn read_files(&self, request: ReadFilesRequest) -> Result<FileReadings, Failure> {
+        let files = self.files.clone();
+        blocking("reading data files", move |cancel| lifecycle::read_files(&files, &request, cancel)).await
+    }
+
+    async fn find_rows(&self, request: FindRowsRequest) -> Result<FoundRows, Failure> {
+        let files = self.files.clone();
+        blocking("searching data files", move |cancel| lifecycle::find_rows(&files, &request, cancel)).await
+    }
+
+    async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure> {
+        // A first copy's files were read a moment ago. Those of a published table may have been damaged since.
+        let files = if request.plan.stages.is_empty() || request.plan.round().is_some() {
+            &self.files
+        } else {
+            &self.validating
+        };
+        let files = files.clone();
+        blocking("checking a table", move |cancel| checks::check_table(&files, &request, cancel)).await
+    }
+
+    async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {
+        let target = self.target(&request.connection)?;
+        let files = self.files.clone();
+        blocking("removing staged files", move |_| {
+            let live = || lifecycle::referenced_files(&files, &*target.catalog, &request);
+            collect::collect(&files, &target.warehouse, &request, &live)
+        })
+        .await
+    }
+}
+
+#[async_trait]
+impl TargetCatalog for Engine {
+    async fn load(&self, connection: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
+        let target = self.target(&connection)?;
+        in_catalog("loading a table", move |_| target.catalog.load(&name)).await
+    }
+
+    async fn target_state(&self, connection: ConnectionName, name: TableName) -> Result<TargetState, Failure> {
+        let target = self.target(&connection)?;
+        let files = self.files.clone();
+        in_catalog("looking at a target's name", move |_| {
+            target.catalog.fit_for(&name)?;
+            let loaded = target.catalog.load(&name)?;
+            let occupied_by = loaded.filter(|table| !table.tombstone).map(|table| table.metadata_location);
+            let location = format!("{}/{}/{}", target.warehouse, name.database, name.table);
+            let location = if occupied_by.is_some() { location } else { folder_with_credentials(&files, location)? };
+            Ok(TargetState { location, occupied_by })
+        })
+        .await
+    }
+
+    async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
+        let (target, files) = (self.target(&connection)?, self.files.clone());
+        in_catalog("loading a table", move |_| lifecycle::head(&files, &*target.catalog, &name)).await
+    }
+
+    async fn existing_table(&self, request: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
+        let (target, files) = (self.target(&request.connection)?, self.files.clone());
+        blocking("reading an existing table", move |_| {
+            lifecycle::existing_table(&files, &*target.catalog, &target.warehouse, &request)
+        })
+        .await
+    }
+
+    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
+        let catalog = self.target(&target.connection)?.catalog.clone();
+        let files = self.files.clone();
+        blocking("checking a table's files", move |_| lifecycle::live_table(&files, &*catalog, &name, &target)).await
+    }
+
+    async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
+        let target = self.target(&request.connection)?;
+        unclear(in_catalog("registering a table", move |_| target.catalog.register(&request)).await)
+    }
+
+    async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure> {
+        let target = self.target(&request.connection)?;
+        unclear(in_catalog("replacing a table's metadata", move |_| target.catalog.replace(&request)).await)
+    }
+
+    async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure> {
+        let (target, files) = (self.target(&request.connection)?, self.files.clone());
+        unclear(in_catalog("committing a round", move |_| lifecycle::commit(&files, &*target.catalog, &request)).await)
     }
 
     async fn tag(&self, request: TagRequest) -> Result<(), Failure> {
         let (target, files) = (self.target(&request.connection)?, self.files.clone());
-        unclear(in_catalog("tagging a snapshot", move |_| round::tag(&files, &*target.catalog, &request)).await)
-    }
-
-    async fn change_entry(&self, request: EntryRequest) -> Result<SourceEntry, Failure> {
-        let connection =
-            self.connections.get(&request.connection).ok_or_else(|| self.unknown(&request.connection))?.clone();
-        let change = move |_: &_| {
-            let metastore = if let Connection::HiveMetastore(metastore) = &connection { Some(metastore) } else { None };
-            crate::metastore::change_entry(metastore, &request)
-        };
-        unclear(blocking("changing a source's entry", change).await)
+        unclear(in_catalog("tagging a snapshot", move |_| lifecycle::tag(&files, &*target.catalog, &request)).await)
     }
 }
 

@@ -11,7 +11,7 @@ use std::os::fd::AsFd;
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use skein_model::data_plane::{BatchRequest, DataPlane, Failure, StagedFile};
+use skein_model::data_plane::{BatchRequest, BatchRunner, Failure, StagedFile};
 use skein_model::plan::Plan;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, Int64Array, StringArray};
 use skein_model::connection::{Connection, HiveFiles, IcebergTarget};
 use skein_model::data_plane::{
-    BatchRequest, CollectRequest, DataPlane, InspectRequest, Outcome, ReadRequest, RegisterRequest, Registered,
-    ReplaceRequest, Replaced, SelectRequest, StageRequest, TombstoneRequest,
+    BatchRequest, BatchRunner, CollectRequest, InspectRequest, Outcome, ReadRequest, RegisterRequest, Registered,
+    ReplaceRequest, Replaced, SelectRequest, SourceReader, StageRequest, TargetCatalog, TargetStore, TombstoneRequest,
 };
 use skein_model::ids::{Attempt, Epoch, Generation, MigrationId, Run, TableName, TableUuid};
 use skein_model::plan::{Plan, Planned};
@@ -104,7 +104,18 @@ async fn a_table_goes_from_its_source_to_the_catalog_and_back() {
         ReadRequest { plan: Arc::clone(&plan), table: table.clone(), files: Arc::clone(&files), memory_bytes: MEMORY };
     let reading = engine.read_staged(read).await.unwrap();
     assert_eq!((reading.manifest_rows, reading.files_compared, reading.file_differences.len()), (200, 2, 0));
-    assert_eq!(reading.checks.iter().map(|check| check.holds).collect::<Vec<_>>(), [true, false]);
+    let check = skein_model::lifecycle::CheckRequest {
+        plan: Arc::clone(&plan),
+        metadata_location: table.metadata_location.clone(),
+        updates: Vec::new(),
+        parts: vec![skein_model::lifecycle::CheckPart {
+            files: files.iter().map(|file| file.location.clone()).collect(),
+            known: None,
+        }],
+        memory_bytes: MEMORY,
+    };
+    let checks = engine.check_table(check).await.unwrap().checks;
+    assert_eq!(checks.iter().map(|check| check.holds).collect::<Vec<_>>(), [true, false]);
     let register = RegisterRequest {
         connection: "lake".into(),
         name: name.clone(),

@@ -16,7 +16,7 @@ use skein_model::data_plane::Failure;
 use skein_model::inspection::AdoptedColumn;
 use skein_model::plan::PlanTarget;
 
-use super::round::{entries_of, manifests_of, partition_of, spelt};
+use super::lifecycle::{entries_of, manifests_of, partition_of, spelt};
 use super::schema::TableShape;
 use super::statistics::FileStatistics;
 use super::{bounds, value};
@@ -25,20 +25,34 @@ use crate::files::Files;
 
 const NAME_MAPPING: &str = "schema.name-mapping.default";
 
+fn mapped(field: &NestedFieldRef) -> Value {
+    let mut entry = json!({ "field-id": field.id, "names": [field.name] });
+    entry["fields"] = match &*field.field_type {
+        Type::Struct(inner) => inner.fields().iter().map(mapped).collect(),
+        Type::List(list) => json!([mapped(&list.element_field)]),
+        Type::Map(map) => json!([mapped(&map.key_field), mapped(&map.value_field)]),
+        _ => return entry,
+    };
+    entry
+}
+
 /// The properties of a table that adopts files. Without `gc.enabled=false` its maintenance would delete the source's.
 pub(super) fn properties(schema: &Schema) -> [(&'static str, String); 2] {
-    fn mapped(field: &NestedFieldRef) -> Value {
-        let mut entry = json!({ "field-id": field.id, "names": [field.name] });
-        entry["fields"] = match &*field.field_type {
-            Type::Struct(inner) => inner.fields().iter().map(mapped).collect(),
-            Type::List(list) => json!([mapped(&list.element_field)]),
-            Type::Map(map) => json!([mapped(&map.key_field), mapped(&map.value_field)]),
-            _ => return entry,
-        };
-        entry
-    }
     let mapping: Value = schema.as_struct().fields().iter().map(mapped).collect();
     [(NAME_MAPPING, mapping.to_string()), ("gc.enabled", "false".to_owned())]
+}
+
+/// The table's name mapping with the new columns of `schema`, if it has one. Its entries stay, for the earlier snapshots.
+pub(super) fn extended_mapping(metadata: &TableMetadata, schema: &Schema) -> Option<(&'static str, String)> {
+    let mut mapping: Vec<Value> = serde_json::from_str(metadata.properties().get(NAME_MAPPING)?).ok()?;
+    for field in schema.as_struct().fields() {
+        let has_name =
+            |entry: &Value| entry["names"].as_array().is_some_and(|names| names.contains(&json!(field.name)));
+        if !mapping.iter().any(|entry| entry["field-id"] == field.id || has_name(entry)) {
+            mapping.push(mapped(field));
+        }
+    }
+    Some((NAME_MAPPING, Value::from(mapping).to_string()))
 }
 
 /// The facts of a file's flat columns, from the nulls, NaN, and least and greatest value of each column.

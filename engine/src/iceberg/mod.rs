@@ -10,11 +10,11 @@
 pub(crate) mod adopted;
 pub mod catalog;
 pub mod collect;
+pub mod lifecycle;
 pub(crate) mod metadata;
 pub mod names;
 pub mod partition;
 pub mod read;
-pub mod round;
 pub mod schema;
 pub mod stage;
 pub mod tombstone;

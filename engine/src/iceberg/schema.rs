@@ -73,8 +73,12 @@ impl TableShape {
 
     /// New files claim no sort order, whatever the table's is.
     fn of_existing(target: &PlanTarget, existing: &TableDefinition) -> Result<Self, Box<dyn std::error::Error>> {
-        let (schema, spec): (Schema, PartitionSpec) =
-            (serde_json::from_str(&existing.schema)?, serde_json::from_str(&existing.spec)?);
+        let mut schema: Schema = serde_json::from_str(&existing.schema)?;
+        let spec: PartitionSpec = serde_json::from_str(&existing.spec)?;
+        let known = schema.as_struct().fields().len();
+        if known < target.columns.len() {
+            schema = schema.into_builder().with_fields(new_fields(target, known)?).build()?;
+        }
         let (partition_type, sort) = (spec.partition_type(&schema)?, SortOrder::unsorted_order());
         Ok(Self { schema: Arc::new(schema), spec, partition_type, sort, format_version: target.format_version })
     }
@@ -116,8 +120,8 @@ pub fn writer_schema(target: &PlanTarget) -> ArrowSchemaRef {
         .as_ref()
         .map(|existing| serde_json::from_str::<Schema>(&existing.schema).expect("the engine wrote it"));
     let fields = target.columns.iter().zip(target.field_ids()).enumerate().map(|(position, (column, ids))| {
-        let (id, mut nested): (i32, Ids) = match existing.as_ref().map(|schema| &schema.as_struct().fields()[position])
-        {
+        let field = existing.as_ref().and_then(|schema| schema.as_struct().fields().get(position));
+        let (id, mut nested): (i32, Ids) = match field {
             Some(field) => (field.id, Ids(Box::new(nested_ids(&field.field_type).into_iter()))),
             None => (ids.id, Ids::from(ids.first_nested)),
         };
@@ -172,7 +176,13 @@ fn nested_ids(kind: &Type) -> Vec<i32> {
 }
 
 fn iceberg_schema(target: &PlanTarget) -> Result<Schema, String> {
-    let fields = target.columns.iter().zip(target.field_ids()).map(|(column, ids)| {
+    let fields = new_fields(target, 0)?;
+    Schema::builder().with_schema_id(SCHEMA_ID).with_fields(fields).build().map_err(|error| error.to_string())
+}
+
+/// The fields of the columns from the position `first` on.
+fn new_fields(target: &PlanTarget, first: usize) -> Result<Vec<NestedFieldRef>, String> {
+    let fields = target.columns.iter().zip(target.field_ids()).skip(first).map(|(column, ids)| {
         let field_type = iceberg_type(&column.data_type, &mut Ids::from(ids.first_nested))?;
         let field = NestedField::optional(ids.id, &column.name, field_type);
         Ok(Arc::new(match &column.doc {
@@ -180,8 +190,7 @@ fn iceberg_schema(target: &PlanTarget) -> Result<Schema, String> {
             None => field,
         }))
     });
-    let fields: Vec<NestedFieldRef> = fields.collect::<Result<_, String>>()?;
-    Schema::builder().with_schema_id(SCHEMA_ID).with_fields(fields).build().map_err(|error| error.to_string())
+    fields.collect()
 }
 
 fn iceberg_type(data_type: &DataType, ids: &mut Ids) -> Result<Type, String> {

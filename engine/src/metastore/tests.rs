@@ -5,8 +5,8 @@ use std::sync::mpsc;
 
 use skein_model::connection::HiveMetastore;
 use skein_model::data_plane::Class;
-use skein_model::follow::{EntryChange, EntryRequest};
 use skein_model::ids::{TableName, TableUuid};
+use skein_model::lifecycle::{EntryChange, EntryRequest};
 use skein_model::problem::Code;
 use thrift::protocol::{
     TBinaryInputProtocol, TInputProtocol, TListIdentifier, TMapIdentifier, TMessageType, TOutputProtocol, TType,

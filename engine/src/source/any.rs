@@ -3,9 +3,9 @@
 //! In: a connection's requests. Out: answers of the kind that it is. Not here: the kinds (`HiveSource`, [`IcebergSource`]).
 
 use skein_model::data_plane::Failure;
-use skein_model::follow::{ListRequest, PartitionScope, SourceListing};
 use skein_model::ids::TableName;
 use skein_model::inspection::{Documentation, Inspection, SourceFile, TargetState};
+use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
 use skein_model::plan::Plan;
 
 use super::{HiveSource, IcebergSource};
@@ -64,7 +64,7 @@ impl Source {
     ) -> Result<Inspection, Failure> {
         match self {
             Self::Hive(source) => source.inspect_part(dataset, target, (scope, reading)),
-            Self::Iceberg(source) => source.inspect(dataset, target),
+            Self::Iceberg(source) => source.inspect(dataset, target, scope),
         }
     }
 

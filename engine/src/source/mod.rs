@@ -27,11 +27,11 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use skein_model::connection::{GlueSource, HiveFiles, HiveMetastore, HiveVersion};
 use skein_model::data_plane::Failure;
-use skein_model::follow::PartitionScope;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{
     AvroFormat, DescribedBy, Inspection, ReadOptions, SourceFile, SourceFormat, TargetState,
 };
+use skein_model::lifecycle::PartitionScope;
 use skein_model::plan::Plan;
 use skein_model::plan::source_changes;
 use skein_model::problem::{Code, Problem};

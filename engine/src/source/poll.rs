@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use skein_model::data_plane::Failure;
-use skein_model::follow::{ListRequest, SourceListing};
 use skein_model::hash::Hash256;
 use skein_model::inspection::DescribedBy;
+use skein_model::lifecycle::{ListRequest, SourceListing};
 use skein_model::problem::{Code, Problem};
 use skein_model::transactional::AcidSnapshot;
 
@@ -52,6 +52,7 @@ impl HiveSource {
         let mut skipped = described.map(|table| table.skipped.clone()).unwrap_or_default();
         skipped.extend(found.skipped);
         Ok(SourceListing {
+            has_labels: false,
             identity: described.and_then(|table| table.created_at).map(|at| at.to_string()).unwrap_or_default(),
             definition: hash(&(described.map(definition), self.hive_version(), self.writer_zone(dataset))),
             version: None,

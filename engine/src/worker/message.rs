@@ -33,7 +33,7 @@ pub(crate) enum Order<'a> {
         connection: ConnectionName,
         dataset: TableName,
         target: TargetState,
-        part: (skein_model::follow::PartitionScope, skein_model::inspection::ReadOptions),
+        part: (skein_model::lifecycle::PartitionScope, skein_model::inspection::ReadOptions),
         limit_bytes: u64,
     },
     /// Run a batch. Answered.

@@ -62,7 +62,7 @@ impl Workers {
         connection: ConnectionName,
         dataset: TableName,
         target: TargetState,
-        part: (skein_model::follow::PartitionScope, skein_model::inspection::ReadOptions),
+        part: (skein_model::lifecycle::PartitionScope, skein_model::inspection::ReadOptions),
     ) -> (Result<Inspection, Failure>, EngineMetrics) {
         let order =
             Order::Inspect { connection, dataset: dataset.clone(), target, part, limit_bytes: LIMIT_OF_INSPECTION };

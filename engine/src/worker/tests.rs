@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use skein_model::connection::Connections;
 use skein_model::data_plane::{BatchRequest, BatchResult, Class, Failure};
-use skein_model::evidence::BatchEvidence;
 use skein_model::problem::Code;
 
 use super::message::{Answer, BatchOrder, Done, Order, Report};
@@ -29,16 +28,7 @@ impl Scripts {
         warehouse.add("part-0", &fixture::table(vec![("n", n)]));
         let plan = Arc::new(warehouse.plan(""));
         let scripts = Self { request: fixture::request(&plan, FIRST, &Arc::default()), warehouse };
-        let result = BatchResult {
-            files: Vec::new(),
-            evidence: BatchEvidence::default(),
-            follow: None,
-            verified: Default::default(),
-            rejects: Default::default(),
-            replaced: Default::default(),
-            profiles: Default::default(),
-            adopted_sums: Default::default(),
-        };
+        let result = BatchResult::default();
         let moved = EngineMetrics { rows_read: 7, ..EngineMetrics::default() };
         let done = Done { outcome: Ok(Answer::Batch(Box::new(result))), moved, held_bytes: 1 };
         scripts.put("done", &Report::Done(Box::new(done)));

@@ -13,8 +13,8 @@ use axum::routing::{MethodRouter, get, post};
 use skein_protocol::access::Permission;
 
 use super::bundle::pages;
-use super::pages::finish::{cutovers, tasks};
 use super::pages::fleet::{self, node};
+use super::pages::lifecycle::{cutovers, tasks};
 use super::pages::migrations::{self, filters};
 use super::pages::{
     act, activity, approvals, assessment, audit, bulk, errors, migration, new, policies, quarantine, reports, tokens,

@@ -6,7 +6,7 @@ use skein_protocol::ids::{BatchId, ConnectionName, MigrationId, StageNo, TableNa
 use skein_protocol::ledger::entry::Fence;
 use skein_protocol::ledger::migration::{Intent, Tombstone};
 use skein_protocol::ledger::{Migration, State};
-use skein_protocol::machine::{self, Precondition};
+use skein_protocol::machine::{self, Precondition, RunKind};
 use skein_protocol::plan::Plan;
 use std::sync::Arc;
 use tokio::sync::OnceCell;
@@ -38,12 +38,11 @@ pub(super) struct JobContext {
     pub(super) changed_at: u64,
     /// When its target was found published.
     pub(super) committed_at: Option<u64>,
-    /// Whether the work is of a round.
-    pub(super) has_round: bool,
-    /// Whether its plan changes a table that exists.
+    pub(super) kind: RunKind,
+    /// Whether its table existed before.
     pub(super) is_change: bool,
-    /// Whether its plan may have a table of rejects.
-    pub(super) may_have_rejects: bool,
+    /// Whether it is a first copy of one table into a new one, without rejects. Its intent then tells all about its commit.
+    pub(super) is_plain: bool,
     /// Whether a changed source gets a new plan instead of a pause.
     pub(super) tolerates_change: bool,
     pub(super) intent: Option<Intent>,
@@ -79,13 +78,14 @@ impl JobContext {
             changed_at: migration.changed_at,
             committed_at: migration.committed_at,
             is_change: migration.is_change(),
-            may_have_rejects: migration.without_rounds().is_some(),
-            has_round: migration.round().is_some(),
+            is_plain: migration.first_publication().is_none()
+                && migration.plan.as_ref().is_some_and(|plan| plan.without_rounds.is_none()),
+            kind: RunKind::of(migration),
             tolerates_change: migration.plan.as_ref().is_some_and(|plan| plan.rules.is_some())
                 && migration
                     .earlier
                     .as_ref()
-                    .is_none_or(|run| run.fruitless < skein_protocol::follow::MAX_FRUITLESS_RUNS),
+                    .is_none_or(|run| run.fruitless < skein_protocol::lifecycle::MAX_FRUITLESS_RUNS),
             intent: migration.intent.as_deref().cloned(),
             tombstone: migration.tombstone.as_deref().cloned(),
             precondition: Precondition::work(migration, &step),

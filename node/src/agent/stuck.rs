@@ -71,7 +71,7 @@ async fn next_turn(core: &Core) {
         let has_stuck = |state: &State| {
             state.in_phase(Phase::Quarantined).chain(state.in_phase(Phase::Paused)).any(Migration::is_stuck)
         };
-        crate::follow::until(core, |state| state.format() >= Format::AGENT && has_stuck(state)).await;
+        crate::lifecycle::until(core, |state| state.format() >= Format::AGENT && has_stuck(state)).await;
         sleep(PAUSE).await;
         if core.ledger.is_leader() && core.may_act() {
             return;

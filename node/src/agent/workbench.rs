@@ -17,9 +17,9 @@ use skein_protocol::policy::Policy;
 use skein_protocol::problem::{Code, Problem};
 
 use crate::core::Core;
-use crate::follow::FollowError;
-use crate::follow::inputs::Subject;
 use crate::host::{OutboundCall, OutboundMethod};
+use crate::lifecycle::FollowError;
+use crate::lifecycle::inputs::Subject;
 
 /// The tables of one policy.
 pub(crate) struct PolicyTables {

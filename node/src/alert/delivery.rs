@@ -9,6 +9,7 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::secret::Secrets;
 
 use crate::config::AlertConfig;
+use crate::courier::Undelivered;
 use crate::host::{Outbound, OutboundAnswer, OutboundCall, OutboundMethod};
 
 /// `t=SECONDS,v1=HEX`: HMAC-SHA256 with the shared secret over `SECONDS.BODY`.
@@ -19,11 +20,6 @@ pub const DELIVERY_HEADER: &str = "Skein-Delivery";
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Characters of a complaint that are logged.
 const SHOWN_COMPLAINT: usize = 200;
-
-/// A delivery that failed; the other side may have got it all the same.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub(super) struct Failed(pub(super) String);
 
 /// Sends messages to one webhook.
 #[derive(Debug)]
@@ -48,9 +44,9 @@ impl Delivery {
         event: Event,
         incidents: &'a [Incident],
         now: u64,
-    ) -> Result<&'a [Incident], Failed> {
+    ) -> Result<&'a [Incident], Undelivered> {
         let Some(message) = message(event, &self.fleet, incidents, now) else { return Ok(&[]) };
-        let body = serde_json::to_vec(&message).map_err(|error| Failed(error.to_string()))?;
+        let body = serde_json::to_vec(&message).map_err(|error| error.to_string())?;
         let call = OutboundCall {
             method: OutboundMethod::Deliver,
             url: self.config.url.expose().to_owned(),
@@ -63,9 +59,9 @@ impl Delivery {
             authorities: None,
             timeout: TIMEOUT,
         };
-        let answer = self.outbound.call(call).await.map_err(|error| Failed(error.to_string()))?;
+        let answer = self.outbound.call(call).await.map_err(|error| error.to_string())?;
         if let Some(why) = refusal(&answer, self.config.url.expose(), self.config.secret.expose()) {
-            return Err(Failed(why));
+            return Err(Undelivered { why, is_lasting: false, retry_after: answer.retry_after });
         }
         let told = message.incidents.len();
         tracing::info!(host = self.host(), event = ?event, incidents = told, delivery = %message.id, "alert delivered");

@@ -24,7 +24,7 @@ pub mod server;
 pub mod streaming;
 
 #[doc(hidden)]
-pub use crate::follow::drift;
+pub use crate::lifecycle::drift;
 
 use std::sync::{Arc, OnceLock};
 

@@ -41,7 +41,7 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
         table = Some(core.document("the table's evidence", intent.evidence).await?);
     }
     // The query for outsiders is about the rows of the first copy.
-    let is_first = migration.first_publication().is_none();
+    let is_first = migration.following.as_ref().is_none_or(|following| following.rounds == 0);
     let outsider =
         plan.as_ref().zip(table.as_ref()).filter(|_| is_first).and_then(|(plan, table)| report::outsider(plan, table));
     let mut report = Report {

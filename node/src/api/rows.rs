@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use skein_protocol::api::{Action, BatchRow, FollowStatus, GenerationRow, MigrationDetail, MigrationRow, PolicyRow};
 use skein_protocol::course;
 use skein_protocol::ids::{BatchId, BatchNo, Generation, StageNo};
+use skein_protocol::ledger::fold::Fold;
 use skein_protocol::ledger::migration::BatchState;
 use skein_protocol::ledger::policies::PolicyRecord;
 use skein_protocol::ledger::{Migration, Phase, State};
@@ -32,7 +33,7 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
         from: migration.from,
         problem: migration.problem.as_ref().map(|problem| problem.code),
         strategy: plan.map(|plan| plan.strategy.clone()),
-        is_change: plan.is_some_and(|plan| plan.is_change),
+        is_change: migration.is_change(),
         plan: plan.map(|plan| plan.hash),
         batches_done,
         batches,
@@ -57,7 +58,7 @@ pub fn migration_detail(state: &State, migration: &Migration, now: u64) -> Migra
     let published = migration.intent.as_ref().filter(|_| visible);
     MigrationDetail {
         merged: migration.merged.clone(),
-        without_rounds: migration.without_rounds().map(str::to_owned),
+        without_rounds: migration.without_rounds(state.format()).map(str::to_owned),
         row,
         owner: migration.owner,
         epoch: migration.epoch,

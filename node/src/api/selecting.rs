@@ -50,7 +50,7 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
             }),
         ));
     }
-    let (included, selected) = (selected.len(), crate::follow::matching::matching(core, policy, selected).await?);
+    let (included, selected) = (selected.len(), crate::lifecycle::matching::matching(core, policy, selected).await?);
     if selected.is_empty() {
         let why = format!("its patterns select {included} tables, and source.match holds for none of them");
         let next = "compare it with the tables' owners and properties, and with their names in DataHub";

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use skein_protocol::follow::retire::Inventory;
+use skein_protocol::lifecycle::retire::Inventory;
 use tokio::sync::watch;
 
 /// No caller gets an inventory that was finished longer ago.

@@ -337,6 +337,11 @@ impl Core {
         planner::format::admit(planned, self.ledger.read(skein_protocol::ledger::fold::Fold::format))
     }
 
+    /// Whether every node of the fleet can keep every kind of table in step.
+    pub(crate) fn has_rounds_for_all(&self) -> bool {
+        self.ledger.read(skein_protocol::ledger::fold::Fold::format) >= skein_protocol::wire::Format::ROUNDS_FOR_ALL
+    }
+
     async fn parsed<T: Send + 'static>(
         &self,
         what: &'static str,

@@ -8,9 +8,10 @@ use skein_protocol::ledger::exports::{Milestone, MilestoneKind};
 use skein_protocol::lineage::datahub::{self, DataHubSettings, HubDataset};
 use skein_protocol::plan::Plan;
 
-use super::{CatalogError, post};
+use super::post;
 use crate::config::{DataCatalog, DataCatalogKind};
 use crate::core::Core;
+use crate::courier::Undelivered;
 use crate::host::OutboundMethod;
 
 const DATASETS_PER_CALL: usize = 100;
@@ -41,7 +42,7 @@ impl<'a> Hub<'a> {
     }
 
     /// One dataset for each URN.
-    pub(crate) async fn read(&self, urns: &[String], aspects: &[&str]) -> Result<Vec<HubDataset>, CatalogError> {
+    pub(crate) async fn read(&self, urns: &[String], aspects: &[&str]) -> Result<Vec<HubDataset>, Undelivered> {
         let mut all = Vec::with_capacity(urns.len());
         for urns in urns.chunks(DATASETS_PER_CALL) {
             let wanted = |urn: &String| -> Value {
@@ -49,8 +50,7 @@ impl<'a> Hub<'a> {
             };
             let path = (OutboundMethod::Query, "/openapi/v3/entity/dataset/batchGet?systemMetadata=true");
             let answer = post(self.core, self.catalog, path, &urns.iter().map(wanted).collect()).await?;
-            let unreadable =
-                |error| CatalogError::Unavailable(format!("its answer is not a list of datasets: {error}"));
+            let unreadable = |error| Undelivered::from(format!("its answer is not a list of datasets: {error}"));
             let found: Vec<Value> = serde_json::from_slice(&answer).map_err(unreadable)?;
             let dataset = |urn: &String| found.iter().find(|one| one["urn"] == *urn).cloned().unwrap_or_default();
             all.extend(urns.iter().map(dataset).map(HubDataset));
@@ -58,13 +58,13 @@ impl<'a> Hub<'a> {
         Ok(all)
     }
 
-    async fn write(&self, urn: &str, read: &HubDataset, aspect: (&str, &Value)) -> Result<(), CatalogError> {
+    async fn write(&self, urn: &str, read: &HubDataset, aspect: (&str, &Value)) -> Result<(), Undelivered> {
         let path = (OutboundMethod::Deliver, "/aspects?action=ingestProposal");
         post(self.core, self.catalog, path, &read.proposal(urn, aspect)).await.map(drop)
     }
 
     /// Brings DataHub up to date with a milestone.
-    pub(super) async fn tell(&self, milestone: &Milestone) -> Result<(), CatalogError> {
+    pub(super) async fn tell(&self, milestone: &Milestone) -> Result<(), Undelivered> {
         use MilestoneKind::{HandedOver, Published, Reverted};
         if !matches!(milestone.kind, Published | HandedOver | Reverted) {
             return Ok(());

@@ -1,16 +1,16 @@
 //! Calls to data catalogs. The leader empties their outboxes; selections and plans ask DataHub.
 
 pub(crate) mod datahub;
-mod sender;
+mod outbox;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::Value;
 use skein_protocol::evidence::TableEvidence;
-use skein_protocol::follow::RoundRecord;
 use skein_protocol::ledger::Migration;
 use skein_protocol::ledger::exports::{Milestone, MilestoneKind};
+use skein_protocol::lifecycle::RoundRecord;
 use skein_protocol::lineage::open_lineage::{LineageRun, LineageSettings};
 use skein_protocol::plan::Plan;
 use skein_protocol::secret::Secret;
@@ -18,34 +18,28 @@ use skein_protocol::secret::Secret;
 use crate::alert::refusal;
 use crate::config::{DataCatalog, DataCatalogKind};
 use crate::core::{Core, DocumentError};
+use crate::courier::{Courier, Undelivered};
 use crate::host::{OutboundCall, OutboundMethod};
 use crate::task::Task;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Why a catalog did not take a call.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum CatalogError {
-    /// It may take the same call later.
-    #[error("{0}")]
-    Unavailable(String),
-    /// It objects to the call itself.
-    #[error("{0}")]
-    Refused(String),
-}
-
-impl From<DocumentError> for CatalogError {
+impl From<DocumentError> for Undelivered {
     fn from(error: DocumentError) -> Self {
         match error {
-            DocumentError::Bad(problem) => Self::Refused(problem.to_string()),
-            DocumentError::Ledger(error) => Self::Unavailable(error.to_string()),
+            DocumentError::Bad(problem) => Self { why: problem.to_string(), is_lasting: true, retry_after: None },
+            DocumentError::Ledger(error) => error.to_string().into(),
         }
     }
 }
 
-/// Starts a sender for each configured catalog.
-pub(crate) fn start(core: &Arc<Core>) -> Vec<Task> {
-    core.config.data_catalogs.iter().map(|catalog| Task::start(sender::run(core.clone(), catalog.clone()))).collect()
+/// Starts to fill and to empty the outbox of each configured catalog.
+pub(crate) fn start(core: &Arc<Core>) -> (Vec<Task>, Vec<Courier>) {
+    let start = |catalog: &DataCatalog| {
+        let courier = Courier::start(core, outbox::CatalogOutbox(catalog.clone()));
+        (Task::start(outbox::subscribe(core.clone(), catalog.clone())), courier)
+    };
+    core.config.data_catalogs.iter().map(start).unzip()
 }
 
 /// Posts a document below the catalog's address, and returns the answer's body.
@@ -54,7 +48,7 @@ async fn post(
     catalog: &DataCatalog,
     (method, path): (OutboundMethod, &str),
     body: &Value,
-) -> Result<Vec<u8>, CatalogError> {
+) -> Result<Vec<u8>, Undelivered> {
     let (url, token) = (catalog.url.expose(), catalog.token.as_ref().map(Secret::expose));
     let mut headers = vec![("content-type".to_owned(), "application/json".to_owned())];
     headers.extend(token.map(|token| ("authorization".to_owned(), format!("Bearer {token}"))));
@@ -63,12 +57,9 @@ async fn post(
     }
     let (body, authorities) = (body.to_string().into_bytes(), catalog.authorities.clone());
     let call = OutboundCall { method, url: format!("{url}{path}"), headers, body, authorities, timeout: TIMEOUT };
-    let answer = core.env.outbound.call(call).await.map_err(|error| CatalogError::Unavailable(error.to_string()))?;
-    match (refusal(&answer, url, token.unwrap_or_default()), answer.status) {
-        (None, _) => Ok(answer.body),
-        (Some(why), 400 | 413 | 422) => Err(CatalogError::Refused(why)),
-        (Some(why), _) => Err(CatalogError::Unavailable(why)),
-    }
+    let answer = core.env.outbound.call(call).await.map_err(|error| error.to_string())?;
+    let Some(why) = refusal(&answer, url, token.unwrap_or_default()) else { return Ok(answer.body) };
+    Err(Undelivered { why, is_lasting: matches!(answer.status, 400 | 413 | 422), retry_after: answer.retry_after })
 }
 
 /// The events of one milestone. A round that changed the rules leaves them in `plan`.

@@ -3,16 +3,16 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use skein_protocol::data_plane::{
-    BatchRequest, BatchResult, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable, ReadRequest,
-    RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable, TableReading,
-    TombstoneRequest,
-};
-use skein_protocol::follow::{ContentsRequest, LiveTable, SourceContents, TableFootprint};
+use skein_protocol::connection::{CheckOptions, CheckStep};
+use skein_protocol::data_plane::*;
 use skein_protocol::ids::{ConnectionName, TableName};
-use skein_protocol::inspection::{Inspection, SourceFile};
+use skein_protocol::inspection::{Documentation, Inspection, SourceFile, TargetState};
+use skein_protocol::lifecycle::*;
+use skein_protocol::plan::change::{ExistingRequest, ExistingTable};
+use skein_protocol::plan::trial::{Trial, TrialResult};
 use skein_protocol::plan::{Plan, PlanTarget};
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::witness::Answer;
 
 /// Refuses every call.
 #[derive(Debug, Clone, Copy, Default)]
@@ -28,7 +28,7 @@ fn refused<T>() -> Result<T, Failure> {
 }
 
 #[async_trait]
-impl DataPlane for NoDataPlane {
+impl SourceReader for NoDataPlane {
     async fn select(&self, _: SelectRequest) -> Result<Vec<TableName>, Failure> {
         refused()
     }
@@ -37,35 +37,27 @@ impl DataPlane for NoDataPlane {
         refused()
     }
 
+    async fn inspect_alone(&self, _: ConnectionName, _: TableName) -> Result<Inspection, Failure> {
+        refused()
+    }
+
+    async fn documentation(&self, _: ConnectionName, _: Vec<TableName>) -> Result<Vec<Documentation>, Failure> {
+        refused()
+    }
+
     async fn list_source(&self, _: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
         refused()
     }
 
-    async fn run_batch(&self, _: BatchRequest) -> Result<BatchResult, Failure> {
+    async fn list_partitions(&self, _: ListRequest) -> Result<SourceListing, Failure> {
         refused()
     }
 
-    async fn stage(&self, _: StageRequest) -> Result<StagedTable, Failure> {
+    async fn witness(&self, _: WitnessRequest) -> Result<Answer, Failure> {
         refused()
     }
 
-    async fn read_staged(&self, _: ReadRequest) -> Result<TableReading, Failure> {
-        refused()
-    }
-
-    async fn register(&self, _: RegisterRequest) -> Result<Registered, Failure> {
-        refused()
-    }
-
-    async fn load(&self, _: ConnectionName, _: TableName) -> Result<Option<LoadedTable>, Failure> {
-        refused()
-    }
-
-    async fn stage_tombstone(&self, _: TombstoneRequest) -> Result<String, Failure> {
-        refused()
-    }
-
-    async fn replace(&self, _: ReplaceRequest) -> Result<Replaced, Failure> {
+    async fn check_connection(&self, _: ConnectionName, _: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
         refused()
     }
 
@@ -77,11 +69,100 @@ impl DataPlane for NoDataPlane {
         refused()
     }
 
-    async fn live_table(&self, _: TableName, _: PlanTarget) -> Result<Option<LiveTable>, Failure> {
+    async fn change_entry(&self, _: EntryRequest) -> Result<SourceEntry, Failure> {
+        refused()
+    }
+}
+
+#[async_trait]
+impl BatchRunner for NoDataPlane {
+    async fn run_batch(&self, _: BatchRequest) -> Result<BatchResult, Failure> {
+        refused()
+    }
+
+    async fn try_plan(&self, _: Arc<Plan>, _: Trial, _: u64) -> Result<TrialResult, Failure> {
+        refused()
+    }
+}
+
+#[async_trait]
+impl TargetStore for NoDataPlane {
+    async fn stage(&self, _: StageRequest) -> Result<StagedTable, Failure> {
+        refused()
+    }
+
+    async fn read_staged(&self, _: ReadRequest) -> Result<TableReading, Failure> {
+        refused()
+    }
+
+    async fn stage_round(&self, _: StageRoundRequest) -> Result<StagedRound, Failure> {
+        refused()
+    }
+
+    async fn read_round(&self, _: ReadRoundRequest) -> Result<TableReading, Failure> {
+        refused()
+    }
+
+    async fn stage_tombstone(&self, _: TombstoneRequest) -> Result<String, Failure> {
+        refused()
+    }
+
+    async fn survey(&self, _: SurveyRequest) -> Result<Survey, Failure> {
+        refused()
+    }
+
+    async fn read_files(&self, _: ReadFilesRequest) -> Result<FileReadings, Failure> {
+        refused()
+    }
+
+    async fn find_rows(&self, _: FindRowsRequest) -> Result<FoundRows, Failure> {
+        refused()
+    }
+
+    async fn check_table(&self, _: CheckRequest) -> Result<CheckAnswer, Failure> {
         refused()
     }
 
     async fn collect(&self, _: CollectRequest) -> Result<Collected, Failure> {
+        refused()
+    }
+}
+
+#[async_trait]
+impl TargetCatalog for NoDataPlane {
+    async fn load(&self, _: ConnectionName, _: TableName) -> Result<Option<LoadedTable>, Failure> {
+        refused()
+    }
+
+    async fn target_state(&self, _: ConnectionName, _: TableName) -> Result<TargetState, Failure> {
+        refused()
+    }
+
+    async fn target_head(&self, _: ConnectionName, _: TableName) -> Result<Option<TargetHead>, Failure> {
+        refused()
+    }
+
+    async fn existing_table(&self, _: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
+        refused()
+    }
+
+    async fn live_table(&self, _: TableName, _: PlanTarget) -> Result<Option<LiveTable>, Failure> {
+        refused()
+    }
+
+    async fn register(&self, _: RegisterRequest) -> Result<Registered, Failure> {
+        refused()
+    }
+
+    async fn replace(&self, _: ReplaceRequest) -> Result<Replaced, Failure> {
+        refused()
+    }
+
+    async fn commit_round(&self, _: CommitRequest) -> Result<(), Failure> {
+        refused()
+    }
+
+    async fn tag(&self, _: TagRequest) -> Result<(), Failure> {
         refused()
     }
 }

@@ -9,28 +9,11 @@ use skein_protocol::secret::Secrets;
 use crate::alert::{DELIVERY_HEADER, refusal};
 use crate::config::MessagesConfig;
 use crate::core::Core;
-use crate::host::{LASTING_REFUSAL, Mail, OutboundCall, OutboundMethod};
+use crate::courier::Undelivered;
+use crate::host::{Mail, OutboundCall, OutboundMethod};
 
 /// A receiver that has not answered after this time did not get the message.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
-
-/// Why a message was not delivered.
-#[derive(Debug, thiserror::Error)]
-#[error("{why}")]
-pub(crate) struct Undelivered {
-    /// Without secrets.
-    pub(crate) why: String,
-    /// Whether the receiver would refuse the same attempt again.
-    pub(super) is_lasting: bool,
-    /// The wait that the receiver asks for.
-    pub(super) retry_after: Option<Duration>,
-}
-
-impl From<String> for Undelivered {
-    fn from(why: String) -> Self {
-        Self { is_lasting: why.starts_with(LASTING_REFUSAL), why, retry_after: None }
-    }
-}
 
 /// Sends a message once.
 pub(crate) async fn send(core: &Core, config: &MessagesConfig, message: &QueuedMessage) -> Result<(), Undelivered> {

@@ -165,10 +165,10 @@ fn a_test_message_tells_which_receiver_fails_and_shows_no_secret() {
 #[test]
 fn a_table_that_stays_behind_for_longer_than_max_lag_is_one_message() {
     simulate(async {
-        let mut ground = crate::following::ground(2);
+        let mut ground = crate::lifecycle::rounds::ground(2);
         configure(&mut ground.config);
         let outbound = ground.host.outbound.clone();
-        let site = crate::following::followed(ground).await;
+        let site = crate::lifecycle::rounds::followed(ground).await;
         site.world.change(&table("a"), &Change::BeginOverwrite(vec![100], vec![200]));
         sleep(3 * HOUR).await;
         assert_eq!(chat(&outbound)[1..], ["db.a is behind its source"]);

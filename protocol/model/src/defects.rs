@@ -250,6 +250,15 @@ catalogue! {
     RollbackKeepsFiles "cutover-rollback-keeps-files"
         "A partition's earlier files are added without removing its present ones.", seen by "visible partitions equal the source's";
 
+    // Existing tables and rejects.
+    GuestMarkerIgnored "lifecycle-marker-ignored"
+        "A change of an existing table is taken for applied as soon as the table has any marker of its migration.",
+        seen by "visible partitions equal the source's";
+    DisplacedRowsLost "lifecycle-displaced-rows-lost"
+        "The rollback of a change does not bring back the rows that it displaced.", seen by "rollback restores";
+    RejectsKept "lifecycle-rejects-kept"
+        "The rejects of a replaced partition stay in their table.", seen by "rejects equal the source's";
+
     // Approval.
     ApprovalNotBound "approval-not-bound"
         "An approval counts for whatever plan there is.", seen by "approval is bound to the plan's hash";

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{PartitionProfile, by_series};
-use crate::follow::{GroupId, Partition, PlannedRound, TableIndex};
 use crate::inspection::SourceColumn;
+use crate::lifecycle::{GroupId, GroupKind, Partition, PlannedRound, TableIndex};
 
 /// The newest partitions of each series that are kept.
 const KEPT_PER_SERIES: usize = 120;
@@ -18,6 +18,7 @@ pub fn after_round(index: &TableIndex, round: &PlannedRound, new: Vec<PartitionP
     let replaced: BTreeSet<&GroupId> = round.replaced.iter().collect();
     let regrouped: BTreeSet<&GroupId> = round.regrouped.removed.iter().collect();
     let groups = index.groups.iter().filter(|group| !regrouped.contains(&group.id)).chain(&round.regrouped.added);
+    let groups = groups.filter(|group| group.kind == GroupKind::Copied);
     let (leaving, staying): (Vec<_>, Vec<_>) = groups.partition(|group| replaced.contains(&group.id));
     let sources = leaving.into_iter().chain(round.restored.iter().flatten()).flat_map(|group| &group.sources);
     let none = |partition: &Partition| PartitionProfile { partition: partition.clone(), rows: 0, columns: Vec::new() };

@@ -14,8 +14,8 @@ pub use skein_model::anomaly::*;
 pub use wording::{cause, sentence, summary};
 
 use crate::data_plane::BatchResult;
-use crate::follow::{Partition, partition_name};
 use crate::inspection::SourceColumn;
+use crate::lifecycle::{Partition, partition_name};
 use crate::plan::Plan;
 use crate::policy::{AnomalyMode, Policy};
 use crate::problem::{Code, Problem};

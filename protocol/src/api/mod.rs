@@ -155,6 +155,9 @@ pub struct Status {
     pub phases: BTreeMap<Phase, u32>,
     /// Batches that are done and all batches of those migrations.
     pub batches_done: u64,
+    /// Published tables whose requested sync is not done, as after a table has joined their merge.
+    #[serde(default)]
+    pub syncing: u32,
     /// All batches.
     pub batches: u64,
     /// Rows by the footers.

@@ -11,7 +11,9 @@ pub use only_nulls::OTHER_SEPARATOR;
 use crate::data_plane::TableReading;
 use crate::defects::{self, Defect};
 use crate::evidence::SourceEvidence;
-use crate::evidence::{BatchEvidence, ColumnEvidence, Difference, Removed, RowSum, RuleCheck, TableEvidence};
+use crate::evidence::{
+    BatchEvidence, ColumnEvidence, Difference, Removed, RowCounts, RowSum, RuleCheck, TableEvidence,
+};
 use crate::ids::BatchId;
 use crate::plan::rejects::REJECTS;
 use crate::plan::{Plan, PlannedChecks, Rule, StageKind};
@@ -69,7 +71,6 @@ pub fn table(location: &str, batches: &[BatchEvidence], reading: TableReading) -
         files_compared: reading.files_compared,
         file_differences: reading.file_differences,
         partition_read: reading.partition_read,
-        checks: reading.checks,
         ..TableEvidence::default()
     };
     for batch in batches {
@@ -98,6 +99,10 @@ pub fn table(location: &str, batches: &[BatchEvidence], reading: TableReading) -
 #[must_use]
 pub fn whole(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
     let checks = &plan.checks;
+    let totals = evidence
+        .totals
+        .clone()
+        .unwrap_or_else(|| RowCounts::of(evidence.source.rows, &evidence.removed, &evidence.columns));
     if let Some(sentence) = evidence.file_differences.first() {
         return Some(difference("staged files against the ledger's record", "equal", sentence));
     }
@@ -119,11 +124,11 @@ pub fn whole(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
     sums(checks.final_count, checks.final_checksum, &Sums::of_table(evidence))
         .or_else(|| columns(checks, &evidence.columns))
         .or_else(|| shares(plan, evidence))
-        .or_else(|| rejects(plan, evidence))
+        .or_else(|| rejects(plan, evidence, &totals))
         .or_else(|| emptied(plan, evidence))
         .or_else(|| only_nulls::difference(plan, evidence))
         .or_else(|| evidence.partition_read.iter().chain(&evidence.checks).find(|check| !check.holds).map(broken))
-        .or_else(|| tolerances(checks, evidence))
+        .or_else(|| tolerances(checks, &totals))
         .or_else(|| evidence.witness.as_ref().and_then(witness::first_difference))
 }
 
@@ -270,7 +275,7 @@ fn shares(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
 }
 
 /// The table of rejects has every rejected row, and they are few enough.
-fn rejects(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
+fn rejects(plan: &Plan, evidence: &TableEvidence, totals: &RowCounts) -> Option<Difference> {
     let most = plan.rejects.as_ref()?.max_percent;
     let rejected =
         evidence.removed.iter().filter(|removed| removed.rule == REJECTS).map(|removed| removed.rows.rows).sum();
@@ -278,7 +283,7 @@ fn rejects(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
     if found != rejected {
         return Some(count("rows rejected, against the rows in the table of rejects", rejected, found));
     }
-    exceeded("tolerance: percent of rows that break a rule", most, rejected, evidence.source.rows)
+    exceeded("tolerance: percent of rows that break a rule", most, totals.rejected, totals.read)
 }
 
 fn exceeded(what: &str, most: f64, rows: u64, all: u64) -> Option<Difference> {
@@ -310,28 +315,22 @@ fn emptied(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
     Some(difference(KEPT_BY_FILTER, &format!("at least one of {read} rows read for which {sql}"), "none"))
 }
 
-fn tolerances(checks: &PlannedChecks, evidence: &TableEvidence) -> Option<Difference> {
-    let rows = |wanted: fn(&str) -> bool| -> u64 {
-        evidence.removed.iter().filter(|removed| wanted(&removed.rule)).map(|removed| removed.rows.rows).sum()
-    };
-    let filtered = rows(|rule| rule == "filter");
-    let cleaned = rows(|rule| rule.starts_with("clean"));
+fn tolerances(checks: &PlannedChecks, totals: &RowCounts) -> Option<Difference> {
     for (what, most, removed) in [
-        ("tolerance: percent of rows that the filter removes", checks.filtered_rows_percent, filtered),
-        ("tolerance: percent of rows that cleaning removes", checks.removed_rows_percent, cleaned),
+        ("tolerance: percent of rows that the filter removes", checks.filtered_rows_percent, totals.filtered),
+        ("tolerance: percent of rows that cleaning removes", checks.removed_rows_percent, totals.cleaned),
     ] {
-        if let Some(difference) = most.and_then(|most| exceeded(what, most, removed, evidence.source.rows)) {
+        if let Some(difference) = most.and_then(|most| exceeded(what, most, removed, totals.read)) {
             return Some(difference);
         }
     }
     let most = checks.invalid_utf8_percent?;
-    evidence.columns.iter().find_map(|column| {
-        let (replaced, values) = (column.reading.replaced, column.reading.values());
+    totals.invalid_strings.iter().find_map(|(column, &(replaced, values))| {
         #[allow(clippy::cast_precision_loss, reason = "a share is compared with a limit that people write")]
         let share = replaced as f64 * 100.0 / values.max(1) as f64;
         let what = "tolerance: percent of strings with bytes that are no characters";
         let found = || difference(what, &format!("at most {most} %"), &format!("{share:.3} % ({replaced} strings)"));
-        (share > most).then(|| Difference { column: Some(column.column.clone()), ..found() })
+        (share > most).then(|| Difference { column: Some(column.clone()), ..found() })
     })
 }
 

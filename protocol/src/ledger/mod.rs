@@ -29,7 +29,7 @@ mod tally;
 #[cfg(test)]
 mod tests;
 
-pub use apply::Kept;
+pub use apply::{Joining, Kept};
 pub use due::Queue;
 pub use entry::{Answer, Entry};
 pub use members::{Member, Seat, Standing};

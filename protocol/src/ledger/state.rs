@@ -21,6 +21,7 @@ use super::views::{View, ViewId};
 use crate::defects::{self, Defect};
 use crate::hash::Hash256;
 use crate::ids::{ConnectionName, Generation, MigrationId, NodeId, PolicyName, TableName};
+use crate::ledger::fold::Fold;
 use crate::wire::Format;
 
 /// Everything that is known, except for the documents that blobs hold.
@@ -162,13 +163,29 @@ impl State {
     /// Whether Skein polls the migration's source: its table is published and not handed over, and its policy has `follow`.
     #[must_use]
     pub fn follows(&self, migration: &Migration) -> bool {
-        is_ours(migration) && self.policies.get(&migration.policy).is_some_and(|record| record.policy.follows)
+        is_ours(migration, self.format())
+            && self.policies.get(&migration.policy).is_some_and(|record| record.policy.follows)
     }
 
     /// The migrations that Skein [follows](Self::follows).
     pub fn followed(&self) -> impl Iterator<Item = &Migration> {
         let ids = self.policies.values().filter(|record| record.policy.follows).flat_map(|record| &record.migrations);
-        ids.filter_map(|id| self.migrations.get(id)).filter(|migration| is_ours(migration))
+        ids.filter_map(|id| self.migrations.get(id)).filter(|migration| is_ours(migration, self.format()))
+    }
+
+    /// The other migrations that have changed, or may be changing, the target of `migration`. Nodes before format 8 know none.
+    #[must_use]
+    pub fn guests_of(&self, migration: &Migration) -> Vec<MigrationId> {
+        if self.format() < Format::ROUNDS_FOR_ALL {
+            return Vec::new();
+        }
+        let ids =
+            self.policies.values().filter(|record| record.policy.changes_tables).flat_map(|record| &record.migrations);
+        let others = ids.filter(|id| **id != migration.id).filter_map(|id| self.migrations.get(id));
+        let same = others.filter(|other| {
+            (&other.target, &other.target_connection) == (&migration.target, &migration.target_connection)
+        });
+        same.filter(|other| other.is_settled()).filter_map(Migration::as_guest).collect()
     }
 
     /// The migrations of `owner` in `phase` with work left, what goes first coming first: by priority, then longest first,
@@ -332,9 +349,9 @@ impl State {
     }
 }
 
-fn is_ours(migration: &Migration) -> bool {
+fn is_ours(migration: &Migration, format: Format) -> bool {
     migration.is_published()
-        && migration.without_rounds().is_none()
+        && migration.without_rounds(format).is_none()
         && (!migration.is_handed_over() || defects::is(Defect::RoundAfterHandover))
 }
 

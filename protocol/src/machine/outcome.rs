@@ -43,7 +43,9 @@ pub fn summary(plan: &Plan, hash: Hash256) -> PlanSummary {
         files: plan.source.files.len() as u64,
         notes: number(plan.notes.len()),
         rules: None,
-        without_rounds: plan.without_rounds().map(Box::from),
+        without_rounds: plan
+            .beyond_plain_rounds()
+            .map(|part| format!("it has {part}, and the fleet has nodes that keep no such table in step").into()),
         is_change: plan.change.is_some(),
     }
 }

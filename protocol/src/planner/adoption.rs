@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::columns::RESERVED;
 use super::stages;
-use crate::follow::{Partition, partition_name};
 use crate::inspection::{Inspection, SourceFile, SourceFormat};
+use crate::lifecycle::{Partition, partition_name};
 use crate::partitioning::Transform;
 use crate::plan::{Origin, Plan, Stage, StageKind, Strategy, StrategyKind};
 use crate::problem::{Code, Problem};
@@ -30,12 +30,14 @@ fn obstacle(plan: &Plan, inspection: &Inspection) -> Option<&'static str> {
             "the policy changes its columns",
         ),
         (
-            !keys.eq(target.partitioning.iter().map(|field| (&field.column, field.transform))),
+            // The files of an Iceberg source are copied in any case.
+            inspection.partitioning.is_empty()
+                && !keys.eq(target.partitioning.iter().map(|field| (&field.column, field.transform))),
             "the policy changes its partitioning",
         ),
         (!target.sort.is_empty(), "the policy sorts its rows"),
         (
-            plan.strategy.kind != StrategyKind::Copy || plan.without_rounds().is_some(),
+            plan.strategy.kind != StrategyKind::Copy || plan.beyond_plain_rounds().is_some(),
             "the policy changes its rows, or has other rows in the target",
         ),
     ];

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::stages;
-use crate::follow::{FileId, Partition, coupling};
 use crate::hash::Hash256;
 use crate::inspection::SourceFormat;
 use crate::ledger::entry::{BatchTotals, KeptBatch};
-use crate::plan::{Batch, BatchInput, Plan, PlanTarget, PlannedChecks, StrategyKind};
+use crate::lifecycle::{FileId, Partition, coupling};
+use crate::plan::change::ChangeMode;
+use crate::plan::{Batch, BatchInput, Plan, PlanSource, PlanTarget, PlannedChecks, StrategyKind};
 
 /// Cuts `plan` again so that its last stage ends with the batches of `earlier` that are still right, and returns those.
 /// `results` are of the earlier plan's last stage.
@@ -42,7 +43,7 @@ pub fn keep_batches(plan: &mut Plan, earlier: &Plan, results: &[Option<(Hash256,
     let pieces: Vec<Batch> = pieces.collect();
     let rest: Vec<(u32, _)> = (0..).zip(&plan.source.files).filter(|(position, _)| !begun.contains(position)).collect();
     let files: Vec<_> = rest.iter().map(|(_, file)| (*file).clone()).collect();
-    let (mut stages, _) = stages::stages(&files, &plan.rules);
+    let (mut stages, _) = stages::stages(&files, &plan.source.columns, &plan.rules);
     for input in stages.iter_mut().flat_map(|stage| &mut stage.batches).flat_map(|batch| &mut batch.inputs) {
         input.file = rest[input.file as usize].0;
     }
@@ -70,13 +71,20 @@ fn does_the_same(plan: &Plan, earlier: &Plan) -> bool {
     let (now, before) = (&plan.source, &earlier.source);
     (&now.columns, &now.location, &plan.rules, plan.dialect)
         == (&before.columns, &before.location, &earlier.rules, earlier.dialect)
-        && plan.without_rounds().or(earlier.without_rounds()).is_none()
+        && (&plan.rejects, plan.change_mode()) == (&earlier.rejects, earlier.change_mode())
+        && plan.change_mode() != Some(ChangeMode::Upsert)
+        && plan.merged.iter().map(how_read).eq(earlier.merged.iter().map(how_read))
         && plan.masking == earlier.masking
         && ![plan.strategy.kind, earlier.strategy.kind].contains(&StrategyKind::Adopt)
         && (plan.anomalies.is_none_or(|planned| !planned.pauses) || earlier.anomalies.is_some())
         && plan.follow.is_some() == earlier.follow.is_some()
         && target(plan) == target(earlier)
         && checks(plan) == checks(earlier)
+}
+
+/// The positions in `other_formats` make a merged table with such files differ whenever it gains or loses a file.
+fn how_read(table: &PlanSource) -> impl PartialEq + use<'_> {
+    (&table.dataset, &table.location, &table.columns, &table.format, &table.other_formats, &table.reading)
 }
 
 /// For the files that are read as before, their positions in the new plan by those in the earlier one.

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use super::columns::{Columns, same_name};
 use super::conversion;
 use crate::expr::quote_identifier;
-use crate::follow::TargetFile;
 use crate::ids::TableName;
-use crate::inspection::Inspection;
+use crate::inspection::{IcebergField, Inspection, PlanInputs, SourceColumn, SourceFormat};
+use crate::lifecycle::TargetFile;
 use crate::plan::change::{ChangeMode, ExistingTable, PlannedChange, TableLayout};
-use crate::plan::{Conversion, Origin, SqlCheck, TargetColumn};
+use crate::plan::{Conversion, Origin, PlanSource, SqlCheck, TargetColumn};
 use crate::policy::{Partitioning, Policy};
 use crate::problem::{Code, Problem};
 use crate::types::DataType;
@@ -80,6 +80,15 @@ impl Columns {
             });
         }
         for column in own {
+            let is_new = |name: &str| inspection.inputs.new_columns.iter().any(|new| new == name);
+            if column.origin.source_column().is_some_and(is_new) {
+                self.notes.push(format!(
+                    "the existing table gets the column {}, which is null in the rows of others",
+                    column.name
+                ));
+                self.target.push(TargetColumn { doc: None, ..column });
+                continue;
+            }
             refuse(
                 &column.name,
                 "the existing table has no such column".to_owned(),
@@ -123,15 +132,21 @@ pub(crate) fn has_deletes(target: &TableName, file: &str) -> Problem {
     )
 }
 
-/// The change of `table`. `rows` is its inspection, which an upsert needs to be executed.
+/// The change of `table` by rows with these columns. An upsert can be executed only if `inputs` has the table's inspection.
 pub(super) fn change(
     mode: ChangeMode,
     target: &TableName,
     table: &ExistingTable,
-    rows: Option<&Inspection>,
+    inputs: &PlanInputs,
+    columns: &[TargetColumn],
 ) -> Result<PlannedChange, Problem> {
     table.layout.as_ref().map_err(|why| unchangeable(target, why, "change the table, or migrate into a new one"))?;
     let mut change = PlannedChange { mode, base: table.head.clone(), files: Vec::new(), table: None };
+    // The index of a first append begins with the files of others. A round's index has them.
+    if mode != ChangeMode::Append || !inputs.is_round {
+        change.files.clone_from(&table.files);
+        change.files.sort_by(|one, other| one.location.cmp(&other.location));
+    }
     if mode == ChangeMode::Append {
         return Ok(change);
     }
@@ -148,22 +163,41 @@ pub(super) fn change(
     {
         return Err(has_deletes(target, file));
     }
-    change.files.clone_from(&table.files);
-    change.files.sort_by(|one, other| one.location.cmp(&other.location));
-    let Some(rows) = rows else { return Ok(change) };
+    let Some(rows) = &inputs.existing_rows else { return Ok(change) };
     if let Some(problem) = rows.problems.first() {
         return Err(Problem { what: format!("target {target}: {}", problem.what), ..problem.clone() });
     }
-    let aligned = with_rows(&change, &table.files, rows);
     let why = "its manifests and its inspection list other files";
-    aligned
-        .filter(|aligned| aligned.files.len() == rows.files.len())
-        .ok_or_else(|| unchangeable(target, why, "retry the migration"))
+    with_rows(&change, &table.files, rows, columns).ok_or_else(|| unchangeable(target, why, "retry the migration"))
 }
 
-/// `change` over these data files, as the table's inspection has them. `None` if that lacks one.
+/// Lets the files of a table be read with `columns` that it is about to get.
+fn add_absent_columns(table: &mut PlanSource, columns: &[TargetColumn]) {
+    fn absent(data_type: &DataType) -> IcebergField {
+        let parts = match data_type {
+            DataType::Array(element) => vec![absent(element)],
+            DataType::Map(key, value) => vec![absent(key), absent(value)],
+            DataType::Struct(fields) => fields.iter().map(|field| absent(&field.data_type)).collect(),
+            _ => Vec::new(),
+        };
+        // Iceberg reserves the ids above this one, and assigns none that is near it.
+        IcebergField { id: i32::MAX - 201, parts, ..IcebergField::default() }
+    }
+    let SourceFormat::Iceberg(format) = &mut table.format else { return };
+    for TargetColumn { name, data_type, .. } in columns.iter().skip(table.columns.len()) {
+        table.columns.push(SourceColumn { name: name.clone(), data_type: data_type.clone(), partition: false });
+        format.fields.push(absent(data_type));
+    }
+}
+
+/// `change` over these data files, as the table's inspection has them, with the target's `columns`. `None` if that lacks one.
 #[must_use]
-pub fn with_rows(change: &PlannedChange, files: &[TargetFile], rows: &Inspection) -> Option<PlannedChange> {
+pub fn with_rows(
+    change: &PlannedChange,
+    files: &[TargetFile],
+    rows: &Inspection,
+    columns: &[TargetColumn],
+) -> Option<PlannedChange> {
     // Manifests and connections spell the scheme of one store differently.
     fn plain(location: &str) -> &str {
         location
@@ -181,6 +215,7 @@ pub fn with_rows(change: &PlannedChange, files: &[TargetFile], rows: &Inspection
         aligned.extend(same.map(|one| (*one).clone()));
         same.is_some()
     });
+    add_absent_columns(&mut table, columns);
     (aligned.len() == files.len()).then(|| PlannedChange {
         mode: change.mode,
         base: change.base.clone(),

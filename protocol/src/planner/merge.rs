@@ -1,9 +1,11 @@
 //! Unites the tables of a merge, so that the rest of planning sees one source.
 
+use std::collections::BTreeMap;
+
 use super::columns::{find, same_name};
 use super::conversion;
 use crate::inspection::{Inspection, SourceColumn};
-use crate::plan::merge::{partition_positions, united_file};
+use crate::plan::merge::{partition_positions, united_file, united_path};
 use crate::policy::{Policy, SchemaRules};
 use crate::problem::{Code, Problem};
 use crate::types::DataType;
@@ -56,8 +58,34 @@ pub fn unite(policy: &Policy, first: Inspection, others: Vec<Inspection>) -> Ins
         union.format = union.format.filter(|_| table.format.is_some());
     }
     union.files.sort_by(|one, other| one.path.cmp(&other.path));
+    union.absent_columns = absent_columns(&union, &tables);
     union.inputs.merged = tables.iter().filter_map(Inspection::as_source).collect();
     union
+}
+
+/// For each column that some files lack, their positions in the union.
+fn absent_columns(union: &Inspection, tables: &[Inspection]) -> BTreeMap<String, Vec<u32>> {
+    let positions: BTreeMap<&String, u32> = union.files.iter().map(|file| &file.path).zip(0..).collect();
+    let mut absent: BTreeMap<String, Vec<u32>> = BTreeMap::new();
+    for table in tables {
+        let united: Vec<u32> = table.files.iter().map(|file| positions[&united_path(&table.dataset, file)]).collect();
+        for column in &union.columns {
+            let files = match find(&table.columns, &column.name) {
+                None => united.clone(),
+                Some(own) => table
+                    .absent_columns
+                    .get(&own.name)
+                    .into_iter()
+                    .flatten()
+                    .map(|file| united[*file as usize])
+                    .collect(),
+            };
+            absent.entry(column.name.clone()).or_default().extend(files);
+        }
+    }
+    absent.retain(|_, files| !files.is_empty());
+    absent.values_mut().for_each(|files| files.sort_unstable());
+    absent
 }
 
 /// Adds the column that `first` is the first of.

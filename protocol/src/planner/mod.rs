@@ -53,7 +53,9 @@ const MOST_NAME_BYTES: usize = 200;
 pub fn selected(policy: &Policy, all: &[TableName]) -> Vec<TableName> {
     let mut chosen: Vec<TableName> = all
         .iter()
-        .filter(|dataset| policy.spec.source.selects(dataset) && !dataset.table.ends_with(crate::follow::BACKUP_SUFFIX))
+        .filter(|dataset| {
+            policy.spec.source.selects(dataset) && !dataset.table.ends_with(crate::lifecycle::BACKUP_SUFFIX)
+        })
         .cloned()
         .collect();
     chosen.sort();
@@ -117,7 +119,7 @@ pub fn plan(
     let mut problems = inspection.problems.clone();
     let existing = inspection.inputs.existing.as_deref().zip(policy.spec.target.change_mode());
     let change =
-        existing.map(|(table, mode)| existing::change(mode, target, table, inspection.inputs.existing_rows.as_deref()));
+        existing.map(|(table, mode)| existing::change(mode, target, table, &inspection.inputs, &columns.target));
     let change = change.and_then(|change| change.map_err(|problem| problems.push(problem)).ok());
     let rejects =
         rejects::rejects(policy, inspection, target, &columns).map_err(|problem| problems.push(problem)).ok().flatten();
@@ -157,7 +159,7 @@ pub fn plan(
             names.join(", ")
         ));
     }
-    let (mut stages, staged_note) = stages::stages(&inspection.files, &rules.rules);
+    let (mut stages, staged_note) = stages::stages(&inspection.files, &inspection.columns, &rules.rules);
     if let Some(table) = change.as_ref().and_then(|change| change.table.as_ref()) {
         stages::add_target(&mut stages, inspection.files.len(), &table.files);
     }
@@ -279,6 +281,11 @@ fn note_kind(plan: &mut Plan, policy: &Policy) {
                 "the table exists, and gets {rows} new rows by {} in one commit; {others}",
                 mode.as_str()
             ));
+            let displaced =
+                if mode == ChangeMode::Append { "" } else { "; a row that it displaced returns only with a rollback" };
+            plan.notes.push(format!(
+                "later rounds keep these rows in step: a row that leaves the source leaves the table{displaced}"
+            ));
         }
         (Some(_), None) => plan.notes.push("the table does not exist, and is created".to_owned()),
         (None, _) => {}
@@ -294,9 +301,6 @@ fn note_kind(plan: &mut Plan, policy: &Policy) {
             "a malformed line can have a masked value in any column, so rejects keep only the form of strings"
                 .to_owned(),
         );
-    }
-    if let Some(why) = plan.without_rounds() {
-        plan.notes.push(format!("the table cannot be followed, synced, verified later or cut over: {why}"));
     }
 }
 

@@ -45,6 +45,14 @@ pub fn revise(policy: &Policy, published: &Plan, masking_keys: BTreeMap<String, 
     plan.target.columns = columns.target;
     plan.masking = columns.masking;
     plan.rules = rules.rules;
+    match (plan.rejects.as_mut(), &policy.spec.rejects) {
+        (Some(published), Some(wanted)) => published.target.name = wanted.name_for(&plan.target.name),
+        _ => plan.rejects = None,
+    }
+    match (plan.change.as_mut(), policy.spec.target.change_mode()) {
+        (Some(published), Some(mode)) => published.mode = mode,
+        _ => plan.change = None,
+    }
     plan.checks = PlannedChecks { sql: checks.sql, rows: checks.rows, ..plan.checks };
     RevisedRules { plan, problems: [columns.problems, rules.problems, unfit_checks].concat() }
 }
@@ -68,22 +76,9 @@ fn as_copied(plan: &Plan, masking_keys: BTreeMap<String, String>) -> Inspection 
         _ => Vec::new(),
     };
     Inspection {
-        dataset: source.dataset.clone(),
-        connection: source.connection.clone(),
-        location: source.location.clone(),
-        described_by: source.described_by.clone(),
-        format: Some(source.format.clone()),
-        columns: source.columns.clone(),
-        files: Vec::new(),
-        other_formats: Vec::new(),
         partitioning,
         documentation: Documentation { columns: comments.collect(), ..Documentation::default() },
-        absent_columns: BTreeMap::new(),
-        adoption: Default::default(),
-        view: None,
-        problems: Vec::new(),
-        notes: Vec::new(),
-        target: TargetState { location: target.location.clone(), occupied_by: None },
         inputs: PlanInputs { masking_keys, ..PlanInputs::default() },
+        ..Inspection::of_source(source, TargetState { location: target.location.clone(), occupied_by: None })
     }
 }

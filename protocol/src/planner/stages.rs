@@ -3,7 +3,7 @@
 //! In: the source's files and the rules. Out: [`Stage`]s. A batch never holds files of two partitions in part, so
 //! that exact duplicates (which share a partition) meet in one batch.
 
-use crate::inspection::SourceFile;
+use crate::inspection::{SourceColumn, SourceFile};
 use crate::plan::{Batch, BatchInput, PlannedRule, Rule, Stage, StageKind};
 
 /// Least bytes of source in a batch, as far as there are that many: smaller ones cost more in files and entries than
@@ -23,10 +23,16 @@ const BYTES_PER_UNCOUNTED_ROW: u64 = 24;
 const MOST_RANGES: u64 = 256;
 
 /// The stages of a plan, and what people should know of them.
-pub(super) fn stages(files: &[SourceFile], rules: &[PlannedRule]) -> (Vec<Stage>, Option<String>) {
+pub(super) fn stages(
+    files: &[SourceFile],
+    columns: &[SourceColumn],
+    rules: &[PlannedRule],
+) -> (Vec<Stage>, Option<String>) {
     let exact = rules.iter().any(|rule| rule.rule == Rule::DropExactDuplicates);
     let keyed = rules.iter().any(|rule| matches!(rule.rule, Rule::KeepOne { .. } | Rule::Upsert { .. }));
-    let partitions = partitions(files);
+    // Equal rows of an Iceberg table can be in files of different partitionings.
+    let is_partitioned = columns.iter().any(|column| column.partition);
+    let partitions = if is_partitioned { partitions(files) } else { vec![(0..).zip(files).collect()] };
     let fits =
         partitions.iter().all(|files| files.iter().map(|(_, file)| rows(file)).sum::<u64>() <= MOST_REMEMBERED_ROWS);
     let write = |batches| Stage { kind: StageKind::Write, batches };
@@ -205,6 +211,11 @@ mod tests {
             rows: Some(row_groups.iter().sum()),
             row_groups: row_groups.to_vec(),
         }
+    }
+
+    fn stages(files: &[SourceFile], rules: &[PlannedRule]) -> (Vec<Stage>, Option<String>) {
+        let key = SourceColumn { name: "p".to_owned(), data_type: crate::types::DataType::String, partition: true };
+        super::stages(files, &[key], rules)
     }
 
     fn rule(rule: Rule) -> PlannedRule {

@@ -73,6 +73,14 @@ impl Policy {
         if let Some((key, _)) = keys.into_iter().find(|(_, is_set)| *is_set && format < Format::ROUNDS) {
             return Some(format!("policy key {key}"));
         }
+        let merges_or_changes = spec.strategy == super::Strategy::Merge || spec.target.if_exists.is_some();
+        let has_rounds = spec.follow.is_some() || spec.verify.is_some() || spec.cutover.is_some();
+        if format < Format::ROUNDS_FOR_ALL && has_rounds && (merges_or_changes || spec.rejects.is_some()) {
+            return Some("follow, verify or cutover with a merge, target.ifExists or rejects".to_owned());
+        }
+        if format < Format::ROUNDS_FOR_ALL && spec.follow.is_some() && spec.strategy == super::Strategy::Adopt {
+            return Some("follow with the strategy adopt".to_owned());
+        }
         if format < Format::AGED_TABLES && self.spec.validate.tolerances.invalid_utf8_percent.is_some() {
             return Some("policy key validate.tolerances.invalidUtf8Percent".to_owned());
         }

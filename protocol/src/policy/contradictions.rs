@@ -358,10 +358,6 @@ impl Finder<'_> {
             Strategy::Adopt => "adopt",
             _ => return,
         };
-        if spec.strategy == Strategy::Adopt && spec.follow.is_some() {
-            let message = "a writer that overwrites a partition would delete files that the adopted table reads";
-            self.say(Path::of("spec.follow"), message, Some("leave the strategy out, so that the table is copied"));
-        }
         let rows =
             [("filter", spec.filter.is_some()), ("clean", !spec.clean.is_empty()), ("rejects", spec.rejects.is_some())];
         let mut against: Vec<String> =
@@ -380,6 +376,7 @@ impl Finder<'_> {
         let (spec, target) = (&self.policy.spec, &self.policy.spec.target);
         let (merges, upserts) = (spec.strategy == Strategy::Merge, target.if_exists == Some(IfTableExists::Upsert));
         let keeps_one = spec.clean.iter().any(|rule| matches!(rule, CleanRule::KeepOne(_)));
+        let renames = spec.cutover.is_some_and(|cutover| cutover.rename);
         let all = [
             (target.origin_column.is_some() && !merges, "spec.target.originColumn", "it is only for `strategy: merge`"),
             (target.upsert.is_some() && !upserts, "spec.target.upsert", "it is only for `ifExists: upsert`"),
@@ -398,23 +395,15 @@ impl Finder<'_> {
                 "spec.validate.witness",
                 "a witness is asked about one table, and a merge has several",
             ),
+            (renames && merges, "spec.cutover.rename", "a table has one name, and a merge has several sources"),
+            (
+                renames && target.if_exists.is_some(),
+                "spec.cutover.rename",
+                "a table that exists has readers of its own, who need its name",
+            ),
         ];
         for (_, path, message) in all.into_iter().filter(|(holds, ..)| *holds) {
             self.say(Path::of(path), message, None);
-        }
-        let once = [
-            ("strategy: merge", merges),
-            ("target.ifExists", target.if_exists.is_some()),
-            ("rejects", spec.rejects.is_some()),
-        ];
-        let later =
-            [("follow", spec.follow.is_some()), ("verify", spec.verify.is_some()), ("cutover", spec.cutover.is_some())];
-        if let Some((cause, _)) = once.into_iter().find(|(_, is_set)| *is_set) {
-            for (key, _) in later.into_iter().filter(|(_, is_set)| *is_set) {
-                let message =
-                    format!("it needs one source table that equals one target table, and `{cause}` breaks that");
-                self.say(Path::of("spec").key(key), message, Some("leave one of them out"));
-            }
         }
     }
 

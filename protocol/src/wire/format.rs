@@ -94,6 +94,8 @@ impl Format {
     pub const DOCUMENT_HAND_OVER: Self = Self(8);
     /// Data catalogs hear of a table that stays published because its cancellation came too late.
     pub const LATE_CANCELLATIONS: Self = Self(8);
+    /// Merges, tables with rejects and changes of existing tables have rounds, and an index knows the files of others.
+    pub const ROUNDS_FOR_ALL: Self = Self(8);
 }
 
 impl Format {

@@ -13,7 +13,7 @@ use clap::Args;
 
 use super::child::Running;
 use super::{Summary, again};
-use crate::plan::{live, small};
+use crate::plan::{live, lives, small};
 use crate::{elastic, kinds, marks};
 
 /// One seed in so many is run twice, unless it is said otherwise.
@@ -27,7 +27,8 @@ pub struct Arguments {
     /// How many.
     #[arg(long)]
     seeds: u64,
-    /// The first of them. From 1000000000 on, the fleets scale; from 2000000000 on, they follow tables that change.
+    /// The first of them. From 1000000000 on, the fleets scale; from 2000000000 on, they follow tables that change; from
+    /// 3000000000 on, the tables are small; from 4000000000 on, the policies are of every kind.
     #[arg(long, default_value_t = 1)]
     from: u64,
     /// Processes at once; as many as there are processors, unless given.
@@ -167,6 +168,7 @@ pub(super) fn counted<'a>(
 /// Prints what came of it all; the exit code.
 fn told(summaries: &[&Summary], twice: usize, different: &[u64], demand: Option<u64>) -> ExitCode {
     let (wanted_faults, wanted_marks): (&[&str], &[&str]) = match summaries.first().map_or(0, |summary| summary.seed) {
+        lives::FIRST_SEED.. => (&lives::FAULTS, &lives::SITUATIONS),
         small::FIRST_SEED.. => (&small::FAULTS, &small::SITUATIONS),
         live::FIRST_SEED.. => (&live::FAULTS, &live::SITUATIONS),
         elastic::FIRST_SEED.. => (&elastic::FAULTS, &elastic::SITUATIONS),

@@ -7,15 +7,23 @@ use std::future::pending;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
+use skein_protocol::connection::{CheckOptions, CheckStep};
 use skein_protocol::data_plane::{
-    BatchRequest, BatchResult, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable, ReadRequest,
-    RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable, TableReading,
-    TombstoneRequest,
+    BatchRequest, BatchResult, BatchRunner, CollectRequest, Collected, Failure, InspectRequest, LoadedTable,
+    ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, SourceReader, StageRequest,
+    StagedTable, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
 };
-use skein_protocol::follow::{ContentsRequest, LiveTable, SourceContents, TableFootprint};
 use skein_protocol::ids::{ConnectionName, TableName};
-use skein_protocol::inspection::{Inspection, SourceFile};
+use skein_protocol::inspection::{Documentation, Inspection, SourceFile, TargetState};
+use skein_protocol::lifecycle::{
+    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, FindRowsRequest, FoundRows,
+    ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
+    StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+};
+use skein_protocol::plan::change::{ExistingRequest, ExistingTable};
+use skein_protocol::plan::trial::{Trial, TrialResult};
 use skein_protocol::plan::{Plan, PlanTarget};
+use skein_protocol::witness::Answer;
 use skein_testing::memory::MemoryStorage;
 use skein_testing::scripted::{Call, ScriptedPlane};
 
@@ -129,7 +137,7 @@ impl Tripwire {
 }
 
 #[async_trait]
-impl DataPlane for Tripwire {
+impl SourceReader for Tripwire {
     async fn select(&self, request: SelectRequest) -> Result<Vec<TableName>, Failure> {
         self.pass(Call::Select, self.inner.select(request)).await
     }
@@ -138,36 +146,32 @@ impl DataPlane for Tripwire {
         self.pass(Call::Inspect, self.inner.inspect(request)).await
     }
 
+    async fn inspect_alone(&self, connection: ConnectionName, dataset: TableName) -> Result<Inspection, Failure> {
+        self.pass(Call::Inspect, self.inner.inspect_alone(connection, dataset)).await
+    }
+
+    async fn documentation(
+        &self,
+        connection: ConnectionName,
+        tables: Vec<TableName>,
+    ) -> Result<Vec<Documentation>, Failure> {
+        self.pass(Call::Inspect, self.inner.documentation(connection, tables)).await
+    }
+
     async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
         self.pass(Call::ListSource, self.inner.list_source(plan)).await
     }
 
-    async fn run_batch(&self, request: BatchRequest) -> Result<BatchResult, Failure> {
-        self.pass(Call::RunBatch, self.inner.run_batch(request)).await
+    async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure> {
+        self.pass(Call::ListSource, self.inner.list_partitions(request)).await
     }
 
-    async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
-        self.pass(Call::Stage, self.inner.stage(request)).await
+    async fn witness(&self, request: WitnessRequest) -> Result<Answer, Failure> {
+        self.pass(Call::Inspect, self.inner.witness(request)).await
     }
 
-    async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure> {
-        self.pass(Call::ReadStaged, self.inner.read_staged(request)).await
-    }
-
-    async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
-        self.pass(Call::Register, self.inner.register(request)).await
-    }
-
-    async fn load(&self, connection: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
-        self.pass(Call::Load, self.inner.load(connection, name)).await
-    }
-
-    async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
-        self.pass(Call::StageTombstone, self.inner.stage_tombstone(request)).await
-    }
-
-    async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure> {
-        self.pass(Call::Replace, self.inner.replace(request)).await
+    async fn check_connection(&self, name: ConnectionName, options: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
+        self.pass(Call::Inspect, self.inner.check_connection(name, options)).await
     }
 
     async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
@@ -178,11 +182,100 @@ impl DataPlane for Tripwire {
         self.pass(Call::ListSource, self.inner.source_contents(request)).await
     }
 
-    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
-        self.pass(Call::Load, self.inner.live_table(name, target)).await
+    async fn change_entry(&self, request: EntryRequest) -> Result<SourceEntry, Failure> {
+        self.pass(Call::Replace, self.inner.change_entry(request)).await
+    }
+}
+
+#[async_trait]
+impl BatchRunner for Tripwire {
+    async fn run_batch(&self, request: BatchRequest) -> Result<BatchResult, Failure> {
+        self.pass(Call::RunBatch, self.inner.run_batch(request)).await
+    }
+
+    async fn try_plan(&self, plan: Arc<Plan>, trial: Trial, memory_bytes: u64) -> Result<TrialResult, Failure> {
+        self.pass(Call::Inspect, self.inner.try_plan(plan, trial, memory_bytes)).await
+    }
+}
+
+#[async_trait]
+impl TargetStore for Tripwire {
+    async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
+        self.pass(Call::Stage, self.inner.stage(request)).await
+    }
+
+    async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure> {
+        self.pass(Call::ReadStaged, self.inner.read_staged(request)).await
+    }
+
+    async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure> {
+        self.pass(Call::Stage, self.inner.stage_round(request)).await
+    }
+
+    async fn read_round(&self, request: ReadRoundRequest) -> Result<TableReading, Failure> {
+        self.pass(Call::ReadStaged, self.inner.read_round(request)).await
+    }
+
+    async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
+        self.pass(Call::StageTombstone, self.inner.stage_tombstone(request)).await
+    }
+
+    async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure> {
+        self.pass(Call::ReadStaged, self.inner.survey(request)).await
+    }
+
+    async fn read_files(&self, request: ReadFilesRequest) -> Result<FileReadings, Failure> {
+        self.pass(Call::ReadStaged, self.inner.read_files(request)).await
+    }
+
+    async fn find_rows(&self, request: FindRowsRequest) -> Result<FoundRows, Failure> {
+        self.pass(Call::ReadStaged, self.inner.find_rows(request)).await
+    }
+
+    async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure> {
+        self.pass(Call::ReadStaged, self.inner.check_table(request)).await
     }
 
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {
         self.pass(Call::Collect, self.inner.collect(request)).await
+    }
+}
+
+#[async_trait]
+impl TargetCatalog for Tripwire {
+    async fn load(&self, connection: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
+        self.pass(Call::Load, self.inner.load(connection, name)).await
+    }
+
+    async fn target_state(&self, connection: ConnectionName, name: TableName) -> Result<TargetState, Failure> {
+        self.pass(Call::Load, self.inner.target_state(connection, name)).await
+    }
+
+    async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
+        self.pass(Call::Load, self.inner.target_head(connection, name)).await
+    }
+
+    async fn existing_table(&self, request: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
+        self.pass(Call::Load, self.inner.existing_table(request)).await
+    }
+
+    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
+        self.pass(Call::Load, self.inner.live_table(name, target)).await
+    }
+
+    async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
+        self.pass(Call::Register, self.inner.register(request)).await
+    }
+
+    async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure> {
+        self.pass(Call::Replace, self.inner.replace(request)).await
+    }
+
+    async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure> {
+        self.pass(Call::Replace, self.inner.commit_round(request)).await
+    }
+
+    async fn tag(&self, request: TagRequest) -> Result<(), Failure> {
+        self.pass(Call::Replace, self.inner.tag(request)).await
     }
 }

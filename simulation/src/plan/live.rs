@@ -91,9 +91,7 @@ pub(super) fn enliven(plan: &mut Plan, draw: &mut Draw) {
     finish(plan, draw);
     rot_before_cutovers(plan, draw);
     plan.ends_with_damage = draw.chance(50);
-    plan.orders.sort_by_key(|order| order.at);
-    plan.faults.sort_by_key(|planned| planned.at);
-    (0..).zip(&mut plan.faults).for_each(|(number, planned)| planned.number = number);
+    plan.put_in_order();
 }
 
 /// Adds verifications, partial rollbacks and cut-overs. The writers know nothing of them.

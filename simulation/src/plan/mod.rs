@@ -5,6 +5,7 @@
 
 mod fault;
 pub(crate) mod live;
+pub(crate) mod lives;
 mod orders;
 pub(crate) mod small;
 mod swarm;
@@ -54,6 +55,8 @@ pub(crate) enum Profile {
     Live,
     /// Three machines and some fifty small tables.
     SmallTables,
+    /// As live, with every kind of policy.
+    Lives,
 }
 
 impl Profile {
@@ -66,6 +69,7 @@ impl Profile {
     #[must_use]
     pub(crate) fn of(seed: u64) -> Self {
         match (seed % Self::LARGE_EACH, seed % Self::QUIC_EACH) {
+            _ if seed >= lives::FIRST_SEED => Self::Lives,
             _ if seed >= small::FIRST_SEED => Self::SmallTables,
             _ if seed >= live::FIRST_SEED => Self::Live,
             (0, _) => Self::Large,
@@ -90,6 +94,8 @@ pub(crate) struct Plan {
     pub(crate) has_small_tables: bool,
     /// Whether a damaged table is cut over when everything else has ended.
     pub(crate) ends_with_damage: bool,
+    /// Whether every table is cut over when everything else has ended.
+    pub(crate) ends_with_cutovers: bool,
     /// Entries of the log between two snapshots.
     pub(crate) snapshot_every: u64,
     /// When each machine comes; zero for those that are there from the beginning.
@@ -109,7 +115,7 @@ impl Plan {
         let machines = match profile {
             Profile::Small | Profile::Quic => 3 + size.index(3),
             Profile::Large => 9,
-            Profile::Live | Profile::SmallTables => 3,
+            Profile::Live | Profile::Lives | Profile::SmallTables => 3,
         };
         let policies = work::policies(&mut part(0x776f_726b), profile, machines);
         let orders = orders::orders(&mut part(0x6f72_6465), &policies, machines);
@@ -128,6 +134,7 @@ impl Plan {
             rows_per_file,
             has_small_tables: false,
             ends_with_damage: false,
+            ends_with_cutovers: false,
             snapshot_every,
             arrivals,
             policies,
@@ -136,11 +143,19 @@ impl Plan {
         };
         match profile {
             Profile::Live => live::enliven(&mut plan, &mut part(0x6c69_7665)),
+            Profile::Lives => lives::apply(&mut plan, &mut part(0x6c69_7665)),
             Profile::SmallTables => small::apply(&mut plan, &mut part(0x736d_616c)),
             Profile::Small | Profile::Quic | Profile::Large => {}
         }
         plan.faults.retain(|planned| !without.0.contains(&planned.number));
         plan
+    }
+
+    /// Sorts orders and faults by their times, and numbers the faults.
+    fn put_in_order(&mut self) {
+        self.orders.sort_by_key(|order| order.at);
+        self.faults.sort_by_key(|planned| planned.at);
+        (0..).zip(&mut self.faults).for_each(|(number, planned)| planned.number = number);
     }
 
     /// Whether its policies follow their tables.

@@ -6,7 +6,8 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use skein_protocol::ids::TableName;
-use skein_testing::scripted::{Poison, Recipe};
+use skein_protocol::plan::change::ChangeMode;
+use skein_testing::scripted::{Arrival, Poison, Recipe};
 
 use super::{Draw, Profile};
 
@@ -40,6 +41,8 @@ pub(crate) struct TablePlan {
     pub(crate) partitions: Option<u32>,
     /// What the first of its batches does to the data plane, and how often.
     pub(crate) poison: Option<(Poison, u32)>,
+    /// The numbers in each file of its target, if that exists before.
+    pub(crate) existing: Option<Vec<Vec<u64>>>,
 }
 
 /// One policy.
@@ -54,6 +57,11 @@ pub(crate) struct PolicyPlan {
     pub(crate) approval: bool,
     pub(crate) follows: bool,
     pub(crate) adopts: bool,
+    pub(crate) arrival: Arrival,
+    /// Whether a cut-over gives each target its source's name.
+    pub(crate) renames: bool,
+    /// Whether it has an SQL check.
+    pub(crate) has_check: bool,
     pub(crate) priority: u64,
     /// The policy that goes before it.
     pub(crate) after: Option<u64>,
@@ -72,10 +80,26 @@ impl PolicyPlan {
     /// Some policies compare null counts alone, some checksums alone: what these do not see is seen by nothing else.
     fn validation(&self) -> &'static str {
         match self.priority % COMPARE_LESS_EACH {
+            _ if self.recipe.rejects_below.is_some() => "",
+            _ if self.has_check => "  validate: { checks: [{ name: counted, sql: count(*) >= 0 }] }\n",
             0 => "  validate: { eachBatch: [count], final: [count, nulls] }\n",
             1 => "  validate: { eachBatch: [count, checksum], final: [count, checksum] }\n",
             _ => "",
         }
+    }
+
+    /// The keys of `spec.target` that say where its rows go.
+    fn destination(&self) -> String {
+        let target = &self.tables[0].target;
+        let table = if self.arrival == Arrival::Merged { &target.table } else { "{table}" };
+        let mut keys = format!("name: \"{}.{table}\"", target.database);
+        if let Arrival::Change(mode) = self.arrival {
+            let _ = write!(keys, ", ifExists: {}", mode.as_str());
+            if mode == ChangeMode::Upsert {
+                keys.push_str(", upsert: { key: [artist], orderBy: [{ column: id, direction: desc }] }");
+            }
+        }
+        keys
     }
 
     /// The document. Generations of some policies differ in their description and priority alone, which changes nothing for any table;
@@ -84,23 +108,26 @@ impl PolicyPlan {
         let mut text = format!(
             "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: {{ name: p{0}, owner: team{1}, description: \"generation {generation}\" }}\n\
              spec:\n  source: {{ connection: legacy, include: [\"{2}.p{3}_*\"] }}\n  \
-             target: {{ connection: lake, name: \"db.{{table}}\", tableProperties: {{ wave: \"{4}\" }} }}\n",
+             target: {{ connection: lake, {5}, tableProperties: {{ wave: \"{4}\" }} }}\n",
             self.number,
             self.number % 2,
             if self.rivals.is_some() { OTHER_DATABASE } else { DATABASE },
             self.rivals.unwrap_or(self.number),
             if self.priority.is_multiple_of(SAME_TABLES_EACH) { 1 } else { generation },
+            self.destination(),
         );
         text.push_str(&self.recipe.spec());
         let _ = writeln!(text, "  approval: {{ required: {} }}", self.approval);
         text.push_str(self.validation());
-        if self.adopts {
+        if self.adopts || self.arrival == Arrival::Adopted {
             text.push_str("  strategy: adopt\n");
+        } else if self.arrival == Arrival::Merged {
+            text.push_str("  strategy: merge\n");
         }
         if self.follows {
-            text.push_str(
-                "  follow: { every: 1s, settle: 1s }\n  cutover: { quiet: 1s, timeout: 8s, probation: 1s }\n",
-            );
+            text.push_str("  follow: { every: 1s, settle: 1s }\n");
+            let rename = if self.renames { ", rename: true" } else { "" };
+            let _ = writeln!(text, "  cutover: {{ quiet: 1s, timeout: 8s, probation: 1s{rename} }}");
         }
         let mut run = format!("priority: {}, attempts: {}", (self.priority + generation - 1) % 101, self.attempts);
         if let Some(after) = self.after {
@@ -118,11 +145,11 @@ pub(super) fn policies(draw: &mut Draw, profile: Profile, machines: usize) -> Ve
     let (policies, least, most) = match profile {
         Profile::Small | Profile::Quic => (3 + draw.below(3), 2, 6),
         Profile::Large => (8, 25, 25),
-        Profile::Live => (2, 2, 2),
+        Profile::Live | Profile::Lives => (2, 2, 2),
         Profile::SmallTables => (2, 15, 35),
     };
     let mut all: Vec<PolicyPlan> = (0..policies).map(|number| policy(draw, number, (least, most), machines)).collect();
-    if draw.chance(RIVAL_CHANCE) && profile != Profile::Live {
+    if draw.chance(RIVAL_CHANCE) && !matches!(profile, Profile::Live | Profile::Lives) {
         let of = draw.index(all.len());
         let rival = rival(draw, policies, &all[of], machines);
         all.push(rival);
@@ -158,6 +185,9 @@ fn policy(draw: &mut Draw, number: u64, (least, most): (u64, u64), machines: usi
         approval: draw.chance(25),
         follows: false,
         adopts: false,
+        arrival: Arrival::Alone,
+        renames: false,
+        has_check: false,
         priority: draw.below(101),
         after: (number > 0 && draw.chance(20)).then(|| draw.below(number.max(1))),
         attempts: draw.between(2, 5),
@@ -179,6 +209,7 @@ fn recipe(draw: &mut Draw) -> Recipe {
         keep_one: clean == 2,
         add: if draw.chance(40) { vec![("description".to_owned(), Some(String::new()))] } else { Vec::new() },
         rename: if draw.chance(20) { vec![("name".to_owned(), "title".to_owned())] } else { Vec::new() },
+        rejects_below: None,
     }
 }
 
@@ -205,7 +236,7 @@ fn table(draw: &mut Draw, policy: u64, number: u64, recipe: &Recipe) -> TablePla
     // Which of two equal rows stays is seen only where they lie in different partitions; nobody outside can tell it.
     let partitioned = !recipe.keep_one && draw.chance(20);
     let partitions = partitioned.then(|| 1 + u32::try_from(draw.below(3)).expect("a few"));
-    TablePlan { target: name.clone(), name, files: content, partitions, poison: poison(draw) }
+    TablePlan { target: name.clone(), name, files: content, partitions, poison: poison(draw), existing: None }
 }
 
 /// One table in thirty takes whoever works on it down, or the work.

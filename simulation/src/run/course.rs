@@ -3,17 +3,19 @@
 //! In: a plan. Out: whether everything ended in time. Holds: the loop over quanta of time. Not here: doing a fault (`inflict`),
 //! asking for something (`people`), what must be true of it all (`judge`).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use skein_protocol::access::tables::{ConnectionRules, CutoverRights};
 use skein_protocol::api::MAX_PAGE;
-use skein_protocol::ids::PolicyName;
-use skein_protocol::ledger::{Standing, State};
-use skein_testing::scripted::{Change, World};
+use skein_protocol::ids::{MigrationId, PolicyName};
+use skein_protocol::ledger::{Migration, Standing, State};
+use skein_protocol::plan::change::ChangeMode;
+use skein_testing::scripted::{Arrival, Change, LEGACY, Storm, Weather, World};
 
 use super::arrivals::Arrivals;
-use super::finishing;
-use super::inflict::Inflicting;
+use super::inflict::{Inflicting, uuid_of_others};
+use super::lifecycle;
 use super::outside::Outside;
 use super::people::People;
 use crate::client::{self, Call, Said};
@@ -39,6 +41,9 @@ const SMALL_TABLES: usize = 16;
 /// What costs time to look at is looked at this often, in milliseconds.
 const LOOK: u128 = 50;
 
+/// The catalog fails for so long after each of the last requests: about as long as a cut-over takes.
+const LAST_STORM: Duration = Duration::from_secs(6);
+
 /// Live seeds are longer, and their races are between calls of the data plane.
 const LIVE_QUANTUM: Duration = Duration::from_millis(5);
 
@@ -54,6 +59,8 @@ pub(super) struct Course {
     arrivals: Arrivals,
     /// When a node that gave up is started again.
     again: BTreeMap<usize, Duration>,
+    /// The cut-overs and reverts that were asked for at the end.
+    last_requests: BTreeSet<(MigrationId, &'static str)>,
     /// The moment at which the first node worked: times of the plan count from here.
     begun: Duration,
 }
@@ -69,7 +76,15 @@ impl Course {
                 if plan.has_small_tables {
                     world.make_small(&table.name);
                 }
-                world.expect(&table.target, &table.name, policy.recipe.clone());
+                if let Some(files) = &table.existing {
+                    world.add_existing(
+                        &table.target,
+                        uuid_of_others(&table.target.table),
+                        files,
+                        table.partitions.unwrap_or(0),
+                    );
+                }
+                world.expect_as(policy.arrival, &table.target, &table.name, policy.recipe.clone());
                 if let Some((poison, times)) = table.poison {
                     world.poison(&table.name, poison, times);
                 }
@@ -88,6 +103,13 @@ impl Course {
             machine.config.ledger.snapshot_every = plan.snapshot_every;
             machine.config.ledger.kept_after_snapshot = plan.snapshot_every / 3;
             machine.config.small_tables = if plan.has_small_tables { SMALL_TABLES } else { 0 };
+            if plan.policies.iter().any(|policy| policy.renames) {
+                let cutover = Some(CutoverRights { rename: true, ..CutoverRights::default() });
+                machine
+                    .config
+                    .connection_rules
+                    .insert(LEGACY.into(), ConnectionRules { cutover, ..ConnectionRules::default() });
+            }
         }
         let coming = (1..plan.machines).map(|machine| (machine, plan.arrivals[machine]));
         Self {
@@ -99,6 +121,7 @@ impl Course {
             inflicting: Inflicting::new(&plan, tape),
             arrivals: Arrivals::new(coming),
             again: BTreeMap::new(),
+            last_requests: BTreeSet::new(),
             begun: Duration::ZERO,
             plan,
         }
@@ -126,7 +149,7 @@ impl Course {
             let now = self.now();
             self.people.take_care(&self.fleet, now, &mut self.outside);
             if self.is_time_to_look() && self.people.are_done() && self.is_done() {
-                if self.cut_over_a_damaged_table(now) {
+                if self.cut_over_a_damaged_table(now) || self.cut_over_the_rest(now) {
                     continue;
                 }
                 let page = self.list()?;
@@ -157,7 +180,31 @@ impl Course {
         let table = node.read(|state| state.followed().find(|table| state.allows_cutover(table).is_ok()).cloned());
         let Some(table) = table.filter(|table| self.world.rot(&table.target)) else { return false };
         self.world.change(&table.dataset, &Change::Touch);
-        self.people.ask(&self.fleet, machine, now, finishing::cut_over(&table), &mut self.outside)
+        self.people.ask(&self.fleet, machine, now, lifecycle::cut_over(&table), &mut self.outside)
+    }
+
+    /// Asks once for the cut-over of each table that is still followed, and then for a revert, since faults let few get that far.
+    /// The catalog fails meanwhile. Returns whether there was anything left to ask for.
+    fn cut_over_the_rest(&mut self, now: Duration) -> bool {
+        let Some(node) = self.fleet.machines[0].node().filter(|_| self.plan.ends_with_cutovers) else { return false };
+        let next = |state: &State, table: &Migration| {
+            let may_revert = table.handover().is_some_and(|handover| handover.retired.is_none());
+            let name = if may_revert { "revert" } else { state.allows_cutover(table).ok().map(|()| "cutover")? };
+            let question =
+                if may_revert { lifecycle::question(name, table, state)? } else { lifecycle::cut_over(table) };
+            (!self.last_requests.contains(&(table.id, name))).then_some(((table.id, name), question))
+        };
+        let Some((request, question)) =
+            node.read(|state| state.migrations().values().find_map(|table| next(state, table)))
+        else {
+            return false;
+        };
+        self.last_requests.insert(request);
+        let from = self.world.now();
+        for weather in [Weather::CatalogLate, Weather::CatalogAppliedAnswerLost, Weather::CatalogConflict] {
+            self.world.storm(Storm { weather, per_mille: 150, from, until: from + LAST_STORM, table: None });
+        }
+        self.people.ask(&self.fleet, 0, now, question, &mut self.outside)
     }
 
     /// One quantum of time, and everybody who acts at its end.
@@ -298,11 +345,11 @@ impl Course {
             .filter(|one| one.follows && state.policies().contains_key(&PolicyName(one.name())));
         let tables = applied.flat_map(|policy| policy.tables.iter().map(move |table| (policy, table)));
         let behind = tables.filter(|(policy, table)| {
-            let of_table: Vec<_> = state.migrations().values().filter(|one| one.dataset == table.name).collect();
-            let wanted = || self.world.transformed(&table.name, &policy.recipe).map(|contents| contents.rows);
-            of_table.is_empty()
-                || of_table.iter().any(|one| one.is_published())
-                    && self.world.read(&table.target).map(|seen| seen.rows) != wanted()
+            let mut of_target = state.migrations().values().filter(|one| one.target == table.target).peekable();
+            // After a hand-over, the owners may add rows with an upsert's keys.
+            let is_upsert = policy.arrival == Arrival::Change(ChangeMode::Upsert);
+            let is_kept = |one: &Migration| one.is_published() && !(is_upsert && one.handover().is_some());
+            of_target.peek().is_none() || of_target.any(is_kept) && !self.world.is_in_step(&table.target)
         });
         behind.map(|(_, table)| format!("{} is behind its source", table.name)).collect()
     }

@@ -174,7 +174,11 @@ impl Inflicting {
             Fault::Stranger { policy, table } => {
                 let target = &self.policies[*policy].tables[*table].target;
                 *self.counts.entry("name taken by a stranger").or_default() += 1;
-                world.point(target, stranger_uuid(planned.number), &stranger_location(planned.number));
+                world.point(
+                    target,
+                    uuid_of_others(&format!("stranger-{}", planned.number)),
+                    &stranger_location(planned.number),
+                );
             }
             Fault::Rot { policy, table } => {
                 let table = &self.policies[*policy].tables[*table];
@@ -342,7 +346,6 @@ impl Inflicting {
     }
 }
 
-/// Where the table of a stranger lies that a fault with this number creates.
 /// Whether a metadata file is a stranger's.
 pub(super) fn is_strange(location: &str) -> bool {
     location.starts_with("/elsewhere/")
@@ -352,10 +355,11 @@ fn stranger_location(number: u32) -> String {
     format!("/elsewhere/{number}/metadata.json")
 }
 
-fn stranger_uuid(number: u32) -> TableUuid {
-    let policy = PolicyName(format!("stranger-{number}"));
-    let theirs = MigrationId::derive(&policy, Generation(1), &TableName::new("elsewhere", "table"));
-    TableUuid::derive(theirs, Run(1), &Hash256::of(&number.to_le_bytes()))
+/// The uuid of a table that others have created.
+pub(super) fn uuid_of_others(name: &str) -> TableUuid {
+    let theirs =
+        MigrationId::derive(&PolicyName(name.to_owned()), Generation(1), &TableName::new("elsewhere", "table"));
+    TableUuid::derive(theirs, Run(1), &Hash256::of(name.as_bytes()))
 }
 
 /// Lets links misbehave, or no longer.

@@ -5,14 +5,17 @@
 
 use std::collections::BTreeMap;
 
+use skein_protocol::ids::TableName;
 use skein_protocol::invariant::{end, world};
 use skein_protocol::ledger::{Migration, Phase};
+use skein_testing::scripted::Arrival;
 
 use super::course::Course;
 use super::inflict::is_strange;
 use super::survey;
 use crate::machine::Machine;
 use crate::marks::of_history;
+use crate::plan::{PolicyPlan, TablePlan};
 
 impl Course {
     /// Everything that went wrong, worst first.
@@ -27,6 +30,7 @@ impl Course {
         failures.extend(self.outside.finish(now).into_iter().map(|complaint| format!("auditor: {complaint}")));
         failures.extend(self.minds());
         failures.extend(self.targets());
+        failures.extend(self.names());
         failures.extend(self.ends());
         failures.extend(self.lineage());
         failures
@@ -92,13 +96,40 @@ impl Course {
             if self.world.points_at(&table.target).is_some_and(|location| is_strange(&location)) {
                 continue;
             }
-            let visible = self.world.read(&table.target).is_some_and(|seen| !seen.tombstone);
+            let visible = match table.existing {
+                // A published change may have no row.
+                Some(_) => committed == 1 || !self.world.is_as_its_owners_wrote_it(&table.target),
+                None => self.world.read(&table.target).is_some_and(|seen| !seen.tombstone),
+            };
             if at_rest && visible != (committed == 1) {
                 failures
                     .push(format!("visible-is-committed: {}: {committed} committed, visible: {visible}", table.target));
             }
         }
         failures
+    }
+
+    /// The policy and the target of some migrations.
+    fn chosen(&self, is_wanted: impl Fn(&Migration) -> bool) -> Vec<(&PolicyPlan, TableName)> {
+        let Some(node) = self.fleet.machines.iter().find_map(Machine::node) else { return Vec::new() };
+        node.read(|state| {
+            let wanted = state.migrations().values().filter(|one| is_wanted(one));
+            let policy = |one: &Migration| self.plan.policies.iter().find(|policy| policy.name() == one.policy.0);
+            wanted.filter_map(|one| Some((policy(one)?, one.target.clone()))).collect()
+        })
+    }
+
+    /// Both names of a table are swapped if it is handed over, and neither is if it is not.
+    fn names(&self) -> Vec<String> {
+        let handed_over = self.chosen(|one| one.handover().is_some());
+        let renaming = self.plan.policies.iter().filter(|policy| policy.renames && self.outside.is_quiet());
+        let judge = |table: &TablePlan| {
+            let is_handed_over = handed_over.iter().any(|(_, target)| *target == table.target);
+            let renames = self.world.renames(&table.name, &table.target);
+            (renames != (is_handed_over, is_handed_over))
+                .then(|| format!("names: {} is handed over: {is_handed_over}; renamed: {renames:?}", table.name))
+        };
+        renaming.flat_map(|policy| &policy.tables).filter_map(judge).collect()
     }
 
     /// How often each kind of fault took effect.
@@ -125,6 +156,17 @@ impl Course {
             let of_all = node.read(|state| state.migrations().values().map(of_history).collect::<Vec<_>>());
             for mark in of_all.into_iter().flatten() {
                 *marks.entry(mark.to_owned()).or_default() += 1;
+            }
+        }
+        for (policy, _) in self.chosen(|one| one.history.iter().any(|item| item.what.starts_with("handed over"))) {
+            let kind = match policy.arrival {
+                Arrival::Alone => None,
+                Arrival::Adopted => Some("adopt"),
+                Arrival::Merged => Some("merge"),
+                Arrival::Change(mode) => Some(mode.as_str()),
+            };
+            for kind in kind.into_iter().chain(policy.recipe.rejects_below.map(|_| "rejects")) {
+                *marks.entry(format!("handed over: {kind}")).or_default() += 1;
             }
         }
         let mut stats: BTreeMap<&str, u64> = BTreeMap::new();

@@ -4,9 +4,9 @@
 
 mod arrivals;
 mod course;
-mod finishing;
 mod inflict;
 mod judge;
+mod lifecycle;
 mod outside;
 mod people;
 mod summary;

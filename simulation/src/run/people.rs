@@ -12,7 +12,7 @@ use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::entry::Request;
 use skein_protocol::ledger::{Migration, Phase, State};
 
-use super::finishing;
+use super::lifecycle;
 use super::outside::{Outside, Question};
 use crate::client::{self, Call, DEADLINE, Said, Underway};
 use crate::fleet::Fleet;
@@ -179,10 +179,10 @@ impl People {
         match wish {
             Wish::Act(_, policy, table) | Wish::Finish(_, policy, table) | Wish::Sync(policy, table) => {
                 let dataset = &self.policies[policy].tables[table].name;
-                let of_table = state.migrations().values().filter(|migration| migration.dataset == *dataset);
+                let of_table = state.migrations().values().filter(|one| one.datasets().any(|own| own == dataset));
                 let newest = of_table.max_by_key(|migration| migration.generation)?;
                 match wish {
-                    Wish::Finish(name, ..) => finishing::question(name, newest, state),
+                    Wish::Finish(name, ..) => lifecycle::question(name, newest, state),
                     _ => Some(Question::act(wish.name(), newest)),
                 }
             }
@@ -218,9 +218,9 @@ impl People {
     /// What the caretaker would do about the state.
     fn concerns(&mut self, state: &State) -> Vec<Question> {
         let mut questions: Vec<Question> = approval(state, None).into_iter().collect();
-        questions.extend(state.cutovers().values().filter_map(finishing::go_on));
+        questions.extend(state.cutovers().values().filter_map(lifecycle::go_on));
         for migration in state.migrations().values() {
-            if let Some(question) = finishing::concern(migration, state) {
+            if let Some(question) = lifecycle::concern(migration, state) {
                 questions.push(question);
                 continue;
             }
@@ -238,7 +238,8 @@ impl People {
                 Phase::Quarantined if !state.is_superseded(migration) => {
                     let times = self.replayed.entry(migration.id).or_default();
                     *times += 1;
-                    if *times <= REPLAYS {
+                    let must_go_on = migration.is_published() && state.allows(migration, Request::Cancel).is_err();
+                    if *times <= REPLAYS || must_go_on {
                         Question::Replay { migrations: vec![(migration.id, migration.target.clone())] }
                     } else if migration.is_published() {
                         // This gives up its detachment, and leaves the table.

@@ -48,7 +48,9 @@ fn is_tombstone(location: &str) -> bool {
 
 fn targets(world: &World, plan: &Plan, state: &State, changed: &BTreeSet<TableName>) -> Vec<TargetView> {
     let mut holders = Holder::by_target(state);
-    let names: BTreeSet<&TableName> = plan.tables().map(|table| &table.target).collect();
+    // An existing table is visible without a migration.
+    let names: BTreeSet<&TableName> =
+        plan.tables().filter(|table| table.existing.is_none()).map(|table| &table.target).collect();
     let mut view = |target: &TableName| {
         let seen = world.read(target).filter(|seen| !seen.tombstone && !is_strange(&seen.location));
         let visible = seen.map(|seen| Visible {

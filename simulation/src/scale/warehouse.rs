@@ -247,16 +247,7 @@ impl Warehouse {
                 partition: Vec::new(),
             }],
         };
-        BatchResult {
-            verified: None,
-            files,
-            evidence,
-            follow: None,
-            rejects: Default::default(),
-            replaced: Default::default(),
-            profiles: Default::default(),
-            adopted_sums: Default::default(),
-        }
+        BatchResult { files, evidence, ..BatchResult::default() }
     }
 
     /// What a batch finds: copies fall away, everything else comes out as it must.
@@ -332,7 +323,6 @@ impl Warehouse {
             files_compared: table.files,
             file_differences: Vec::new(),
             partition_read: None,
-            checks: Vec::new(),
         }
     }
 }

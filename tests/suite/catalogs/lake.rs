@@ -7,9 +7,9 @@ use skein_engine::engine::Engine;
 use skein_engine::settings::EngineSettings;
 use skein_protocol::connection::{Connection, HiveFiles, IcebergTarget};
 use skein_protocol::data_plane::{
-    BatchRequest, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable, ReadRequest,
-    RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedFile, StagedTable,
-    TableReading, TombstoneRequest,
+    BatchRequest, BatchRunner, CollectRequest, Collected, Failure, InspectRequest, LoadedTable, ReadRequest,
+    RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, SourceReader, StageRequest, StagedFile,
+    StagedTable, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
 };
 use skein_protocol::ids::{
     Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName, TableUuid,

@@ -18,7 +18,7 @@ mod first_hour;
 mod iceberg_source;
 mod killed;
 mod legacy;
-mod living;
+mod lifecycle;
 mod output;
 mod released;
 mod rules;

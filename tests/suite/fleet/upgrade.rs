@@ -72,3 +72,63 @@ fn a_released_fleet_is_upgraded_and_taken_back_under_load_and_loses_and_doubles_
     fleet.nodes[0].cli().run(&["sync", "--policy", "round-1", "--wait"]).ended_with(0);
     lake.agrees(&first);
 }
+
+/// The first format whose nodes follow tables and hand them over.
+const WITH_ROUNDS: u64 = 7;
+
+#[test]
+#[ignore = "it needs a released node: run tests/upgrade"]
+fn rounds_and_a_cutover_go_on_through_an_upgrade_and_every_released_table_gets_its_whole_life() {
+    let scratch = Scratch::new("upgrade-rounds");
+    let lake = Lake::new(scratch.path());
+    let mut fleet = Fleet::start(scratch.path(), NODES, Options::new(Program::ReleasedNode, 1, lake.connections()));
+    if fleet.client().fleet()["format"].as_u64() < Some(WITH_ROUNDS) {
+        return println!("this release has no rounds");
+    }
+    let cli = fleet.nodes[0].cli();
+    let run = |verb: &str, name: &str, more: &[&str]| cli.run(&[&[verb, "--policy", name], more].concat());
+    let publish = |name: &str, target: &str, more: &str| {
+        let tables = lake.write(name, 2);
+        let document =
+            policy(name, &format!("{name}.*")).replace("connection: lake", &format!("connection: lake{target}"));
+        fleet.client().apply(&format!("{document}  {more}\n"), name);
+        fleet.client().committed(name, if name == "merged" { 1 } else { 2 });
+        tables
+    };
+    let quickly = "follow: { every: 1s, settle: 1s }\n  cutover: { quiet: 1s }";
+    let (followed, leaving) = (publish("followed", "", quickly), publish("leaving", "", quickly));
+    let mut others = publish("base", "", "");
+    publish("merged", ", name: merged.all", "strategy: merge");
+    publish("upserted", ", name: 'base.{table}', ifExists: upsert, upsert: { key: [id] }", "");
+    publish("rejecting", "", "validate: { rows: [{ sql: id % 10 <> 0 }] }\n  rejects: { maxPercent: 50 }");
+    run("cutover", "leaving", &["--yes"]).ended_with(3);
+    let write_late = |database: &str, name: &str| {
+        let folder = lake.warehouse().join(format!("{database}.db/t_0000"));
+        std::fs::copy(folder.join("part-0"), folder.join(".late")).unwrap();
+        std::fs::rename(folder.join(".late"), folder.join(name)).unwrap();
+    };
+
+    for (number, (place, program)) in steps(1, false).into_iter().chain(steps(1, true)).enumerate() {
+        write_late("followed", &format!("late-{number}"));
+        write_late("leaving", &format!("late-{number}"));
+        fleet.nodes[place].kill();
+        fleet.nodes[place].restart_as(program);
+        fleet.active(NODES);
+        run("sync", "followed", &["--wait"]).ended_with(0);
+    }
+    run("cutover", "leaving", &["--confirm"]).ended_with(0);
+    until("all nodes read the newest format", || {
+        (fleet.client().fleet()["format"] == skein_protocol::wire::VERSION).then_some(())
+    });
+    for name in ["merged", "upserted", "rejecting"] {
+        run("verify", name, &[]).ended_with(0);
+        write_late(name, "late");
+        run("verify", name, &[]).ended_with(3);
+        run("sync", name, &["--wait"]).ended_with(0);
+        run("verify", name, &[]).ended_with(0);
+    }
+    // The upsert's rows equal those that it displaced.
+    others.extend(followed.into_iter().chain(leaving));
+    lake.agrees(&others);
+    fleet.assert_agreement();
+}

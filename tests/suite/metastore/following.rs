@@ -28,7 +28,7 @@ struct Site {
     spark: &'static Metastore,
     /// Columns that each table has got since its creation.
     added: [usize; 3],
-    _services: (World, Service),
+    services: (World, Service),
 }
 
 impl Site {
@@ -63,7 +63,7 @@ impl Site {
         }
         spark.run("CREATE DATABASE live LOCATION 'file:{folder}/warehouse/live.db'");
         let fleet = Fleet::start(world.root(), 3, Options::new(Program::Node, 2, connections));
-        let site = Self { fleet, spark, added: [0; 3], _services: (world, rest) };
+        let site = Self { fleet, spark, added: [0; 3], services: (world, rest) };
         for (table, (name, definition)) in TABLES.into_iter().enumerate() {
             spark.run(&format!("CREATE TABLE live.{name} {definition}"));
             spark.run(&format!("INSERT INTO live.{name} {}", site.rows(table, 0, Some("CAST(id % 3 AS STRING)"))));
@@ -180,6 +180,7 @@ fn tables_that_spark_writes_are_followed_through_kills_and_their_owners_commits(
 
     compaction_and_expiry_are_accepted(&mut site);
     an_insert_pauses_the_table_and_stays(&mut site);
+    tables_of_others_are_changed_kept_in_step_handed_over_and_restored(&site);
     site.fleet.assert_agreement();
 }
 
@@ -222,4 +223,66 @@ fn an_insert_pauses_the_table_and_stays(site: &mut Site) {
     site.fleet.nodes[0].cli().run(&["resume", "--code", "TARGET_MODIFIED", "--yes"]).ended_with(0);
     site.await_step();
     site.assert_equal(&["flat"]);
+}
+
+/// The keys of a policy's target, and the rows of its owners that are left: they wrote `(1, 0, 'a')`, `(2, 9, 'a')` and `(-1, 0, 'z')`.
+const CHANGES: [(&str, &str, &str); 3] = [
+    ("append", "", "true"),
+    ("replacePartitions", "", "dt = 'z'"),
+    ("upsert", ", upsert: { key: [id], orderBy: [{ column: version, direction: desc }] }", "id <> 1"),
+];
+
+fn tables_of_others_are_changed_kept_in_step_handed_over_and_restored(site: &Site) {
+    const THEIRS: &str = "SELECT * FROM VALUES (1, 0, 'a'), (2, 9, 'a'), (-1, 0, 'z') AS t(id, version, dt)";
+    const LATER: &str = "SELECT -2, 0, 'z'";
+    let (spark, cli) = (site.spark, site.fleet.nodes[0].cli());
+    spark.run("CREATE DATABASE fixes LOCATION 'file:{folder}/warehouse/fixes.db'");
+    spark.run("CREATE TABLE fixes.rows (id INT, version INT) PARTITIONED BY (dt STRING) STORED AS PARQUET");
+    spark.run("INSERT INTO fixes.rows VALUES (1, 5, 'a'), (2, 5, 'a'), (3, 5, 'b')");
+    // The small size has each mode in one of the two catalogs that are services.
+    let all = ["rest", "hive"].into_iter().flat_map(|catalog| CHANGES.map(|change| (catalog, change)));
+    let cases: Vec<_> = all.step_by(sized(2, 1)).collect();
+    let table = |catalog: &str, mode: &str| format!("{catalog}.copy.{}", mode.to_lowercase());
+    for (catalog, (mode, keys, _)) in &cases {
+        let (name, lake) = (mode.to_lowercase(), site.services.0.lake());
+        spark.run(&format!(
+            "CREATE TABLE {} USING iceberg PARTITIONED BY (dt) LOCATION 'file:{}/{catalog}/copy/{name}' AS {THEIRS}",
+            table(catalog, mode),
+            lake.display()
+        ));
+        let policy = format!(
+            "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: {{ name: {catalog}-{name}, owner: team }}\nspec:\n  \
+            source: {{ connection: legacy, include: [fixes.rows] }}\n  approval: {{ required: false }}\n  cutover: {{ quiet: 1s }}\n  \
+            target: {{ connection: {catalog}, name: copy.{name}, ifExists: {mode}{keys} }}\n"
+        );
+        cli.run_with(&["apply", "-"], &policy).ended_with(0);
+    }
+    let each = |verb: &str, more: &[&str], code: i32| {
+        for (catalog, (mode, ..)) in &cases {
+            let policy = format!("{catalog}-{}", mode.to_lowercase());
+            let choice = if verb == "wait" { vec![verb, &policy] } else { vec![verb, "--policy", &policy] };
+            cli.run(&[&choice, more].concat()).ended_with(code);
+        }
+    };
+    let assert_rows = |table: &str, expected: &str| {
+        let sorted = |query: &str| spark.ask(&format!("SELECT * FROM ({query}) ORDER BY 1, 2"));
+        assert_eq!(sorted(&format!("SELECT * FROM {table}")), sorted(expected), "{table}");
+    };
+    each("wait", &[], 0);
+    for (catalog, (mode, ..)) in &cases {
+        spark.run(&format!("INSERT INTO {} {LATER}", table(catalog, mode)));
+    }
+    spark.run("INSERT OVERWRITE fixes.rows PARTITION (dt = 'b') VALUES (4, 5)");
+    each("sync", &["--wait"], 0);
+    each("cutover", &["--yes"], 3);
+    each("cutover", &["--confirm"], 0);
+    for (catalog, (mode, _, kept)) in &cases {
+        let ours = format!("SELECT * FROM fixes.rows WHERE id <> 2 OR '{mode}' <> 'upsert'");
+        assert_rows(&table(catalog, mode), &format!("{THEIRS} WHERE {kept} UNION ALL {LATER} UNION ALL {ours}"));
+    }
+    each("cutover", &["--revert", "--yes"], 0);
+    each("rollback", &["--yes"], 0);
+    for (catalog, (mode, ..)) in &cases {
+        assert_rows(&table(catalog, mode), &format!("{THEIRS} UNION ALL {LATER}"));
+    }
 }

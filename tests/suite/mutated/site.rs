@@ -12,7 +12,9 @@ use skein_engine::engine::Engine;
 use skein_engine::settings::EngineSettings;
 use skein_engine::worker::WorkerProgram;
 use skein_protocol::connection::{Connection, Connections};
-use skein_protocol::data_plane::{BatchRequest, BatchResult, Class, DataPlane, Failure, InspectRequest};
+use skein_protocol::data_plane::{
+    BatchRequest, BatchResult, BatchRunner, Class, Failure, InspectRequest, SourceReader,
+};
 use skein_protocol::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName};
 use skein_protocol::inspection::Inspection;
 use skein_protocol::plan::{Plan, Planned};

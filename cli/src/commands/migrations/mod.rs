@@ -5,7 +5,7 @@ pub(crate) mod anomalies;
 pub(crate) mod approvals;
 pub(crate) mod attention;
 pub(crate) mod decide;
-pub(crate) mod finish;
+pub(crate) mod lifecycle;
 pub(crate) mod lineage;
 pub(crate) mod list;
 pub(crate) mod logs;

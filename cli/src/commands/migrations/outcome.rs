@@ -45,12 +45,14 @@ pub(crate) fn await_ends(client: &Client, answer: &mut ActionAnswer, chosen: &[M
             answer.pending += 1;
             continue;
         }
-        let MigrationDetail { row, problem, .. } = detail(client, *id)?;
+        let MigrationDetail { row, problem, history, .. } = detail(client, *id)?;
         let moved_on = || {
+            let refusal = history.iter().rev().find(|item| item.what.contains("not withdrawn"));
+            let refusal = refusal.map(|item| format!("; its history says: {}", item.what)).unwrap_or_default();
             Problem::new(
                 Code::WrongPhase,
                 "the migration",
-                format!("it is in phase {} now", row.phase.as_str()),
+                format!("it is in phase {} now{refusal}", row.phase.as_str()),
                 "see its history with `skein show`",
             )
         };

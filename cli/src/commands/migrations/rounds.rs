@@ -38,10 +38,16 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format)
     let is_in_step =
         |row: &&MigrationRow| row.phase == Phase::Committed && row.follow.as_ref().is_some_and(|one| one.behind == 0);
     let Some(behind) = rows.iter().find(|row| !is_in_step(row)) else { return Ok(accepted) };
-    if behind.phase == Phase::Committed {
-        note!("a job is still writing {}; sync again when it has ended", output::one_line(&behind.dataset.to_string()));
-    } else {
-        output::next("see what it waits for", &["show", &behind.id.to_string()]);
+    let table = output::one_line(&behind.dataset.to_string());
+    match &behind.follow {
+        _ if behind.phase != Phase::Committed => {
+            output::next("see what it waits for", &["show", &behind.id.to_string()])
+        }
+        Some(follow) if follow.held > 0 => {
+            note!("{table} has partitions that a rollback holds, or that a job is still writing");
+            output::next("copy the held ones again", &["resume", &behind.id.to_string()]);
+        }
+        _ => note!("a job is still writing {table}; sync again when it has ended"),
     }
     Ok(Exit::NotCommitted)
 }
@@ -97,7 +103,7 @@ pub(super) fn await_tables(
             std::thread::sleep(INTERVAL);
         }
     }
-    progress.end("");
+    progress.finish(&format!("{0} of {0} tables are done", done.len()));
     done.sort_by(|one, other| one.dataset.cmp(&other.dataset));
     Ok(done)
 }

@@ -42,6 +42,8 @@ impl<'a> KeyColumns<'a> {
                 Rule::DropExactDuplicates => {
                     question.exact.get_or_insert(position);
                 }
+                // A plan over an upsert's target has that rule in the place of each other one.
+                Rule::Upsert { .. } if question.is_upsert => {}
                 Rule::KeepOne { .. } | Rule::Upsert { .. } if question.keyed.is_some() => {
                     return Err(internal("finding rows that lose", "a plan can keep one row of one key only"));
                 }

@@ -78,7 +78,7 @@ pub(crate) fn identify_matches(work: &Work<'_>, ranges: u32) -> Result<BatchResu
     if work.request.batch.batch.0 == 0 {
         files.extend(work.request.prior.iter().cloned());
     }
-    Ok(BatchResult { files, ..BatchResult::default() })
+    Ok(BatchResult { files, follow: work.plan().follow.as_ref().map(|_| Vec::new()), ..BatchResult::default() })
 }
 
 /// The request that reads the key and order columns of some files of the target.

@@ -12,6 +12,7 @@ use arrow::error::ArrowError;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
 use skein_model::evidence::{RuleCheck, Sum128};
 use skein_model::inspection::ADOPTION_RULE;
+use skein_model::lifecycle::FileShare;
 use skein_model::plan::Plan;
 
 use super::expected::Expecting;
@@ -96,7 +97,7 @@ pub(super) fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, F
     let mut witness = WitnessRows::of_table(work);
     let mut read: Vec<ReadFile> = Vec::new();
     let mut adopted_sums = BTreeMap::new();
-    let passed = RowPass::new(work, summed)?.run(|kept: &Kept<'_>| {
+    let mut passed = RowPass::new(work, summed)?.run(|kept: &Kept<'_>| {
         let rows = kept.target.num_rows() as u64;
         match read.last_mut() {
             Some(file) if file.position == kept.file => file.rows += rows,
@@ -115,7 +116,7 @@ pub(super) fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, F
     })?;
     let partitioner = Partitioner::of(&plan.target)?;
     let mut files = Vec::new();
-    for file in read {
+    for file in &read {
         let copied = |why: &str| {
             let path = &plan.source.files[file.position as usize].path;
             check("a batch is copied, because readers would misread a file of it", format!("{path}: {why}"))
@@ -126,6 +127,12 @@ pub(super) fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, F
             None => return Ok(Err(copied("it is not read as plain Parquet"))),
         }
     }
+    let share = |(file, staged): (&ReadFile, &StagedFile)| FileShare {
+        partition: plan.source.files[file.position as usize].partition.clone(),
+        sum: adopted_sums[&staged.location],
+    };
+    let follow = plan.follow.as_ref().map(|_| read.iter().zip(&files).map(share).collect());
+    let counts = std::mem::take(&mut passed.counts);
     let expected = expecting.expected;
     let (lossless, rows, columns) = (expected.lossless, expected.rows, expected.columns.clone());
     let found = Found { lossless, rows, columns, distinct: None, witness, file_sums: Default::default() };
@@ -136,7 +143,9 @@ pub(super) fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, F
     Ok(Ok(BatchResult {
         files,
         evidence,
+        follow,
         adopted_sums,
+        counts,
         profiles: profiler.map(Profiler::finish),
         ..BatchResult::default()
     }))

@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 use arrow::error::ArrowError;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};
 use skein_model::evidence::{BatchEvidence, ColumnEvidence, RuleCheck, Sum128};
-use skein_model::follow::{FileShare, Partition};
+use skein_model::lifecycle::{FileShare, Partition};
 use skein_model::plan::Rule;
 
 use super::dedup::duplicate_rows::DuplicateRows;
@@ -50,7 +50,8 @@ pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
         Some(Ok(result)) => return Ok(result),
         other => other.and_then(Result::err),
     };
-    let Written { files, unsynced, passed, expected, partitions, rejects, profiles } = write_files(work)?;
+    let Written { files, unsynced, mut passed, expected, partitions, rejects, profiles } = write_files(work)?;
+    let counts = std::mem::take(&mut passed.counts);
     let verify = || unsynced.sync_during(|| prove(work, &files, passed, expected));
     let (evidence, synced) = Counters::time(&work.counters.verify_micros, verify);
     if let Err(error) = synced {
@@ -60,7 +61,8 @@ pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
     evidence.rules.extend(unadopted);
     let share = |(file, partition): (&StagedFile, Partition)| FileShare { partition, sum: sums[&file.location] };
     let follow = work.plan().follow.as_ref().map(|_| files.iter().zip(partitions).map(share).collect());
-    Ok(BatchResult { files, evidence, follow, rejects, profiles, ..BatchResult::default() })
+    let (rejects, reject_shares) = rejects.into_iter().unzip();
+    Ok(BatchResult { files, evidence, follow, rejects, reject_shares, counts, profiles, ..BatchResult::default() })
 }
 
 /// Copies the files of an upsert's target that have rows to be replaced, without these rows.
@@ -72,14 +74,15 @@ fn rewrite(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let first = u32::try_from(plan.source.files.len()).expect("plans count in 32 bits");
     let replaced = Some(inputs.iter().map(|input| input.file - first).collect());
     let request = work.request_for(plan.of_target(work.request.batch, inputs, |_| true))?;
-    Ok(BatchResult { replaced, ..write(&Work { request: &request, ..*work })? })
+    let follow = plan.follow.as_ref().map(|_| Vec::new());
+    Ok(BatchResult { replaced, follow, counts: Vec::new(), ..write(&Work { request: &request, ..*work })? })
 }
 
 /// The files of a batch before they are read back.
 pub(super) struct Written<'a> {
     pub(super) files: Vec<StagedFile>,
     unsynced: Unsynced,
-    rejects: Vec<StagedFile>,
+    rejects: Vec<(StagedFile, FileShare)>,
     profiles: Option<Vec<skein_model::anomaly::PartitionProfile>>,
     /// The source partition of each file, if the table is followed.
     partitions: Vec<Partition>,

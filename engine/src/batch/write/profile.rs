@@ -8,7 +8,7 @@ use arrow::compute::{cast, take};
 use arrow::datatypes::{DataType as ArrowType, Date32Type, Float64Type, Int64Type};
 use arrow::error::ArrowError;
 use skein_model::anomaly::{ColumnProfile, PartitionProfile, Period, SAMPLE_ROWS, ValueKind};
-use skein_model::follow::Partition;
+use skein_model::lifecycle::Partition;
 use skein_model::plan::Plan;
 use skein_model::types::DataType;
 use xxhash_rust::xxh3::xxh3_64;

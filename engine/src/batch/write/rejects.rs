@@ -8,6 +8,7 @@ use arrow::datatypes::{DataType as ArrowType, Field, Schema, SchemaRef};
 use arrow::error::ArrowError;
 use skein_model::data_plane::{Failure, StagedFile};
 use skein_model::evidence::{RowSum, RuleCheck};
+use skein_model::lifecycle::{FileShare, Partition};
 use skein_model::plan::PlanTarget;
 use skein_model::plan::rejects::REJECTS;
 
@@ -27,6 +28,9 @@ pub(super) struct RejectsWriter<'a> {
     sink: Sink<'a>,
     hasher: RowHasher,
     expected: RowSum,
+    /// The source partition of each closed file, and that of the open one. No file mixes them.
+    closed: Vec<&'a Partition>,
+    open: Option<&'a Partition>,
 }
 
 impl<'a> RejectsWriter<'a> {
@@ -37,10 +41,24 @@ impl<'a> RejectsWriter<'a> {
             target.columns.iter().map(|one| Field::new(&one.name, arrow_type(&one.data_type), true)).collect();
         let (all, schema) = ((0..fields.len()).collect::<Vec<_>>(), Arc::new(Schema::new(fields)));
         let hasher = RowHasher::new(&schema, &all).map_err(|error| refused(work, error))?;
-        Ok(Some(Self { work, target, schema, sink: Sink::new(work, target)?, hasher, expected: RowSum::default() }))
+        let sink = Sink::new(work, target)?;
+        Ok(Some(Self {
+            work,
+            target,
+            schema,
+            sink,
+            hasher,
+            expected: RowSum::default(),
+            closed: Vec::new(),
+            open: None,
+        }))
     }
 
     pub(super) fn write(&mut self, rejected: &Rejected) -> Result<(), Failure> {
+        let partition = &self.work.plan().source.files[rejected.file as usize].partition;
+        if let Some(ended) = self.open.replace(partition).filter(|open| *open != partition) {
+            self.closed.resize(self.sink.close_all()?, ended);
+        }
         let batch = self.batch(rejected).map_err(|error| internal("writing rejected rows", error.to_string()))?;
         self.hasher.add(&batch, &mut self.expected).map_err(|error| refused(self.work, error))?;
         self.sink.write(&batch)
@@ -72,19 +90,19 @@ impl<'a> RejectsWriter<'a> {
     }
 
     /// The files, durable, and the check that they hold the `rows` rejected rows.
-    pub(super) fn finish(mut self, rows: u64) -> Result<(Vec<StagedFile>, RuleCheck), Failure> {
+    pub(super) fn finish(mut self, rows: u64) -> Result<(Vec<(StagedFile, FileShare)>, RuleCheck), Failure> {
         let (files, unsynced) = self.sink.finish()?;
-        let mut found = RowSum::default();
-        let (read, synced) = unsynced.sync_during(|| {
-            files.iter().try_for_each(|file| {
-                let mut batches = Reading::of(self.work, self.target, &file.location)?;
-                batches.try_for_each(|batch| {
-                    self.hasher.add(&batch?, &mut found).map_err(|error| refused(self.work, error))
-                })
-            })
-        });
+        let sum = |file: &StagedFile| {
+            let mut found = RowSum::default();
+            for batch in Reading::of(self.work, self.target, &file.location)? {
+                self.hasher.add(&batch?, &mut found).map_err(|error| refused(self.work, error))?;
+            }
+            Ok(found)
+        };
+        let (sums, synced) = unsynced.sync_during(|| files.iter().map(sum).collect::<Result<_, Failure>>());
         synced.map_err(|error| of_io("writing rejected rows", &self.target.location, &error))?;
-        read?;
+        let sums: Vec<RowSum> = sums?;
+        let found: RowSum = sums.iter().copied().sum();
         let check = RuleCheck {
             rule: REJECTS.to_owned(),
             checked: format!(
@@ -94,7 +112,10 @@ impl<'a> RejectsWriter<'a> {
             holds: found == self.expected && found.rows == rows,
             found: format!("{} rows with sum {}", found.rows, found.sum),
         };
-        Ok((files, check))
+        let partitions = self.closed.into_iter().chain(self.open.into_iter().cycle());
+        let shares =
+            partitions.zip(sums).map(|(partition, rows)| FileShare { partition: partition.clone(), sum: rows.sum });
+        Ok((files.into_iter().zip(shares).collect(), check))
     }
 }
 

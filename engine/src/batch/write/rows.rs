@@ -10,7 +10,8 @@ use arrow::buffer::BooleanBuffer;
 use arrow::compute::{filter_record_batch, not};
 use arrow::error::ArrowError;
 use skein_model::data_plane::Failure;
-use skein_model::evidence::{Removed, RowSum, RuleCheck, SourceEvidence, SparkSum, Sum128};
+use skein_model::evidence::{Removed, RowCounts, RowSum, RuleCheck, SourceEvidence, SparkSum};
+use skein_model::lifecycle::Partition;
 use skein_model::plan::Rule;
 use skein_model::plan::rejects::REJECTS;
 use skein_model::types::DataType;
@@ -87,6 +88,7 @@ pub(crate) struct RowPassTotals<'a> {
     pub(crate) readings: Readings,
     pub(crate) audits: std::collections::BTreeMap<u32, crate::source::Audited>,
     pub(crate) sources: Vec<SourceEvidence>,
+    pub(crate) counts: Vec<(Partition, RowCounts)>,
 }
 
 #[derive(Default)]
@@ -148,19 +150,20 @@ impl<'a> RowPass<'a> {
         let mut sources = Sources::new(self.work, texts)?;
         while let Some((batch, place)) = sources.next()? {
             self.begin(place, batch.num_rows(), texts)?;
-            let before = [self.source, self.kept];
+            let (source, kept, rejected) = (self.source, self.kept, self.rejected);
+            let removed = self.removed.clone();
             self.pass(&batch, place, &mut take, &mut reject)?;
             let plan = self.work.plan();
+            let counts = sources.counts_of(place.file);
+            counts.read += self.source.rows - source.rows;
+            counts.rejected += self.rejected.rows - rejected.rows;
+            for ((rule, now), before) in plan.rules.iter().zip(&self.removed).zip(removed) {
+                counts.add_removed(&rule.id, now.rows - before.rows);
+            }
             if let Some((table, _)) = plan.merged.first().and_then(|_| plan.table_of(place.file)) {
                 let share = SourceEvidence::of(&mut self.sources, &table.dataset);
-                for ((share, now), before) in
-                    [(&mut share.read, self.source), (&mut share.kept, self.kept)].into_iter().zip(before)
-                {
-                    share.merge(&RowSum {
-                        rows: now.rows - before.rows,
-                        sum: Sum128(now.sum.0.wrapping_sub(before.sum.0)),
-                    });
-                }
+                share.read.merge(&self.source.without(source));
+                share.kept.merge(&self.kept.without(kept));
             }
         }
         self.passed(sources)
@@ -366,6 +369,7 @@ impl<'a> RowPass<'a> {
             checks,
             readings: sources.readings,
             audits: sources.audits,
+            counts: sources.counts.into_iter().map(|(partition, counts)| (partition.clone(), counts)).collect(),
         })
     }
 }

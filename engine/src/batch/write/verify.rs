@@ -10,7 +10,7 @@ use arrow::util::display::{ArrayFormatter, FormatOptions};
 use serde_json::Value;
 use skein_model::data_plane::{BatchResult, Failure};
 use skein_model::evidence::{BatchEvidence, RowSum, Sum128};
-use skein_model::follow::{
+use skein_model::lifecycle::{
     FileReading, Partition, PartitionSum, PlannedRound, PlannedVerification, Probe, RowDetails, TargetFile,
     VerifiedBatch,
 };
@@ -25,9 +25,9 @@ use crate::batch::work::Work;
 use crate::checksum::{EvolvedHasher, RowHasher};
 use crate::dictionaries::unpack_batch;
 use crate::failure::internal;
+use crate::iceberg::lifecycle::{DataFileReader, metadata_at, spelt};
 use crate::iceberg::partition::Partitioner;
 use crate::iceberg::read::Scan;
-use crate::iceberg::round::{DataFileReader, metadata_at, spelt};
 use crate::iceberg::schema::writer_schema;
 
 /// Characters of a sample's value.

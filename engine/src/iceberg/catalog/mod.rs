@@ -14,8 +14,8 @@ use skein_model::connection::{IcebergCatalog, IcebergTarget};
 use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
 use skein_model::ids::TableName;
 
+use super::lifecycle::TableCommit;
 use super::names::table_place;
-use super::round::TableCommit;
 use crate::failure;
 use crate::files::{Files, Vendor};
 use crate::glue::Glue;

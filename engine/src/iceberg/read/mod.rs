@@ -143,7 +143,7 @@ impl ReadManifest {
 }
 
 /// Reads a staged table and compares it with the ledger's list: metadata, manifests, lengths and, if the plan wants
-/// checksums, the content of every file; then one partition through its filter. SQL checks are left empty.
+/// checksums, the content of every file; then one partition through its filter.
 ///
 /// # Errors
 /// When the metadata cannot be read at all. What merely differs is in the reading.
@@ -162,7 +162,6 @@ pub fn read_staged(from: &Files, request: &ReadRequest) -> Result<TableReading, 
         files_compared,
         file_differences: differences.into_sentences(),
         partition_read,
-        checks: Vec::new(),
     })
 }
 

@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 
 use iceberg::spec::{ManifestFile, ManifestStatus};
 use skein_model::data_plane::{Failure, TableReading};
-use skein_model::follow::ReadRoundRequest;
 use skein_model::hash::Hash256;
+use skein_model::lifecycle::ReadRoundRequest;
 
 use super::{Contents, Differences, ListedFile, ReadManifest, compare_files, partition_read, read_file};
 use crate::files::Files;
-use crate::iceberg::round::{entries_of, has_same_columns, manifests_of, metadata_at, partition_of, spelt, updated};
+use crate::iceberg::lifecycle::{entries_of, has_columns, manifests_of, metadata_at, partition_of, spelt, updated};
 use crate::iceberg::schema::TableShape;
 
-/// Reads the manifests that the round wrote, and those that they replace. The policy's SQL checks are not run.
+/// Reads the manifests that the round wrote, and those that they replace.
 ///
 /// # Errors
 /// When the metadata cannot be read at all. What merely differs is in the reading.
@@ -21,7 +21,7 @@ pub fn read_round(from: &Files, request: &ReadRoundRequest) -> Result<TableReadi
     let (base, list) = (&staged.base.metadata_location, &staged.table.metadata_location);
     let metadata = updated(&metadata_at(from, base)?, base, &staged.updates)?.metadata;
     let mut differences = Differences::default();
-    if !has_same_columns(metadata.current_schema(), &shape.schema) {
+    if !has_columns(metadata.current_schema(), &shape.schema, request.added.plan.target.existing.is_some()) {
         differences.add(format!("{list}: the table's columns would not be the plan's"));
     }
     let before = manifests_of(from, &metadata, staged.base.version.snapshot)?;
@@ -84,6 +84,5 @@ pub fn read_round(from: &Files, request: &ReadRoundRequest) -> Result<TableReadi
         files_compared,
         file_differences: differences.into_sentences(),
         partition_read: partition_read::check(from, &request.added, &shape, &contents)?,
-        checks: Vec::new(),
     })
 }

@@ -4,8 +4,8 @@ mod tree;
 
 use skein_model::connection::HiveMetastore;
 use skein_model::data_plane::Failure;
-use skein_model::follow::{EntryChange, EntryRequest, SourceEntry, backup_name};
 use skein_model::ids::TableName;
+use skein_model::lifecycle::{EntryChange, EntryRequest, SourceEntry, backup_name};
 use skein_model::problem::{Code, Problem};
 use thrift::protocol::TType;
 

@@ -93,7 +93,7 @@ pub(crate) struct TableDescription {
     /// When the metastore created it, seconds since 1970.
     pub(super) created_at: Option<i32>,
     /// Partitions that the metastore has and was not asked about.
-    pub(super) skipped: Vec<skein_model::follow::Partition>,
+    pub(super) skipped: Vec<skein_model::lifecycle::Partition>,
     /// The reader of one of Spark's own CSV and JSON tables, or why it is not supported.
     pub(super) spark_reader: Option<Result<LineReader, String>>,
 }

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use skein_model::data_plane::Failure;
-use skein_model::follow::{ContentsRequest, PartitionScope, SourceContents, SourceFolder, StoredFile};
 use skein_model::inspection::SourceFile;
+use skein_model::lifecycle::{ContentsRequest, PartitionScope, SourceContents, SourceFolder, StoredFile};
 use skein_model::problem::{Code, Problem};
 
 use super::hive::{DeclaredFolder, METADATA_LOCATION, TableLocator};

@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 
 use skein_model::connection::HiveFiles;
 use skein_model::data_plane::Failure;
-use skein_model::follow::{LocationUse, TableFootprint};
 use skein_model::ids::TableName;
+use skein_model::lifecycle::{LocationUse, TableFootprint};
 use skein_model::problem::Problem;
 
 use super::links::is_absent;
 use super::{ConnectionStorage, UsedPaths};
 use crate::batch::Cancel;
-use crate::iceberg::round::Snapshots;
+use crate::iceberg::lifecycle::Snapshots;
 use crate::source::description::known::classes;
 use crate::source::description::{TableDescription, projection};
 use crate::source::listing::manifest_text;

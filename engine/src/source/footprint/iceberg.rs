@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use skein_model::data_plane::Failure;
-use skein_model::follow::{ContentsRequest, LocationUse, SourceContents, SourceFolder, TableFootprint};
+use skein_model::lifecycle::{ContentsRequest, LocationUse, SourceContents, SourceFolder, TableFootprint};
 
 use super::{ConnectionStorage, UsedPaths, outermost};
 use crate::batch::Cancel;
 use crate::iceberg::catalog::Listed;
-use crate::iceberg::round::{Snapshots, visit_locations};
+use crate::iceberg::lifecycle::{Snapshots, visit_locations};
 use crate::source::{IcebergSource, location};
 
 /// Threads that read tables. They mostly wait for the store.

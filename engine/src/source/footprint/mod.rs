@@ -11,8 +11,8 @@ use std::path::{Path, PathBuf};
 
 use skein_model::connection::{Hadoop, HdfsPlace};
 use skein_model::data_plane::Failure;
-use skein_model::follow::{ContentsRequest, LocationKey, LocationUse, SourceContents, TableFootprint};
 use skein_model::ids::{TableName, TableUuid};
+use skein_model::lifecycle::{ContentsRequest, LocationKey, LocationUse, SourceContents, TableFootprint};
 use skein_model::problem::Problem;
 
 use super::Source;

@@ -12,6 +12,7 @@ use iceberg::spec::{
     Transform, Type,
 };
 use serde_json::Value;
+use skein_model::lifecycle::{Partition, PartitionScope};
 use skein_model::problem::{Code, Problem};
 
 use super::table::{Table, damaged, locate, read_file};
@@ -45,6 +46,7 @@ pub(super) struct Promised {
 /// A file of which only the manifest is known.
 struct Named {
     location: String,
+    labels: Partition,
     promised: Promised,
 }
 
@@ -64,18 +66,18 @@ impl Promised {
 }
 
 impl DataFiles {
-    /// All data files. One that is missing is a problem.
-    pub(super) fn of(table: &Table, roots: &Roots, findings: &mut Findings) -> Option<Self> {
-        Self::found(table, roots, findings, true)
+    /// All data files, or those that `scope` names. One that is missing is a problem.
+    pub(super) fn of(table: &Table, roots: &Roots, scope: &PartitionScope, findings: &mut Findings) -> Option<Self> {
+        Self::found(table, roots, scope, findings, true)
     }
 
     /// The data files that are there.
     pub(super) fn present(table: &Table, roots: &Roots, findings: &mut Findings) -> Option<Self> {
-        Self::found(table, roots, findings, false)
+        Self::found(table, roots, &PartitionScope::All, findings, false)
     }
 
-    fn found(table: &Table, roots: &Roots, findings: &mut Findings, all: bool) -> Option<Self> {
-        let named = match named(table, roots, findings) {
+    fn found(table: &Table, roots: &Roots, scope: &PartitionScope, findings: &mut Findings, all: bool) -> Option<Self> {
+        let mut named = match named(table, roots, findings) {
             Ok(named) => named,
             Err(problem) => {
                 findings.add(problem);
@@ -85,6 +87,9 @@ impl DataFiles {
         if findings.prevented() {
             return None;
         }
+        if let PartitionScope::Files(names) = scope {
+            named.retain(|file| file.location.rsplit('/').next().is_some_and(|name| names.contains(name)));
+        }
         let known = match in_store(table, roots, named.len()) {
             Ok(known) => known,
             Err(problem) => {
@@ -93,7 +98,7 @@ impl DataFiles {
             }
         };
         let mut files = Vec::with_capacity(named.len());
-        for Named { location, promised } in named {
+        for Named { location, labels, promised } in named {
             let path = match locate(roots, &location) {
                 Ok(path) => path,
                 Err(problem) => {
@@ -108,7 +113,7 @@ impl DataFiles {
             match identity {
                 Ok(identity) => {
                     let relative = relative(&table.location, &path);
-                    files.push((Found { relative, path, identity, partition: Vec::new(), own: None }, promised));
+                    files.push((Found { relative, path, identity, partition: labels, own: None }, promised));
                 }
                 Err(error) if error.kind() == ErrorKind::NotFound && !all => {}
                 Err(error) => findings.add(unreadable(&path, &error)),
@@ -187,7 +192,7 @@ fn named(table: &Table, roots: &Roots, findings: &mut Findings) -> Result<Vec<Na
                 continue;
             }
             let promised = promised(&manifest, file, other_spec);
-            named.push(Named { location: file.file_path().to_owned(), promised });
+            named.push(Named { location: file.file_path().to_owned(), labels: labels(&manifest, file), promised });
         }
     }
     if deletes > 0 {
@@ -227,6 +232,23 @@ fn encrypted(location: &str) -> Problem {
         "Skein has no keys",
         "Copy the table to one without encryption in its engine first",
     )
+}
+
+/// A file's partition under its own spec, so that it keeps its labels for life.
+fn labels(manifest: &Manifest, file: &DataFile) -> Partition {
+    let spec = manifest.metadata().partition_spec();
+    let Ok(types) = spec.partition_type(manifest.metadata().schema()) else { return Vec::new() };
+    let label = |(field, value): (&iceberg::spec::NestedFieldRef, Option<&Literal>)| {
+        let json = value.map(|value| value.clone().try_into_json(&field.field_type));
+        let value = match json {
+            None => Value::Null.to_string(),
+            Some(Ok(Value::String(text))) => text,
+            Some(Ok(other)) => other.to_string(),
+            Some(Err(_)) => format!("{value:?}"),
+        };
+        Some(format!("{}={value}", field.name))
+    };
+    types.fields().iter().zip(file.partition().iter()).map(label).collect()
 }
 
 fn promised(manifest: &Manifest, file: &DataFile, other_spec: bool) -> Promised {

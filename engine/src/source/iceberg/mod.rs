@@ -18,10 +18,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use skein_model::connection::{IcebergTarget, is_object, published};
 use skein_model::data_plane::Failure;
-use skein_model::follow::{ListRequest, SourceListing};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{DescribedBy, IcebergFormat, Inspection, SourceFile, SourceFormat, TargetState};
+use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
 use skein_model::plan::Plan;
 use skein_model::plan::source_changes;
 use skein_model::problem::{Code, Problem};
@@ -126,7 +126,12 @@ impl IcebergSource {
     ///
     /// # Errors
     /// `NOT_FOUND`; when the catalog or a store does not answer.
-    pub fn inspect(&self, dataset: &TableName, target: TargetState) -> Result<Inspection, Failure> {
+    pub fn inspect(
+        &self,
+        dataset: &TableName,
+        target: TargetState,
+        scope: &PartitionScope,
+    ) -> Result<Inspection, Failure> {
         let metadata = self.metadata_of(dataset)?;
         let mut findings = Findings::new(dataset).with_telling(self.progress.clone());
         let roots = Roots::under(&self.roots, &self.places);
@@ -152,7 +157,7 @@ impl IcebergSource {
         };
         if let Some(table) = table {
             columns::report_ambiguous(&table.columns, &mut findings);
-            let files = if findings.prevented() { None } else { DataFiles::of(&table, &roots, &mut findings) };
+            let files = if findings.prevented() { None } else { DataFiles::of(&table, &roots, scope, &mut findings) };
             if let Some(files) = files {
                 let mut format = IcebergFormat { metadata, fields: table.fields.clone(), ..IcebergFormat::default() };
                 (inspection.files, inspection.absent_columns) =
@@ -203,7 +208,7 @@ impl IcebergSource {
         Ok(listed)
     }
 
-    /// Lists the files of the current snapshot. The table is one partition.
+    /// Lists the files of the current snapshot, whatever the request's scope.
     ///
     /// # Errors
     /// When its metadata cannot be read.
@@ -228,6 +233,7 @@ impl IcebergSource {
             definition: said,
             version: Some(metadata),
             is_atomic: true,
+            has_labels: true,
             files: files.map(|found| seen_files::source_file(found, None)).collect(),
             skipped: if is_known { vec![Vec::new()] } else { Vec::new() },
             ..SourceListing::default()

@@ -98,7 +98,7 @@ impl Site {
 
     fn inspect(&self) -> Inspection {
         let target = TargetState { location: "/nowhere/db/u".to_owned(), occupied_by: None };
-        self.source.inspect(&name(), target).unwrap()
+        self.source.inspect(&name(), target, &PartitionScope::All).unwrap()
     }
 
     fn plan(&self) -> Plan {
@@ -246,8 +246,8 @@ fn a_column_that_a_file_lacks_has_its_partitions_value() {
     let kept: Vec<(&str, String)> =
         plan.target.partitioning.iter().map(|field| (field.name.as_str(), field.transform.to_string())).collect();
     assert_eq!(kept, [("k", "identity".to_owned()), ("day", "identity".to_owned())]);
-    // Duplicates may lie in files of two specs, so no plan takes a partition for a border between them.
-    assert!(plan.source.files.iter().all(|file| file.partition.is_empty()));
+    // Duplicates may lie in files of two specs, so no column makes a partition a border between them.
+    assert!(plan.source.columns.iter().all(|column| !column.partition));
 }
 
 #[test]
@@ -444,7 +444,7 @@ fn a_table_is_listed_once_and_a_missing_one_is_not_found() {
     site.edit(|metadata| metadata["properties"]["skein.tombstone"] = json!("true"));
     for missing in [name(), TableName::new("db", "none")] {
         let target = TargetState { location: String::new(), occupied_by: None };
-        assert_eq!(site.source.inspect(&missing, target).unwrap_err().code(), Code::NotFound);
+        assert_eq!(site.source.inspect(&missing, target, &PartitionScope::All).unwrap_err().code(), Code::NotFound);
     }
     assert_eq!(site.source.list_files(&plan).unwrap_err().code(), Code::SourceChanged);
 }

@@ -52,7 +52,7 @@ pub(super) struct Seen {
     pub(super) other_formats: Vec<OtherFormat>,
     pub(super) documentation: Documentation,
     pub(super) absent_columns: BTreeMap<String, Vec<u32>>,
-    pub(super) misread: BTreeMap<String, Vec<skein_model::follow::Partition>>,
+    pub(super) misread: BTreeMap<String, Vec<skein_model::lifecycle::Partition>>,
 }
 
 impl Seen {

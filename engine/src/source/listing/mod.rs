@@ -19,7 +19,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use skein_model::follow::{Partition, PartitionScope, Writer};
+use skein_model::lifecycle::{Partition, PartitionScope, Writer};
 use skein_model::problem::Code;
 use skein_model::transactional::AcidState;
 use skein_model::types::DataType;
@@ -121,7 +121,7 @@ pub(crate) struct Listing {
     pub(super) acid: AcidFiles,
     /// Partitions that exist outside of the scope.
     pub(super) skipped: Vec<Partition>,
-    /// As in [`skein_model::follow::SourceListing`], if signs were searched for.
+    /// As in [`skein_model::lifecycle::SourceListing`], if signs were searched for.
     pub(super) emptied: BTreeSet<Partition>,
     pub(super) writers: Vec<Writer>,
 }

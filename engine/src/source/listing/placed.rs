@@ -69,7 +69,7 @@ pub(super) fn walk(walk: &mut Walk<'_>, table: &Located, placed: &[PlacedPartiti
         ));
     }
     let mut beside = Beside::default();
-    if table.exists && *walk.scope == skein_model::follow::PartitionScope::All && walk.signs.is_none() {
+    if table.exists && *walk.scope == skein_model::lifecycle::PartitionScope::All && walk.signs.is_none() {
         beside.look(&walk.tree, &table.path, &seen.folders);
     }
     beside.tell(walk, &table.path);

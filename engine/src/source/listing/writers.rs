@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use skein_model::follow::{Partition, Writer};
+use skein_model::lifecycle::{Partition, Writer};
 
 use super::{Listing, MAX_FILES, Walk};
 use crate::source::location::fingerprint::Identity;

@@ -13,7 +13,7 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{MigrationId, PolicyName};
 
 use super::bulk::{Words, words};
-use super::finish::{cutovers, tasks};
+use super::lifecycle::{cutovers, tasks};
 use super::migration::Subject;
 use crate::Visitor;
 use crate::parts::back::{self, BACK};

@@ -13,7 +13,7 @@ use skein_protocol::api::{DatasetLine, Failures, OverTime, Proofs, ReportQuery, 
 use skein_protocol::ledger::Phase;
 use skein_protocol::shown;
 
-use super::finish::programme;
+use super::lifecycle::programme;
 use crate::parts::chart::{self, Axes, Part};
 use crate::parts::page::{ErrorPage, badge, code, encoded, inside, local_time};
 use crate::{Page, Visitor};

@@ -1,22 +1,19 @@
 //! The work of one job: act on the data plane, turn the outcome into an entry, record it.
 //!
-//! In: a brief. Out: a recorded outcome. Holds: [`Worker`], and the documents that work needs. Every piece of work can be
-//! dropped at any point and done again: the next one looks at the record and at the target's name, not at memory.
-//! Not here: which entry an outcome becomes (`skein_protocol::machine`).
+//! Every piece of work can be dropped at any point and done again: the next one reads the ledger and the catalog, not memory.
+//! Every run that changes a table is planned (`prepare`, `lifecycle`), validated (`validate`) and committed (`commit`) alike.
 
 mod batch;
-mod change;
+mod commit;
 mod elsewhere;
+mod error;
+mod guest;
+mod lifecycle;
 mod prepare;
-mod publish;
-#[cfg(feature = "defects")]
-mod rebase;
-mod rejects;
 mod replan;
 mod rest;
-mod round;
+mod stage;
 mod validate;
-mod withdraw;
 mod witness;
 
 use std::sync::Arc;
@@ -25,10 +22,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use skein_protocol::data_plane::{BatchResult, Failure, LoadedTable};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{Attempt, BatchId, NodeId, StageNo};
-use skein_protocol::ledger::Entry;
-use skein_protocol::ledger::Phase;
 use skein_protocol::ledger::entry::{Fence, Work};
-use skein_protocol::machine::outcome;
+use skein_protocol::ledger::{Entry, Migration, Phase};
+use skein_protocol::machine::{RunKind, outcome};
 use skein_protocol::plan::Plan;
 use skein_protocol::problem::{Code, Problem};
 use tracing::{Instrument, Span, field};
@@ -36,11 +32,8 @@ use tracing::{Instrument, Span, field};
 use super::context::{JobContext, PlanCell, PriorCell, results_of};
 use super::job::{End, Job, JobError, sort};
 use crate::core::{Core, DocumentError, Recorded};
-use crate::follow::published::documents;
-
-/// Looks at a target's name in one try. Each follows a step that changes it, so two or three are usual; more means that
-/// somebody else changes it too, or that its catalog forgets.
-const LOOKS: u32 = 6;
+use crate::lifecycle::published::{Published, documents};
+use error::WorkError;
 
 /// One job's work.
 pub(super) struct Worker {
@@ -116,23 +109,12 @@ impl Worker {
             (Job::Prepare, Err(failure)) => self.failed(Work::Prepare, &failure).await,
             (Job::Batch(batch), Err(failure)) => self.close(self.batch_failure(batch, &failure)).await,
             (Job::Validate, Err(failure)) => self.failed(Work::Validate, &failure).await,
-            (Job::Prepare, _) if self.context.has_round => self.round(Work::Prepare).await,
-            (Job::Validate, _) if self.context.has_round => self.round(Work::Validate).await,
-            (Job::Publish, _) if self.context.has_round => self.round(Work::Publish).await,
-            (Job::Validate, _) if self.context.is_change => {
-                self.finish(Work::Validate, Box::pin(self.validate_change()).await).await
-            }
-            (Job::Publish, _) if self.context.is_change => {
-                self.finish(Work::Publish, Box::pin(self.commit_change()).await).await
-            }
-            (Job::Withdraw, _) if self.context.is_change => {
-                self.finish(Work::Withdraw, Box::pin(self.undo_change()).await).await
-            }
-            (Job::Prepare, _) => self.prepare().await,
             (Job::Batch(batch), _) => self.batch(batch).await,
-            (Job::Validate, _) => self.validate().await,
-            (Job::Publish, _) => self.publish().await,
-            (Job::Withdraw, _) => self.withdraw().await,
+            // Boxed: each of them is large, and every job's future has room for the largest.
+            (Job::Prepare, _) => Box::pin(self.prepare()).await,
+            (Job::Validate, _) => Box::pin(self.validate()).await,
+            (Job::Publish, _) => Box::pin(self.publish()).await,
+            (Job::Withdraw, _) => Box::pin(self.withdraw()).await,
             (Job::ReleaseTombstone, _) => self.release_tombstone().await,
             (Job::Collect, _) => self.collect().await,
         };
@@ -155,7 +137,8 @@ impl Worker {
                     && core.policy_of(migration, state)?.spec.validate.witness.is_none(),
             )
         };
-        let is_plain = job != Job::Prepare && self.runner.is_none() && !context.has_round && !context.is_change;
+        let is_plain =
+            job != Job::Prepare && self.runner.is_none() && context.kind == RunKind::First && !context.is_change;
         core.config.small_tables > 0 && is_plain && core.ledger.read(is_small).unwrap_or(false)
     }
 
@@ -206,10 +189,12 @@ impl Worker {
         self.close(outcome::work_failed(fence, work, failure, failures, now, random)).await
     }
 
-    /// The migration as it is now; `None` if this work's run or epoch is over, so that its record is of other work.
-    fn migration(&self) -> Option<skein_protocol::ledger::Migration> {
+    /// The migration as it is now, unless this work's run or epoch is over, so that its record is of other work.
+    fn migration(&self) -> Result<Migration, WorkError> {
         let fence = self.context.fence;
-        self.core.ledger.read(|state| state.migration(fence.migration).filter(|one| one.fence() == fence).cloned())
+        let found =
+            self.core.ledger.read(|state| state.migration(fence.migration).filter(|one| one.fence() == fence).cloned());
+        found.ok_or(WorkError::Superseded)
     }
 
     /// The results of a plan's last stage.
@@ -234,22 +219,42 @@ impl Worker {
         documents(&self.core, "a batch's result", blobs.into_iter().map(|(_, blob)| blob).collect()).await
     }
 
-    /// What stands under the target's name.
-    async fn look(&self) -> Result<Option<LoadedTable>, Failure> {
+    /// The table under the target's name.
+    async fn load_target(&self) -> Result<Option<LoadedTable>, Failure> {
         let (connection, target) = (self.context.target_connection.clone(), self.context.target.clone());
         self.core.act(|plane| plane.load(connection, target)).await
     }
 
-    /// The name changes under our eyes, or answers do not fit what is there.
-    fn restless(&self, last: Option<Failure>) -> Failure {
-        last.unwrap_or_else(|| {
-            Failure::transient(Problem::new(
-                Code::CatalogUnavailable,
-                format!("target {}", self.context.target),
-                format!("the catalog entry changed {LOOKS} times while it was being checked"),
-                "find out who else writes under this name; it is retried",
-            ))
-        })
+    /// The published table, in a run that is a round.
+    fn published(migration: &Migration) -> Result<Published, Failure> {
+        Published::of(migration).ok_or_else(|| Failure::permanent(defect("it has published nothing")))
+    }
+
+    /// The entry that pauses the migration.
+    fn paused(&self, problem: Problem) -> Entry {
+        Entry::Differs {
+            fence: self.context.fence,
+            batch: None,
+            problem: problem.of(&self.context.dataset),
+            evidence: None,
+        }
+    }
+
+    /// The entry that plans the run again.
+    fn replanned(&self, why: impl Into<String>) -> Entry {
+        Entry::Replanned { fence: self.context.fence, batch: None, why: why.into() }
+    }
+
+    /// Records the outcome of work that is not a batch.
+    async fn finish(&self, work: Work, outcome: Result<Entry, WorkError>) -> Result<End, JobError> {
+        match outcome {
+            Ok(entry) => self.close(entry).await,
+            Err(WorkError::Failed(failure)) => self.failed(work, &failure).await,
+            Err(WorkError::Document(error)) => self.undocumented(work, error).await,
+            Err(WorkError::Outdated(problem)) => self.replan(None, problem).await,
+            Err(WorkError::Later(problem)) => Ok(End::Later(problem)),
+            Err(WorkError::Superseded) => Ok(End::Superseded),
+        }
     }
 
     /// Most working memory, bytes.

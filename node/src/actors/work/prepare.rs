@@ -3,31 +3,35 @@
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::entry::{RulesApproval, Work};
 use skein_protocol::ledger::{Entry, Migration};
-use skein_protocol::machine::outcome;
+use skein_protocol::machine::{RunKind, outcome};
 use skein_protocol::plan::Planned;
 use skein_protocol::planner::carry;
 
-use super::validate::ValidateError;
+use super::WorkError;
 use super::{Worker, defect};
 use crate::actors::job::{End, JobError};
-use crate::follow::first::{self, FirstPlan};
-use crate::follow::inputs::Subject;
+use crate::lifecycle::first::{self, FirstPlan};
+use crate::lifecycle::inputs::Subject;
 
 impl Worker {
     pub(super) async fn prepare(&self) -> Result<End, JobError> {
-        let Some(migration) = self.migration() else { return Ok(End::Superseded) };
-        self.finish(Work::Prepare, self.plan_first(&migration).await).await
+        let Ok(migration) = self.migration() else { return Ok(End::Superseded) };
+        let outcome = match &self.context.kind {
+            RunKind::First => self.plan_first(&migration).await,
+            RunKind::Sync => self.prepare_round(&migration, None).await,
+            RunKind::Task(task) => self.prepare_round(&migration, Some(task)).await,
+        };
+        self.finish(Work::Prepare, outcome).await
     }
 
-    async fn plan_first(&self, migration: &Migration) -> Result<Entry, ValidateError> {
+    async fn plan_first(&self, migration: &Migration) -> Result<Entry, WorkError> {
         let known = self.core.ledger.read(|state| {
             let migration = state.migration(migration.id)?;
             Some((self.core.policy_of(migration, state)?, migration.stands_for))
         });
         let unknown = || Failure::permanent(defect("its policy is not there, or does not read back"));
         let (policy, generation) = known.ok_or_else(unknown)?;
-        let Migration { id, dataset, merged, target, .. } = migration;
-        let subject = Subject { id: *id, dataset: dataset.clone(), merged: merged.clone(), target: target.clone() };
+        let subject = Subject::of(migration);
         match first::plan(&self.core, policy, (&subject, generation), Some(migration.changed_at)).await? {
             FirstPlan::Made(planned, approval, _) => self.planned(migration, planned, approval).await,
             FirstPlan::Wait(until, why) => Ok(Entry::Postponed { fence: self.context.fence, until, why }),
@@ -40,7 +44,7 @@ impl Worker {
         migration: &Migration,
         planned: Planned,
         approval: Option<RulesApproval>,
-    ) -> Result<Entry, ValidateError> {
+    ) -> Result<Entry, WorkError> {
         let (core, mut kept) = (&self.core, Vec::new());
         let (document, planned) = match core.admit_plan(planned) {
             Planned::Refused(refusal) => {
@@ -53,7 +57,7 @@ impl Worker {
                     (kept, plan) =
                         core.compute(move || (carry::keep_batches(&mut plan, &earlier, &run.results), plan)).await?;
                 }
-                skein_protocol::follow::add_target_batches(&mut plan);
+                skein_protocol::lifecycle::add_target_batches(&mut plan);
                 let (hash, plan) = core.store(plan).await?;
                 (hash, Planned::Ready(plan))
             }

@@ -3,7 +3,7 @@
 //! Failures here end nothing and are recorded nowhere: the work is done later.
 
 use crate::actors::context::results_of;
-use crate::follow::published::documents;
+use crate::lifecycle::published::documents;
 use skein_protocol::data_plane::BatchResult;
 use skein_protocol::data_plane::{CollectRequest, ReplaceRequest, Replaced};
 use skein_protocol::defects::{self, Defect};
@@ -50,7 +50,7 @@ impl Worker {
 
     pub(super) async fn collect(&self) -> Result<End, JobError> {
         let fence = self.context.fence;
-        let Some(migration) = self.migration() else { return Ok(End::Superseded) };
+        let Ok(migration) = self.migration() else { return Ok(End::Superseded) };
         let keep = match self.files_to_keep(&migration).await {
             Ok(keep) => keep,
             Err(error) => return Ok(End::Later(sort(error)?)),

@@ -1,47 +1,250 @@
-//! Validation: write the table that nobody sees yet, read it through its metadata file, judge, list the source again.
+//! The validation of every commit: stage each output, read it back, run the checks over the table as it will be, and judge.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::follow::FollowError;
-use skein_protocol::anomaly::{self, Pattern, Scoring};
-use skein_protocol::data_plane::StagedTable;
-use skein_protocol::data_plane::{BatchResult, Failure, ReadRequest, RegisterRequest, StageRequest, StagedFile};
+use skein_protocol::anomaly::{self, Pattern};
+use skein_protocol::data_plane::{Failure, RegisterRequest};
 use skein_protocol::defects::{self, Defect};
-use skein_protocol::evidence::BatchEvidence;
-use skein_protocol::evidence::SourceEvidence;
-use skein_protocol::evidence::TableEvidence;
-use skein_protocol::follow::ListRequest;
+use skein_protocol::evidence::{RejectsEvidence, RuleCheck, TableEvidence};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::TableUuid;
-use skein_protocol::judge;
+use skein_protocol::inspection::SourceFile;
 use skein_protocol::ledger::Entry;
 use skein_protocol::ledger::entry::Work;
-use skein_protocol::machine::outcome;
+use skein_protocol::ledger::tasks::Task;
+use skein_protocol::lifecycle::{
+    CheckRequest, FileReading, FileReadings, FirstRecord, PartitionScope, RoundOutcome, RoundRecord, SourceTables,
+    TableIndex, TargetHead, guest,
+};
+use skein_protocol::machine::{RunKind, outcome};
 use skein_protocol::plan::Plan;
 use skein_protocol::plan::merge::{partition_positions, united_file};
-use skein_protocol::problem::Problem;
+use skein_protocol::problem::{Code, Problem};
 use skein_protocol::witness::{self, Scope, Testimony};
 
+use super::stage::{SnapshotDraft, Staged};
 use super::witness::Heard;
-use super::{Worker, defect};
+use super::{WorkError, Worker, defect};
 use crate::actors::job::{End, JobError};
-use crate::core::DocumentError;
+use crate::lifecycle::published::read_files;
 
 impl Worker {
     pub(super) async fn validate(&self) -> Result<End, JobError> {
-        self.finish(Work::Validate, self.judge_staged().await).await
+        let outcome = match &self.context.kind {
+            RunKind::Task(Task::Verify { .. }) => Box::pin(self.judge_verification()).await,
+            RunKind::Task(Task::Restore(_)) => match self.validate_commit().await {
+                Err(WorkError::Failed(failure)) if failure.code() == Code::StagedFileChanged => {
+                    Ok(self.files_are_gone(&failure.problem.why))
+                }
+                outcome => outcome,
+            },
+            RunKind::First | RunKind::Sync | RunKind::Task(_) => self.validate_commit().await,
+        };
+        self.finish(Work::Validate, outcome).await
     }
 
-    /// Records the outcome of work that is not a batch.
-    pub(super) async fn finish(&self, work: Work, outcome: Result<Entry, ValidateError>) -> Result<End, JobError> {
-        match outcome {
-            Ok(entry) => self.close(entry).await,
-            Err(ValidateError::Failed(failure)) => self.failed(work, &failure).await,
-            Err(ValidateError::Document(error)) => self.undocumented(work, error).await,
-            Err(ValidateError::Outdated(problem)) => self.replan(None, problem).await,
-            Err(ValidateError::Later(problem)) => Ok(End::Later(problem)),
+    async fn validate_commit(&self) -> Result<Entry, WorkError> {
+        let plan = self.load_plan().await?;
+        if let Some(problem) = plan.outdated().filter(|_| plan.round().is_none()) {
+            return Err(WorkError::Outdated(problem));
         }
+        // Before anything is written or gathered: it may take long.
+        let has_rows = plan.round().is_none() || !plan.source.files.is_empty();
+        let heard = if has_rows { self.ask_witness(&plan).await? } else { None };
+        if let Some(Heard::Paused(entry)) = heard {
+            return Ok(*entry);
+        }
+        let mut outcome = self.outcome(&plan).await?;
+        let base = match self.base_of_commit(&plan, &outcome).await? {
+            Ok(base) => base,
+            Err(entry) => return Ok(entry),
+        };
+        let Some(rejects) = self.stage_rejects(&plan, &outcome).await? else {
+            return self.overtaken("somebody else committed to the table of rejects");
+        };
+        // The target's marker tells the outcome of a round, so it gets a snapshot even if only its rejects change.
+        let commits = outcome.changes_table || rejects.table.is_some();
+        let mut target = match base.clone() {
+            None => self.stage_new_target(&plan, &mut outcome).await?,
+            Some(base) if commits => self.stage_snapshot(self.draft(&plan, &outcome, base)).await?.into(),
+            Some(_) => Staged::default(),
+        };
+        let checks = match (self.check(&plan, &mut outcome, base.as_ref(), &target).await, &base) {
+            (Err(failure), Some(base)) => return self.damage(&outcome, base).await?.ok_or_else(|| failure.into()),
+            (checks, _) => checks?,
+        };
+        let reading = std::mem::take(&mut target.reading);
+        let mut evidence = outcome.evidence(&plan, target.location(), reading, checks);
+        evidence.rejects = plan.rejects.as_ref().map(|planned| RejectsEvidence {
+            table: planned.target.name.clone(),
+            metadata_location: rejects.location().to_owned(),
+            rows: outcome.rejected_rows,
+        });
+        evidence.file_differences.extend(rejects.reading.file_differences);
+        if let Some(heard) = heard {
+            evidence.witness = self.testimony(&plan, heard, &outcome.batches)?;
+        }
+        if plan.anomalies.is_some() {
+            let (plan, expected, now) = (plan.clone(), self.expected(), self.core.now());
+            (evidence.anomalies, outcome) =
+                self.core.compute(move || (outcome.score(&plan, &expected, now), outcome)).await?;
+        }
+        let anomaly = || anomaly::problem(&plan, evidence.anomalies.as_ref()?, &self.expected());
+        if let Some(problem) = outcome::table_problem(&plan, target.table.as_ref(), &evidence).or_else(anomaly) {
+            return self.differs(&plan, problem, evidence).await;
+        }
+        if plan.round().is_none() {
+            return self.intend_first(&plan, target, evidence).await;
+        }
+        let migration = self.migration()?;
+        let following = migration.following.as_deref().zip(migration.round());
+        let (following, open) = following.ok_or_else(|| Failure::permanent(defect("it has no round")))?;
+        let record = RoundRecord {
+            requested_by: open.settled.is_none().then(|| following.requested_by.clone()),
+            staged_rejects: rejects.snapshot,
+            ..outcome.record(&plan, open, evidence, target.snapshot, self.core.now())
+        };
+        let (blob, record) = self.core.store(record).await?;
+        match target.table {
+            Some(table) => {
+                Ok(Entry::PublishIntent { fence: self.context.fence, plan: self.plan_hash()?, table, evidence: blob })
+            }
+            None => self.recorded(blob, &record).await,
+        }
+    }
+
+    fn plan_hash(&self) -> Result<Hash256, Failure> {
+        self.context.plan.ok_or_else(|| Failure::permanent(defect("it has no plan")))
+    }
+
+    /// The changes that the run's batches make to the index that it was planned on.
+    pub(super) async fn outcome(&self, plan: &Arc<Plan>) -> Result<RoundOutcome, WorkError> {
+        let index = match plan.round() {
+            Some(_) => Some(Self::published(&self.migration()?)?.index(&self.core).await?),
+            None => None,
+        };
+        let results = self.load_last_results(plan).await?;
+        let (plan, run) = (plan.clone(), self.context.fence.run);
+        let decide =
+            move || RoundOutcome::of(index.unwrap_or_else(|| TableIndex::before(&plan, run)), &plan, run, results);
+        Ok(self.core.compute(decide).await?)
+    }
+
+    /// The state of the target that the commit builds on, `None` for a new table; or the entry for a plan that no longer fits.
+    async fn base_of_commit(
+        &self,
+        plan: &Plan,
+        outcome: &RoundOutcome,
+    ) -> Result<Result<Option<TargetHead>, Entry>, WorkError> {
+        if plan.change.is_some() {
+            let table = self.existing_table(guest::needs_files(plan, &outcome.target)).await?;
+            return Ok(self.fitting_base(plan, &outcome.target, table, &mut outcome.own_files()).await?.map(Some));
+        }
+        let Some(round) = plan.round() else { return Ok(Ok(None)) };
+        let head =
+            self.core.act(|plane| plane.target_head(plan.target.connection.clone(), plan.target.name.clone())).await?;
+        let head = head.filter(|head| head.accepts_commit_on(&round.base));
+        Ok(head.map(Some).ok_or_else(|| self.replanned("somebody else committed to the table")))
+    }
+
+    fn draft<'a>(&self, plan: &Arc<Plan>, outcome: &'a RoundOutcome, base: TargetHead) -> SnapshotDraft<'a> {
+        let Some(round) = plan.round().filter(|_| plan.change.is_none()) else {
+            return self.guest_draft(plan.clone(), &outcome.target, base);
+        };
+        SnapshotDraft {
+            plan: plan.clone(),
+            base,
+            delta: &outcome.target,
+            round: Some(round.number),
+            changes_schema: round.changes_schema,
+            properties: outcome.properties.clone(),
+            last_written: Some(outcome.last_written.clone()),
+        }
+    }
+
+    async fn stage_new_target(&self, plan: &Arc<Plan>, outcome: &mut RoundOutcome) -> Result<Staged, Failure> {
+        let fence = self.context.fence;
+        let uuid = TableUuid::derive(fence.migration, fence.run, &self.plan_hash()?);
+        let staged = self.stage_table(plan, std::mem::take(&mut outcome.target.added), uuid).await?;
+        if defects::is(Defect::PublishBeforeIntent) {
+            let (connection, name) = (self.context.target_connection.clone(), self.context.target.clone());
+            let request =
+                RegisterRequest { connection, name, metadata_location: staged.location().to_owned(), replacing: None };
+            self.core.act(|plane| plane.register(request)).await?;
+        }
+        Ok(staged)
+    }
+
+    /// Runs the policy's checks over Skein's rows as they will be.
+    async fn check(
+        &self,
+        plan: &Arc<Plan>,
+        outcome: &mut RoundOutcome,
+        base: Option<&TargetHead>,
+        staged: &Staged,
+    ) -> Result<Vec<RuleCheck>, Failure> {
+        let Some((keys, parts)) = outcome.check_parts(plan) else { return Ok(Vec::new()) };
+        let request = CheckRequest {
+            plan: plan.clone(),
+            metadata_location: base.map_or(staged.location(), |base| &base.metadata_location).to_owned(),
+            updates: staged.snapshot.as_ref().map(|snapshot| snapshot.updates.clone()).unwrap_or_default(),
+            parts,
+            memory_bytes: self.memory_bytes(),
+        };
+        let answer = self.core.act(|plane| plane.check_table(request)).await?;
+        outcome.keep_aggregates(&keys, answer.aggregates);
+        Ok(answer.checks)
+    }
+
+    /// The entry for a round whose checks cannot read the table because a published file is damaged. `None` if none is.
+    async fn damage(&self, outcome: &RoundOutcome, base: &TargetHead) -> Result<Option<Entry>, WorkError> {
+        let added: BTreeSet<&String> = outcome.target.added.iter().map(|file| &file.location).collect();
+        let files = outcome.index.copied_files().filter(|file| !added.contains(&file.location)).cloned().collect();
+        let readings = read_files(&self.core, &outcome.last_written, base, files, FileReadings::new()).await?;
+        let damaged = readings.into_iter().find_map(|(location, reading)| match reading {
+            FileReading::Damaged(why) => Some(format!("{location}: {why}")),
+            FileReading::Read { .. } => None,
+        });
+        let Some(why) = damaged else { return Ok(None) };
+        let next = "`skein verify --repair` copies its rows again";
+        let problem = Problem::new(Code::Difference, "a data file that the policy's checks must read", why, next);
+        Ok(Some(match self.context.kind {
+            RunKind::Task(Task::Restore(_)) => self.task_refused(problem),
+            // A verification that waits for this round reports the damage in full.
+            RunKind::Sync if self.migration()?.task().is_some() => self.given_up(),
+            _ => self.paused(problem),
+        }))
+    }
+
+    /// The intent of a first copy, unless a source that must stand still has changed.
+    async fn intend_first(
+        &self,
+        plan: &Arc<Plan>,
+        target: Staged,
+        evidence: TableEvidence,
+    ) -> Result<Entry, WorkError> {
+        let (fence, hash) = (self.context.fence, self.plan_hash()?);
+        let table = target.table.ok_or_else(|| Failure::permanent(defect("its first copy has staged nothing")))?;
+        let (document, _) = self.core.store(FirstRecord { evidence, staged: target.snapshot }).await?;
+        if plan.follow.is_some() {
+            // Later changes of the source belong to the first round.
+            return Ok(Entry::PublishIntent { fence, plan: hash, table, evidence: document });
+        }
+        Ok(outcome::validated(fence, (plan, hash), table, document, &self.list_again(plan).await?))
+    }
+
+    async fn list_again(&self, plan: &Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
+        if plan.merged.is_empty() {
+            return self.core.act(|plane| plane.list_source(plan.clone())).await;
+        }
+        let mut listed = Vec::new();
+        for table in &plan.merged {
+            let files = self.core.act(|plane| plane.list_source(Arc::new(plan.with_source(table.clone())))).await?;
+            let positions = partition_positions(&plan.source.columns, &table.columns);
+            listed.extend(files.iter().map(|file| united_file(&table.dataset, &positions, file)));
+        }
+        Ok(listed)
     }
 
     /// Whether the legacy engine disagrees because the source has changed. It sees a followed source as it is now, so its word
@@ -55,21 +258,28 @@ impl Worker {
         let Some(scope) = Scope::of(plan).filter(|_| disagrees && self.context.tolerates_change) else {
             return Ok(false);
         };
-        let (connection, dataset) = (plan.source.connection.clone(), plan.source.dataset.clone());
-        let request = ListRequest::all(connection, dataset, plan.source.reading.clone());
-        let listing = self.core.act(|plane| plane.list_partitions(request)).await?;
-        let [now, planned] =
-            [listing.partitions(), plan.partitions()].map(|all| all.into_iter().filter(|(one, _)| scope.includes(one)));
+        let sources = SourceTables::of_plan(plan);
+        let mut listings = Vec::new();
+        for request in sources.requests(PartitionScope::All, None) {
+            listings.push(self.core.act(|plane| plane.list_partitions(request)).await?);
+        }
+        let sides = [sources.unite(listings).partitions(), plan.partitions()];
+        let [now, planned] = sides.map(|all| all.into_iter().filter(|(one, _)| scope.includes(one)));
         Ok(!now.eq(planned))
     }
 
     /// The entry for evidence that is not good.
-    pub(super) async fn differs(
-        &self,
-        plan: &Plan,
-        problem: Problem,
-        evidence: TableEvidence,
-    ) -> Result<Entry, ValidateError> {
+    async fn differs(&self, plan: &Plan, problem: Problem, evidence: TableEvidence) -> Result<Entry, WorkError> {
+        if let RunKind::Task(Task::Restore(_)) = self.context.kind {
+            let next =
+                "the table stays as it is. Roll back further partitions with it, or change the policy".to_owned();
+            return Ok(match problem.code {
+                Code::CheckFailed | Code::ToleranceExceeded => {
+                    self.task_refused(Problem { what: "the rollback".to_owned(), next, ..problem })
+                }
+                _ => self.files_are_gone(&problem.why),
+            });
+        }
         if self.is_witness_outdated(plan, evidence.witness.as_ref()).await? {
             return Ok(self.replanned("the source changed before the legacy engine answered"));
         }
@@ -77,156 +287,11 @@ impl Worker {
         Ok(Entry::Differs { fence: self.context.fence, batch: None, problem, evidence })
     }
 
-    async fn judge_staged(&self) -> Result<Entry, ValidateError> {
-        let (plan, fence) = (self.load_plan().await?, self.context.fence);
-        if let Some(problem) = plan.outdated() {
-            return Err(ValidateError::Outdated(problem));
-        }
-        let hash = self.context.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan")))?;
-        // Before anything is written or gathered: it may take long.
-        let heard = self.ask_witness(&plan).await?;
-        if let Some(Heard::Paused(entry)) = heard {
-            return Ok(*entry);
-        }
-        let mut results = self.load_last_results(&plan).await?;
-        let anomalies = self.score(&plan, &mut results).await?;
-        let (files, evidences) = files_and_evidence(results);
-        let request = StageRequest {
-            plan: plan.clone(),
-            run: fence.run,
-            epoch: fence.epoch,
-            attempt: self.attempt,
-            files: files.clone(),
-            uuid: TableUuid::derive(fence.migration, fence.run, &hash),
-            at_millis: self.context.staged_at,
-            summary: self.summary(&plan, &hash),
-        };
-        let table = self.core.act(|plane| plane.stage(request)).await?;
-        if defects::is(Defect::PublishBeforeIntent) {
-            let (connection, name) = (self.context.target_connection.clone(), self.context.target.clone());
-            let metadata_location = table.metadata_location.clone();
-            let request = RegisterRequest { connection, name, metadata_location, replacing: None };
-            self.core.act(|plane| plane.register(request)).await?;
-        }
-        let request =
-            ReadRequest { plan: plan.clone(), table: table.clone(), files, memory_bytes: self.memory_bytes() };
-        let reading = self.core.act(|plane| plane.read_staged(request)).await?;
-        let evidence = TableEvidence { anomalies, ..judge::table(&table.metadata_location, &evidences, reading) };
-        self.intend((&plan, hash), table, evidence, heard.map(|heard| (heard, evidences.as_slice()))).await
-    }
-
-    /// Completes and judges the evidence of what is staged, and lists the source again.
-    pub(super) async fn intend(
-        &self,
-        (plan, hash): (&Arc<Plan>, Hash256),
-        table: StagedTable,
-        mut evidence: TableEvidence,
-        heard: Option<(Heard, &[BatchEvidence])>,
-    ) -> Result<Entry, ValidateError> {
-        let fence = self.context.fence;
-        if let Some((heard, evidences)) = heard {
-            evidence.witness = self.testimony(plan, heard, evidences)?;
-        }
-        plan.merged.iter().for_each(|table| _ = SourceEvidence::of(&mut evidence.sources, &table.dataset));
-        self.stage_rejects((plan, hash), &mut evidence).await?;
-        if let Some(problem) =
-            outcome::table_problem(plan, Some(&table), &evidence).or_else(|| self.anomaly(plan, &evidence))
-        {
-            return self.differs(plan, problem, evidence).await;
-        }
-        let (document, _) = self.core.store(evidence).await?;
-        if plan.follow.is_some() {
-            // Later changes of the source belong to the first round.
-            return Ok(Entry::PublishIntent { fence, plan: hash, table, evidence: document });
-        }
-        // The last look before the intent: from here on nothing but the name changes.
-        let mut listed = Vec::new();
-        for table in &plan.merged {
-            let files = self.core.act(|plane| plane.list_source(Arc::new(plan.with_source(table.clone())))).await?;
-            let positions = partition_positions(&plan.source.columns, &table.columns);
-            listed.extend(files.iter().map(|file| united_file(&table.dataset, &positions, file)));
-        }
-        if plan.merged.is_empty() {
-            listed = self.core.act(|plane| plane.list_source(plan.clone())).await?;
-        }
-        Ok(outcome::validated(fence, (plan, hash), table, document, &listed))
-    }
-
     /// The patterns that people have marked as expected of this table.
-    pub(super) fn expected(&self) -> Vec<Pattern> {
+    fn expected(&self) -> Vec<Pattern> {
         self.core
             .ledger
             .read(|state| Some(state.expected_patterns(state.migration(self.context.id)?)))
             .unwrap_or_default()
-    }
-
-    /// Scores the partitions of a first copy against each other, if its plan wants that.
-    pub(super) async fn score(
-        &self,
-        plan: &Arc<Plan>,
-        results: &mut [BatchResult],
-    ) -> Result<Option<Scoring>, DocumentError> {
-        if plan.anomalies.is_none() {
-            return Ok(None);
-        }
-        let (plan, profiles, expected, now) =
-            (plan.clone(), anomaly::take_profiles(results), self.expected(), self.core.now());
-        self.core.compute(move || Some(anomaly::score(&plan, (&profiles, &[]), &expected, now))).await
-    }
-
-    /// Why anomalies hold what is staged, if they do.
-    pub(super) fn anomaly(&self, plan: &Plan, evidence: &TableEvidence) -> Option<Problem> {
-        anomaly::problem(plan, evidence.anomalies.as_ref()?, &self.expected())
-    }
-
-    /// What the snapshot says about where it came from.
-    pub(super) fn summary(&self, plan: &Plan, hash: &Hash256) -> BTreeMap<String, String> {
-        let fence = self.context.fence;
-        BTreeMap::from([
-            ("skein.migration".to_owned(), fence.migration.to_string()),
-            ("skein.run".to_owned(), fence.run.to_string()),
-            ("skein.epoch".to_owned(), fence.epoch.to_string()),
-            ("skein.plan-hash".to_owned(), hash.to_string()),
-            ("skein.policy".to_owned(), plan.policy.to_string()),
-        ])
-    }
-}
-
-/// The data files that batches wrote, in their order, and the evidence of each batch.
-pub(super) fn files_and_evidence(results: Vec<BatchResult>) -> (Arc<Vec<StagedFile>>, Vec<BatchEvidence>) {
-    let (mut files, mut evidences) = (Vec::new(), Vec::with_capacity(results.len()));
-    for result in results {
-        files.extend(result.files);
-        evidences.push(result.evidence);
-    }
-    (Arc::new(files), evidences)
-}
-
-pub(super) enum ValidateError {
-    Outdated(Problem),
-    Failed(Failure),
-    Document(DocumentError),
-    /// Too much is going on already.
-    Later(Problem),
-}
-
-impl From<FollowError> for ValidateError {
-    fn from(error: FollowError) -> Self {
-        match error {
-            FollowError::Failed(failure) => Self::Failed(failure),
-            FollowError::Document(error) => Self::Document(error),
-        }
-    }
-}
-
-impl From<Failure> for ValidateError {
-    fn from(failure: Failure) -> Self {
-        Self::Failed(failure)
-    }
-}
-
-impl From<DocumentError> for ValidateError {
-    fn from(error: DocumentError) -> Self {
-        Self::Document(error)
     }
 }

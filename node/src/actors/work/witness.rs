@@ -14,7 +14,7 @@ use skein_protocol::policy::Witness;
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::witness::{Answer, Scope, Testimony, found};
 
-use super::validate::ValidateError;
+use super::WorkError;
 use super::{Worker, defect};
 
 /// Migrations of one node that wait for witnesses at once: each holds its plan in memory.
@@ -31,13 +31,13 @@ pub(super) enum Heard {
 
 impl Worker {
     /// Asks the legacy engine, if the plan wants it.
-    pub(super) async fn ask_witness(&self, plan: &Arc<Plan>) -> Result<Option<Heard>, ValidateError> {
+    pub(super) async fn ask_witness(&self, plan: &Arc<Plan>) -> Result<Option<Heard>, WorkError> {
         let Some(planned) = &plan.checks.witness else { return Ok(None) };
         let policy = self.core.ledger.read(|state| self.core.policy_of(state.migration(self.context.id)?, state));
         let wanted = policy.and_then(|policy| policy.spec.validate.witness.clone());
         let wanted = wanted.unwrap_or_else(|| Witness::of(planned.connection.clone()));
         let Some(_waiting) = self.core.waiting.enter(MAX_WAITING, &self.core) else {
-            return Err(ValidateError::Later(Problem::new(
+            return Err(WorkError::Later(Problem::new(
                 Code::NodeBusy,
                 format!("the witness {}", planned.connection),
                 format!("{MAX_WAITING} migrations of this node wait for legacy engines already"),

@@ -124,6 +124,8 @@ fn add(status: &mut Status, outlook: &mut Outlook, failing: &mut Failing, state:
     *status.phases.entry(migration.phase).or_default() += 1;
     let ((done, batches), totals) = (migration.batch_counts(), migration.totals());
     status.batches_done += u64::from(done);
+    let has_open_sync = migration.following.as_ref().is_some_and(|one| one.syncs_answered < one.syncs_requested);
+    status.syncing += u32::from(has_open_sync && migration.phase == Phase::Committed && !migration.is_handed_over());
     status.batches += u64::from(batches);
     if let Some(plan) = &migration.plan {
         status.rows_planned += plan.rows.unwrap_or_default();

@@ -8,9 +8,9 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use crate::api::request::extract::Params;
-use crate::follow::first::{self, FirstPlan};
-use crate::follow::inputs::Subject;
-use crate::follow::published::Published;
+use crate::lifecycle::first::{self, FirstPlan};
+use crate::lifecycle::inputs::Subject;
+use crate::lifecycle::published::Published;
 use axum::Extension;
 use axum::body::{Body, Bytes};
 use axum::extract::State;
@@ -21,7 +21,7 @@ use skein_protocol::api::{BehindTable, PlanLine, PlanQuery, PlanTotals, PlannedD
 use skein_protocol::data_plane::Failure;
 use skein_protocol::hash::{Hash256, canonical_json};
 use skein_protocol::ids::{Generation, MigrationId, TableName};
-use skein_protocol::ledger::{Kept, State as LedgerState};
+use skein_protocol::ledger::{Joining, Kept, State as LedgerState};
 use skein_protocol::machine::outcome::{estimated_millis, estimated_seconds};
 use skein_protocol::plan::{Planned, Refusal};
 use skein_protocol::policy::Policy;
@@ -89,7 +89,14 @@ impl Planning {
                     Some(state.migration(id)?.datasets().map(move |dataset| (dataset.clone(), why)))
                 })
                 .flatten();
-            (generation, is_new, kept.collect::<BTreeMap<TableName, Kept>>())
+            let mut kept: BTreeMap<TableName, Kept> = kept.collect();
+            // A table that joins a published merge is planned by that one's next round.
+            for (_, target, merged) in applied.migrations(|_| true) {
+                if let Some(Joining::Now(_)) = state.joining(&applied, target) {
+                    kept.extend(merged.into_iter().map(|dataset| (dataset, Kept::Settled)));
+                }
+            }
+            (generation, is_new, kept)
         };
         let (generation, revises, kept) = core.ledger.read(look);
         let why = |(dataset, _): &(TableName, TableName)| kept.get(dataset).copied();

@@ -21,8 +21,8 @@ use crate::api::request::auth::Caller;
 use crate::api::request::extract::Params;
 use crate::api::{Api, drift};
 use crate::core::Core;
-use crate::follow::FollowError;
-use crate::follow::inputs::Subject;
+use crate::lifecycle::FollowError;
+use crate::lifecycle::inputs::Subject;
 
 const USUAL_ROWS: u32 = 10;
 const MAX_ROWS: u32 = 100;
@@ -116,12 +116,7 @@ pub async fn of_migration(
         let is_kept = !migration.is_settled() && migration.stands_for == record.generation;
         let mut newer = None;
         if migration.generation != record.generation && !is_kept {
-            let subject = Subject {
-                id: migration.id,
-                dataset: migration.dataset.clone(),
-                merged: migration.merged.clone(),
-                target: migration.target.clone(),
-            };
+            let subject = Subject::of(migration);
             let selecting = core.parsed_policy(record).filter(|policy| policy.spec.source.selects(&subject.dataset));
             newer = selecting.map(|policy| (subject, policy));
         }

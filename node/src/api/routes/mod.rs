@@ -3,7 +3,7 @@
 mod access;
 mod connections;
 mod data;
-mod finishing;
+mod lifecycle;
 mod proposals;
 
 use std::sync::Arc;
@@ -118,7 +118,7 @@ pub(super) fn all() -> Vec<Route> {
         of_policies(),
         connections::of_connections(),
         of_migrations(),
-        finishing::of_finishing(),
+        lifecycle::of_lifecycle(),
         proposals::of_proposals(),
         data::of_data(),
         of_views(),

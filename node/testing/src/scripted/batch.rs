@@ -3,106 +3,155 @@
 //! In: a request, what goes wrong. Out: a result, or a failure; files, some of them even if it fails. Holds: nothing. Time
 //! passes between the steps, so whoever runs it can die between two files. Not here: what becomes of rows (`rows`).
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 use skein_protocol::data_plane::{BatchRequest, BatchResult, Failure, StagedFile, StagedKind};
-use skein_protocol::evidence::BatchEvidence;
-use skein_protocol::follow::{FileShare, VerifiedBatch};
+use skein_protocol::ids::TableName;
 use skein_protocol::inspection::SourceFile;
+use skein_protocol::lifecycle::{FileShare, Partition};
 use skein_protocol::plan::source_changes;
-use skein_protocol::plan::{Batch, Plan};
+use skein_protocol::plan::{Batch, Plan, StageKind};
 use skein_protocol::problem::{Code, Problem};
 
 use super::data::cells::{self, Cell};
 use super::data::rows::{self, Made, Moved, Row, refuse};
+use super::existing;
 use super::faults::Strike;
 use super::faults::fault::Effect;
 use super::inner::Inner;
 use super::outside::Author;
 use super::plane::list;
 use super::source::{Source, SourceTable};
-use super::store::Object;
-
-/// Bytes that a row claims to have.
-const ROW_BYTES: u64 = 16;
+use super::store::{Object, ROW_BYTES};
 
 /// A batch that has read its rows.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Running {
-    /// Its input files as they were when they were read.
-    inputs: Vec<SourceFile>,
+    /// Its input files as they were when they were read, each with its table.
+    inputs: Vec<(TableName, SourceFile)>,
     /// Files that are still to be written, the next one last.
-    left: Vec<Unwritten>,
-    written: Vec<StagedFile>,
-    evidence: BatchEvidence,
-    verified: Option<Box<VerifiedBatch>>,
+    left: Vec<(String, Unwritten)>,
+    /// The result so far.
+    result: BatchResult,
 }
 
 #[derive(Debug)]
 struct Unwritten {
-    location: String,
     kind: StagedKind,
     object: Object,
     partition: Vec<Value>,
+    /// The source partition of a file of rejects.
+    rejected_of: Option<Partition>,
 }
 
 fn strikes(strike: Option<&Strike>, wanted: impl Fn(&Effect) -> bool) -> Option<&'static str> {
     strike.filter(|strike| wanted(&strike.effect)).map(|strike| strike.name)
 }
 
+/// A source file of a plan, and the name of its table.
+pub(super) fn source_file<'a>(
+    inner: &'a Inner,
+    plan: &'a Plan,
+    file: u32,
+) -> Result<(&'a TableName, &'a SourceTable), Failure> {
+    let (source, position) = plan.table_of(file).expect("a batch reads files of its plan");
+    let planned = &source.files[position as usize];
+    let is_planned =
+        |table: &&SourceTable| table.file.path == planned.path && (plan.follow.is_none() || table.file == *planned);
+    let files = inner.source(&source.dataset).and_then(Source::files).unwrap_or_default();
+    Ok((&source.dataset, files.iter().find(is_planned).ok_or_else(|| changed(plan, planned))?))
+}
+
 /// Reads what the batch is about, and computes what it is going to write.
 pub(super) fn read(inner: &mut Inner, request: &BatchRequest, strike: Option<&Strike>) -> Result<Running, Failure> {
     let plan = &request.plan;
-    if let Some(problem) =
-        source_changes::changes(plan, &list(inner, &plan.source.dataset)).filter(|_| plan.follow.is_none())
+    if plan.follow.is_none()
+        && let Some(problem) = source_changes::changes(plan, &list(inner, &plan.source.dataset))
     {
         return Err(Failure::permanent(problem));
     }
     let batch = plan.batch(request.batch).ok_or_else(|| refuse(Code::Internal, "the batch", "the plan has none"))?;
-    let files = inner.sources.get(&plan.source.dataset).and_then(Source::files).unwrap_or_default();
-    let mut tables: Vec<(u32, &SourceTable)> = Vec::new();
-    for input in &batch.inputs {
-        let planned = &plan.source.files[input.file as usize];
-        let is_planned =
-            |table: &&SourceTable| table.file.path == planned.path && (plan.follow.is_none() || table.file == *planned);
-        tables.push((input.file, files.iter().find(is_planned).ok_or_else(|| changed(plan, planned))?));
-    }
-    let inputs = tables.iter().map(|(_, table)| table.file.clone()).collect();
-    let rows: Vec<Row> = tables.iter().flat_map(|(file, table)| rows_of(*file, table)).collect();
     let prior = prior(inner, request, batch)?;
     let kind = plan.stage(request.batch.stage).map(|stage| stage.kind);
-    let mut verified = None;
-    let (left, evidence) = match rows::make(plan, kind, batch.range, &rows, &prior)? {
+    let mut running = Running::default();
+    let (mut tables, mut rows) = (Vec::new(), Vec::new());
+    let mut rewrite = None;
+    if let Some(change) = plan.change.as_ref().filter(|_| plan.reads_target(batch)) {
+        let first = u32::try_from(plan.source.files.len()).expect("a handful of files");
+        let mut inputs = batch.inputs.clone();
+        if kind == Some(StageKind::Write) {
+            inputs.retain(|input| prior.iter().any(|loser| loser.file == input.file));
+            running.result.replaced = Some(inputs.iter().map(|input| input.file - first).collect());
+            rewrite = plan.of_target(request.batch, inputs.clone(), |_| true);
+        } else if request.batch.batch.0 == 0 {
+            // The next stage needs the source's identities too.
+            running.result.files = request.prior.to_vec();
+        }
+        for input in inputs {
+            rows.extend(existing::rows_of(inner, input.file, &change.files[(input.file - first) as usize])?);
+        }
+    } else {
+        for input in &batch.inputs {
+            let (dataset, table) = source_file(inner, plan, input.file)?;
+            running.inputs.push((dataset.clone(), table.file.clone()));
+            rows.extend(table.rows(input.file));
+            tables.push(table.clone());
+        }
+    }
+    let (mut moved, rejected) = match rows::make(rewrite.as_ref().unwrap_or(plan), kind, batch.range, &rows, &prior)? {
         Made::Scratch(files, evidence) => {
-            let files = files.into_iter().map(|(kind, rows)| (kind, Object::Scratch(rows), Vec::new()));
-            (named(request, files.collect()), *evidence)
+            let scratch = |(kind, rows)| Unwritten {
+                kind,
+                object: Object::Scratch(rows),
+                partition: Vec::new(),
+                rejected_of: None,
+            };
+            running.left = named(request, files.into_iter().map(scratch).collect());
+            running.result.evidence = *evidence;
+            return Ok(running);
         }
-        Made::Data(moved, evidence) if plan.verification().is_some() => {
-            let made: Vec<_> =
-                moved.iter().map(|row| (cells::partition(row.part), std::slice::from_ref(&row.target))).collect();
-            verified = plan
-                .verification()
-                .map(|planned| Box::new(super::rounds::verified(inner, planned, batch.range, &made)));
-            (Vec::new(), *evidence)
-        }
-        Made::Data(moved, evidence) if request.batch.batch.0 < plan.strategy.adopting_batches => {
-            let written = adopted(plan, &tables, &moved).into_iter().map(|(file, object)| {
-                inner.store.put(&file.location, object);
-                file
-            });
-            return Ok(Running { inputs, left: Vec::new(), written: written.collect(), evidence: *evidence, verified });
-        }
-        Made::Data(mut moved, evidence) => {
-            spoil(inner, &mut moved, strike);
-            (named(request, packed(request, moved, inner.rows_per_file)), *evidence)
+        Made::Data { moved, rejected, evidence } => {
+            running.result.evidence = *evidence;
+            (moved, rejected)
         }
     };
-    Ok(Running { inputs, left, written: Vec::new(), evidence, verified })
+    if let Some(planned) = plan.verification() {
+        let made: Vec<_> =
+            moved.iter().map(|row| (cells::partition(row.part), std::slice::from_ref(&row.target))).collect();
+        running.result.verified = Some(Box::new(super::rounds::verified(inner, planned, batch.range, &made)));
+    } else if request.batch.batch.0 < plan.strategy.adopting_batches {
+        for (file, object) in adopted(plan, &tables, &moved) {
+            inner.store.put(&file.location, object);
+            running.result.files.push(file);
+        }
+    } else {
+        spoil(inner, &mut moved, strike);
+        let mut files = packed(request, moved, inner.rows_per_file);
+        files.extend(rejects(&rejected));
+        running.left = named(request, files);
+    }
+    Ok(running)
+}
+
+/// A file of rejects for each source partition. It has the source's cells.
+fn rejects(rejected: &[Row]) -> impl Iterator<Item = Unwritten> {
+    let mut partitions: BTreeMap<Partition, Vec<Vec<Cell>>> = BTreeMap::new();
+    for row in rejected {
+        partitions.entry(cells::partition(row.part)).or_default().push(row.cells());
+    }
+    partitions.into_iter().map(|(partition, rows)| Unwritten {
+        kind: StagedKind::Data,
+        object: Object::Data(rows),
+        partition: Vec::new(),
+        rejected_of: Some(partition),
+    })
 }
 
 /// The source's files as those of the target, with what a reader finds in them. An adopting plan keeps all rows, in their order.
-fn adopted(plan: &Plan, tables: &[(u32, &SourceTable)], moved: &[Moved]) -> Vec<(StagedFile, Object)> {
+fn adopted(plan: &Plan, tables: &[SourceTable], moved: &[Moved]) -> Vec<(StagedFile, Object)> {
     let mut rows = moved.iter().map(|row| row.target.clone());
-    let adopt = |(_, table): &(u32, &SourceTable)| {
+    let adopt = |table: &SourceTable| {
         let object = Object::Data(rows.by_ref().take(table.values.len()).collect());
         let file = StagedFile {
             location: format!("{}/{}", plan.source.location, table.file.path),
@@ -115,7 +164,7 @@ fn adopted(plan: &Plan, tables: &[(u32, &SourceTable)], moved: &[Moved]) -> Vec<
         };
         (file, object)
     };
-    tables.iter().filter(|(_, table)| !table.values.is_empty()).map(adopt).collect()
+    tables.iter().filter(|table| !table.values.is_empty()).map(adopt).collect()
 }
 
 /// Lets rows or nulls get lost on the way.
@@ -131,11 +180,6 @@ fn spoil(inner: &mut Inner, moved: &mut Vec<Moved>, strike: Option<&Strike>) {
         *cell = Some(String::new());
         inner.faults.count(name);
     }
-}
-
-fn rows_of(file: u32, table: &SourceTable) -> impl Iterator<Item = Row> {
-    let part = table.part;
-    (0_u32..).zip(&table.values).map(move |(place, value)| Row { value: *value, part, file, place })
 }
 
 /// The rows of an earlier stage's files; those of one range, if the batch is about one.
@@ -156,7 +200,7 @@ fn prior(inner: &Inner, request: &BatchRequest, batch: &Batch) -> Result<Vec<Row
 }
 
 /// Rows of the target in files: one partition each, and no longer than allowed.
-fn packed(request: &BatchRequest, moved: Vec<Moved>, most: usize) -> Vec<(StagedKind, Object, Vec<Value>)> {
+fn packed(request: &BatchRequest, moved: Vec<Moved>, most: usize) -> Vec<Unwritten> {
     let mut parts: Vec<(Option<u32>, Vec<Vec<Cell>>)> = Vec::new();
     for row in moved {
         match parts.iter_mut().find(|(part, rows)| *part == row.part && rows.len() < most) {
@@ -169,19 +213,23 @@ fn packed(request: &BatchRequest, moved: Vec<Moved>, most: usize) -> Vec<(Staged
         let value = part.map(|part| Value::String(cells::part_name(part)));
         value.into_iter().take(fields).collect()
     };
-    parts.into_iter().map(|(part, rows)| (StagedKind::Data, Object::Data(rows), partition(part))).collect()
+    let file = |(part, rows)| Unwritten {
+        kind: StagedKind::Data,
+        object: Object::Data(rows),
+        partition: partition(part),
+        rejected_of: None,
+    };
+    parts.into_iter().map(file).collect()
 }
 
-fn named(request: &BatchRequest, files: Vec<(StagedKind, Object, Vec<Value>)>) -> Vec<Unwritten> {
+fn named(request: &BatchRequest, files: Vec<Unwritten>) -> Vec<(String, Unwritten)> {
     let BatchRequest { plan, run, epoch, batch, attempt, .. } = request;
-    let folder = format!("{}/data/{}/{run}", plan.target.location, plan.migration);
-    let of = |(number, (kind, object, partition)): (usize, _)| Unwritten {
-        location: format!("{folder}/{epoch}-{batch}-{attempt}-{number}.parquet"),
-        kind,
-        object,
-        partition,
+    let with_name = |(number, file): (usize, Unwritten)| {
+        let table =
+            file.rejected_of.as_ref().and(plan.rejects.as_ref()).map_or(&plan.target, |rejects| &rejects.target);
+        (format!("{}/data/{}/{run}/{epoch}-{batch}-{attempt}-{number}.parquet", table.location, plan.migration), file)
     };
-    files.into_iter().enumerate().map(of).rev().collect()
+    files.into_iter().enumerate().map(with_name).rev().collect()
 }
 
 /// Writes one more file; false when there is none. A fault may strike between two files.
@@ -193,7 +241,7 @@ pub(super) fn write_one(
     strike: Option<&Strike>,
 ) -> Result<bool, Failure> {
     if let Some(Strike { effect: Effect::HalfWay(failure), name }) = strike
-        && !running.written.is_empty()
+        && !running.result.files.is_empty()
     {
         inner.faults.count(name);
         if !running.left.is_empty() {
@@ -201,7 +249,9 @@ pub(super) fn write_one(
         }
         return Err(failure.clone());
     }
-    let Some(Unwritten { location, kind, object, partition }) = running.left.pop() else { return Ok(false) };
+    let Some((location, Unwritten { kind, object, partition, rejected_of })) = running.left.pop() else {
+        return Ok(false);
+    };
     let rows = object.rows();
     let file = StagedFile {
         location: location.clone(),
@@ -215,7 +265,14 @@ pub(super) fn write_one(
     let BatchRequest { plan, run, epoch, attempt, .. } = request;
     let author = Author { migration: plan.migration, run: *run, epoch: *epoch, attempt: *attempt };
     inner.create(machine, &location, object, author);
-    running.written.push(file);
+    match rejected_of {
+        Some(partition) => {
+            running.result.rejects.push(file);
+            let sum = rows::checksum(inner.store.rows(&location)).sum;
+            running.result.reject_shares.push(FileShare { partition, sum });
+        }
+        None => running.result.files.push(file),
+    }
     Ok(true)
 }
 
@@ -226,15 +283,15 @@ pub(super) fn finish(
     running: Running,
     strike: Option<&Strike>,
 ) -> Result<BatchResult, Failure> {
-    let Running { inputs, written, mut evidence, verified, .. } = running;
-    let present = list(inner, &request.plan.source.dataset);
-    if let Some(file) = inputs.iter().find(|input| !present.contains(input)) {
+    let Running { inputs, mut result, .. } = running;
+    let BatchResult { files: written, evidence, .. } = &mut result;
+    if let Some((_, file)) = inputs.iter().find(|(dataset, file)| !list(inner, dataset).contains(file)) {
         return Err(changed(&request.plan, file));
     }
     let mut shares = Vec::new();
     if written.iter().any(|file| file.kind == StagedKind::Data) || request.batch.stage.0 + 1 == stages(request) {
         let mut found = Vec::new();
-        for file in &written {
+        for file in &*written {
             match inner.store.get(&file.location) {
                 Some(Object::Data(rows)) => {
                     let partition = file.partition.iter().map(|value| value.as_str().map(str::to_owned)).collect();
@@ -249,19 +306,12 @@ pub(super) fn finish(
         {
             inner.faults.count(name);
         }
-        rows::read_back(&request.plan, &mut evidence, &found);
+        rows::read_back(&request.plan, evidence, &found);
     }
     let adopted = written.iter().zip(&shares).filter(|(file, _)| file.adopted.is_some());
-    Ok(BatchResult {
-        adopted_sums: adopted.map(|(file, share)| (file.location.clone(), share.sum)).collect(),
-        files: written,
-        evidence,
-        follow: request.plan.follow.as_ref().map(|_| shares),
-        verified,
-        profiles: None,
-        rejects: Default::default(),
-        replaced: Default::default(),
-    })
+    result.adopted_sums = adopted.map(|(file, share)| (file.location.clone(), share.sum)).collect();
+    result.follow = request.plan.follow.as_ref().map(|_| shares);
+    Ok(result)
 }
 
 fn changed(plan: &Plan, file: &SourceFile) -> Failure {

@@ -10,20 +10,23 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use skein_protocol::connection::{CheckOptions, CheckStep};
 use skein_protocol::data_plane::{
-    BatchRequest, BatchResult, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable, ReadRequest,
-    RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable, TableReading,
-    TombstoneRequest,
-};
-use skein_protocol::evidence::RuleCheck;
-use skein_protocol::follow::{
-    CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, ListRequest, LiveTable, ReadFilesRequest,
-    ReadRoundRequest, SourceContents, SourceEntry, SourceListing, StageRoundRequest, StagedRound, Survey,
-    SurveyRequest, TableFootprint, TagRequest, TargetHead,
+    BatchRequest, BatchResult, BatchRunner, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable,
+    ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, SourceReader, StageRequest,
+    StagedTable, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
 };
 use skein_protocol::ids::{ConnectionName, TableName};
-use skein_protocol::inspection::{Inspection, SourceFile};
+use skein_protocol::inspection::{Documentation, Inspection, SourceFile, TargetState};
+use skein_protocol::lifecycle::{
+    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, FindRowsRequest, FoundRows,
+    ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
+    StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+};
+use skein_protocol::plan::change::{ExistingRequest, ExistingTable};
+use skein_protocol::plan::trial::{Trial, TrialResult};
 use skein_protocol::plan::{Plan, PlanTarget};
+use skein_protocol::witness::Answer;
 use tokio::time::{Instant, sleep};
 
 use super::faults::fault::{Call, Effect, Fault, Hold};
@@ -173,7 +176,7 @@ impl<P: DataPlane> Faulty<P> {
 }
 
 #[async_trait]
-impl<P: DataPlane> DataPlane for Faulty<P> {
+impl<P: DataPlane> SourceReader for Faulty<P> {
     async fn select(&self, request: SelectRequest) -> Result<Vec<TableName>, Failure> {
         Ok(self.call(Call::Select, None, self.inner.select(request)).await?.0)
     }
@@ -183,11 +186,51 @@ impl<P: DataPlane> DataPlane for Faulty<P> {
         Ok(self.call(Call::Inspect, Some(&dataset), self.inner.inspect(request)).await?.0)
     }
 
+    async fn inspect_alone(&self, connection: ConnectionName, dataset: TableName) -> Result<Inspection, Failure> {
+        Ok(self.call(Call::Inspect, None, self.inner.inspect_alone(connection, dataset)).await?.0)
+    }
+
+    async fn documentation(
+        &self,
+        connection: ConnectionName,
+        tables: Vec<TableName>,
+    ) -> Result<Vec<Documentation>, Failure> {
+        Ok(self.call(Call::Inspect, None, self.inner.documentation(connection, tables)).await?.0)
+    }
+
     async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
         let dataset = plan.source.dataset.clone();
         Ok(self.call(Call::ListSource, Some(&dataset), self.inner.list_source(plan)).await?.0)
     }
 
+    async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure> {
+        let dataset = request.dataset.clone();
+        Ok(self.call(Call::ListSource, Some(&dataset), self.inner.list_partitions(request)).await?.0)
+    }
+
+    async fn witness(&self, request: WitnessRequest) -> Result<Answer, Failure> {
+        Ok(self.call(Call::Inspect, None, self.inner.witness(request)).await?.0)
+    }
+
+    async fn check_connection(&self, name: ConnectionName, options: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
+        Ok(self.call(Call::Inspect, None, self.inner.check_connection(name, options)).await?.0)
+    }
+
+    async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
+        Ok(self.call(Call::Select, None, self.inner.footprints(connection)).await?.0)
+    }
+
+    async fn source_contents(&self, request: ContentsRequest) -> Result<SourceContents, Failure> {
+        Ok(self.call(Call::ListSource, None, self.inner.source_contents(request)).await?.0)
+    }
+
+    async fn change_entry(&self, request: EntryRequest) -> Result<SourceEntry, Failure> {
+        Ok(self.call(Call::Replace, None, self.inner.change_entry(request)).await?.0)
+    }
+}
+
+#[async_trait]
+impl<P: DataPlane> BatchRunner for Faulty<P> {
     async fn run_batch(&self, request: BatchRequest) -> Result<BatchResult, Failure> {
         let dataset = request.plan.source.dataset.clone();
         let (mut result, strike) = self.call(Call::RunBatch, Some(&dataset), self.inner.run_batch(request)).await?;
@@ -200,6 +243,13 @@ impl<P: DataPlane> DataPlane for Faulty<P> {
         Ok(result)
     }
 
+    async fn try_plan(&self, plan: Arc<Plan>, trial: Trial, memory_bytes: u64) -> Result<TrialResult, Failure> {
+        Ok(self.call(Call::Inspect, None, self.inner.try_plan(plan, trial, memory_bytes)).await?.0)
+    }
+}
+
+#[async_trait]
+impl<P: DataPlane> TargetStore for Faulty<P> {
     async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
         let dataset = request.plan.source.dataset.clone();
         Ok(self.call(Call::Stage, Some(&dataset), self.inner.stage(request)).await?.0)
@@ -214,6 +264,66 @@ impl<P: DataPlane> DataPlane for Faulty<P> {
             reading.file_differences.push(format!("a file of {location} reads with other content than was recorded"));
         }
         Ok(reading)
+    }
+
+    async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure> {
+        let dataset = request.added.plan.source.dataset.clone();
+        Ok(self.call(Call::Stage, Some(&dataset), self.inner.stage_round(request)).await?.0)
+    }
+
+    async fn read_round(&self, request: ReadRoundRequest) -> Result<TableReading, Failure> {
+        let dataset = request.added.plan.source.dataset.clone();
+        Ok(self.call(Call::ReadStaged, Some(&dataset), self.inner.read_round(request)).await?.0)
+    }
+
+    async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
+        let dataset = request.plan.source.dataset.clone();
+        Ok(self.call(Call::StageTombstone, Some(&dataset), self.inner.stage_tombstone(request)).await?.0)
+    }
+
+    async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure> {
+        Ok(self.call(Call::ReadStaged, None, self.inner.survey(request)).await?.0)
+    }
+
+    async fn read_files(&self, request: ReadFilesRequest) -> Result<FileReadings, Failure> {
+        Ok(self.call(Call::ReadStaged, None, self.inner.read_files(request)).await?.0)
+    }
+
+    async fn find_rows(&self, request: FindRowsRequest) -> Result<FoundRows, Failure> {
+        Ok(self.call(Call::ReadStaged, None, self.inner.find_rows(request)).await?.0)
+    }
+
+    async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure> {
+        Ok(self.call(Call::ReadStaged, None, self.inner.check_table(request)).await?.0)
+    }
+
+    async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {
+        Ok(self.call(Call::Collect, None, self.inner.collect(request)).await?.0)
+    }
+}
+
+#[async_trait]
+impl<P: DataPlane> TargetCatalog for Faulty<P> {
+    async fn load(&self, connection: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
+        let target = name.clone();
+        Ok(self.call(Call::Load, Some(&target), self.inner.load(connection, name)).await?.0)
+    }
+
+    async fn target_state(&self, connection: ConnectionName, name: TableName) -> Result<TargetState, Failure> {
+        Ok(self.call(Call::Load, None, self.inner.target_state(connection, name)).await?.0)
+    }
+
+    async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
+        let target = name.clone();
+        Ok(self.call(Call::Load, Some(&target), self.inner.target_head(connection, name)).await?.0)
+    }
+
+    async fn existing_table(&self, request: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
+        Ok(self.call(Call::Load, None, self.inner.existing_table(request)).await?.0)
+    }
+
+    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
+        Ok(self.call(Call::Load, None, self.inner.live_table(name, target)).await?.0)
     }
 
     async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
@@ -234,16 +344,6 @@ impl<P: DataPlane> DataPlane for Faulty<P> {
         }
         let answer = self.inner.register(request).await?;
         self.after(strike, answer)
-    }
-
-    async fn load(&self, connection: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
-        let target = name.clone();
-        Ok(self.call(Call::Load, Some(&target), self.inner.load(connection, name)).await?.0)
-    }
-
-    async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
-        let dataset = request.plan.source.dataset.clone();
-        Ok(self.call(Call::StageTombstone, Some(&dataset), self.inner.stage_tombstone(request)).await?.0)
     }
 
     async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure> {
@@ -268,50 +368,6 @@ impl<P: DataPlane> DataPlane for Faulty<P> {
         self.after(strike, answer)
     }
 
-    async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
-        Ok(self.call(Call::Select, None, self.inner.footprints(connection)).await?.0)
-    }
-
-    async fn source_contents(&self, request: ContentsRequest) -> Result<SourceContents, Failure> {
-        Ok(self.call(Call::ListSource, None, self.inner.source_contents(request)).await?.0)
-    }
-
-    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
-        Ok(self.call(Call::Load, None, self.inner.live_table(name, target)).await?.0)
-    }
-
-    async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {
-        Ok(self.call(Call::Collect, None, self.inner.collect(request)).await?.0)
-    }
-
-    async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure> {
-        let dataset = request.dataset.clone();
-        Ok(self.call(Call::ListSource, Some(&dataset), self.inner.list_partitions(request)).await?.0)
-    }
-
-    async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
-        let target = name.clone();
-        Ok(self.call(Call::Load, Some(&target), self.inner.target_head(connection, name)).await?.0)
-    }
-
-    async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure> {
-        Ok(self.call(Call::ReadStaged, None, self.inner.survey(request)).await?.0)
-    }
-
-    async fn read_files(&self, request: ReadFilesRequest) -> Result<FileReadings, Failure> {
-        Ok(self.call(Call::ReadStaged, None, self.inner.read_files(request)).await?.0)
-    }
-
-    async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure> {
-        let dataset = request.added.plan.source.dataset.clone();
-        Ok(self.call(Call::Stage, Some(&dataset), self.inner.stage_round(request)).await?.0)
-    }
-
-    async fn read_round(&self, request: ReadRoundRequest) -> Result<TableReading, Failure> {
-        let dataset = request.added.plan.source.dataset.clone();
-        Ok(self.call(Call::ReadStaged, Some(&dataset), self.inner.read_round(request)).await?.0)
-    }
-
     async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure> {
         let strike = self.enter(Call::Replace, Some(&request.name)).await?;
         let late = |after: Duration, name| {
@@ -331,15 +387,7 @@ impl<P: DataPlane> DataPlane for Faulty<P> {
         self.after(strike, ())
     }
 
-    async fn check_table(&self, request: CheckRequest) -> Result<Vec<RuleCheck>, Failure> {
-        Ok(self.call(Call::ReadStaged, None, self.inner.check_table(request)).await?.0)
-    }
-
     async fn tag(&self, request: TagRequest) -> Result<(), Failure> {
         self.call(Call::Replace, None, self.inner.tag(request)).await.map(drop)
-    }
-
-    async fn change_entry(&self, request: EntryRequest) -> Result<SourceEntry, Failure> {
-        Ok(self.call(Call::Replace, None, self.inner.change_entry(request)).await?.0)
     }
 }

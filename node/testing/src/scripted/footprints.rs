@@ -4,17 +4,16 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 use skein_protocol::data_plane::Failure;
-use skein_protocol::follow::{
-    ContentsRequest, LiveTable, LocationKey, LocationUse, SourceContents, SourceFolder, StoredFile, TableFootprint,
-};
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::SourceFile;
+use skein_protocol::lifecycle::{
+    ContentsRequest, LiveTable, LocationKey, LocationUse, SourceContents, SourceFolder, StoredFile, TableFootprint,
+};
 use skein_protocol::problem::Code;
 
 use super::data::rows::refuse;
 use super::inner::{Inner, Name};
 use super::plane::list;
-use super::source::Source;
 
 pub(super) fn footprints(inner: &Inner, connection: &ConnectionName) -> Vec<TableFootprint> {
     let footprint = |name: &TableName, uuid, uses| TableFootprint {
@@ -28,7 +27,7 @@ pub(super) fn footprints(inner: &Inner, connection: &ConnectionName) -> Vec<Tabl
     if connection.0 == "legacy" {
         for name in inner.sources.keys() {
             let folder = LocationKey::of(&format!("/legacy/{}.db/{}", name.database, name.table));
-            all.push(footprint(name, None, [(LocationUse::Folder, folder)].into()));
+            all.push(footprint(&inner.entries.present_name(name), None, [(LocationUse::Folder, folder)].into()));
         }
     }
     for name in inner.catalog.keys().filter(|(catalog, _)| catalog == connection) {
@@ -41,7 +40,7 @@ pub(super) fn footprints(inner: &Inner, connection: &ConnectionName) -> Vec<Tabl
 }
 
 pub(super) fn contents(inner: &Inner, request: &ContentsRequest) -> Result<SourceContents, Failure> {
-    if inner.sources.get(&request.dataset).and_then(Source::files).is_none() {
+    if inner.source(&request.dataset).is_none() {
         return Err(refuse(Code::SourceUnreadable, "the table", "there is none"));
     }
     let key = LocationKey::of(&request.location);

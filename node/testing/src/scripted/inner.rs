@@ -11,12 +11,13 @@ use rand_chacha::rand_core::{RngCore, SeedableRng};
 use skein_protocol::ids::{ConnectionName, TableName};
 use tokio::time::Instant;
 
+use super::entries::{self, Entries};
 use super::faults::fault::Call;
 use super::faults::{Faults, Strike};
 use super::outside::Author;
-use super::publication::{By, Record};
-use super::source::Sources;
-use super::store::{Object, Store};
+use super::publication::{By, Naming, Record};
+use super::source::{Source, Sources};
+use super::store::{Metadata, Object, Store};
 
 /// Calls take up to so long, in tokio's time, unless it is said otherwise: enough to change places with one another.
 const LONGEST_CALL_MICROS: u64 = 20_000;
@@ -69,6 +70,7 @@ pub(super) struct Inner {
     pub(super) sources: Sources,
     pub(super) store: Store,
     pub(super) catalog: BTreeMap<Name, String>,
+    pub(super) entries: Entries,
     pub(super) faults: Faults,
     pub(super) record: Record,
     late: Vec<Late>,
@@ -91,6 +93,7 @@ impl Inner {
             sources: Sources::new(),
             store: Store::default(),
             catalog: BTreeMap::new(),
+            entries: Entries::default(),
             faults: Faults::new(seed),
             record: Record::default(),
             late: Vec::new(),
@@ -188,6 +191,16 @@ impl Inner {
         metadata == location || listed()
     }
 
+    /// The source that has this name now, unless it is gone.
+    pub(super) fn source(&self, name: &TableName) -> Option<&Source> {
+        self.sources.get(self.entries.first_name(name)?).filter(|source| source.files().is_some())
+    }
+
+    /// The table under a name.
+    pub(super) fn table(&self, name: &Name) -> Option<&Metadata> {
+        self.store.metadata(self.catalog.get(name)?)
+    }
+
     /// Every object that a reader of the name may read.
     pub(super) fn reachable(&self, name: &Name) -> BTreeSet<String> {
         let Some(location) = self.catalog.get(name) else { return BTreeSet::new() };
@@ -211,7 +224,8 @@ impl Inner {
             None => self.catalog.remove(name),
         };
         let by = self.by(*machine);
-        self.record.named(by, &name.1, (from.as_ref(), location.as_ref()), (&self.store, &self.sources));
+        let naming = Naming { target: &name.1, from: from.as_ref(), to: location.as_ref() };
+        self.record.named(by, naming, &self.store, &self.sources);
         true
     }
 
@@ -221,9 +235,15 @@ impl Inner {
         self.late.push(Late { change, due, name });
     }
 
+    /// Drops the changes of a name that are still under way.
+    pub(super) fn forget_late(&mut self, name: &Name) {
+        self.late.retain(|late| late.change.name != *name);
+    }
+
     /// Lets late changes happen whose time has come.
     pub(super) fn settle(&mut self, now: Duration) {
         self.deliver(|due| due.is_some_and(|due| due <= now));
+        entries::settle(self, now);
     }
 
     /// Lets the late changes happen that are meant, in the order of their times; how many did change something.

@@ -8,27 +8,33 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use skein_protocol::connection::{CheckOptions, CheckStep};
 use skein_protocol::data_plane::{
-    BatchRequest, BatchResult, CollectRequest, Collected, DataPlane, Failure, InspectRequest, LoadedTable, ReadRequest,
-    RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable, TableReading,
-    TombstoneRequest,
-};
-use skein_protocol::follow::{
-    CommitRequest, ContentsRequest, EntryRequest, FileReadings, ListRequest, LiveTable, ReadFilesRequest,
-    ReadRoundRequest, SourceContents, SourceEntry, SourceListing, StageRoundRequest, StagedRound, Survey,
-    SurveyRequest, TableFootprint, TagRequest, TargetHead,
+    BatchRequest, BatchResult, BatchRunner, CollectRequest, Collected, Failure, InspectRequest, LoadedTable,
+    ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, SourceReader, StageRequest,
+    StagedTable, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
 };
 use skein_protocol::ids::{ConnectionName, TableName};
-use skein_protocol::inspection::{Inspection, SourceFile};
+use skein_protocol::inspection::{Documentation, Inspection, SourceFile, TargetState};
+use skein_protocol::lifecycle::{
+    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, FindRowsRequest, FoundRows,
+    ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
+    StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+};
+use skein_protocol::plan::change::{ExistingRequest, ExistingTable};
+use skein_protocol::plan::trial::{Trial, TrialResult};
 use skein_protocol::plan::{Plan, PlanTarget};
+use skein_protocol::problem::Code;
+use skein_protocol::witness::Answer;
 use tokio::time::sleep;
 
+use super::data::rows::refuse;
 use super::faults::Strike;
 use super::faults::fault::{Call, Effect};
 use super::inner::{Inner, NameChange};
 use super::source::{Change, Source};
 use super::world::World;
-use super::{batch, footprints, rounds, tables};
+use super::{batch, entries, existing, footprints, rounds, tables};
 
 /// A call in an ambush waits for so long, so that whoever laid it can stop the machine right there.
 const AMBUSHED: Duration = Duration::from_millis(10);
@@ -194,21 +200,25 @@ impl ScriptedPlane {
     }
 }
 
+fn unscripted<T>(what: &str) -> Result<T, Failure> {
+    Err(refuse(Code::ConnectionKind, what, "the scripted world has none"))
+}
+
 fn shown(table: Option<&TableName>) -> String {
     table.map_or_else(|| "-".to_owned(), ToString::to_string)
 }
 
 /// The files of a dataset; none while it is gone.
 pub(super) fn list(inner: &Inner, dataset: &TableName) -> Vec<SourceFile> {
-    let files = inner.sources.get(dataset).and_then(Source::files).unwrap_or_default();
+    let files = inner.source(dataset).and_then(Source::files).unwrap_or_default();
     files.iter().map(|table| table.file.clone()).collect()
 }
 
 #[async_trait]
-impl DataPlane for ScriptedPlane {
+impl SourceReader for ScriptedPlane {
     async fn select(&self, _: SelectRequest) -> Result<Vec<TableName>, Failure> {
-        let there = |(name, source): (&TableName, &Source)| source.files().map(|_| name.clone());
-        self.call(Call::Select, None, |inner, _| Ok(inner.sources.iter().filter_map(there).collect())).await
+        let names = |inner: &Inner| inner.sources.keys().filter(|name| inner.source(name).is_some()).cloned().collect();
+        self.call(Call::Select, None, |inner, _| Ok(names(inner))).await
     }
 
     async fn inspect(&self, request: InspectRequest) -> Result<Inspection, Failure> {
@@ -216,11 +226,49 @@ impl DataPlane for ScriptedPlane {
         self.call(Call::Inspect, Some(&dataset), |inner, _| tables::inspect(inner, request)).await
     }
 
+    async fn inspect_alone(&self, connection: ConnectionName, dataset: TableName) -> Result<Inspection, Failure> {
+        let target = dataset.clone();
+        let target_connection = ConnectionName::from(super::LAKE);
+        let (scope, reading) = Default::default();
+        self.inspect(InspectRequest { connection, dataset, target_connection, target, scope, reading }).await
+    }
+
+    async fn documentation(&self, _: ConnectionName, tables: Vec<TableName>) -> Result<Vec<Documentation>, Failure> {
+        Ok(vec![Documentation::default(); tables.len()])
+    }
+
     async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
         let dataset = &plan.source.dataset;
         self.call(Call::ListSource, Some(dataset), |inner, _| tables::list_source(inner, &plan)).await
     }
 
+    async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure> {
+        self.call(Call::ListSource, Some(&request.dataset), |inner, _| rounds::list_partitions(inner, &request)).await
+    }
+
+    async fn witness(&self, _: WitnessRequest) -> Result<Answer, Failure> {
+        unscripted("a witness")
+    }
+
+    async fn check_connection(&self, _: ConnectionName, _: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
+        unscripted("a check of a connection")
+    }
+
+    async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
+        self.call(Call::Select, None, |inner, _| Ok(footprints::footprints(inner, &connection))).await
+    }
+
+    async fn source_contents(&self, request: ContentsRequest) -> Result<SourceContents, Failure> {
+        self.call(Call::ListSource, Some(&request.dataset), |inner, _| footprints::contents(inner, &request)).await
+    }
+
+    async fn change_entry(&self, request: EntryRequest) -> Result<SourceEntry, Failure> {
+        self.call(Call::Replace, Some(&request.dataset), |inner, strike| entries::change(inner, &request, strike)).await
+    }
+}
+
+#[async_trait]
+impl BatchRunner for ScriptedPlane {
     async fn run_batch(&self, request: BatchRequest) -> Result<BatchResult, Failure> {
         let (call, plan) = (Call::RunBatch, request.plan.clone());
         let table = Some(&plan.source.dataset);
@@ -251,10 +299,22 @@ impl DataPlane for ScriptedPlane {
         outcome
     }
 
+    async fn try_plan(&self, plan: Arc<Plan>, trial: Trial, _: u64) -> Result<TrialResult, Failure> {
+        let answer = |inner: &mut Inner, _: Option<&Strike>| match trial {
+            Trial::Touched => Ok(TrialResult { touched: existing::touched(inner, &plan)?, ..TrialResult::default() }),
+            Trial::Sample { shown: 0 } => Ok(TrialResult::default()),
+            _ => unscripted("a trial that shows rows"),
+        };
+        self.call(Call::Inspect, Some(&plan.source.dataset), answer).await
+    }
+}
+
+#[async_trait]
+impl TargetStore for ScriptedPlane {
     async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure> {
         let plan = request.plan.clone();
         let stage = |inner: &mut Inner, strike: Option<&Strike>| {
-            let staged = tables::stage(inner, self.machine, &request);
+            let staged = tables::stage(inner, self.machine, &request, None);
             if let Some(Strike { effect: Effect::DamageFile, name }) = strike
                 && !inner.record.vouched_for(&inner.store, &request.files)
                 && inner.store.damage(&request.files)
@@ -270,6 +330,72 @@ impl DataPlane for ScriptedPlane {
         let plan = request.plan.clone();
         let read = |inner: &mut Inner, strike: Option<&Strike>| tables::read_staged(inner, &request, strike);
         self.call(Call::ReadStaged, Some(&plan.source.dataset), read).await
+    }
+
+    async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure> {
+        let dataset = &request.added.plan.source.dataset;
+        self.call(Call::Stage, Some(dataset), |inner, _| Ok(rounds::stage(inner, self.machine, &request))).await
+    }
+
+    async fn read_round(&self, request: ReadRoundRequest) -> Result<TableReading, Failure> {
+        self.read_staged(request.added).await
+    }
+
+    async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
+        let plan = request.plan.clone();
+        let stage = |inner: &mut Inner, _: Option<&Strike>| Ok(tables::stage_tombstone(inner, self.machine, &request));
+        self.call(Call::StageTombstone, Some(&plan.source.dataset), stage).await
+    }
+
+    async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure> {
+        self.call(Call::ReadStaged, Some(&request.target.name), |inner, _| rounds::survey(inner, &request)).await
+    }
+
+    async fn read_files(&self, request: ReadFilesRequest) -> Result<FileReadings, Failure> {
+        self.call(Call::ReadStaged, Some(&request.target.name), |inner, _| Ok(rounds::read_files(inner, &request)))
+            .await
+    }
+
+    async fn find_rows(&self, request: FindRowsRequest) -> Result<FoundRows, Failure> {
+        self.call(Call::ReadStaged, Some(&request.target.name), |inner, _| Ok(existing::find_rows(inner, &request)))
+            .await
+    }
+
+    async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure> {
+        let dataset = request.plan.source.dataset.clone();
+        self.call(Call::ReadStaged, Some(&dataset), |inner, _| Ok(tables::check(inner, request))).await
+    }
+
+    async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {
+        self.call(Call::Collect, None, |inner, _| Ok(tables::collect(inner, self.machine, &request))).await
+    }
+}
+
+#[async_trait]
+impl TargetCatalog for ScriptedPlane {
+    async fn load(&self, connection: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
+        let target = name.clone();
+        self.call(Call::Load, Some(&target), |inner, _| tables::load(inner, &(connection, name))).await
+    }
+
+    async fn target_state(&self, connection: ConnectionName, name: TableName) -> Result<TargetState, Failure> {
+        let name = (connection, name);
+        self.call(Call::Load, Some(&name.1), |inner, _| Ok(tables::target_state(inner, &name))).await
+    }
+
+    async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
+        let name = (connection, name);
+        self.call(Call::Load, Some(&name.1), |inner, _| Ok(rounds::head(inner, &name))).await
+    }
+
+    async fn existing_table(&self, request: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
+        let name = (request.connection, request.name);
+        self.call(Call::Load, Some(&name.1), |inner, _| Ok(existing::table(inner, &name, request.lists_files))).await
+    }
+
+    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
+        let name = (target.connection, name);
+        self.call(Call::Load, Some(&name.1), |inner, _| Ok(footprints::live_table(inner, &name))).await
     }
 
     async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
@@ -289,17 +415,6 @@ impl DataPlane for ScriptedPlane {
         self.call(Call::Register, Some(&target), register).await
     }
 
-    async fn load(&self, connection: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
-        let target = name.clone();
-        self.call(Call::Load, Some(&target), |inner, _| tables::load(inner, &(connection, name))).await
-    }
-
-    async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
-        let plan = request.plan.clone();
-        let stage = |inner: &mut Inner, _: Option<&Strike>| Ok(tables::stage_tombstone(inner, self.machine, &request));
-        self.call(Call::StageTombstone, Some(&plan.source.dataset), stage).await
-    }
-
     async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure> {
         let target = request.name.clone();
         let replace = |inner: &mut Inner, strike: Option<&Strike>| {
@@ -317,50 +432,6 @@ impl DataPlane for ScriptedPlane {
         self.call(Call::Replace, Some(&target), replace).await
     }
 
-    async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
-        self.call(Call::Select, None, |inner, _| Ok(footprints::footprints(inner, &connection))).await
-    }
-
-    async fn source_contents(&self, request: ContentsRequest) -> Result<SourceContents, Failure> {
-        self.call(Call::ListSource, Some(&request.dataset), |inner, _| footprints::contents(inner, &request)).await
-    }
-
-    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
-        let name = (target.connection, name);
-        self.call(Call::Load, Some(&name.1), |inner, _| Ok(footprints::live_table(inner, &name))).await
-    }
-
-    async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {
-        self.call(Call::Collect, None, |inner, _| Ok(tables::collect(inner, self.machine, &request))).await
-    }
-
-    async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure> {
-        self.call(Call::ListSource, Some(&request.dataset), |inner, _| rounds::list_partitions(inner, &request)).await
-    }
-
-    async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
-        let name = (connection, name);
-        self.call(Call::Load, Some(&name.1), |inner, _| Ok(rounds::head(inner, &name))).await
-    }
-
-    async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure> {
-        self.call(Call::ReadStaged, Some(&request.target.name), |inner, _| rounds::survey(inner, &request)).await
-    }
-
-    async fn read_files(&self, request: ReadFilesRequest) -> Result<FileReadings, Failure> {
-        self.call(Call::ReadStaged, Some(&request.target.name), |inner, _| Ok(rounds::read_files(inner, &request)))
-            .await
-    }
-
-    async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure> {
-        let dataset = &request.added.plan.source.dataset;
-        self.call(Call::Stage, Some(dataset), |inner, _| Ok(rounds::stage(inner, self.machine, &request))).await
-    }
-
-    async fn read_round(&self, request: ReadRoundRequest) -> Result<TableReading, Failure> {
-        self.read_staged(request.added).await
-    }
-
     async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure> {
         let commit =
             |inner: &mut Inner, strike: Option<&Strike>| match rounds::prepare_commit(inner, self.machine, &request)? {
@@ -371,14 +442,11 @@ impl DataPlane for ScriptedPlane {
     }
 
     async fn tag(&self, request: TagRequest) -> Result<(), Failure> {
-        let tag = |inner: &mut Inner, _: Option<&Strike>| {
-            rounds::tag(inner, &(request.connection.clone(), request.name.clone()));
-            Ok(())
+        let tag = |inner: &mut Inner, strike: Option<&Strike>| match rounds::prepare_mark(inner, self.machine, &request)
+        {
+            Some(change) => self.change_name(inner, change, strike).map(drop),
+            None => Ok(()),
         };
-        self.call(Call::Stage, Some(&request.name), tag).await
-    }
-
-    async fn change_entry(&self, request: EntryRequest) -> Result<SourceEntry, Failure> {
-        self.call(Call::ListSource, Some(&request.dataset), |_, _| Ok(SourceEntry::Unregistered)).await
+        self.call(Call::Replace, Some(&request.name), tag).await
     }
 }

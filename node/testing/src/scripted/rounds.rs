@@ -1,59 +1,30 @@
-//! The calls of rounds in the scripted world, and the commits of a table's owners.
+//! The calls of rounds in the scripted world.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde_json::Value;
-use skein_protocol::data_plane::{Failure, StageRequest, StagedFile};
-use skein_protocol::follow::{
-    CommitRequest, DamagedFile, FileReading, FileReadings, ListRequest, Partition, PartitionSum, PlannedVerification,
-    ReadFilesRequest, SourceListing, StageRoundRequest, StagedRound, Survey, SurveyRequest, TargetFile, TargetHead,
-    TargetVersion, VerifiedBatch, Writer,
-};
+use skein_protocol::data_plane::{Failure, StageRequest};
 use skein_protocol::hash::Hash256;
+use skein_protocol::lifecycle::{
+    CommitRequest, DamagedFile, FileReading, FileReadings, HANDOVER_REVERTED, ListRequest, Ownership, Partition,
+    PartitionSum, PlannedVerification, ReadFilesRequest, SourceListing, StageRoundRequest, StagedRound, Survey,
+    SurveyRequest, TagRequest, TargetFile, TargetHead, TargetVersion, VerifiedBatch, Writer,
+};
 use skein_protocol::problem::Code;
 
 use super::data::cells::{self, Cell};
 use super::data::rows::{checksum, refuse};
 use super::inner::{Inner, Name, NameChange};
 use super::plane::list;
-use super::store::{History, Metadata, Object};
+use super::store::{self, Commit, History, Metadata, Object, Purpose};
 use super::tables;
 
 /// A time at which no sign of a job is old, whatever a node's clock says.
 const ALWAYS_RECENT: u64 = u64::MAX / 2;
 
-/// A commit of somebody else to a published table.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ForeignCommit {
-    /// Each partition's rows move to one new file.
-    Compact,
-    /// Old snapshots are expired: only the metadata file changes.
-    Expire,
-    /// A row is inserted.
-    Insert,
-    /// A file is rewritten with one value changed.
-    Update,
-    /// The table goes back to the snapshot before the first insert or update.
-    Undo,
-}
-
-impl ForeignCommit {
-    /// Its name where things are counted.
-    #[must_use]
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Compact => "foreign-compaction",
-            Self::Expire => "foreign-expiry",
-            Self::Insert => "foreign-insert",
-            Self::Update => "foreign-update",
-            Self::Undo => "foreign-undo",
-        }
-    }
-}
-
 pub(super) fn list_partitions(inner: &Inner, request: &ListRequest) -> Result<SourceListing, Failure> {
-    let source = inner.sources.get(&request.dataset).filter(|source| source.files().is_some());
-    let source = source.ok_or_else(|| refuse(Code::SourceUnreadable, "the table", "there is none"))?;
+    let source =
+        inner.source(&request.dataset).ok_or_else(|| refuse(Code::SourceUnreadable, "the table", "there is none"))?;
     let (skipped, files): (Vec<_>, _) =
         list(inner, &request.dataset).into_iter().partition(|file| request.scope.skips(&file.partition));
     let skipped: BTreeSet<Partition> = skipped.into_iter().map(|file| file.partition).collect();
@@ -72,7 +43,11 @@ pub(super) fn head(inner: &Inner, name: &Name) -> Option<TargetHead> {
         sequence: history.sequence,
         last_field_id: i32::try_from(columns.len()).expect("a handful of columns"),
         marker: history.marker.clone(),
-        ownership: Default::default(),
+        ownership: Ownership {
+            properties: history.properties.clone(),
+            refs: history.tags.clone(),
+            has_commits: history.commit != Commit::Creation,
+        },
     })
 }
 
@@ -81,26 +56,19 @@ fn table<'a>(inner: &'a Inner, location: &str) -> Result<&'a Metadata, Failure> 
 }
 
 pub(super) fn survey(inner: &Inner, request: &SurveyRequest) -> Result<Survey, Failure> {
-    let live = &table(inner, &request.metadata_location)?.files;
-    let missing = request.known.iter().filter(|known| live.iter().all(|file| file.location != **known));
-    let unknown = live.iter().filter(|file| !request.known.contains(&file.location)).map(|file| TargetFile {
-        location: file.location.clone(),
-        rows: file.rows,
-        bytes: file.bytes,
-        partition: Value::from(file.partition.clone()).to_string(),
-        content: None,
-        sum: None,
-    });
+    let table = table(inner, &request.metadata_location)?;
+    let live: Vec<TargetFile> = table.files.iter().map(store::listed).collect();
+    let known: BTreeSet<&String> = request.known.iter().chain(request.others.iter().flatten()).collect();
+    let missing = known.iter().filter(|known| live.iter().all(|file| file.location != ***known));
     let damaged = live.iter().filter(|file| request.checks_files && inner.store.get(&file.location).is_none());
-    let damaged = damaged.map(|file| DamagedFile {
-        partition: Value::from(file.partition.clone()).to_string(),
-        why: format!("{} is missing", file.location),
-    });
     Ok(Survey {
-        missing: missing.cloned().collect(),
-        unknown: unknown.collect(),
-        damaged: damaged.collect(),
+        missing: missing.copied().cloned().collect(),
+        damaged: damaged.map(|file| DamagedFile::of(file, "it is missing")).collect(),
+        unknown: live.iter().filter(|file| !known.contains(&file.location)).cloned().collect(),
+        written_over: BTreeSet::new(),
         objection: None,
+        has_deletes: false,
+        last_writer: table.history.last_writer.clone(),
     })
 }
 
@@ -135,10 +103,22 @@ pub(super) fn rot(inner: &mut Inner, name: &Name) -> Option<()> {
     Some(())
 }
 
-pub(super) fn tag(inner: &mut Inner, name: &Name) {
-    inner.record.mark("snapshot tagged");
-    let live = inner.reachable(name);
-    inner.store.handed_over_rotten.extend(live.intersection(&inner.store.rotten).cloned());
+/// Writes the metadata file with a mark. Returns the change of the name, unless that points elsewhere by now.
+pub(super) fn prepare_mark(inner: &mut Inner, machine: Option<usize>, request: &TagRequest) -> Option<NameChange> {
+    let name = (request.connection.clone(), request.name.clone());
+    inner.catalog.get(&name).filter(|location| **location == request.base)?;
+    let mut next = inner.table(&name)?.clone();
+    next.history.commit = Commit::Mark;
+    next.history.properties.extend(request.properties.clone());
+    next.history.tags.extend(request.tag.clone());
+    if request.properties.values().all(|value| value != HANDOVER_REVERTED) {
+        inner.record.mark("snapshot tagged");
+        let live = inner.reachable(&name);
+        inner.store.handed_over_rotten.extend(live.intersection(&inner.store.rotten).cloned());
+    }
+    let location = format!("{}.{}", request.base, Hash256::of(format!("{request:?}").as_bytes()).short());
+    inner.store.put(&location, Object::Metadata(Box::new(next)));
+    Some(NameChange { name, expected: Some(request.base.clone()), free: false, location: Some(location), machine })
 }
 
 /// The sums of a verification's batch over some files of the target, or else over the rows that it made of the source.
@@ -171,18 +151,18 @@ pub(super) fn verified(
 /// A staged snapshot is a table of the added files. Its updates are the locations of the removed ones.
 pub(super) fn stage(inner: &mut Inner, machine: Option<usize>, request: &StageRoundRequest) -> StagedRound {
     // A snapshot's time is in its commit and in none of its files, so staging it again writes the same.
-    let table = tables::stage(inner, machine, &StageRequest { at_millis: 0, ..request.added.clone() });
+    let table = tables::stage(inner, machine, &StageRequest { at_millis: 0, ..request.added.clone() }, Some(request));
     let snapshot = snapshot_id(&table.metadata_location);
     StagedRound {
         base: request.base.clone(),
         version: TargetVersion { snapshot, ..request.base.version },
-        marker: table.metadata_location.clone(),
+        marker: format!("{}:{}", request.round.unwrap_or_default(), table.metadata_location),
         updates: request.removed.iter().map(|file| file.location.as_str().into()).collect(),
         table,
     }
 }
 
-fn snapshot_id(location: &str) -> Option<i64> {
+pub(super) fn snapshot_id(location: &str) -> Option<i64> {
     Some(Hash256::of(location.as_bytes()).first_word().cast_signed())
 }
 
@@ -202,11 +182,14 @@ pub(super) fn prepare_commit(
     let history = History {
         version: staged.version,
         sequence: head.sequence + 1,
-        marker: Some(staged.marker.clone()),
-        round: Some(staged.table.metadata_location.clone()),
+        marker: (base.purpose != Purpose::Existing).then(|| staged.marker.clone()),
+        commit: Commit::Snapshot(staged.table.metadata_location.clone()),
+        properties: base.history.properties.clone().into_iter().chain(added.history.properties.clone()).collect(),
+        tags: base.history.tags.clone(),
         ..added.history.clone()
     };
-    let next = Metadata { files: kept.chain(&added.files).cloned().collect(), history, ..added.clone() };
+    let files = kept.chain(&added.files).cloned().collect();
+    let next = Metadata { files, history, purpose: base.purpose, ..added.clone() };
     let location =
         format!("{}.{}", staged.table.metadata_location, Hash256::of(head.metadata_location.as_bytes()).short());
     let author = next.author.expect("a staged table has its author");
@@ -218,57 +201,4 @@ pub(super) fn prepare_commit(
         location: Some(location),
         machine,
     }))
-}
-
-/// `None` if the name has no table to which the commit applies.
-pub(super) fn commit_foreign(inner: &mut Inner, name: &Name, commit: ForeignCommit) -> Option<()> {
-    let before = inner.store.metadata(inner.catalog.get(name)?).filter(|table| !table.tombstone)?.clone();
-    let folder = format!("/owners/{}/{}", name.1, inner.store.locations().len());
-    let folder = format!("{folder}-{}", Hash256::of(inner.catalog.get(name)?.as_bytes()).short());
-    let version = TargetVersion { snapshot: snapshot_id(&folder), ..before.history.version };
-    let history = History { version, sequence: before.history.sequence + 1, round: None, ..before.history.clone() };
-    let mut next = Metadata { history, ..before.clone() };
-    let mut written: Vec<(&StagedFile, Vec<Vec<Cell>>)> = Vec::new();
-    match commit {
-        ForeignCommit::Expire => next.history = History { round: None, ..before.history.clone() },
-        ForeignCommit::Undo => (next.history.version, next.files) = next.history.before_foreign.take()?,
-        ForeignCommit::Compact => {
-            let mut partitions = BTreeMap::new();
-            for file in &before.files {
-                let key = Value::from(file.partition.clone()).to_string();
-                partitions
-                    .entry(key)
-                    .or_insert((file, Vec::new()))
-                    .1
-                    .extend_from_slice(inner.store.rows(&file.location));
-            }
-            (written, next.files) = (partitions.into_values().collect(), Vec::new());
-        }
-        ForeignCommit::Insert | ForeignCommit::Update => {
-            let like = before.files.last()?;
-            let mut rows = inner.store.rows(&like.location).to_vec();
-            rows.first_mut()?[0] = Some(folder.clone());
-            if commit == ForeignCommit::Insert {
-                rows.truncate(1);
-            } else {
-                next.files.pop();
-            }
-            written.push((like, rows));
-            next.history.before_foreign.get_or_insert((before.history.version, before.files.clone()));
-        }
-    }
-    for (number, (like, rows)) in written.into_iter().enumerate() {
-        let (location, object) = (format!("{folder}/{number}.parquet"), Object::Data(rows));
-        next.files.push(StagedFile {
-            location: location.clone(),
-            rows: object.rows(),
-            content: object.content(),
-            ..like.clone()
-        });
-        inner.store.put(&location, object);
-    }
-    let location = format!("{folder}/metadata.json");
-    inner.store.put(&location, Object::Metadata(Box::new(next)));
-    inner.catalog.insert(name.clone(), location);
-    Some(())
 }

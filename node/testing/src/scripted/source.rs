@@ -9,6 +9,7 @@ use skein_protocol::ids::TableName;
 use skein_protocol::inspection::SourceFile;
 
 use super::data::cells::{self, Cell};
+use super::data::rows::Row;
 
 /// Files claim to be this large, so that each is a batch.
 const FILE_BYTES: u64 = 64 << 20;
@@ -75,6 +76,12 @@ pub(super) struct SourceTable {
 }
 
 impl SourceTable {
+    /// Its rows, if it has the number `file` in a plan.
+    pub(super) fn rows(&self, file: u32) -> impl Iterator<Item = Row> {
+        let part = self.part;
+        (0..).zip(&self.values).map(move |(place, value)| Row { value: *value, part, file, place, is_of_owners: false })
+    }
+
     fn new(number: usize, serial: u64, modified_nanos: u64, values: &[u64], partitions: u32) -> Self {
         let part = (partitions > 0).then(|| u32::try_from(number).unwrap_or(u32::MAX) % partitions.max(1));
         Self::in_partition(number as u64, serial, modified_nanos, values, part)
@@ -142,6 +149,11 @@ impl Source {
 
     pub(super) fn versions(&self) -> &[Vec<SourceTable>] {
         &self.versions
+    }
+
+    /// Whether a version had a row with this number.
+    pub(super) fn has_had(&self, value: u64) -> bool {
+        self.versions.iter().flatten().any(|table| table.values.contains(&value))
     }
 
     /// The partitions that jobs are writing.

@@ -7,13 +7,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_protocol::data_plane::StagedFile;
 use skein_protocol::evidence::Sum128;
-use skein_protocol::follow::{Partition, TargetVersion};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{TableName, TableUuid};
+use skein_protocol::lifecycle::{Partition, TargetFile, TargetVersion};
 
 use super::data::cells::{self, Cell};
 use super::data::rows::Row;
 use super::outside::Author;
+
+/// Bytes that a row claims to have.
+pub(super) const ROW_BYTES: u64 = 16;
 
 /// What stands in the object store.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,12 +36,36 @@ pub(super) struct Metadata {
     pub(super) columns: Vec<String>,
     pub(super) files: Vec<StagedFile>,
     pub(super) tombstone: bool,
+    pub(super) purpose: Purpose,
     pub(super) hash: Hash256,
     /// Nobody of the fleet, if there is none.
     pub(super) author: Option<Author>,
     /// The source, and its version that was planned, if it ever had such a one.
     pub(super) source: Option<(TableName, Option<usize>)>,
     pub(super) history: History,
+}
+
+/// Why a table exists.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// A migration created it as its target.
+    Target,
+    /// A migration created it for its rejects.
+    Rejects,
+    /// Its owners created it, and migrations may change it.
+    Existing,
+}
+
+/// The commit that made a metadata file.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(super) enum Commit {
+    #[default]
+    Creation,
+    /// That of the snapshot which was staged at this location.
+    Snapshot(String),
+    /// Properties and a tag.
+    Mark,
+    Foreign,
 }
 
 /// The state of a table that gets further commits.
@@ -49,12 +76,40 @@ pub(super) struct History {
     pub(super) version: TargetVersion,
     pub(super) sequence: i64,
     pub(super) marker: Option<String>,
-    /// The staged snapshot that this commit is of, if it is a round's.
-    pub(super) round: Option<String>,
+    pub(super) commit: Commit,
+    /// Its properties that begin with `skein.`.
+    pub(super) properties: BTreeMap<String, String>,
+    pub(super) tags: BTreeMap<String, i64>,
+    /// The migration that wrote its current snapshot.
+    pub(super) last_writer: Option<String>,
+    /// Whether its plan has SQL checks.
+    pub(super) has_checks: bool,
     /// The partitions that were rolled back, and whether this commit is a rollback.
     pub(super) held: (Vec<Partition>, bool),
     /// Its version and files before somebody else changed its rows.
     pub(super) before_foreign: Option<(TargetVersion, Vec<StagedFile>)>,
+}
+
+impl Metadata {
+    /// A table of others without columns and files.
+    pub(super) fn foreign(uuid: TableUuid, location: &str) -> Self {
+        Self {
+            uuid,
+            columns: Vec::new(),
+            files: Vec::new(),
+            tombstone: false,
+            purpose: Purpose::Existing,
+            hash: Hash256::of(location.as_bytes()),
+            author: None,
+            source: None,
+            history: History::default(),
+        }
+    }
+}
+
+/// A file as a manifest lists it.
+pub(super) fn listed(file: &StagedFile) -> TargetFile {
+    TargetFile { content: None, ..TargetFile::of(file) }
 }
 
 impl Object {
@@ -115,6 +170,13 @@ impl Store {
             Some(Object::Data(rows)) => rows,
             _ => &[],
         }
+    }
+
+    /// The rows of all data files of a table, sorted.
+    pub(super) fn rows_of(&self, table: &Metadata) -> Vec<Vec<Cell>> {
+        let mut rows: Vec<_> = table.files.iter().flat_map(|file| self.rows(&file.location)).cloned().collect();
+        rows.sort_unstable();
+        rows
     }
 
     /// Creates an object. False when that name was written before, by something else than the same metadata file.

@@ -4,38 +4,51 @@
 
 use skein_protocol::data_plane::{
     CollectRequest, Collected, Failure, InspectRequest, LoadedTable, ReadRequest, RegisterRequest, StageRequest,
-    StagedTable, TableReading, TombstoneRequest,
+    StagedFile, StagedTable, TableReading, TombstoneRequest,
 };
-use skein_protocol::evidence::RuleCheck;
+use skein_protocol::evidence::{RuleCheck, Sum128};
 use skein_protocol::hash::Hash256;
-use skein_protocol::ids::{Attempt, Epoch};
+use skein_protocol::ids::{Attempt, Epoch, TableName};
 use skein_protocol::inspection::{DescribedBy, Documentation, Inspection, SourceFile, SourceFormat, TargetState};
-use skein_protocol::plan::Plan;
+use skein_protocol::lifecycle::{CheckAnswer, CheckRequest, StageRoundRequest};
+use skein_protocol::plan::rejects::PlannedRejects;
 use skein_protocol::plan::source_changes;
+use skein_protocol::plan::{Plan, SqlCheck};
 use skein_protocol::problem::Code;
 
 use super::data::cells;
 use super::data::rows::refuse;
+use super::existing;
 use super::faults::Strike;
 use super::faults::fault::Effect;
 use super::inner::{Inner, Name};
 use super::outside::Author;
 use super::plane::list;
-use super::store::{History, Metadata, Object};
+use super::source::Source;
+use super::store::{History, Metadata, Object, Purpose};
+
+pub(super) fn location(target: &TableName) -> String {
+    format!("/lake/{}/{}", target.database, target.table)
+}
+
+pub(super) fn target_state(inner: &Inner, name: &Name) -> TargetState {
+    let is_free = inner.table(name).is_some_and(|table| table.tombstone);
+    TargetState {
+        location: location(&name.1),
+        occupied_by: if is_free { None } else { inner.catalog.get(name).cloned() },
+    }
+}
 
 pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspection, Failure> {
     let InspectRequest { connection, dataset, target_connection, target, scope, .. } = request;
-    let Some(source) = inner.sources.get(&dataset).filter(|source| source.files().is_some()) else {
-        return Err(refuse(Code::SourceUnreadable, "the table", "there is none"));
-    };
-    let standing = inner.catalog.get(&(target_connection, target.clone()));
-    let occupied = standing.filter(|location| inner.store.metadata(location).is_none_or(|table| !table.tombstone));
-    Ok(Inspection {
+    let existing = inner.table(&(connection.clone(), dataset.clone()));
+    let source = inner.source(&dataset);
+    let inspection = Inspection {
         location: format!("/legacy/{}.db/{}", dataset.database, dataset.table),
         connection,
         described_by: DescribedBy::Description,
         format: Some(SourceFormat::Parquet(Default::default())),
-        columns: cells::columns(source.is_partitioned()),
+        columns: cells::columns(source.is_some_and(Source::is_partitioned)),
         files: list(inner, &dataset).into_iter().filter(|file| !scope.skips(&file.partition)).collect(),
         absent_columns: Default::default(),
         other_formats: Vec::new(),
@@ -43,20 +56,22 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
         documentation: Documentation::default(),
         problems: Vec::new(),
         notes: Vec::new(),
-        target: TargetState {
-            location: format!("/lake/{}/{}", target.database, target.table),
-            occupied_by: occupied.cloned(),
-        },
+        target: target_state(inner, &(target_connection, target)),
         dataset,
         inputs: Default::default(),
         view: None,
         adoption: Default::default(),
-    })
+    };
+    match (existing, source) {
+        (Some(table), _) => Ok(existing::inspect(table, &scope, inspection)),
+        (None, Some(_)) => Ok(inspection),
+        (None, None) => Err(refuse(Code::SourceUnreadable, "the table", "there is none")),
+    }
 }
 
 pub(super) fn list_source(inner: &mut Inner, plan: &Plan) -> Result<Vec<SourceFile>, Failure> {
     let dataset = &plan.source.dataset;
-    let Some(source) = inner.sources.get(dataset).filter(|source| source.files().is_some()) else {
+    let Some(source) = inner.source(dataset) else {
         return Err(refuse(Code::SourceChanged, "the table is not where it was planned", "its folder is gone"));
     };
     let listed = list(inner, dataset);
@@ -68,9 +83,19 @@ pub(super) fn list_source(inner: &mut Inner, plan: &Plan) -> Result<Vec<SourceFi
     Ok(listed)
 }
 
-pub(super) fn stage(inner: &mut Inner, machine: Option<usize>, request: &StageRequest) -> StagedTable {
+/// Stages a new table, or the files that a `snapshot` adds.
+pub(super) fn stage(
+    inner: &mut Inner,
+    machine: Option<usize>,
+    request: &StageRequest,
+    snapshot: Option<&StageRoundRequest>,
+) -> StagedTable {
     let plan = &request.plan;
-    let place = format!("{}-{}-{}-{}", plan.migration, request.run, request.epoch, request.attempt);
+    let mut place = format!("{}-{}-{}-{}", plan.migration, request.run, request.epoch, request.attempt);
+    if let Some(snapshot) = snapshot {
+        // One attempt stages a change again on each state of its table.
+        place = format!("{place}-{}", Hash256::of(snapshot.base.metadata_location.as_bytes()).short());
+    }
     let location = format!("{}/metadata/{place}.json", plan.target.location);
     let files: Vec<&String> = request.files.iter().map(|file| &file.location).collect();
     let text = format!("{} {} {files:?} {:?}", request.uuid, request.at_millis, request.summary);
@@ -78,17 +103,29 @@ pub(super) fn stage(inner: &mut Inner, machine: Option<usize>, request: &StageRe
     let dataset = &plan.source.dataset;
     let version = inner.sources.get(dataset).and_then(|source| source.version_of(&plan.source.files));
     let author = Author { migration: plan.migration, run: request.run, epoch: request.epoch, attempt: request.attempt };
+    let with_content = |file: &StagedFile| match inner.store.get(&file.location) {
+        Some(object) if !is_hashed(file) => StagedFile { content: object.content(), ..file.clone() },
+        _ => file.clone(),
+    };
+    let mut properties = snapshot.map(|snapshot| snapshot.properties.clone()).unwrap_or_default();
+    if snapshot.is_none() {
+        properties.insert("skein.migration".to_owned(), plan.migration.to_string());
+    }
     let metadata = Metadata {
         uuid: request.uuid,
         columns: plan.target.columns.iter().map(|column| column.name.clone()).collect(),
-        files: request.files.to_vec(),
+        files: request.files.iter().map(with_content).collect(),
         tombstone: false,
+        purpose: if request.uuid == PlannedRejects::uuid(plan.migration) { Purpose::Rejects } else { Purpose::Target },
         hash,
         author: Some(author),
         source: Some((dataset.clone(), version)),
         history: History {
             is_followed: plan.follow.is_some(),
             held: plan.round().map(|round| (round.held.clone(), round.restored.is_some())).unwrap_or_default(),
+            properties,
+            last_writer: Some(plan.migration.to_string()),
+            has_checks: !plan.checks.sql.is_empty(),
             ..History::default()
         },
     };
@@ -101,6 +138,11 @@ pub(super) fn stage(inner: &mut Inner, machine: Option<usize>, request: &StageRe
         rows: request.files.iter().map(|file| file.rows).sum(),
         bytes: request.files.iter().map(|file| file.bytes).sum(),
     }
+}
+
+/// Skein knows no hash of a file that others wrote.
+fn is_hashed(file: &StagedFile) -> bool {
+    file.content != Sum128::default()
 }
 
 pub(super) fn read_staged(
@@ -117,14 +159,15 @@ pub(super) fn read_staged(
     for file in request.files.iter() {
         reading.files_compared += 1;
         match inner.store.get(&file.location) {
-            Some(object) if object.content() == file.content => reading.manifest_rows += object.rows(),
+            Some(object) if object.content() == file.content || !is_hashed(file) => {
+                reading.manifest_rows += object.rows()
+            }
             Some(_) => reading.file_differences.push(format!("{} has other content than was recorded", file.location)),
             None => reading.file_differences.push(format!("{} is missing", file.location)),
         }
     }
     reading.summary_rows = reading.manifest_rows;
     reading.partition_read = partition_read(inner, request);
-    reading.checks = request.plan.checks.sql.iter().map(holds).collect();
     if let (Some(Strike { effect: Effect::Misread, name }), Some(file)) = (strike, request.files.first()) {
         reading.file_differences.push(format!("{} reads with other content than was recorded", file.location));
         inner.faults.count(name);
@@ -155,8 +198,28 @@ fn partition_read(inner: &Inner, request: &ReadRequest) -> Option<RuleCheck> {
     })
 }
 
-fn holds(check: &skein_protocol::plan::SqlCheck) -> RuleCheck {
-    RuleCheck { rule: check.name.clone(), checked: check.sql.clone(), holds: true, found: String::new() }
+/// Every check holds. The aggregates of a part are the names of its files, so the record learns which rows a result is about.
+pub(super) fn check(inner: &mut Inner, request: CheckRequest) -> CheckAnswer {
+    let holds = |check: &SqlCheck| RuleCheck {
+        rule: check.name.clone(),
+        checked: check.sql.clone(),
+        holds: true,
+        found: String::new(),
+    };
+    let mut answer =
+        CheckAnswer { checks: request.plan.checks.sql.iter().map(holds).collect(), aggregates: Vec::new() };
+    let mut checked = Vec::new();
+    for (position, part) in request.parts.into_iter().enumerate() {
+        match part.known {
+            Some(known) => checked.extend(known),
+            None => {
+                checked.extend_from_slice(&part.files);
+                answer.aggregates.push((position, part.files));
+            }
+        }
+    }
+    inner.record.was_checked(checked);
+    answer
 }
 
 pub(super) fn load(inner: &Inner, name: &Name) -> Result<Option<LoadedTable>, Failure> {
@@ -193,6 +256,7 @@ pub(super) fn stage_tombstone(inner: &mut Inner, machine: Option<usize>, request
         columns: plan.target.columns.iter().map(|column| column.name.clone()).collect(),
         files: Vec::new(),
         tombstone: true,
+        purpose: Purpose::Target,
         hash: Hash256::of(location.as_bytes()),
         author: Some(author),
         source: None,

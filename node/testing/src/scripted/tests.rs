@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use skein_protocol::data_plane::{
-    BatchRequest, CollectRequest, DataPlane, InspectRequest, ReadRequest, RegisterRequest, Registered, ReplaceRequest,
-    StageRequest, StagedFile, StagedTable, TombstoneRequest,
+    BatchRequest, BatchRunner, CollectRequest, InspectRequest, ReadRequest, RegisterRequest, Registered,
+    ReplaceRequest, SourceReader, StageRequest, StagedFile, StagedTable, TargetCatalog, TargetStore, TombstoneRequest,
 };
 use skein_protocol::ids::{
     Attempt, BatchId, BatchNo, ConnectionName, Epoch, Generation, MigrationId, Run, StageNo, TableName, TableUuid,
@@ -166,6 +166,7 @@ fn all_rules() -> Recipe {
         keep_one: true,
         add: vec![("note".to_owned(), None), ("origin".to_owned(), Some("legacy".to_owned()))],
         rename: vec![("name".to_owned(), "title".to_owned())],
+        rejects_below: None,
     }
 }
 

@@ -8,17 +8,18 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use skein_protocol::connection::{Connection, Connections, HiveFiles, IcebergTarget};
-use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{ConnectionName, TableName, TableUuid};
 
 use super::data::recipe::{Contents, Recipe};
+use super::expectations::{Arrival, Expectation};
 use super::faults::fault::{Call, Effect, Fault, Hold};
 use super::faults::weather::Storm;
 use super::inner::{Ambush, Inner, Name};
 use super::outside::{Happening, Seen};
-use super::rounds::{self, ForeignCommit};
+use super::owners::{self, ForeignCommit};
+use super::rounds;
 use super::source::{Change, Source};
-use super::store::{History, Metadata, Object};
+use super::store::{Metadata, Object};
 
 /// The source connection.
 pub const LEGACY: &str = "legacy";
@@ -51,6 +52,11 @@ pub struct World(Arc<Mutex<Inner>>);
 
 fn in_lake(target: &TableName) -> Name {
     (ConnectionName::from(LAKE), target.clone())
+}
+
+/// The name of a target, which a cut-over may have changed.
+fn present_name(inner: &Inner, target: &TableName) -> Name {
+    in_lake(inner.entries.moved.get(target).unwrap_or(target))
 }
 
 /// What is set up, and what goes wrong.
@@ -182,24 +188,20 @@ impl World {
     /// Puts a table of somebody else under a name, or another version of the one that stands there.
     pub fn point(&self, target: &TableName, uuid: TableUuid, location: &str) {
         let mut inner = self.lock();
-        let metadata = Metadata {
-            uuid,
-            columns: Vec::new(),
-            files: Vec::new(),
-            tombstone: false,
-            hash: Hash256::of(location.as_bytes()),
-            author: None,
-            source: None,
-            history: History::default(),
-        };
-        inner.store.put(location, Object::Metadata(Box::new(metadata)));
+        inner.store.put(location, Object::Metadata(Box::new(Metadata::foreign(uuid, location))));
         inner.catalog.insert(in_lake(target), location.to_owned());
+    }
+
+    /// Creates a table that migrations may change. Its files have these numbers, and are in so many partitions in turn.
+    pub fn add_existing(&self, target: &TableName, uuid: TableUuid, files: &[Vec<u64>], partitions: u32) {
+        owners::create(&mut self.lock(), &in_lake(target), uuid, files, partitions);
     }
 
     /// Commits to a published table as its owners would; whether that did anything.
     pub fn commit(&self, target: &TableName, commit: ForeignCommit) -> bool {
         let mut inner = self.lock();
-        let is_done = rounds::commit_foreign(&mut inner, &in_lake(target), commit).is_some();
+        let name = present_name(&inner, target);
+        let is_done = owners::commit(&mut inner, &name, commit).is_some();
         if is_done {
             inner.faults.count(commit.name());
         }
@@ -225,7 +227,12 @@ impl World {
     /// From now on each publication under this name must show what the recipe makes of the planned version of the dataset;
     /// with several recipes for one name and dataset, what one of them makes.
     pub fn expect(&self, target: &TableName, dataset: &TableName, recipe: Recipe) {
-        self.lock().record.expect(target, dataset, recipe);
+        self.expect_as(Arrival::Alone, target, dataset, recipe);
+    }
+
+    /// The same of a dataset that may share its target with other datasets, or with the rows of the table's owners.
+    pub fn expect_as(&self, arrival: Arrival, target: &TableName, dataset: &TableName, recipe: Recipe) {
+        self.lock().record.expectations.add(target, Expectation { dataset: dataset.clone(), recipe, arrival });
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, Inner> {
@@ -240,22 +247,38 @@ impl World {
     pub fn read(&self, target: &TableName) -> Option<Seen> {
         self.settle();
         let inner = self.lock();
-        let location = inner.catalog.get(&in_lake(target))?;
+        let location = inner.catalog.get(&present_name(&inner, target))?;
         let table = inner.store.metadata(location)?;
-        let mut rows = Vec::new();
-        for file in &table.files {
-            if let Some(Object::Data(found)) = inner.store.get(&file.location) {
-                rows.extend(found.iter().cloned());
-            }
-        }
-        rows.sort_unstable();
         Some(Seen {
             uuid: table.uuid.to_string(),
             location: location.clone(),
             tombstone: table.tombstone,
             columns: table.columns.clone(),
-            rows,
+            rows: inner.store.rows_of(table),
         })
+    }
+
+    /// Whether a target, and its table of rejects if it has one, show the newest versions of its sources.
+    #[must_use]
+    pub fn is_in_step(&self, target: &TableName) -> bool {
+        let rejects = TableName::new(target.database.clone(), format!("{}_rejects", target.table));
+        let rejected = self.read(&rejects).map(|seen| seen.rows).unwrap_or_default();
+        let Some(Seen { rows, .. }) = self.read(target) else { return false };
+        let inner = self.lock();
+        inner.record.expectations.in_step(target, &rows, &inner.sources) == (rows, rejected)
+    }
+
+    /// Whether an existing table has exactly the rows that its owners have written.
+    #[must_use]
+    pub fn is_as_its_owners_wrote_it(&self, target: &TableName) -> bool {
+        self.read(target).is_some_and(|seen| seen.rows == self.lock().record.expectations.of_owners(target))
+    }
+
+    /// Whether a source has its backup name, and whether its target has the source's first.
+    #[must_use]
+    pub fn renames(&self, dataset: &TableName, target: &TableName) -> (bool, bool) {
+        let inner = self.lock();
+        (inner.entries.present_name(dataset) != *dataset, inner.entries.moved.contains_key(target))
     }
 
     /// The numbers that a reader of the target sees, sorted; nothing if there is no table (or a tombstone).
@@ -278,7 +301,8 @@ impl World {
     /// Every object that a reader of the target may read, its metadata file among them.
     #[must_use]
     pub fn reachable(&self, target: &TableName) -> BTreeSet<String> {
-        self.lock().reachable(&in_lake(target))
+        let inner = self.lock();
+        inner.reachable(&present_name(&inner, target))
     }
 
     /// The numbers of a source, sorted.

@@ -1,7 +1,7 @@
 //! Places a partition in time, by its keys.
 
-use crate::follow::Partition;
 use crate::inspection::SourceColumn;
+use crate::lifecycle::Partition;
 use crate::time::civil::{date_parts, days_of};
 
 /// The day of a partition, and the partitions that it can be compared with.

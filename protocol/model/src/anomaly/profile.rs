@@ -4,8 +4,8 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde::{Deserialize, Serialize};
 
-use crate::follow::Partition;
 use crate::hash::Hash256;
+use crate::lifecycle::Partition;
 
 /// Rows of one partition in one batch from which all figures but counts of rows and nulls are taken.
 pub const SAMPLE_ROWS: usize = 4096;

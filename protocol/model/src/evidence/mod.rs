@@ -14,9 +14,11 @@ use crate::ids::BatchId;
 use testimonies::facts::Facts;
 use testimonies::testimony::Testimony;
 
+mod counts;
 mod reading;
 pub(crate) mod testimonies;
 
+pub use counts::RowCounts;
 pub use reading::ColumnReading;
 
 /// A sum of 128-bit hashes modulo 2^128; 32 hexadecimal digits in documents.
@@ -117,6 +119,20 @@ impl RowSum {
     pub fn merge(&mut self, other: &Self) {
         self.rows += other.rows;
         self.sum.0 = self.sum.0.wrapping_add(other.sum.0);
+    }
+
+    /// The rows that are not among `part`.
+    #[must_use]
+    pub fn without(self, part: Self) -> Self {
+        Self { rows: self.rows.saturating_sub(part.rows), sum: Sum128(self.sum.0.wrapping_sub(part.sum.0)) }
+    }
+}
+
+impl std::iter::Sum for RowSum {
+    fn sum<I: Iterator<Item = Self>>(parts: I) -> Self {
+        let mut all = Self::default();
+        parts.for_each(|part| all.merge(&part));
+        all
     }
 }
 
@@ -258,9 +274,9 @@ impl SourceEvidence {
 pub struct RejectsEvidence {
     /// Its name.
     pub table: crate::ids::TableName,
-    /// Its metadata file.
+    /// Its metadata file. In a round, the manifest list of its new snapshot, or empty if it gets none.
     pub metadata_location: String,
-    /// Its rows by the manifests.
+    /// Its rows by the manifests. In a round, those of the files that were read.
     pub rows: u64,
 }
 
@@ -344,6 +360,9 @@ pub struct TableEvidence {
     /// Present if its partitions were scored against the table's history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub anomalies: Option<crate::anomaly::Scoring>,
+    /// In a round: the counts of the whole table afterwards, to which the tolerances apply.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub totals: Option<RowCounts>,
 }
 
 impl TableEvidence {

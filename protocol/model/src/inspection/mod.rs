@@ -430,9 +430,44 @@ pub struct PlanInputs {
     pub existing: Option<Box<crate::plan::change::ExistingTable>>,
     /// The same table as a source, for an upsert.
     pub existing_rows: Option<Box<Inspection>>,
+    /// Columns that the source has got since it was first copied. An existing table that lacks them gets them.
+    pub new_columns: Vec<String>,
+    /// Whether the target is published already.
+    pub is_round: bool,
 }
 
 impl Inspection {
+    /// A table without files, as far as a plan remembers it.
+    #[must_use]
+    pub fn of_source(source: &crate::plan::PlanSource, target: TargetState) -> Self {
+        Self {
+            dataset: source.dataset.clone(),
+            connection: source.connection.clone(),
+            location: source.location.clone(),
+            described_by: source.described_by.clone(),
+            format: Some(source.format.clone()),
+            columns: source.columns.clone(),
+            files: Vec::new(),
+            other_formats: Vec::new(),
+            partitioning: Vec::new(),
+            documentation: Documentation::default(),
+            absent_columns: BTreeMap::new(),
+            adoption: Adoptability::default(),
+            view: None,
+            problems: Vec::new(),
+            notes: Vec::new(),
+            target,
+            inputs: PlanInputs { reading: source.reading.clone(), ..PlanInputs::default() },
+        }
+    }
+
+    /// Makes an Iceberg table one partition.
+    pub fn remove_labels(&mut self) {
+        if matches!(self.described_by, DescribedBy::Iceberg { .. }) {
+            self.files.iter_mut().for_each(|file| file.partition.clear());
+        }
+    }
+
     /// The table as a plan has it, if its format is known.
     #[must_use]
     pub fn as_source(&self) -> Option<crate::plan::PlanSource> {

@@ -4,9 +4,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Batch, BatchInput, Conversion, Origin, Plan, PlanSource, PlannedRule, Rule, Stage, StageKind};
-use crate::follow::{TargetFile, TargetHead};
 use crate::ids::{BatchId, ConnectionName, MigrationId, TableName};
 use crate::inspection::SourceFormat;
+use crate::lifecycle::{TargetFile, TargetHead};
 use crate::partitioning::PartitionField;
 use crate::types::DataType;
 
@@ -42,7 +42,7 @@ pub struct PlannedChange {
     pub mode: ChangeMode,
     /// The table when it was planned.
     pub base: TargetHead,
-    /// Its data files then. An append has none.
+    /// Its data files then. Those of an upsert's round are without Skein's own. An append's round has none.
     pub files: Vec<TargetFile>,
     /// For an upsert: how these files are read. It lists them in the same order.
     pub table: Option<PlanSource>,
@@ -58,6 +58,23 @@ pub struct TableDefinition {
     pub spec: String,
 }
 
+impl TableDefinition {
+    /// The field ids of its columns.
+    #[must_use]
+    pub fn column_ids(&self) -> Vec<i32> {
+        #[derive(Deserialize)]
+        struct Field {
+            id: i32,
+        }
+        #[derive(Deserialize)]
+        struct Schema {
+            fields: Vec<Field>,
+        }
+        let schema: Schema = serde_json::from_str(&self.schema).expect("the engine wrote it");
+        schema.fields.into_iter().map(|field| field.id).collect()
+    }
+}
+
 /// Asks for the table under a name.
 #[derive(Debug, Clone)]
 pub struct ExistingRequest {
@@ -65,7 +82,7 @@ pub struct ExistingRequest {
     pub connection: ConnectionName,
     /// Target table.
     pub name: TableName,
-    /// The migration whose [marker](marker_property) is wanted.
+    /// The migration that would change it.
     pub migration: MigrationId,
     /// Whether to read the manifests too.
     pub lists_files: bool,
@@ -80,7 +97,7 @@ pub fn marker_property(migration: MigrationId) -> String {
 /// A table that exists, as one metadata file has it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExistingTable {
-    /// Its state. The marker is that of the migration that asked.
+    /// Its state.
     pub head: TargetHead,
     /// Its columns and partitioning, or why Skein cannot write to it.
     pub layout: Result<TableLayout, String>,

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{Conversion, OrderBy, Origin, Plan, Rule, TargetColumn};
 use crate::diff::{self, ChangeTag};
-use crate::follow::{PartitionChanges, partition_name};
 use crate::hash::Hash256;
+use crate::lifecycle::{PartitionChanges, partition_name};
 use crate::partitioning::PartitionField;
 
 /// Equal lines that are shown before and after changed ones.

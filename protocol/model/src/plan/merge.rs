@@ -1,8 +1,11 @@
 //! Finds the files of a merge's tables in their union, where each path begins with its table's name.
 
+use std::collections::BTreeMap;
+
 use super::{Plan, PlanSource};
 use crate::ids::TableName;
 use crate::inspection::{SourceColumn, SourceFile};
+use crate::lifecycle::{Partition, PartitionFiles};
 
 /// Where the union's partition columns are among those of one table.
 #[must_use]
@@ -13,11 +16,35 @@ pub fn partition_positions(united: &[SourceColumn], own: &[SourceColumn]) -> Vec
     keys.filter_map(|key| own.iter().position(|name| *name == key.name.to_lowercase())).collect()
 }
 
+/// A table's partition as the union has it.
+#[must_use]
+pub fn united_partition(positions: &[usize], own: &[Option<String>]) -> Partition {
+    positions.iter().map(|position| own.get(*position).cloned().flatten()).collect()
+}
+
+/// Adds the contexts of one table's partitions to those of the union.
+pub fn add_contexts(
+    united: &mut BTreeMap<Partition, u64>,
+    positions: &[usize],
+    own: &BTreeMap<Partition, PartitionFiles>,
+) {
+    for (partition, files) in own.iter().filter(|(_, files)| files.context != 0) {
+        let context = united.entry(united_partition(positions, partition)).or_default();
+        *context = context.wrapping_add(files.context);
+    }
+}
+
+/// The path of a table's file in the union.
+#[must_use]
+pub fn united_path(table: &TableName, file: &SourceFile) -> String {
+    format!("{table}/{}", file.path)
+}
+
 /// A table's file as the union has it.
 #[must_use]
 pub fn united_file(table: &TableName, positions: &[usize], file: &SourceFile) -> SourceFile {
-    let partition = positions.iter().map(|position| file.partition.get(*position).cloned().flatten()).collect();
-    SourceFile { path: format!("{table}/{}", file.path), partition, ..file.clone() }
+    let partition = united_partition(positions, &file.partition);
+    SourceFile { path: united_path(table, file), partition, ..file.clone() }
 }
 
 impl Plan {

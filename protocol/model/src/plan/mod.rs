@@ -19,10 +19,10 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::follow::{FieldIds, Partition, PartitionFiles, PlanFollow, PlannedRound, nested_fields};
 use crate::hash::Hash256;
 use crate::ids::{BatchId, ConnectionName, Generation, MigrationId, PolicyName, StageNo, TableName};
 use crate::inspection::{DescribedBy, OtherFormat, ReadOptions, SourceColumn, SourceFile, SourceFormat};
+use crate::lifecycle::{FieldIds, Partition, PartitionFiles, PlanFollow, PlannedRound, nested_fields};
 use crate::partitioning::PartitionField;
 use crate::problem::{Code, Problem};
 use crate::types::DataType;
@@ -117,6 +117,21 @@ pub struct PlanSource {
 }
 
 impl PlanSource {
+    /// Its files by partition, where no listing tells their contexts.
+    fn partitions(&self) -> BTreeMap<Partition, PartitionFiles> {
+        // A plan has no hashes of formats. Any value but 0 differs from what a listing finds.
+        let others = self.other_formats.iter().flat_map(|other| &other.files);
+        let files = others.filter_map(|file| self.files.get(*file as usize));
+        let formats = files.map(|file| (file.partition.clone(), 1)).collect();
+        PartitionFiles::of(&self.files, self.described_by.acid(), &formats)
+    }
+
+    /// Whether its files have the [labels](Partition) of an Iceberg table's partitions.
+    #[must_use]
+    pub fn has_labels(&self) -> bool {
+        !self.columns.iter().any(|column| column.partition) && self.files.iter().any(|file| !file.partition.is_empty())
+    }
+
     /// The encoding of the file at this position.
     #[must_use]
     pub fn format_of(&self, file: u32) -> &SourceFormat {
@@ -173,19 +188,31 @@ pub struct PlanTarget {
 }
 
 impl PlanTarget {
-    /// The field ids of each column. A new table numbers its columns from 1, then their nested fields.
+    /// The field ids of each column. A new table numbers its columns from 1, then their nested fields. The nested
+    /// ids of an existing table's columns are in its definition.
     #[must_use]
     pub fn field_ids(&self) -> Vec<FieldIds> {
         if !self.evolved_ids.is_empty() {
             return self.evolved_ids.clone();
         }
         let mut next = i32::try_from(self.columns.len() + 1).expect("a table has fewer than 2^31 columns");
-        let ids = (1..).zip(&self.columns).map(|(id, column)| {
+        let mut existing = self.existing.iter().flat_map(change::TableDefinition::column_ids);
+        let ids = (1..).zip(&self.columns).map(|(position, column)| {
+            let id = existing.next().unwrap_or(position);
             let first_nested = next;
             next += nested_fields(&column.data_type);
             FieldIds { id, first_nested, is_added: false }
         });
         ids.collect()
+    }
+
+    /// The highest of its field ids.
+    #[must_use]
+    pub fn last_field_id(&self) -> i32 {
+        let last = |(column, ids): (&TargetColumn, FieldIds)| {
+            ids.id.max(ids.first_nested + nested_fields(&column.data_type) - 1)
+        };
+        self.columns.iter().zip(self.field_ids()).map(last).max().unwrap_or(0)
     }
 }
 
@@ -463,7 +490,7 @@ impl Plan {
 
     /// What it compares, if it is the plan of a verification.
     #[must_use]
-    pub fn verification(&self) -> Option<&crate::follow::PlannedVerification> {
+    pub fn verification(&self) -> Option<&crate::lifecycle::PlannedVerification> {
         self.round()?.verification.as_ref()
     }
 
@@ -474,25 +501,41 @@ impl Plan {
         if let Some(follow) = &self.follow {
             return PartitionFiles::of(&source.files, None, &follow.contexts.iter().cloned().collect());
         }
-        // Such a plan has no hashes of formats. Any value but 0 differs from what a listing finds.
-        let others = source.other_formats.iter().flat_map(|other| &other.files);
-        let files = others.filter_map(|file| source.files.get(*file as usize));
-        let formats = files.map(|file| (file.partition.clone(), 1)).collect();
-        PartitionFiles::of(&source.files, source.described_by.acid(), &formats)
+        if self.merged.is_empty() {
+            return source.partitions();
+        }
+        let mut contexts = BTreeMap::new();
+        for table in &self.merged {
+            let positions = merge::partition_positions(&source.columns, &table.columns);
+            merge::add_contexts(&mut contexts, &positions, &table.partitions());
+        }
+        PartitionFiles::of(&source.files, None, &contexts)
     }
 
-    /// Why no round can bring its table up to date, if none can.
+    /// The part of it that nodes before format 8 can publish, but cannot keep in step.
     #[must_use]
-    pub fn without_rounds(&self) -> Option<&'static str> {
-        let reasons = [
-            (
-                self.change.is_some(),
-                "it changes a table that has rows of others, so Skein cannot tell which rows must equal the source",
-            ),
-            (!self.merged.is_empty(), "it merges tables, and a round follows one table"),
-            (self.rejects.is_some(), "it has a table of rejects, and a round changes one table"),
+    pub fn beyond_plain_rounds(&self) -> Option<&'static str> {
+        let parts = [
+            (self.change.is_some(), "a change of an existing table"),
+            (!self.merged.is_empty(), "a merge"),
+            (self.rejects.is_some(), "a table of rejects"),
         ];
-        reasons.into_iter().find_map(|(holds, why)| holds.then_some(why))
+        parts.into_iter().find_map(|(is_used, part)| is_used.then_some(part))
+    }
+
+    /// How it changes a table that exists, if it does.
+    #[must_use]
+    pub fn change_mode(&self) -> Option<change::ChangeMode> {
+        self.change.as_ref().map(|change| change.mode)
+    }
+
+    /// The table of an output, if it has that one.
+    #[must_use]
+    pub fn table(&self, output: crate::lifecycle::Output) -> Option<&PlanTarget> {
+        match output {
+            crate::lifecycle::Output::Target => Some(&self.target),
+            crate::lifecycle::Output::Rejects => self.rejects.as_ref().map(|rejects| &rejects.target),
+        }
     }
 
     /// Whether it has a filter, a check or a computed column.

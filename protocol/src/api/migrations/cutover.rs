@@ -3,10 +3,10 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::follow::staging;
 use crate::ids::{MigrationId, PolicyName, TableName};
 use crate::ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use crate::ledger::{Migration, Phase, State};
+use crate::lifecycle::staging;
 use crate::problem::Problem;
 use crate::shown;
 

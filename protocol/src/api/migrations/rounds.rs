@@ -6,12 +6,12 @@ use serde::{Deserialize, Serialize};
 use super::cutover::HandoverStatus;
 use super::verification::VerificationStatus;
 use crate::evidence::TableEvidence;
-use crate::follow::{PartitionChanges, RoundRecord};
 use crate::hash::Hash256;
 use crate::ids::{MigrationId, TableName};
 use crate::ledger::cutover::CutoverStep;
 use crate::ledger::tasks::Comparison;
 use crate::ledger::{Migration, Phase, State};
+use crate::lifecycle::{PartitionChanges, RoundRecord};
 use crate::problem::Problem;
 use crate::shown;
 

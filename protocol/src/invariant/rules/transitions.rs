@@ -41,6 +41,8 @@ fn may_stay(step: &AppliedChange<'_>, phase: Phase) -> bool {
         | Entry::BatchFailed { .. }
         | Entry::BatchReturned { .. } => phase == P::Execution,
         Entry::WorkFailed { .. } => matches!(phase, P::Preparation | P::Validation | P::Commit | P::RollingBack),
+        // A table joins a published merge.
+        Entry::TablesFound { .. } => step.after.is_published(),
         Entry::Postponed { .. } => phase == P::Preparation,
         Entry::LagChanged { .. } | Entry::SyncRequested { .. } | Entry::TaskRequested { .. } => true,
         Entry::CutoverRequested { .. } | Entry::CutoverDecided { .. } | Entry::CutoverAdvanced { .. } => true,

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use super::totals;
 use crate::data_plane::{Class, StagedTable};
-use crate::follow::cutover::{Next, next};
 use crate::hash::Hash256;
 use crate::ids::{
     Attempt, BatchId, BatchNo, Epoch, MigrationId, NodeId, Run, SessionNo, StageNo, TableName, TableUuid,
@@ -20,6 +19,7 @@ use crate::ledger::members::Seat;
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::State;
 use crate::ledger::tasks::{Comparison, Depth, Restore, Task, TaskEnd, Verified};
+use crate::lifecycle::cutover::{Next, next};
 use crate::problem::{Code, Problem};
 use crate::random::Random;
 use crate::wire::Format;

@@ -103,7 +103,7 @@ impl State {
     /// # Errors
     /// `WRONG_PHASE`.
     pub fn allows_sync(&self, migration: &Migration) -> Result<(), Problem> {
-        has_rounds(migration, "sync")?;
+        self.has_rounds(migration, "sync")?;
         match migration.phase {
             _ if migration.is_handed_over() && self.is_frozen(migration) => {
                 Err(super::tasks::handed_over(migration, "sync"))
@@ -159,6 +159,13 @@ impl State {
         self.policies.get(&migration.policy).is_some_and(|record| record.policy.changes_tables)
     }
 
+    /// Refuses what needs a round of a table that can have none.
+    pub(super) fn has_rounds(&self, migration: &Migration, what: &str) -> Result<(), Problem> {
+        let Some(why) = migration.without_rounds(self.format()) else { return Ok(()) };
+        let next = "upgrade or remove the nodes of earlier versions, which `skein fleet show` names";
+        Err(Problem::new(Code::WrongPhase, what, why, next).of(&migration.dataset))
+    }
+
     fn retryable(&self, migration: &Migration) -> Result<(), Problem> {
         // An open intent must be fulfilled or taken back first: its table may still become visible.
         let open_intent =
@@ -182,14 +189,6 @@ impl State {
             _ => Ok(()),
         }
     }
-}
-
-/// Refuses what needs a round of a table that can have none.
-pub(super) fn has_rounds(migration: &Migration, what: &str) -> Result<(), Problem> {
-    let next = "its report has the proof of its publication; to bring it up to date, roll it back and retry it";
-    migration
-        .without_rounds()
-        .map_or(Ok(()), |why| Err(Problem::new(Code::WrongPhase, what, why, next).of(&migration.dataset)))
 }
 
 fn another(migration: &Migration, why: String) -> Problem {

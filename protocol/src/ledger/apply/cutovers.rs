@@ -24,7 +24,7 @@ impl State {
     pub fn allows_cutover(&self, migration: &Migration) -> Result<(), Problem> {
         let refuse =
             |why: String, next| Err(Problem::new(Code::WrongPhase, "the cut-over", why, next).of(&migration.dataset));
-        super::allowed::has_rounds(migration, "the cut-over")?;
+        self.has_rounds(migration, "the cut-over")?;
         if let Some(open) = self.cutover_of(migration).filter(|cutover| !cutover.step.is_end()) {
             return refuse(format!("cut-over {} is under way", open.number), "`skein cutovers` shows it");
         }

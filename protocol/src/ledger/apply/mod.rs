@@ -4,6 +4,7 @@ mod access;
 mod allowed;
 mod audit;
 mod cutovers;
+mod joins;
 mod kept;
 mod members;
 mod ownership;
@@ -31,6 +32,7 @@ use crate::hash::Hash256;
 use crate::ids::{Epoch, MigrationId, Run};
 use crate::problem::{Code, Problem};
 use crate::wire::Format;
+pub use joins::Joining;
 pub use kept::Kept;
 
 impl Fold for State {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Kept, Stamp, end_unpublished, ownership, remember, rounds};
+use super::{Joining, Kept, Stamp, end_unpublished, joins, ownership, remember, rounds};
 use crate::defects::{self, Defect};
 use crate::hash::Hash256;
 use crate::ids::{Attempt, Epoch, Generation, MigrationId, NodeId, PolicyName, Run, TableName};
@@ -85,10 +85,12 @@ fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: Nod
     let mut migrations = earlier;
     let mut created = Vec::new();
     for (dataset, target, merged) in policy.migrations(|dataset| !kept_datasets.contains(dataset)) {
-        let id = create(state, stamp, policy, generation, owner, (dataset, merged), target);
-        created.push(id);
-        migrations.push(id);
+        match state.joining(policy, target) {
+            Some(Joining::Now(merge)) => joins::join(state, stamp, merge, merged, policy.follows),
+            _ => created.push(create(state, stamp, policy, generation, owner, (dataset, merged), target)),
+        }
     }
+    migrations.extend(&created);
     ownership::spread(state, &created);
     let record = PolicyRecord {
         policy: AppliedPolicy { datasets: Vec::new(), ..policy.clone() },
@@ -122,11 +124,26 @@ pub(super) fn tables_found(
     };
     let (policy, mut known) = (record.policy.clone(), state.datasets_of(record));
     let Some(owner) = state.active().map(|member| member.node).next() else { return Ok(Answer::Unchanged) };
-    let new = datasets.iter().filter(|(dataset, _)| known.insert(dataset.clone()));
-    let created: Vec<MigrationId> = new
-        .map(|(dataset, target)| create(state, stamp, &policy, generation, owner, (dataset, Vec::new()), target))
-        .collect();
-    if created.is_empty() {
+    let new = datasets.iter().filter(|(dataset, _)| known.insert(dataset.clone())).cloned().collect();
+    let policy = AppliedPolicy { datasets: new, ..policy };
+    let mut created = Vec::new();
+    let mut kept = Vec::new();
+    for (dataset, target, merged) in policy.migrations(|_| true) {
+        // The next search finds the tables again.
+        if policy.merges && state.waits_to_join(&state.policies[name], target) {
+            continue;
+        }
+        match state.joining(&policy, target) {
+            Some(Joining::Now(merge)) => {
+                joins::join(state, stamp, merge, merged, true);
+                kept.push(merge);
+            }
+            Some(Joining::Later(_) | Joining::Never(_)) | None => {
+                created.push(create(state, stamp, &policy, generation, owner, (dataset, merged), target))
+            }
+        }
+    }
+    if created.is_empty() && kept.is_empty() {
         return Ok(Answer::Unchanged);
     }
     ownership::spread(state, &created);
@@ -134,7 +151,7 @@ pub(super) fn tables_found(
         record.migrations.extend(&created);
         record.datasets = selection;
     }
-    Ok(Answer::PolicyApplied { generation, created, superseded: Vec::new(), kept: Vec::new() })
+    Ok(Answer::PolicyApplied { generation, created, superseded: Vec::new(), kept })
 }
 
 impl State {
@@ -259,8 +276,9 @@ fn create(
     };
     let key = Claim::of(&policy.target_connection, target);
     let claimed = state.claims.get(&key).filter(|_| !defects::is(Defect::ClaimIgnored));
-    match claimed.and_then(|other| state.migrations.get(other)) {
-        _ if policy.changes_tables => {}
+    let merge = state.joining(policy, target).map(|(Joining::Now(id) | Joining::Later(id) | Joining::Never(id))| id);
+    match merge.as_ref().or(claimed).and_then(|other| state.migrations.get(other)) {
+        _ if policy.changes_tables && merge.is_none() => {}
         Some(other) => {
             migration.from = Some(Phase::Queued);
             migration.phase = Phase::Quarantined;
@@ -269,7 +287,10 @@ fn create(
                     Code::TargetCollision,
                     format!("target {target}"),
                     format!("it belongs to the migration of {} under policy {}", other.dataset, other.policy),
-                    "give one of the two another target name, or cancel the other, then retry",
+                    match merge {
+                        Some(_) => "tables join a merge only between its publication and its cut-over: apply a new version of the policy then, or exclude this one",
+                        None => "give one of the two another target name, or cancel the other, then retry",
+                    },
                 )
                 .of(dataset),
             ));

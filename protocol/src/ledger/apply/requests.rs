@@ -104,7 +104,10 @@ pub(super) fn requested(
                     pause(migration, problem);
                     "paused by request"
                 }
-                Request::Resume if migration.phase == Phase::Committed => {
+                Request::Resume if migration.phase == Phase::Committed || is_held_back(migration) => {
+                    if migration.phase == Phase::Paused {
+                        rounds::discard(migration);
+                    }
                     tasks::begin(migration, stamp, Task::Release);
                     "the partitions that were rolled back are copied again"
                 }
@@ -148,6 +151,11 @@ pub(super) fn sync_requested(state: &mut State, stamp: Stamp<'_>, migrations: &[
 
 fn is_paused_by_source(migration: &Migration) -> bool {
     migration.phase == Phase::Paused && migration.problem.as_ref().is_some_and(|why| why.code == Code::SourceChanged)
+}
+
+/// Whether its held partitions keep it from following. Only nodes of format 8 pause a table for that.
+fn is_held_back(migration: &Migration) -> bool {
+    migration.phase == Phase::Paused && migration.problem.as_ref().is_some_and(|why| why.code == Code::Lagging)
 }
 
 fn resume(migration: &mut Migration) -> &'static str {

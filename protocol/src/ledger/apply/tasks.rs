@@ -30,7 +30,7 @@ impl State {
         if !migration.is_published() {
             return Err(wrong_phase(migration, task.name()));
         }
-        super::allowed::has_rounds(migration, &format!("the {}", task.name()))?;
+        self.has_rounds(migration, &format!("the {}", task.name()))?;
         if step.is_some_and(|step| step != CutoverStep::Approval && !step.is_end()) && !is_stuck {
             return refuse(
                 "its cut-over is under way".to_owned(),

@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 
 use super::tasks::{Handover, Task, Verified};
 use super::{BatchState, Intent, Migration, Phase};
-use crate::follow::TargetVersion;
 use crate::hash::Hash256;
 use crate::ids::Run;
 use crate::ledger::entry::{BatchTotals, PlanSummary};
+use crate::lifecycle::TargetVersion;
 use crate::problem::Problem;
 
 /// Records of rounds that are kept for each table.

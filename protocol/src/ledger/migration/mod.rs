@@ -15,6 +15,7 @@ use crate::ids::{
 };
 use crate::ledger::entry::{BatchTotals, Fence, PlanSummary, Work};
 use crate::problem::Problem;
+use crate::wire::Format;
 
 /// History items that are kept for one migration; older ones make room. Batches are not in it (they have their
 /// own table), so this is reached only by a migration that people or failures turn over hundreds of times.
@@ -301,16 +302,28 @@ impl Migration {
         std::iter::once(&self.dataset).chain(self.merged.iter().skip(1))
     }
 
-    /// Whether its plan changes a table that exists.
+    /// The plan of its first copy.
     #[must_use]
-    pub fn is_change(&self) -> bool {
-        self.plan.as_ref().is_some_and(|plan| plan.is_change)
+    pub fn first_plan(&self) -> Option<&PlanSummary> {
+        self.first_publication().map(|first| &first.plan).or(self.plan.as_deref())
     }
 
-    /// Why its table can have no rounds, if it cannot.
+    /// Whether it changes a table that existed before.
     #[must_use]
-    pub fn without_rounds(&self) -> Option<&str> {
-        self.plan.as_ref()?.without_rounds.as_deref()
+    pub fn is_change(&self) -> bool {
+        self.first_plan().is_some_and(|plan| plan.is_change)
+    }
+
+    /// Its id, if it changes a table that existed before.
+    #[must_use]
+    pub fn as_guest(&self) -> Option<MigrationId> {
+        self.is_change().then_some(self.id)
+    }
+
+    /// Why its table can have no rounds in a fleet of this format, if it cannot.
+    #[must_use]
+    pub fn without_rounds(&self, format: Format) -> Option<&str> {
+        if format >= Format::ROUNDS_FOR_ALL { None } else { self.plan.as_ref()?.without_rounds.as_deref() }
     }
 
     /// The stage whose batches are not all done.

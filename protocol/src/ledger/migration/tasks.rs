@@ -4,8 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Migration;
-use crate::follow::TargetVersion;
 use crate::hash::Hash256;
+use crate::lifecycle::TargetVersion;
 use crate::problem::Problem;
 
 /// The line of a history that records a revert.

@@ -31,6 +31,17 @@ pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
         (plan.rejects.is_some(), Format::TRANSFORMS, "a table of rejects"),
         (plan.change.is_some(), Format::TRANSFORMS, "a change of an existing table"),
         (plan.strategy.kind == StrategyKind::Adopt, Format::ADOPTION, "adoption"),
+        (
+            plan.follow.is_some() && plan.beyond_plain_rounds().is_some(),
+            Format::ROUNDS_FOR_ALL,
+            "rounds of its kind of table",
+        ),
+        (
+            plan.follow.is_some() && plan.strategy.adopting_batches > 0,
+            Format::ROUNDS_FOR_ALL,
+            "following adopted files",
+        ),
+        (source.has_labels(), Format::ROUNDS_FOR_ALL, "the partitions of an Iceberg source"),
         (plan.anomalies.is_some_and(|planned| planned.pauses), Format::ANOMALIES, "a pause at anomalies"),
     ];
     let used = features.into_iter().filter(|(is_used, ..)| *is_used).map(|(_, format, name)| (format, name));

@@ -1,8 +1,8 @@
 use serde_json::json;
 
 use super::*;
-use crate::follow::TableIndex;
 use crate::ids::Run;
+use crate::lifecycle::TableIndex;
 use crate::planner::sample;
 
 /// A plain plan with one more field, or another value, in the object at `pointer`.

@@ -2,12 +2,12 @@
 
 use super::*;
 use crate::api::{PublishedTable, RulesEffect};
-use crate::follow::TableIndex;
-use crate::follow::drift::RulesInForce;
 use crate::ids::Run;
 use crate::ledger::Migration;
 use crate::ledger::scenario::Scenario;
 use crate::ledger::tasks::Handover;
+use crate::lifecycle::TableIndex;
+use crate::lifecycle::drift::RulesInForce;
 
 const MASK: &str = "  schema: { mask: [{ column: c, with: hash }] }\n";
 
@@ -32,7 +32,7 @@ fn a_changed_policy_says_whether_and_how_a_published_table_gets_its_rules() {
         ("  follow: {}\n  validate: { checks: [{ sql: count(*) > 0 }] }\n", Updated, "no row is copied"),
         (MASK, NeedsSync, "skein sync music.plays"),
         ("  schema: { drop: [none] }\n", KeepsOldRules, "do not fit"),
-        ("  rejects: { maxPercent: 1 }\n", KeepsOldRules, "skein rollback"),
+        ("  rejects: { maxPercent: 1 }\n", NeedsSync, "no row is copied"),
         ("  target: { connection: lake, partitioning: none }\n", KeepsOldRules, "another partitioning"),
         ("  target: { connection: lake, name: 'new.{table}' }\n", Unchanged, "it stays music.plays"),
     ] {
@@ -44,9 +44,7 @@ fn a_changed_policy_says_whether_and_how_a_published_table_gets_its_rules() {
 }
 
 #[test]
-fn a_published_table_that_is_merged_or_handed_over_keeps_its_clear_values() {
-    let mut merged = ready("");
-    merged.merged = vec![merged.source.clone()];
+fn a_published_table_that_is_handed_over_keeps_its_clear_values() {
     let mut handed_over = migration();
     handed_over.following.get_or_insert_default().handover = Some(Handover {
         at_millis: 1,
@@ -57,11 +55,9 @@ fn a_published_table_that_is_merged_or_handed_over_keeps_its_clear_values() {
         retired: None,
         is_dropped: false,
     });
-    for (plan, migration, words) in [(merged, migration(), "skein retry"), (ready(""), handed_over, "--revert")] {
-        let table = compared(plan, &migration, MASK);
-        assert_eq!((table.effect, &table.masked_late[..]), (RulesEffect::KeepsOldRules, &["c".to_owned()][..]));
-        assert!(table.warnings[0].contains(words), "{table:#?}");
-    }
+    let table = compared(ready(""), &handed_over, MASK);
+    assert_eq!((table.effect, &table.masked_late[..]), (RulesEffect::KeepsOldRules, &["c".to_owned()][..]));
+    assert!(table.warnings[0].contains("--revert"), "{table:#?}");
 }
 
 #[test]

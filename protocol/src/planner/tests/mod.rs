@@ -9,7 +9,7 @@ use crate::partitioning::{PartitionField, Transform};
 use crate::plan::{Rule, StageKind};
 use crate::types::DataType;
 
-fn policy(spec: &str) -> Policy {
+pub(crate) fn policy(spec: &str) -> Policy {
     let text = format!(
         "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: {{ name: p, owner: team }}\nspec:\n  source: {{ connection: legacy, include: [\"music.*\"] }}\n{spec}"
     );

@@ -53,9 +53,8 @@ fn an_append_and_its_rollback_leave_the_commits_of_others() {
     assert_eq!(short(&world), "1o 2o 3o 5o 7n");
 
     world.outside(&["compact", TABLE]);
-    node.cli.run(&["rollback", &id, "--yes"]).ended_with(1);
-    node.cli.expect(&id, "committed", "TARGET_MODIFIED");
-    assert_eq!(short(&world), "1o 2o 3o 5o 7n");
+    node.cli.act("rollback", &id);
+    assert_eq!(short(&world), "1o 2o 3o 5o");
 }
 
 #[test]

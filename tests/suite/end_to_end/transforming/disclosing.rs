@@ -53,10 +53,10 @@ fn a_mask_that_is_added_later_names_the_rewrite_and_the_clear_values_that_remain
     let world = people();
     let node = world.start();
     let cli = &node.cli;
-    for (name, more, effect, cure) in [
-        ("followed", "follow: { every: 7d, settle: 1s }", "to be rewritten", &["sync"][..]),
-        ("once", "", "with the old rules until a sync", &["sync"]),
-        ("rejecting", "rejects: { maxPercent: 1 }", "left with the old rules", &["rollback", "retry"]),
+    for (name, more, effect) in [
+        ("followed", "follow: { every: 7d, settle: 1s }", "to be rewritten"),
+        ("once", "", "with the old rules until a sync"),
+        ("rejecting", "rejects: { maxPercent: 1 }", "with the old rules until a sync"),
     ] {
         let table = format!("{name}.people");
         let more = format!("{more}\nvalidate: {{ final: [count, checksum, minmax] }}");
@@ -75,13 +75,7 @@ fn a_mask_that_is_added_later_names_the_rewrite_and_the_clear_values_that_remain
         if name == "once" {
             assert_has(&cli.run(&["verify", &id, "--quick"]).ended_with(3).stdout, &["rules changed"]);
         }
-        for verb in cure {
-            match *verb {
-                "sync" => drop(cli.run(&["sync", &id, "--wait"]).ended_with(0)),
-                verb => cli.act(verb, &id),
-            }
-            cli.rest();
-        }
+        cli.run(&["sync", &id, "--wait"]).ended_with(0);
         cli.expect(&id, "committed", "");
         assert!(!said(cli, &["list", "--policy", name], "").contains("rules changed"));
         let preview = cli.document(&["show", &id, "--rows"]);
@@ -91,9 +85,7 @@ fn a_mask_that_is_added_later_names_the_rewrite_and_the_clear_values_that_remain
         }
         assert_has(&said(cli, &["show", &id, "--script"], ""), &["generation 2", "sha2"]);
         assert_has(&report["strategy"].to_string(), &["transform"]);
-        if cure == ["sync"] {
-            assert_has(&report["notes"][0].to_string(), &["clear values of ssn", "remove_orphan_files"]);
-        }
+        assert_has(&report["notes"][0].to_string(), &["clear values of ssn", "remove_orphan_files"]);
     }
 }
 

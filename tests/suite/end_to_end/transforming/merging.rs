@@ -6,7 +6,7 @@ use skein_tests::World;
 use super::{applied, id_of, into, rows};
 
 #[test]
-fn equal_rows_of_several_tables_are_one_and_a_later_table_is_not_left_out_in_silence() {
+fn equal_rows_of_several_tables_are_one_and_a_later_table_joins_them() {
     let world = World::with(&[
         ("shop.db/orders_a/day=1/part-0", "SELECT CAST(i AS INTEGER) AS id, 'x' AS Kind FROM range(3) t(i)"),
         ("shop.db/orders_b/day=1/part-0", "SELECT 'x' AS kind, i AS id FROM range(2, 4) t(i)"),
@@ -24,11 +24,12 @@ fn equal_rows_of_several_tables_are_one_and_a_later_table_is_not_left_out_in_sil
     assert!(
         node.cli.run(&["report", "shop.orders_b"]).ended_with(0).stdout.contains("From shop.orders_b: 3 rows read")
     );
-    assert!(node.cli.run(&["sync", &id]).stderr.contains("it merges tables"));
 
     world.write(&[("shop.db/orders_c/day=3/part-0", "SELECT 9 AS id")]);
     node.cli.apply(&policy);
-    node.cli.expect("shop.orders_c", "quarantined", "TARGET_COLLISION");
+    node.cli.run(&["wait", "orders"]).ended_with(0);
+    assert_eq!(rows(&world, "shop.orders").last(), Some(&json!([9, null, "3"])));
+    assert_eq!(node.cli.show("shop.orders_c")["row"]["id"], id);
 }
 
 #[test]

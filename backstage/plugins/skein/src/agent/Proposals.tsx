@@ -12,7 +12,7 @@ import { useState } from 'react';
 import { useNavigate, useParams } from 'react-router-dom';
 import { useRead, useWrite } from '../api/hooks';
 import { useRights } from '../api/rights';
-import { Ask } from '../finish/Confirm';
+import { Ask } from '../lifecycle/Confirm';
 import { time } from '../parts/format';
 import { Code, Facts, Rows, Section, Stack } from '../parts/layout';
 import { Await, ProblemAlert, RequestAlert } from '../parts/problems';

@@ -2,7 +2,7 @@ import { Text } from '@backstage/ui';
 import type { Anomalies as Found, AnomalyRow, MigrationRow } from '@skein/backstage-plugin-common';
 import { useRead } from '../api/hooks';
 import { useRights } from '../api/rights';
-import { Ask } from '../finish/Confirm';
+import { Ask } from '../lifecycle/Confirm';
 import { number, withNames } from '../parts/format';
 import { Rows } from '../parts/layout';
 import { Await } from '../parts/problems';

@@ -1,9 +1,9 @@
 import { Card, CardBody, Tab, TabList, TabPanel, Tabs } from '@backstage/ui';
 import type { MigrationDetail } from '@skein/backstage-plugin-common';
 import { useRights } from '../api/rights';
-import { CutoverTab } from '../finish/CutoverTab';
-import { PartialRollback } from '../finish/PartialRollback';
-import { Verification } from '../finish/Verification';
+import { CutoverTab } from '../lifecycle/CutoverTab';
+import { PartialRollback } from '../lifecycle/PartialRollback';
+import { Verification } from '../lifecycle/Verification';
 import { number, time, withNames } from '../parts/format';
 import { Rows, Section, Stack } from '../parts/layout';
 import { PhaseLabel } from '../parts/phases';

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use skein_model::connection::{GlueSource, HiveVersion};
 use skein_model::data_plane::Failure;
-use skein_model::follow::PartitionScope;
 use skein_model::ids::TableName;
+use skein_model::lifecycle::PartitionScope;
 use skein_model::problem::{Code, Problem};
 
 use super::{Own, Said, description, hash, name_of};

@@ -13,10 +13,10 @@ use crate::source::schema::partitions::specification;
 use sha2::{Digest, Sha256};
 use skein_model::connection::{HiveMetastore, HiveVersion};
 use skein_model::data_plane::Failure;
-use skein_model::follow::PartitionScope;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::inspection::{Documentation, HIVE_NULL_PARTITION, SourceFormat};
+use skein_model::lifecycle::PartitionScope;
 use skein_model::problem::{Code, Problem};
 
 use super::known::keepers::ManagedFormat;

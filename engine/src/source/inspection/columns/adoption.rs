@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field, Fields, TimeUnit};
 use parquet::arrow::PARQUET_FIELD_ID_META_KEY;
-use skein_model::follow::Partition;
 use skein_model::inspection::{SourceFile, SourceFormat};
+use skein_model::lifecycle::Partition;
 use skein_model::types::DataType;
 
 use crate::source::formats::tail::Tail;

@@ -5,8 +5,8 @@
 pub(crate) mod anomalies;
 pub(crate) mod consumers;
 mod evidence;
-mod finish;
 mod head;
+mod lifecycle;
 mod log;
 mod plan;
 mod raw;
@@ -181,7 +181,7 @@ fn history(items: &[HistoryItem]) -> Markup {
 }
 
 pub(crate) use evidence::{grants, report};
-pub(crate) use finish::{retirement, verification};
+pub(crate) use lifecycle::{retirement, verification};
 pub(crate) use log::log;
 pub(crate) use plan::plan;
 pub(crate) use raw::json;

@@ -7,9 +7,9 @@ use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use skein_protocol::api::{Anomalies, ExpectRequest, ScoredRun};
 use skein_protocol::evidence::TableEvidence;
-use skein_protocol::follow::RoundRecord;
 use skein_protocol::ledger::entry::Request;
 use skein_protocol::ledger::{Answer, Entry, Migration, Phase};
+use skein_protocol::lifecycle::RoundRecord;
 use skein_protocol::plan::Plan;
 use skein_protocol::problem::Code;
 
@@ -18,7 +18,7 @@ use super::tasks::table;
 use super::{Api, ApiError, Caller};
 use crate::api::request::extract::{json, reason};
 use crate::core::{Core, DocumentError};
-use crate::follow::published::documents;
+use crate::lifecycle::published::documents;
 
 pub(crate) async fn show(
     State(api): State<Arc<Api>>,

@@ -10,17 +10,17 @@ use futures::stream::{self, StreamExt};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView};
 use skein_protocol::consumers::writers_in_words;
-use skein_protocol::follow::{EntryChange, EntryRequest};
 use skein_protocol::ids::{ConnectionName, MigrationId};
 use skein_protocol::ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use skein_protocol::ledger::{Answer, Entry, Migration, State as LedgerState};
+use skein_protocol::lifecycle::{EntryChange, EntryRequest};
 use skein_protocol::problem::{Code, Problem};
 
 use super::actions::{MAX_ITEMS, check_decision};
 use super::{Api, ApiError, Caller, find, none};
 use crate::api::request::extract::{json, reason};
 use crate::api::request::visibility::sees_policy;
-use crate::follow::published::Published;
+use crate::lifecycle::published::Published;
 
 const CHECKED_AT_ONCE: usize = 8;
 

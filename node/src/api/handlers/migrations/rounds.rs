@@ -6,11 +6,11 @@ use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use skein_protocol::access::Rights;
 use skein_protocol::api::{RoundRow, RoundsQuery};
-use skein_protocol::follow::RoundRecord;
 use skein_protocol::hash::Hash256;
+use skein_protocol::lifecycle::RoundRecord;
 
 use super::{Api, ApiError, Caller, Params, find};
-use crate::follow::published::documents;
+use crate::lifecycle::published::documents;
 
 pub(crate) async fn list(
     State(api): State<Arc<Api>>,

@@ -10,10 +10,11 @@ use skein_protocol::api::{
     ActionAnswer, HandoverRequest, Retirement, RetirementQuery, RollbackPreview, RollbackRequest, VerificationReport,
     VerifyRequest,
 };
-use skein_protocol::follow::verify::Verification;
 use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::tasks::{Depth, Restore, Task};
 use skein_protocol::ledger::{Entry, Migration};
+use skein_protocol::lifecycle::verify::Verification;
+use skein_protocol::plan::StrategyKind;
 use skein_protocol::problem::{Code, Problem};
 use tokio::time::timeout;
 
@@ -21,8 +22,8 @@ use super::actions::operate;
 use super::{Api, ApiError, Caller, find, none};
 use crate::api::request::extract::{Params, json, reason};
 use crate::core::inventory_cache::SLOW;
-use crate::follow::published::Published;
-use crate::follow::retirement::{advise, facts_for_request, inventory};
+use crate::lifecycle::published::Published;
+use crate::lifecycle::retirement::{advise, facts_for_request, inventory};
 
 /// Partitions of one rollback. Its entry names them all.
 const MAX_PARTITIONS: usize = 1_000;
@@ -39,7 +40,26 @@ pub async fn request(
     why: &str,
 ) -> Result<ActionAnswer, ApiError> {
     let (what, reason) = (format!("the {}", task.name()), reason(why)?);
+    if let Task::Verify { .. } = task {
+        sync_adopted(api, caller, &migrations, &what).await?;
+    }
     operate(api, caller, migrations, &what, |migrations| Entry::TaskRequested { migrations, task, reason }).await
+}
+
+/// Lets followed tables that share files with their sources catch up. An overwritten source file is a difference until its round,
+/// and a verification that found it would pause the rounds that mend it.
+async fn sync_adopted(api: &Api, caller: &Caller, migrations: &[MigrationId], what: &str) -> Result<(), ApiError> {
+    let adopted: Vec<MigrationId> = api.core.ledger.read(|state| {
+        let is_adopted =
+            |one: &Migration| one.first_plan().is_some_and(|plan| plan.strategy == StrategyKind::Adopt.as_str());
+        let tables = migrations.iter().filter_map(|id| state.migration(*id));
+        tables.filter(|one| state.follows(one) && is_adopted(one)).map(|one| one.id).collect()
+    });
+    if !adopted.is_empty() {
+        // A table that refuses the sync is verified as it is, or refuses that too.
+        operate(api, caller, adopted, what, |migrations| Entry::SyncRequested { migrations }).await?;
+    }
+    Ok(())
 }
 
 pub(crate) async fn verify(
@@ -166,7 +186,7 @@ pub async fn rollback(
         Problem::new(Code::WrongPhase, "the rollback", why, "`skein rounds` lists what each round changed")
             .of(&migration.dataset)
     };
-    let partitions = published.rollback(core, &index, &wanted).await?.map_err(refused)?.preview(&index);
+    let partitions = published.rollback(core, index, Default::default(), &wanted).await?.map_err(refused)?.preview();
     if !asked.dry_run
         && let Some(refused) = request(api, caller, vec![migration.id], task, &asked.reason).await?.refused.pop()
     {

@@ -19,6 +19,9 @@ const MOST_PLAYS: u64 = 100;
 /// So many consecutive numbers have one artist.
 const ROWS_OF_AN_ARTIST: u64 = 10;
 
+/// The name in each row of an existing table's owners.
+const OWNERS: &str = "owners";
+
 /// The columns of a source.
 pub(crate) fn columns(partitioned: bool) -> Vec<SourceColumn> {
     let column = |name: &str, data_type, partition| SourceColumn { name: name.to_owned(), data_type, partition };
@@ -40,10 +43,32 @@ pub(crate) fn cells(value: u64, part: Option<u32>) -> Vec<Cell> {
         Some(value.to_string()),
         (!value.is_multiple_of(NAMELESS)).then(|| format!("n{value}")),
         (value % UNPLAYED != UNPLAYED_REST).then(|| (value % MOST_PLAYS).to_string()),
-        Some((value / ROWS_OF_AN_ARTIST).to_string()),
+        Some(artist_of(value).to_string()),
     ];
     cells.extend(part.map(|part| Some(part_name(part))));
     cells
+}
+
+/// The cells of a row that the owners of an existing table have written.
+pub(crate) fn of_owners(value: u64, part: Option<u32>) -> Vec<Cell> {
+    let mut cells = cells(value, part);
+    cells[1] = Some(OWNERS.to_owned());
+    cells
+}
+
+/// Whether a row was made by [`of_owners`].
+pub(crate) fn is_of_owners(row: &[Cell]) -> bool {
+    row.get(1).is_some_and(|name| name.as_deref() == Some(OWNERS))
+}
+
+/// The number that a row was made of.
+pub(crate) fn value_of(row: &[Cell]) -> Option<u64> {
+    row.first()?.as_ref()?.parse().ok()
+}
+
+/// The artist of a number, which is the key of `keepOne` and of upserts.
+pub(crate) fn artist_of(value: u64) -> u64 {
+    value / ROWS_OF_AN_ARTIST
 }
 
 /// The value of the partition column.

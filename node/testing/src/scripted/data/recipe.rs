@@ -14,6 +14,8 @@ pub struct Contents {
     pub columns: Vec<String>,
     /// The rows; a cell without text is null.
     pub rows: Vec<Vec<Cell>>,
+    /// The source's rows that break a rule.
+    pub rejected: Vec<Vec<Cell>>,
 }
 
 /// What becomes of the rows of a source.
@@ -30,6 +32,8 @@ pub struct Recipe {
     pub add: Vec<(String, Cell)>,
     /// Columns that get another name: from, to.
     pub rename: Vec<(String, String)>,
+    /// Rows with fewer plays go to the table of rejects. It does not combine with `add` and `rename`.
+    pub rejects_below: Option<u64>,
 }
 
 impl Recipe {
@@ -58,6 +62,10 @@ impl Recipe {
         let (add, rename) = (add.collect::<Vec<_>>().join(", "), rename.collect::<Vec<_>>().join(", "));
         if !self.add.is_empty() || !self.rename.is_empty() {
             lines.push_str(&format!("  schema: {{ add: [{add}], rename: [{rename}] }}\n"));
+        }
+        if let Some(least) = self.rejects_below {
+            lines.push_str(&format!("  validate: {{ rows: [{{ name: heard, sql: plays >= {least} }}] }}\n"));
+            lines.push_str("  rejects: { maxPercent: 100 }\n");
         }
         lines
     }
@@ -93,6 +101,11 @@ impl Recipe {
             }
             kept = best.into_values().collect();
         }
+        let is_rejected = |row: &Vec<Cell>| {
+            self.rejects_below.is_some_and(|least| number(&row[place("plays")]).is_some_and(|plays| plays < least))
+        };
+        let (mut rejected, mut kept): (Vec<_>, Vec<_>) = kept.into_iter().partition(is_rejected);
+        rejected.sort_unstable();
         for row in &mut kept {
             row.extend(self.add.iter().map(|(_, value)| value.clone()));
         }
@@ -102,7 +115,7 @@ impl Recipe {
             rule.map_or_else(|| name.clone(), |(_, to)| to.clone())
         };
         let columns = columns.iter().map(renamed).chain(self.add.iter().map(|(name, _)| name.clone())).collect();
-        Contents { columns, rows: kept }
+        Contents { columns, rows: kept, rejected }
     }
 }
 
@@ -142,7 +155,7 @@ mod tests {
             rename: vec![("plays".to_owned(), "heard".to_owned())],
             ..Recipe::default()
         };
-        let Contents { columns, rows } = recipe.apply(&columns(), &[row(1, None, 0)]);
+        let Contents { columns, rows, .. } = recipe.apply(&columns(), &[row(1, None, 0)]);
         assert_eq!(columns, ["id", "heard", "artist", "note"]);
         assert_eq!(rows[0].last(), Some(&Some("x".to_owned())));
         assert!(recipe.spec().contains("from: plays, to: heard"), "{}", recipe.spec());

@@ -7,8 +7,9 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_protocol::data_plane::{Failure, StagedKind};
-use skein_protocol::evidence::{BatchEvidence, ColumnEvidence, Removed, RowSum, SparkSum};
+use skein_protocol::evidence::{BatchEvidence, ColumnEvidence, Removed, RowSum, SourceEvidence, SparkSum};
 use skein_protocol::hash::Hash256;
+use skein_protocol::plan::rejects::REJECTS;
 use skein_protocol::plan::{Conversion, OrderBy, Origin, Plan, PlannedRule, Rule, StageKind};
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::types::DataType;
@@ -22,11 +23,13 @@ pub(crate) struct Row {
     pub(crate) part: Option<u32>,
     pub(crate) file: u32,
     pub(crate) place: u32,
+    /// Whether it was read from an upsert's target.
+    pub(crate) is_of_owners: bool,
 }
 
 impl Row {
     pub(crate) fn cells(&self) -> Vec<Cell> {
-        cells::cells(self.value, self.part)
+        if self.is_of_owners { cells::of_owners(self.value, self.part) } else { cells::cells(self.value, self.part) }
     }
 
     pub(crate) fn encode(&self, bytes: &mut Vec<u8>) {
@@ -49,8 +52,8 @@ pub(crate) struct Moved {
 pub(crate) enum Made {
     /// Files for a later stage.
     Scratch(Vec<(StagedKind, Vec<Row>)>, Box<BatchEvidence>),
-    /// Rows of the target; what was read back is not in the evidence yet.
-    Data(Vec<Moved>, Box<BatchEvidence>),
+    /// The rows of the outputs; what was read back is not in the evidence yet.
+    Data { moved: Vec<Moved>, rejected: Vec<Row>, evidence: Box<BatchEvidence> },
 }
 
 /// The columns of a plan's source.
@@ -84,6 +87,9 @@ pub(crate) fn make(
             let kept = filtered(plan, read)?;
             Ok(Made::Scratch(identify(plan, &kept, ranges)?, Box::new(counted(read))))
         }
+        Some(StageKind::Match { ranges }) => {
+            Ok(Made::Scratch(identify(plan, &matching(plan, read, prior)?, ranges)?, Box::default()))
+        }
         Some(StageKind::Resolve) => {
             let losers = losers(plan, prior)?;
             let kind = StagedKind::Losers { range: range.unwrap_or_default() };
@@ -93,6 +99,16 @@ pub(crate) fn make(
     }
 }
 
+/// The rows of an upsert's target that have the key of one of the source's.
+pub(crate) fn matching(plan: &Plan, target: &[Row], source: &[Row]) -> Result<Vec<Row>, Failure> {
+    let keys: BTreeSet<Vec<Cell>> = source.iter().map(|row| key_of(plan, row)).collect::<Result<_, _>>()?;
+    let mut matched = Vec::new();
+    for row in target {
+        matched.extend(keys.contains(&key_of(plan, row)?).then_some(*row));
+    }
+    Ok(matched)
+}
+
 fn counted(rows: &[Row]) -> BatchEvidence {
     BatchEvidence { source: sum_of(rows), ..BatchEvidence::default() }
 }
@@ -100,7 +116,7 @@ fn counted(rows: &[Row]) -> BatchEvidence {
 /// The rule that finds its rows in stages of its own, with its key; no key means the whole row.
 fn keyed(plan: &Plan) -> Option<(&[String], &[OrderBy])> {
     plan.rules.iter().find_map(|rule| match &rule.rule {
-        Rule::KeepOne { key, order } => Some((key.as_slice(), order.as_slice())),
+        Rule::KeepOne { key, order } | Rule::Upsert { key, order } => Some((key.as_slice(), order.as_slice())),
         _ => None,
     })
 }
@@ -143,7 +159,7 @@ fn losers(plan: &Plan, rows: &[Row]) -> Result<Vec<Row>, Failure> {
                 .map(|(place, number, term)| compare(left[*place].as_ref(), right[*place].as_ref(), *number, term));
             let decided = by_order.fold(Ordering::Equal, Ordering::then);
             let tie = || row128(&left).cmp(&row128(&right)).then((one.file, one.place).cmp(&(other.file, other.place)));
-            decided.then_with(tie)
+            decided.then(one.is_of_owners.cmp(&other.is_of_owners)).then_with(tie)
         });
         losers.extend(group.into_iter().skip(1));
     }
@@ -163,7 +179,7 @@ fn compare(one: Option<&String>, other: Option<&String>, number: bool, term: &Or
     }
 }
 
-fn filtered(plan: &Plan, rows: &[Row]) -> Result<Vec<Row>, Failure> {
+pub(crate) fn filtered(plan: &Plan, rows: &[Row]) -> Result<Vec<Row>, Failure> {
     let mut kept = rows.to_vec();
     for rule in &plan.rules {
         if let Rule::Filter { sql } = &rule.rule {
@@ -220,6 +236,11 @@ fn write(plan: &Plan, read: &[Row], losers: &[Row]) -> Result<Made, Failure> {
         let gone: Vec<Row> = before.into_iter().filter(|row| !stay.contains(row)).collect();
         removed.push(Removed { rule: id.clone(), rows: sum_of(&gone) });
     }
+    let rejected = rejected(plan, &kept)?;
+    kept.retain(|row| !rejected.contains(row));
+    if plan.rejects.is_some() {
+        removed.push(Removed { rule: REJECTS.to_owned(), rows: sum_of(&rejected) });
+    }
     let moved = kept.iter().map(|row| moved(plan, row)).collect::<Result<Vec<_>, _>>()?;
     let source = sum_of(read);
     let lossless: Vec<usize> =
@@ -234,9 +255,37 @@ fn write(plan: &Plan, read: &[Row], losers: &[Row]) -> Result<Made, Failure> {
         columns: columns(plan, &moved.iter().map(|row| row.target.clone()).collect::<Vec<_>>()),
         spark: plan.checks.spark64.then(|| spark(source)),
         summed: true,
+        sources: shares(plan, read, &kept),
         ..BatchEvidence::default()
     };
-    Ok(Made::Data(moved, Box::new(evidence)))
+    Ok(Made::Data { moved, rejected, evidence: Box::new(evidence) })
+}
+
+/// The rows for which a condition of `validate.rows` is false. Each is about `plays`, and null passes.
+fn rejected(plan: &Plan, rows: &[Row]) -> Result<Vec<Row>, Failure> {
+    let mut rejected = Vec::new();
+    for check in &plan.checks.rows {
+        let (passed, plays) = (keep(plan, &check.sql, rows.to_vec())?, Columns(plan).place("plays")?);
+        rejected.extend(rows.iter().filter(|row| row.cells()[plays].is_some() && !passed.contains(row)));
+    }
+    Ok(rejected)
+}
+
+/// The share of each table of a merge.
+fn shares(plan: &Plan, read: &[Row], kept: &[Row]) -> Vec<SourceEvidence> {
+    let mut shares = Vec::new();
+    if plan.merged.is_empty() {
+        return shares;
+    }
+    for row in read {
+        let (table, _) = plan.table_of(row.file).expect("the row was read from a file of the plan");
+        let share = SourceEvidence::of(&mut shares, &table.dataset);
+        share.read.add(row128(&row.cells()));
+        if kept.contains(row) {
+            share.kept.add(row128(&row.cells()));
+        }
+    }
+    shares
 }
 
 /// A row's way into the target.

@@ -1,0 +1,113 @@
+//! `retire`: ends the probation of tables, and prints what frees the space of their sources.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+use skein_protocol::api::{HandoverRequest, MigrationDetail, MigrationRow, Retirement};
+use skein_protocol::ids::MigrationId;
+use skein_protocol::ledger::Phase;
+
+use super::super::act::refusals;
+use super::{ask, handover, run_tasks, select};
+use crate::args::{Format, RetireArgs};
+use crate::client::Client;
+use crate::exit::Exit;
+use crate::output::{self, Table, note};
+
+pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Result<Exit> {
+    let tables = select(client, &arguments.choice, "handed over", |row| handover(row).is_some())?;
+    // The statements of a table that is retired already are proved and printed again.
+    let is_shown = |row: &MigrationRow| arguments.dry_run || handover(row).is_some_and(|one| one.retired_at.is_some());
+    let (mut shown, open): (Vec<_>, Vec<_>) = tables.into_iter().partition(is_shown);
+    let mut refused = Vec::new();
+    if !open.is_empty() {
+        note!("after this, late writes are no longer noticed and the hand-over cannot be reverted");
+        ask("retire", &open, arguments.yes)?;
+        let stopped: BTreeSet<MigrationId> =
+            open.iter().filter(|row| row.phase != Phase::Committed).map(|row| row.id).collect();
+        let outcome = run_tasks(client, "/v1/retire", open, |migrations| HandoverRequest {
+            migrations,
+            reason: arguments.reason.clone(),
+        })?;
+        shown.extend(outcome.done);
+        refused = outcome.refused;
+        for one in refused.iter_mut().filter(|one| stopped.contains(&one.migration)) {
+            let detail: MigrationDetail = client.get(&format!("/v1/migrations/{}", one.migration), &[])?;
+            if let Some(cause) = detail.problem {
+                one.problem.why = format!("{} with {}: {}", one.problem.why, cause.code, cause.why);
+                one.problem.next = cause.next;
+            }
+        }
+    }
+    let sources = read_advice(client, &shown)?;
+    if !output::document(format, &serde_json::json!({ "tables": sources, "refused": refused }))? && !sources.is_empty()
+    {
+        output::print(&text(&sources))?;
+    }
+    eprint!("{}", refusals(&refused));
+    Ok(if refused.is_empty() { Exit::Success } else { Exit::Failure })
+}
+
+/// The first answer makes the node read where all tables are stored, and the others reuse that.
+fn read_advice(client: &Client, tables: &[MigrationRow]) -> Result<Vec<Retirement>> {
+    let mut sources = Vec::new();
+    let mut query = Vec::new();
+    while let Some(row) = tables.get(sources.len()) {
+        let mut source: Retirement = client.get(&format!("/v1/migrations/{}/retirement", row.id), &query)?;
+        if let Some(since) = source.since {
+            query = vec![("since", since.to_string())];
+        } else {
+            source.drop = None;
+            source.commands.clear();
+            source.withheld.push("the node's release does not prove a removal; upgrade it".to_owned());
+        }
+        if source.is_pending {
+            note!("the node is still reading the locations of all tables");
+        } else {
+            sources.push(source);
+        }
+    }
+    Ok(sources)
+}
+
+fn text(sources: &[Retirement]) -> String {
+    let mut table = Table::new(&["SOURCE", ">FILES", ">SIZE", "~STATE"]);
+    for source in sources {
+        let state = source
+            .retired_at
+            .map_or_else(|| "on probation".to_owned(), |at| format!("retired at {}", output::time(at)));
+        let state = if source.is_dropped { state + "; its entry is dropped" } else { state };
+        let state = if source.withheld.is_empty() { state } else { state + "; keep its files" };
+        table.row(vec![
+            source.dataset.to_string().into(),
+            output::number(source.files).into(),
+            output::bytes(source.bytes).into(),
+            state.into(),
+        ]);
+    }
+    let bytes =
+        output::bytes(sources.iter().filter(|source| source.withheld.is_empty()).map(|source| source.bytes).sum());
+    let mut text = format!("{}\n{bytes} can be freed. Skein deletes no source file.\n", table.render());
+    for source in sources {
+        for (heading, lines) in source.findings() {
+            let heading = output::one_line(&format!("{}: {}", source.dataset, heading.to_lowercase()));
+            text.push_str(&format!("\n{}\n", output::bold(&heading)));
+            lines.iter().for_each(|line| text.push_str(&format!("  {}\n", output::one_line(line))));
+        }
+    }
+    // A merge has a statement for each of its tables.
+    let drops = sources.iter().filter(|source| !source.is_dropped).flat_map(|source| &source.drop);
+    let statements: Vec<&str> = drops.flat_map(|drop| drop.split_inclusive(";\n")).map(str::trim_end).collect();
+    // Retired tables may share or nest their folders: each is removed once, the inner ones first.
+    let mut commands: Vec<&str> = sources.iter().flat_map(|source| &source.commands).map(String::as_str).collect();
+    commands.sort_by_key(|command| (Reverse(command.matches('/').count()), *command));
+    commands.dedup();
+    for (head, lines) in [("in Hive or Spark", statements), ("in a shell", commands)] {
+        if !lines.is_empty() {
+            text.push_str(&format!("\n{}\n", output::bold(head)));
+            lines.iter().for_each(|line| text.push_str(&format!("{}\n", line.replace(char::is_control, "\u{fffd}"))));
+        }
+    }
+    text
+}

@@ -1,0 +1,208 @@
+//! Commits a round, and expires old snapshots in the same step. Of expired snapshots only metadata files are removed.
+
+use std::collections::BTreeSet;
+use std::io::ErrorKind;
+
+use iceberg::spec::TableMetadata;
+use serde_json::{Value, json};
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
+use skein_model::lifecycle::{CommitRequest, SnapshotExpiry, TagRequest};
+use skein_model::problem::{Code, Problem};
+use uuid::Uuid;
+
+use super::{Head, manifests_of, metadata_at, parse, read, retention, spelt, updated};
+use crate::failure::{internal, of_io};
+use crate::files::Files;
+use crate::iceberg::catalog::Catalog;
+use crate::iceberg::names::METADATA_FOLDER;
+use crate::iceberg::stage::write_metadata_files;
+
+/// Snapshots that the main branch keeps at most, unless its owners want more. Each makes the metadata file longer, which every reader loads.
+const SNAPSHOTS_KEPT: usize = 100;
+
+/// A conditional commit, in the forms that catalogs take.
+#[derive(Debug)]
+pub struct TableCommit<'a> {
+    /// The table.
+    pub name: &'a TableName,
+    /// The metadata file that the name must still point at.
+    pub base: &'a str,
+    /// The body of a REST catalog's commit.
+    pub request: Value,
+    files: &'a Files,
+    next: &'a TableMetadata,
+}
+
+impl TableCommit<'_> {
+    /// The table's uuid.
+    #[must_use]
+    pub fn uuid(&self) -> Uuid {
+        self.next.uuid()
+    }
+
+    /// A property of the table.
+    #[must_use]
+    pub fn property(&self, name: &str) -> Option<&str> {
+        self.next.properties().get(name).map(String::as_str)
+    }
+
+    /// Writes the next metadata file, for a catalog that only keeps a pointer, and returns its location.
+    ///
+    /// # Errors
+    /// When the store refuses.
+    pub fn write_metadata(&self) -> Result<String, Failure> {
+        let bytes =
+            serde_json::to_vec(self.next).map_err(|error| internal("writing table metadata", error.to_string()))?;
+        let version = self.base.rsplit('/').next().and_then(|name| name.split('-').next()?.parse::<u64>().ok());
+        let (version, uuid) = (version.unwrap_or(0) + 1, Uuid::new_v5(&self.next.uuid(), &bytes));
+        let location = format!("{}/{METADATA_FOLDER}/{version:05}-{uuid}.metadata.json", self.next.location());
+        write_metadata_files(self.files, &[(location.clone(), bytes)])?;
+        Ok(location)
+    }
+}
+
+/// Sends a round's commit if the table still accepts it.
+///
+/// # Errors
+/// `STAGED_FILE_CHANGED` if it can never be sent; when the catalog refuses, or nobody knows whether it applied the commit.
+pub fn commit(files: &Files, catalog: &dyn Catalog, request: &CommitRequest) -> Result<(), Failure> {
+    let staged = &request.staged;
+    let Some(base) = catalog.load(&request.name)?.map(|table| table.metadata_location) else { return Ok(()) };
+    let bytes = read(files, &base)?;
+    let head: Head = parse(&base, &bytes)?;
+    if !head.at(&base).accepts_commit_on(&staged.base) {
+        return Ok(());
+    }
+    let metadata: TableMetadata = parse(&base, &bytes)?;
+    let mut updates = staged.updates.clone();
+    // Setting the branch replaces its retention settings too.
+    for update in updates.iter_mut().filter(|update| update["action"] == "set-snapshot-ref") {
+        for (name, value) in head.refs.get("main").and_then(Value::as_object).into_iter().flatten() {
+            if update.get(name).is_none() {
+                update[name] = value.clone();
+            }
+        }
+    }
+    let history = request.expiry.map(|expiry| History::of(&metadata, &head, expiry)).unwrap_or_default();
+    // One update for each: Java's catalogs take no more.
+    updates.extend(history.expired.iter().map(|id| json!({"action": "remove-snapshots", "snapshot-ids": [id]})));
+    let next = updated(&metadata, &base, &updates).map_err(|failure| unsendable(failure.problem.why))?;
+    check_files(files, request, &next.metadata)?;
+    let version = staged.base.version;
+    let requirements = json!([
+        {"type": "assert-table-uuid", "uuid": staged.base.uuid},
+        {"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": version.snapshot},
+        {"type": "assert-current-schema-id", "current-schema-id": version.schema},
+        {"type": "assert-last-assigned-field-id", "last-assigned-field-id": head.last_column_id},
+        {"type": "assert-default-spec-id", "default-spec-id": version.spec},
+    ]);
+    let body = json!({"requirements": requirements, "updates": updates});
+    let commit = TableCommit { name: &request.name, base: &base, request: body, files, next: &next.metadata };
+    if catalog.commit(&commit)? {
+        let deletes =
+            next.metadata.properties().get("write.metadata.delete-after-commit.enabled").is_some_and(|on| on == "true");
+        let old = next.expired_metadata_logs.iter().filter(|_| deletes).map(|log| log.metadata_file.clone());
+        // The commit stands whatever happens here, and orphan removal takes what is left.
+        if let Err(failure) = history.remove_files(files, &metadata, old.collect()) {
+            tracing::warn!(table = %request.name, why = failure.problem.why, "expired metadata files were not removed");
+        }
+    }
+    Ok(())
+}
+
+/// Sets properties and a tag, if the table is still as the request has it.
+///
+/// # Errors
+/// When the snapshot is gone, the catalog refuses, or nobody knows whether it applied the commit.
+pub fn tag(files: &Files, catalog: &dyn Catalog, request: &TagRequest) -> Result<(), Failure> {
+    let TagRequest { name, base, .. } = request;
+    if catalog.load(name)?.is_none_or(|table| table.metadata_location != *base) {
+        return Ok(());
+    }
+    let metadata = metadata_at(files, base)?;
+    let mut updates = vec![json!({"action": "set-properties", "updates": request.properties})];
+    if let Some((tag, snapshot)) = &request.tag {
+        if metadata.snapshot_by_id(*snapshot).is_none() {
+            let what = format!("recording who writes {name}");
+            let next = "Run `skein cutover --revert` for the table, and find out who changed it";
+            let problem = Problem::new(Code::TargetModified, what, "the snapshot has been expired", next);
+            return Err(Failure::permanent(problem));
+        }
+        updates.push(json!({"action": "set-snapshot-ref", "ref-name": tag, "type": "tag", "snapshot-id": snapshot}));
+    }
+    let next = updated(&metadata, base, &updates)?.metadata;
+    let body = json!({"requirements": [{"type": "assert-table-uuid", "uuid": metadata.uuid()}], "updates": updates});
+    catalog.commit(&TableCommit { name, base, request: body, files, next: &next }).map(drop)
+}
+
+fn unsendable(why: String) -> Failure {
+    let next = "Nothing: the round is given up, and the next one copies its partitions again";
+    Failure::permanent(Problem::new(Code::StagedFileChanged, "the round cannot be committed", why, next))
+}
+
+/// Orphan removal takes the files of a snapshot that has waited long for its commit.
+fn check_files(files: &Files, request: &CommitRequest, next: &TableMetadata) -> Result<(), Failure> {
+    let check = |location: &str| match files.length(&spelt(files, location)) {
+        Ok(_) => Ok(()),
+        Err(error) if error.kind() == ErrorKind::NotFound => Err(unsendable(format!("{location} is gone"))),
+        Err(error) => Err(of_io("checking a staged file", location, &error)),
+    };
+    let snapshot = request.staged.version.snapshot;
+    check(&request.staged.table.metadata_location)?;
+    let own = manifests_of(files, next, snapshot)?.into_iter().filter(|one| Some(one.added_snapshot_id) == snapshot);
+    own.map(|manifest| manifest.manifest_path).try_for_each(|manifest| check(&manifest))?;
+    request.files.iter().try_for_each(|file| check(file))
+}
+
+/// The snapshots that a commit expires, and those whose manifests must stay.
+#[derive(Debug, Default)]
+struct History {
+    expired: Vec<i64>,
+    /// Every snapshot that stays and may share a manifest with an expired one. A manifest that has left the main branch never
+    /// comes back, so the oldest snapshot that stays speaks for the later ones.
+    guards: Vec<i64>,
+}
+
+impl History {
+    fn of(metadata: &TableMetadata, head: &Head, expiry: SnapshotExpiry) -> Self {
+        if metadata.properties().get("gc.enabled").is_some_and(|enabled| enabled.eq_ignore_ascii_case("false")) {
+            return Self::default();
+        }
+        let expire_before = expiry.now.saturating_sub(expiry.keep_millis);
+        let main: Vec<_> = retention::ancestors(metadata, metadata.current_snapshot_id()).collect();
+        let recent =
+            main.iter().take(SNAPSHOTS_KEPT - 1).take_while(|one| one.timestamp_ms().unsigned_abs() >= expire_before);
+        let retained = retention::retained(metadata, &head.refs, expiry.now);
+        let unbroken = main.iter().take_while(|one| retained.contains(&one.snapshot_id()));
+        let (kept, old) = main.split_at(recent.count().max(unbroken.count()));
+        let expired: Vec<i64> = old.iter().map(|one| one.snapshot_id()).filter(|id| !retained.contains(id)).collect();
+        let newer: Vec<i64> = kept.iter().rev().skip(1).map(|one| one.snapshot_id()).collect();
+        let all = metadata.snapshots().map(|one| one.snapshot_id());
+        Self { guards: all.filter(|id| !expired.contains(id) && !newer.contains(id)).collect(), expired }
+    }
+
+    /// Removes `unused`, and the manifest lists and manifests that only expired snapshots have.
+    fn remove_files(
+        &self,
+        files: &Files,
+        metadata: &TableMetadata,
+        mut unused: BTreeSet<String>,
+    ) -> Result<(), Failure> {
+        for id in &self.expired {
+            unused.extend(metadata.snapshot_by_id(*id).map(|snapshot| snapshot.manifest_list().to_owned()));
+            unused.extend(manifests_of(files, metadata, Some(*id))?.into_iter().map(|manifest| manifest.manifest_path));
+        }
+        for id in self.guards.iter().filter(|_| !self.expired.is_empty()) {
+            for manifest in manifests_of(files, metadata, Some(*id))? {
+                unused.remove(&manifest.manifest_path);
+            }
+        }
+        let folder = format!("{}/{METADATA_FOLDER}/", spelt(files, metadata.location()));
+        let places = unused.iter().map(|location| spelt(files, location));
+        let mut own = places.filter(|place| place.strip_prefix(&folder).is_some_and(|name| !name.contains('/')));
+        own.try_for_each(|place| {
+            files.remove(&place).map_err(|error| of_io("removing a metadata file", &place, &error))
+        })
+    }
+}

@@ -1,0 +1,90 @@
+//! Keeps the comments and properties that a table's owners have edited. A round changes only those that are still as Skein
+//! last wrote them.
+
+use std::collections::BTreeMap;
+
+use iceberg::spec::{Schema, TableMetadata};
+use serde_json::{Value, json};
+use skein_model::lifecycle::StageRoundRequest;
+use skein_model::plan::{PlanTarget, TargetColumn};
+
+use super::stage::BOUNDS;
+use crate::iceberg::manifest::schema_value;
+
+/// The requested properties, without those that the owners have set, changed or removed.
+pub(super) fn properties<'a>(request: &'a StageRoundRequest, metadata: &TableMetadata) -> BTreeMap<&'a str, &'a str> {
+    let is_edited = |name: &str| {
+        let present = metadata.properties().get(name);
+        let is_bound = present.is_some_and(|value| BOUNDS.contains(&(name, value.as_str())));
+        !is_bound && request.last_written.as_ref().is_some_and(|last| last.properties.get(name) != present)
+    };
+    let requested = request.properties.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    requested.filter(|(name, _)| !is_edited(name)).collect()
+}
+
+/// The updates that give the table the `planned` schema with the owners' comments.
+pub(super) fn schema_updates(request: &StageRoundRequest, metadata: &TableMetadata, planned: &Schema) -> Vec<Value> {
+    let mut schema = schema_value(planned);
+    if let Some(last) = &request.last_written {
+        keep_comments(&mut schema, &request.added.plan.target, last, &schema_value(metadata.current_schema()));
+    }
+    // Java's catalogs do not count a schema that the table has already as the last added one.
+    let equal = metadata.schemas_iter().filter(|known| schema_value(known)["fields"] == schema["fields"]);
+    match equal.map(|known| known.schema_id()).max() {
+        Some(id) => vec![json!({"action": "set-current-schema", "schema-id": id})],
+        None => vec![
+            json!({"action": "add-schema", "schema": schema}),
+            json!({"action": "set-current-schema", "schema-id": -1}),
+        ],
+    }
+}
+
+fn keep_comments(schema: &mut Value, planned: &PlanTarget, last: &PlanTarget, present: &Value) {
+    for (field, column) in fields_mut(schema).zip(&planned.columns) {
+        let Some(written) = predecessor(last, column) else { continue };
+        let Some(present) = field_named(present, &written.name) else { continue };
+        if present["doc"].as_str() != written.doc.as_deref() {
+            copy_comment(field, present);
+        }
+        keep_nested_comments(&mut field["type"], &present["type"]);
+    }
+}
+
+/// A column that gets another type or name also gets another id, so ids do not tell.
+fn predecessor<'a>(last: &'a PlanTarget, column: &TargetColumn) -> Option<&'a TargetColumn> {
+    last.columns.iter().find(|old| old.name == column.name).or_else(|| {
+        let source = column.origin.source_column()?;
+        last.columns.iter().find(|old| old.origin.source_column() == Some(source))
+    })
+}
+
+/// Skein writes no comments within a type, so all of them are the owners'.
+fn keep_nested_comments(kind: &mut Value, present: &Value) {
+    for part in ["element", "key", "value"] {
+        if let Some(inner) = kind.get_mut(part) {
+            keep_nested_comments(inner, &present[part]);
+        }
+    }
+    for field in fields_mut(kind) {
+        if let Some(present) = field["name"].as_str().and_then(|name| field_named(present, name)) {
+            copy_comment(field, present);
+            keep_nested_comments(&mut field["type"], &present["type"]);
+        }
+    }
+}
+
+fn copy_comment(field: &mut Value, from: &Value) {
+    if let Some(comment) = from.get("doc") {
+        field["doc"] = comment.clone();
+    } else if let Some(field) = field.as_object_mut() {
+        field.remove("doc");
+    }
+}
+
+fn fields_mut(kind: &mut Value) -> impl Iterator<Item = &mut Value> {
+    kind.get_mut("fields").and_then(Value::as_array_mut).into_iter().flatten()
+}
+
+fn field_named<'a>(kind: &'a Value, name: &str) -> Option<&'a Value> {
+    kind["fields"].as_array()?.iter().find(|field| field["name"] == name)
+}

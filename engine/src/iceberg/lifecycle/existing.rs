@@ -1,0 +1,180 @@
+//! Reads the form and the live files of a table that a migration is to change.
+
+use std::collections::BTreeSet;
+use std::io::ErrorKind;
+use std::path::Path;
+
+use iceberg::spec::{
+    DataFileFormat, ManifestContentType, NestedField, PrimitiveType, TableMetadata, Transform as IcebergTransform, Type,
+};
+use skein_model::data_plane::{CollectRequest, Failure};
+use skein_model::partitioning::{PartitionField, Transform};
+use skein_model::plan::change::{ExistingRequest, ExistingTable, TableDefinition, TableLayout};
+
+use super::survey::target_file;
+use super::{Head, entries_of, manifests_of, metadata_at, parse, read, spelt};
+use crate::files::Files;
+use crate::iceberg::catalog::Catalog;
+use crate::iceberg::names::table_place;
+use crate::iceberg::schema::plan_type;
+
+/// The table under a name of the connection whose folder is `warehouse`.
+///
+/// # Errors
+/// When the catalog or the metadata cannot be read.
+pub fn existing_table(
+    files: &Files,
+    catalog: &dyn Catalog,
+    warehouse: &str,
+    request: &ExistingRequest,
+) -> Result<Option<ExistingTable>, Failure> {
+    let Some(location) =
+        catalog.load(&request.name)?.filter(|table| !table.tombstone).map(|table| table.metadata_location)
+    else {
+        return Ok(None);
+    };
+    let bytes = read(files, &location)?;
+    let metadata: TableMetadata = parse(&location, &bytes)?;
+    // The first format may lack fields of a head. Nothing is written to such a table.
+    let head = match parse::<Head>(&location, &bytes) {
+        Err(_) if metadata.format_version() as u8 == 1 => {
+            parse::<Head>(&location, serde_json::json!(metadata).to_string().as_bytes())?
+        }
+        head => head?,
+    }
+    .at(&location);
+    let is_own = metadata.properties().get("skein.migration") == Some(&request.migration.to_string());
+    let layout = if is_own && head.ownership.handed_over(None).is_some() {
+        Err("this migration has published it and handed it over already".to_owned())
+    } else {
+        layout(files, &metadata, warehouse)
+    };
+    let mut table = ExistingTable { head, layout, files: Vec::new(), deletes: Vec::new(), odd_file: None };
+    let fields = metadata.default_partition_type().fields();
+    let kinds: Vec<PrimitiveType> =
+        fields.iter().filter_map(|field| field.field_type.as_primitive_type().cloned()).collect();
+    let snapshot = metadata.current_snapshot_id().filter(|_| request.lists_files && table.layout.is_ok());
+    for manifest in manifests_of(files, &metadata, snapshot)? {
+        let is_current = manifest.partition_spec_id == metadata.default_partition_spec_id();
+        for entry in entries_of(files, &manifest)?.iter().filter(|entry| entry.is_alive()) {
+            let (file, location) =
+                (is_current.then(|| target_file(entry, &kinds)).transpose()?, || entry.file_path().to_owned());
+            match file {
+                _ if manifest.content != ManifestContentType::Data => {
+                    table.deletes.push((file.map(|file| file.partition), location()))
+                }
+                Some(file) if entry.file_format() == DataFileFormat::Parquet => table.files.push(file),
+                _ => table.odd_file = Some(location()),
+            }
+        }
+    }
+    Ok(Some(table))
+}
+
+/// The locations of the files in all snapshots of a table: its branches, tags and history need theirs too.
+///
+/// # Errors
+/// When the catalog or the table's metadata cannot be read.
+pub fn referenced_files(
+    files: &Files,
+    catalog: &dyn Catalog,
+    request: &CollectRequest,
+) -> Result<Vec<String>, Failure> {
+    for name in std::iter::once(&request.name).chain(&request.renamed) {
+        if let Some(table) = catalog.load(name)?.filter(|table| table.is_iceberg() && !table.tombstone) {
+            return files_of_snapshots(files, &metadata_at(files, &table.metadata_location)?);
+        }
+    }
+    Ok(Vec::new())
+}
+
+fn files_of_snapshots(files: &Files, metadata: &TableMetadata) -> Result<Vec<String>, Failure> {
+    let is_gone =
+        |list: &str| files.length(&spelt(files, list)).is_err_and(|error| error.kind() == ErrorKind::NotFound);
+    let mut seen = BTreeSet::new();
+    let mut referenced = BTreeSet::new();
+    for snapshot in metadata.snapshots() {
+        let id = Some(snapshot.snapshot_id());
+        let manifests = match manifests_of(files, metadata, id) {
+            // Nobody can read that snapshot any more, and waiting for it would stop the table's rounds.
+            Err(_) if id != metadata.current_snapshot_id() && is_gone(snapshot.manifest_list()) => continue,
+            manifests => manifests?,
+        };
+        for manifest in manifests.iter().filter(|manifest| seen.insert(manifest.manifest_path.clone())) {
+            let entries = entries_of(files, manifest)?;
+            referenced
+                .extend(entries.iter().filter(|entry| entry.is_alive()).map(|entry| entry.file_path().to_owned()));
+        }
+    }
+    Ok(referenced.into_iter().collect())
+}
+
+fn layout(files: &Files, metadata: &TableMetadata, warehouse: &str) -> Result<TableLayout, String> {
+    let format_version = metadata.format_version() as u8;
+    if format_version < 2 {
+        return Err("it has format version 1, and Skein writes versions 2 and 3".to_owned());
+    }
+    if metadata.properties().contains_key("encryption.key-id") {
+        return Err("it is encrypted".to_owned());
+    }
+    // The catalog spells a store's folder as readers do, and the connection may not.
+    let (place, root) =
+        (table_place(metadata.location()).map_err(|failure| failure.problem.why)?, files.published(warehouse));
+    let published = files.published(&place);
+    let below = Path::new(&published).strip_prefix(&root).ok().and_then(Path::to_str);
+    let below = below.filter(|below| !below.is_empty() && below.split('/').all(|part| part != ".."));
+    let below = below
+        .ok_or_else(|| format!("it is stored in {place}, which is outside the connection's warehouse {warehouse}"))?;
+    let (schema, spec) = (metadata.current_schema(), metadata.default_partition_spec());
+    let column = |field: &NestedField| match plan_type(&field.field_type).filter(|_| is_writable(&field.field_type)) {
+        _ if field.write_default.is_some() => {
+            Err(format!("its column {} has a default, which Skein does not write", field.name))
+        }
+        Some(data_type) => Ok((field.name.clone(), data_type, field.required)),
+        None => Err(format!(
+            "its column {} has the type {} or a required part, which Skein does not write",
+            field.name, field.field_type
+        )),
+    };
+    let partition = |field: &iceberg::spec::PartitionField| {
+        let column = schema.as_struct().fields().iter().find(|column| column.id == field.source_id);
+        let transform = match field.transform {
+            IcebergTransform::Identity => Some(Transform::Identity),
+            IcebergTransform::Year => Some(Transform::Year),
+            IcebergTransform::Month => Some(Transform::Month),
+            IcebergTransform::Day => Some(Transform::Day),
+            IcebergTransform::Hour => Some(Transform::Hour),
+            IcebergTransform::Bucket(count) => Some(Transform::Bucket(count)),
+            IcebergTransform::Truncate(width) => Some(Transform::Truncate(width)),
+            IcebergTransform::Void | IcebergTransform::Unknown => None,
+        };
+        let known = column.zip(transform).map(|(column, transform)| PartitionField {
+            column: column.name.clone(),
+            transform,
+            name: field.name.clone(),
+        });
+        known.ok_or_else(|| format!("its partition field {} is void, unknown or over a nested field", field.name))
+    };
+    Ok(TableLayout {
+        location: format!("{warehouse}/{below}"),
+        format_version,
+        columns: schema.as_struct().fields().iter().map(|field| column(field)).collect::<Result<_, _>>()?,
+        partitioning: spec.fields().iter().map(partition).collect::<Result<_, _>>()?,
+        definition: TableDefinition {
+            schema: serde_json::json!(schema).to_string(),
+            spec: serde_json::json!(spec).to_string(),
+        },
+    })
+}
+
+/// Skein writes every part as optional, but for the keys of maps.
+fn is_writable(kind: &Type) -> bool {
+    let is_optional = |field: &NestedField| !field.required && is_writable(&field.field_type);
+    match kind {
+        Type::Primitive(PrimitiveType::Fixed(_)) | Type::Variant(_) => false,
+        Type::Primitive(_) => true,
+        Type::List(list) => is_optional(&list.element_field),
+        Type::Map(map) => is_writable(&map.key_field.field_type) && is_optional(&map.value_field),
+        Type::Struct(parts) => parts.fields().iter().all(|field| is_optional(field)),
+    }
+}

@@ -1,0 +1,166 @@
+//! Reads which files an Iceberg table refers to, whoever wrote it, and checks that they are there.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::ErrorKind;
+use std::iter::successors;
+
+use iceberg::spec::{ManifestContentType, ManifestEntry, PrimitiveType, TableMetadata};
+use skein_model::connection::is_object;
+use skein_model::data_plane::Failure;
+use skein_model::ids::{TableName, TableUuid};
+use skein_model::lifecycle::{HANDOVER_TAG, LiveTable, LocationKey, LocationUse, TargetFile};
+use skein_model::plan::PlanTarget;
+
+use super::survey::{damaged, target_file};
+use super::{entries_of, manifests_of, metadata_at, parse, read, spelt, unreadable};
+use crate::failure::of_io;
+use crate::files::Files;
+use crate::iceberg::catalog::Catalog;
+use crate::iceberg::schema::TableShape;
+
+/// Up to so many files of a store are checked one by one. For more, a listing is cheaper.
+const CHECKED_SINGLY: usize = 32;
+/// A listing ends after so many objects for each live file: the folder may hold far more files of old snapshots.
+const LISTED_PER_FILE: usize = 10;
+
+/// The table that has the name `name` now, and was published as `target`; `None` if the name is free.
+pub(crate) fn live_table(
+    files: &Files,
+    catalog: &dyn Catalog,
+    name: &TableName,
+    target: &PlanTarget,
+) -> Result<Option<LiveTable>, Failure> {
+    let Some(loaded) = catalog.load(name)?.filter(|table| !table.tombstone) else { return Ok(None) };
+    let mut table = LiveTable::empty(loaded.uuid);
+    if !loaded.uuid.0.is_nil() {
+        read_snapshot(files, &loaded.metadata_location, target, &mut table)?;
+    }
+    // Its owners may have compacted it and expired this snapshot meanwhile.
+    if (loaded.uuid.0.is_nil() || !table.damaged.is_empty()) && catalog.load(name)?.as_ref() != Some(&loaded) {
+        return Err(unreadable(&loaded.metadata_location, &"the table changed while its files were checked"));
+    }
+    Ok(Some(table))
+}
+
+fn read_snapshot(files: &Files, location: &str, target: &PlanTarget, table: &mut LiveTable) -> Result<(), Failure> {
+    let metadata = metadata_at(files, location)?;
+    let shape = TableShape::of(target)?;
+    let kinds = shape.partition_primitives();
+    table.columns = metadata.current_schema().as_struct().fields().iter().map(|field| field.id).collect();
+    table.partitions = Some(BTreeMap::new());
+    table.is_rolled_back = is_rolled_back(&metadata);
+    let Some(snapshot) = metadata.current_snapshot() else { return Ok(()) };
+    let manifests = || manifests_of(files, &metadata, Some(snapshot.snapshot_id()));
+    let mut live = Vec::new();
+    for manifest in unless_damaged(files, snapshot.manifest_list(), manifests, table)? {
+        let entries = unless_damaged(files, &manifest.manifest_path, || entries_of(files, &manifest), table)?;
+        for entry in entries.iter().filter(|entry| entry.is_alive()) {
+            if manifest.content == ManifestContentType::Data {
+                count_rows(table, entry, manifest.partition_spec_id == shape.spec.spec_id(), &kinds);
+            }
+            live.push(target_file(entry, &[])?);
+        }
+    }
+    table.files = live.iter().map(|file| LocationKey::of(&file.location)).collect();
+    let unconfirmed = not_listed(files, &metadata, live)?;
+    table.damaged.extend(damaged(files, &unconfirmed)?.into_iter().map(|file| file.why));
+    Ok(())
+}
+
+/// Whether the ancestors that have not expired go back past the snapshot that was handed over, without containing it.
+fn is_rolled_back(metadata: &TableMetadata) -> bool {
+    let Some(handed_over) = metadata.snapshot_for_ref(HANDOVER_TAG) else { return false };
+    successors(metadata.current_snapshot(), |snapshot| metadata.snapshot_by_id(snapshot.parent_snapshot_id()?))
+        .take(metadata.snapshots().len())
+        .find(|ancestor| ancestor.sequence_number() <= handed_over.sequence_number())
+        .is_some_and(|ancestor| ancestor.snapshot_id() != handed_over.snapshot_id())
+}
+
+fn count_rows(table: &mut LiveTable, entry: &ManifestEntry, has_planned_spec: bool, kinds: &[PrimitiveType]) {
+    match (&mut table.partitions, target_file(entry, kinds)) {
+        (Some(partitions), Ok(file)) if has_planned_spec => *partitions.entry(file.partition).or_default() += file.rows,
+        // The owners have changed the partitioning, or the type of one of its columns.
+        _ => table.partitions = None,
+    }
+}
+
+/// Decodes the metadata file at `location`. A missing or corrupt one is damage; a store that does not answer is a failure.
+fn unless_damaged<T>(
+    files: &Files,
+    location: &str,
+    decode: impl Fn() -> Result<Vec<T>, Failure>,
+    table: &mut LiveTable,
+) -> Result<Vec<T>, Failure> {
+    decode().or_else(|failure| match files.read(&spelt(files, location)) {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(failure),
+        _ => Ok(decode().unwrap_or_else(|failure| {
+            table.damaged.push(failure.problem.why);
+            Vec::new()
+        })),
+    })
+}
+
+/// The files that a listing of the table's folder does not show with their lengths.
+fn not_listed(files: &Files, metadata: &TableMetadata, mut live: Vec<TargetFile>) -> Result<Vec<TargetFile>, Failure> {
+    let folder = spelt(files, metadata.location());
+    if is_object(&folder) && live.len() > CHECKED_SINGLY {
+        let listed = files
+            .list_below(&folder, live.len() * LISTED_PER_FILE)
+            .map_err(|error| of_io("listing a table's folder", &folder, &error))?;
+        let lengths: BTreeMap<String, u64> =
+            listed.into_iter().map(|(path, stat)| (format!("{folder}/{path}"), stat.bytes)).collect();
+        live.retain(|file| lengths.get(&spelt(files, &file.location)) != Some(&file.bytes));
+    }
+    Ok(live)
+}
+
+/// The snapshots whose files count.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Snapshots {
+    /// The current one, and those of tags and branches.
+    Named,
+    /// All that have not expired.
+    All,
+}
+
+/// Calls `each` with the folder and the files of the table at `location`, and returns its uuid. Metadata that is missing,
+/// or is in a store that no connection has, names no file that this node could know of.
+pub(crate) fn visit_locations(
+    files: &Files,
+    location: &str,
+    snapshots: Snapshots,
+    each: &mut dyn FnMut(LocationUse, &str),
+) -> Result<Option<TableUuid>, Failure> {
+    each(LocationUse::Files, location);
+    let Some(bytes) = unless_absent(files, location, read(files, location))? else { return Ok(None) };
+    let metadata: TableMetadata = parse(location, &bytes)?;
+    each(LocationUse::Folder, metadata.location());
+    let others: Vec<i64> = match snapshots {
+        Snapshots::All => metadata.snapshots().map(|snapshot| snapshot.snapshot_id()).collect(),
+        Snapshots::Named => {
+            let json: serde_json::Value = parse(location, &bytes)?;
+            json["refs"].as_object().into_iter().flatten().filter_map(|(_, one)| one["snapshot-id"].as_i64()).collect()
+        }
+    };
+    let current = metadata.current_snapshot_id();
+    let mut seen = BTreeSet::new();
+    for id in current.into_iter().chain(others.into_iter().filter(|id| Some(*id) != current)) {
+        let Some(list) = metadata.snapshot_by_id(id).map(|snapshot| snapshot.manifest_list()) else { continue };
+        let how = if Some(id) == current { LocationUse::Files } else { LocationUse::Reference };
+        each(how, list);
+        let manifests = unless_absent(files, list, manifests_of(files, &metadata, Some(id)))?;
+        for manifest in manifests.iter().flatten().filter(|manifest| seen.insert(manifest.manifest_path.clone())) {
+            each(how, &manifest.manifest_path);
+            let entries = unless_absent(files, &manifest.manifest_path, entries_of(files, manifest))?;
+            entries.iter().flatten().filter(|entry| entry.is_alive()).for_each(|entry| each(how, entry.file_path()));
+        }
+    }
+    Ok(Some(TableUuid(metadata.uuid())))
+}
+
+fn unless_absent<T>(files: &Files, location: &str, decoded: Result<T, Failure>) -> Result<Option<T>, Failure> {
+    decoded.map(Some).or_else(|failure| match files.length(&spelt(files, location)) {
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::InvalidInput) => Ok(None),
+        _ => Err(failure),
+    })
+}

@@ -1,0 +1,191 @@
+//! Changes a published table: reads its state, compares it with what Skein knows, and stages and commits further snapshots.
+
+mod commit;
+mod edits;
+mod existing;
+mod history;
+mod live;
+mod reading;
+mod retention;
+mod stage;
+pub use existing::{existing_table, referenced_files};
+mod survey;
+
+use std::collections::BTreeMap;
+
+use iceberg::TableUpdate;
+use iceberg::spec::{
+    Manifest, ManifestEntry, ManifestFile, ManifestList, PrimitiveLiteral, Schema, TableMetadata,
+    TableMetadataBuildResult,
+};
+use serde::Deserialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
+use serde_json::Value;
+use skein_model::data_plane::Failure;
+use skein_model::ids::{TableName, TableUuid};
+use skein_model::lifecycle::{Ownership, TargetHead, TargetVersion};
+use skein_model::problem::{Code, Problem};
+use uuid::Uuid;
+
+pub use commit::{TableCommit, commit, tag};
+pub(crate) use live::{Snapshots, live_table, visit_locations};
+pub(crate) use reading::DataFileReader;
+pub use reading::{find_rows, read_files};
+pub use stage::stage_round;
+pub use survey::survey;
+
+use super::catalog::Catalog;
+use super::names::table_place;
+use crate::failure;
+use crate::files::Files;
+
+/// The table property that names the last round.
+const MARKER: &str = "skein.round";
+
+/// The few fields of a metadata file that a poll needs.
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct Head {
+    table_uuid: Uuid,
+    current_snapshot_id: Option<i64>,
+    current_schema_id: i32,
+    default_spec_id: i32,
+    #[serde(default)]
+    last_sequence_number: i64,
+    last_column_id: i32,
+    #[serde(default)]
+    properties: BTreeMap<String, String>,
+    #[serde(default)]
+    refs: BTreeMap<String, Value>,
+    #[serde(default)]
+    metadata_log: Option<Vec<IgnoredAny>>,
+}
+
+impl Head {
+    fn at(&self, metadata_location: &str) -> TargetHead {
+        let snapshot = self.current_snapshot_id.filter(|id| *id != -1);
+        TargetHead {
+            uuid: TableUuid(self.table_uuid),
+            metadata_location: metadata_location.to_owned(),
+            version: TargetVersion { snapshot, schema: self.current_schema_id, spec: self.default_spec_id },
+            sequence: self.last_sequence_number,
+            last_field_id: self.last_column_id,
+            marker: self.properties.get(MARKER).cloned(),
+            ownership: self.ownership(),
+        }
+    }
+
+    fn ownership(&self) -> Ownership {
+        let own = self.properties.iter().filter(|(name, _)| name.starts_with("skein."));
+        let properties = own.map(|(name, value)| (name.clone(), value.clone())).collect();
+        let others = self.refs.iter().filter(|(name, _)| *name != "main");
+        let refs = others.map(|(name, one)| (name.clone(), one["snapshot-id"].as_i64().unwrap_or(-1))).collect();
+        // Not every catalog keeps a log.
+        let has_commits = self.metadata_log.as_ref().is_some_and(|log| !log.is_empty())
+            || self.last_sequence_number > super::metadata::FIRST_SEQUENCE_NUMBER;
+        Ownership { properties, refs, has_commits }
+    }
+}
+
+/// The state of the table under `name`; `None` if the name is free.
+///
+/// # Errors
+/// When the catalog or the metadata file cannot be read. That says nothing about whose table it is.
+pub fn head(files: &Files, catalog: &dyn Catalog, name: &TableName) -> Result<Option<TargetHead>, Failure> {
+    let Some(location) = catalog.load(name)?.map(|table| table.metadata_location) else { return Ok(None) };
+    Ok(Some(parse::<Head>(&location, &read(files, &location)?)?.at(&location)))
+}
+
+/// Reads a file of a published table. Its owners may have expired it a moment ago, so a missing one is worth another try.
+fn read(files: &Files, location: &str) -> Result<Vec<u8>, Failure> {
+    files.read(&table_place(location)?).map_err(|error| unreadable(location, &error))
+}
+
+fn parse<T: DeserializeOwned>(location: &str, bytes: &[u8]) -> Result<T, Failure> {
+    super::metadata::file::parse(bytes).map_err(|error| unreadable(location, &error))
+}
+
+fn unreadable(location: &str, error: &dyn std::fmt::Display) -> Failure {
+    let next = "Check the target's store, and that other engines can read the table; Skein retries automatically";
+    Failure::transient(Problem::new(
+        Code::Io,
+        "reading the published table failed",
+        format!("{location}: {error}"),
+        next,
+    ))
+}
+
+pub(crate) fn metadata_at(files: &Files, location: &str) -> Result<TableMetadata, Failure> {
+    parse(location, &read(files, location)?)
+}
+
+/// The manifests of a snapshot; none without one.
+pub(super) fn manifests_of(
+    files: &Files,
+    metadata: &TableMetadata,
+    snapshot: Option<i64>,
+) -> Result<Vec<ManifestFile>, Failure> {
+    let Some(list) = snapshot.and_then(|id| metadata.snapshot_by_id(id)).map(|snapshot| snapshot.manifest_list())
+    else {
+        return Ok(Vec::new());
+    };
+    let parsed = ManifestList::parse_with_version(&read(files, list)?, metadata.format_version());
+    Ok(parsed.map_err(|error| unreadable(list, &error))?.consume_entries().into_iter().collect())
+}
+
+/// All entries of a manifest, those of deleted files too.
+pub(super) fn entries_of(files: &Files, manifest: &ManifestFile) -> Result<Vec<ManifestEntry>, Failure> {
+    let location = &manifest.manifest_path;
+    let parsed = Manifest::parse_avro(&read(files, location)?).map_err(|error| unreadable(location, &error))?;
+    Ok(parsed.into_parts().0.into_iter().map(std::sync::Arc::unwrap_or_clone).collect())
+}
+
+pub(super) fn partition_of(entry: &ManifestEntry) -> Vec<Option<PrimitiveLiteral>> {
+    entry
+        .data_file
+        .partition()
+        .iter()
+        .map(|value| value.and_then(iceberg::spec::Literal::as_primitive_literal))
+        .collect()
+}
+
+/// A file's location in one spelling, whoever wrote it down.
+pub(crate) fn spelt(files: &Files, location: &str) -> String {
+    table_place(location).map_or_else(|_| location.to_owned(), |place| files.published(&place))
+}
+
+/// Whether a table has the planned columns in their order, whatever their comments say, and `may_have_more` if it has others.
+pub(super) fn has_columns(table: &Schema, planned: &Schema, may_have_more: bool) -> bool {
+    fn without_comments(value: &mut Value) {
+        match value {
+            Value::Object(fields) => {
+                fields.remove("doc");
+                fields.values_mut().for_each(without_comments);
+            }
+            Value::Array(items) => items.iter_mut().for_each(without_comments),
+            _ => {}
+        }
+    }
+    let [mut one, mut other] = [table, planned].map(|schema| super::manifest::schema_value(schema)["fields"].take());
+    without_comments(&mut one);
+    without_comments(&mut other);
+    if may_have_more && let (Some(found), Some(wanted)) = (one.as_array_mut(), other.as_array()) {
+        found.retain(|field| wanted.iter().any(|known| known["id"] == field["id"]));
+    }
+    one == other
+}
+
+/// The metadata after `updates`, as a REST catalog would make it.
+pub(crate) fn updated(
+    metadata: &TableMetadata,
+    location: &str,
+    updates: &[Value],
+) -> Result<TableMetadataBuildResult, Failure> {
+    let refused = |error: &dyn std::fmt::Display| failure::internal("applying a commit", error.to_string());
+    let mut builder = metadata.clone().into_builder(Some(location.to_owned()));
+    for update in updates {
+        let update = TableUpdate::deserialize(update).map_err(|error| refused(&error))?;
+        builder = update.apply(builder).map_err(|error| refused(&error))?;
+    }
+    builder.build().map_err(|error| refused(&error))
+}

@@ -1,0 +1,93 @@
+//! The one loop by which Skein changes a catalog: read the table, judge it, send a conditional change, and read it again.
+//!
+//! An answer that did not come is neither yes nor no, and one that came proves nothing: only the table tells the outcome.
+
+mod mark;
+mod publish;
+#[cfg(feature = "defects")]
+mod rebase;
+mod rejects;
+mod undo;
+mod withdraw;
+
+use skein_protocol::data_plane::{Failure, Outcome, RegisterRequest, ReplaceRequest};
+use skein_protocol::lifecycle::{CommitRequest, TagRequest};
+use skein_protocol::problem::{Code, Problem};
+
+use super::{WorkError, Worker};
+
+/// A conditional change of a catalog.
+enum Effect {
+    Register(RegisterRequest),
+    Replace(ReplaceRequest),
+    Snapshot(Box<CommitRequest>),
+    Tag(TagRequest),
+}
+
+enum Verdict<T> {
+    End(T),
+    Send(Effect),
+}
+
+/// The fate of the changes that the loop has sent so far.
+#[derive(Default)]
+struct Sent {
+    /// The last failure of one that may have been applied all the same.
+    unanswered: Option<Failure>,
+    /// Why the last one was not sent: a file of its snapshot is gone.
+    unsendable: Option<Failure>,
+}
+
+/// A state of a table that the loop brings about.
+trait Goal {
+    type End;
+    /// Readings of the table in one attempt. Each follows a change, so two or three are usual; more means that others change the
+    /// table too, or that its catalog forgets.
+    const READINGS: u32 = 6;
+
+    /// Reads the table, and says what to send.
+    fn judge(
+        &mut self,
+        worker: &Worker,
+        sent: &Sent,
+    ) -> impl Future<Output = Result<Verdict<Self::End>, WorkError>> + Send;
+}
+
+impl Worker {
+    async fn commit<G: Goal>(&self, mut goal: G) -> Result<G::End, WorkError> {
+        let mut sent = Sent::default();
+        for _ in 0..G::READINGS {
+            let effect = match goal.judge(self, &sent).await? {
+                Verdict::End(end) => return Ok(end),
+                Verdict::Send(effect) => effect,
+            };
+            sent.unsendable = None;
+            match self.send(effect).await {
+                Ok(()) => {}
+                Err(failure) if failure.code() == Code::StagedFileChanged => sent.unsendable = Some(failure),
+                Err(failure) if failure.outcome == Outcome::NotDone => return Err(failure.into()),
+                Err(failure) => sent.unanswered = Some(failure),
+            }
+        }
+        let restless = || {
+            let why = format!("the catalog entry changed {} times while it was being checked", G::READINGS);
+            let next = "find out who else writes under this name; it is retried";
+            Failure::transient(Problem::new(
+                Code::CatalogUnavailable,
+                format!("target {}", self.context.target),
+                why,
+                next,
+            ))
+        };
+        Err(sent.unanswered.or(sent.unsendable).unwrap_or_else(restless).into())
+    }
+
+    async fn send(&self, effect: Effect) -> Result<(), Failure> {
+        match effect {
+            Effect::Register(request) => self.core.act(|plane| plane.register(request)).await.map(drop),
+            Effect::Replace(request) => self.core.act(|plane| plane.replace(request)).await.map(drop),
+            Effect::Snapshot(request) => self.core.act(|plane| plane.commit_round(*request)).await,
+            Effect::Tag(request) => self.core.act(|plane| plane.tag(request)).await,
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! Commits to the table of rejects, and frees its name when the target is rolled back.
+
+use skein_protocol::data_plane::{RegisterRequest, ReplaceRequest};
+use skein_protocol::evidence::TableEvidence;
+use skein_protocol::ids::TableName;
+use skein_protocol::ledger::Entry;
+use skein_protocol::lifecycle::commit::{CommitVerdict, RejectsVerdict, commit_verdict, rejects_verdict};
+use skein_protocol::lifecycle::{Output, StagedRound, TableIndex};
+use skein_protocol::plan::rejects::PlannedRejects;
+
+use super::{Effect, Goal, Sent, Verdict};
+use crate::actors::work::{WorkError, Worker};
+use crate::lifecycle::others::RejectsTable;
+use crate::lifecycle::published::Published;
+
+/// The commit that an intent has for the table of rejects.
+pub(super) struct IntendedRejects {
+    name: TableName,
+    /// The metadata file of a new table, unless there is a `snapshot`.
+    location: String,
+    snapshot: Option<StagedRound>,
+}
+
+impl IntendedRejects {
+    pub(super) fn of(evidence: &TableEvidence, snapshot: Option<StagedRound>) -> Option<Self> {
+        let rejects = evidence.rejects.as_ref().filter(|rejects| !rejects.metadata_location.is_empty())?;
+        Some(Self { name: rejects.table.clone(), location: rejects.metadata_location.clone(), snapshot })
+    }
+}
+
+impl Goal for IntendedRejects {
+    type End = Result<(), Entry>;
+
+    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<Self::End>, WorkError> {
+        let (core, connection, name) = (&worker.core, worker.context.target_connection.clone(), self.name.clone());
+        let head = || core.act(|plane| plane.target_head(worker.context.target_connection.clone(), self.name.clone()));
+        if let Some(staged) = &self.snapshot {
+            // The target's commit may be under way, so it goes on without a table that is gone. The next round pauses for that.
+            let Some(head) = head().await?.filter(|head| head.uuid == staged.base.uuid) else {
+                return Ok(Verdict::End(Ok(())));
+            };
+            return Ok(match commit_verdict(staged, Some(&head)) {
+                CommitVerdict::Committed => Verdict::End(Ok(())),
+                CommitVerdict::Send if sent.unsendable.is_some() => Verdict::End(Err(worker.given_up())),
+                CommitVerdict::Send => Verdict::Send(worker.own_snapshot(Output::Rejects, name, staged.clone()).await?),
+                CommitVerdict::Overtaken => {
+                    Verdict::End(Err(worker.replanned("somebody else committed to the table of rejects")))
+                }
+            });
+        }
+        let migration = worker.context.id;
+        let found = core.act(|plane| plane.load(connection.clone(), name.clone())).await?;
+        let is_earlier = found.as_ref().is_some_and(|found| {
+            found.uuid == PlannedRejects::uuid(migration) && found.metadata_location != self.location
+        });
+        let has_commits = is_earlier && head().await?.is_some_and(|head| head.ownership.has_commits);
+        let metadata_location = self.location.clone();
+        Ok(match rejects_verdict(migration, &name, &self.location, found.as_ref(), has_commits) {
+            RejectsVerdict::Published => Verdict::End(Ok(())),
+            RejectsVerdict::Taken(problem) => Verdict::End(Err(worker.paused(problem))),
+            RejectsVerdict::Register(replacing) => {
+                Verdict::Send(Effect::Register(RegisterRequest { connection, name, metadata_location, replacing }))
+            }
+            RejectsVerdict::Replace(expected) => Verdict::Send(Effect::Replace(ReplaceRequest {
+                connection,
+                name,
+                expected,
+                replacement: Some(metadata_location),
+            })),
+        })
+    }
+}
+
+impl Worker {
+    /// Frees the name of the table of rejects, unless others have changed that table. Its files stay.
+    pub(super) async fn remove_rejects(&self) -> Result<(), WorkError> {
+        if self.context.is_plain {
+            return Ok(());
+        }
+        let Some(published) = Published::of(&self.migration()?) else { return Ok(()) };
+        let index = published.index(&self.core).await?;
+        self.commit(NoRejects { published, index }).await
+    }
+}
+
+struct NoRejects {
+    published: Published,
+    index: TableIndex,
+}
+
+impl Goal for NoRejects {
+    type End = ();
+
+    async fn judge(&mut self, worker: &Worker, _: &Sent) -> Result<Verdict<()>, WorkError> {
+        let head = match self.published.judge_rejects(&worker.core, &self.index, false).await? {
+            RejectsTable::Ahead(head) => Some(head),
+            RejectsTable::Judged(head, judgement) => judgement.accepted.refusal.is_none().then_some(head),
+            RejectsTable::Unplanned | RejectsTable::Dropped | RejectsTable::Replaced => None,
+        };
+        let table = self.index.rules.table(Output::Rejects);
+        let Some((head, table)) = head.filter(|head| head.ownership.refs.is_empty()).zip(table) else {
+            return Ok(Verdict::End(()));
+        };
+        Ok(Verdict::Send(Effect::Replace(ReplaceRequest {
+            connection: table.connection.clone(),
+            name: table.name.clone(),
+            expected: head.metadata_location,
+            replacement: None,
+        })))
+    }
+}

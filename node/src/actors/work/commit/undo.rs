@@ -1,0 +1,67 @@
+//! Rolls a migration back in a table that existed before: one commit takes its rows out, and returns those that they displaced.
+//! If no commit of it was applied, an empty one makes sure that none ever is.
+
+use std::sync::Arc;
+
+use skein_protocol::ledger::Entry;
+use skein_protocol::lifecycle::commit::{GuestMarker, GuestState};
+use skein_protocol::lifecycle::{FileDelta, guest};
+use skein_protocol::problem::{Code, Problem};
+
+use super::{Goal, Sent, Verdict};
+use crate::actors::work::stage::SnapshotDraft;
+use crate::actors::work::{WorkError, Worker};
+
+/// The table without the migration's rows.
+pub(super) struct Undone;
+
+impl Goal for Undone {
+    type End = Entry;
+    const READINGS: u32 = 12;
+
+    async fn judge(&mut self, worker: &Worker, _: &Sent) -> Result<Verdict<Entry>, WorkError> {
+        let (core, fence) = (&worker.core, worker.context.fence);
+        let migration = worker.migration()?;
+        let mut published = Worker::published(&migration)?;
+        let marker = GuestMarker { migration: fence.migration, run: fence.run, round: None };
+        let table = worker.existing_table(true).await?.filter(|table| table.head.uuid == published.uuid);
+        let Some(table) = table.filter(|table| !marker.is_rolled_back(&table.head)) else {
+            return Ok(Verdict::End(Entry::Withdrawn { fence, tombstone: false, until: 0 }));
+        };
+        let refused = |why: String| {
+            let next =
+                "the table stays as it is; undo the later commits and roll back again, or correct its rows with SQL";
+            let problem = Problem::new(Code::TargetModified, format!("the change of {}", migration.target), why, next);
+            Ok(Verdict::End(Entry::WithdrawRefused { fence, problem }))
+        };
+        if let Some(problem) = published.forgotten_handover(core, &table.head) {
+            return Ok(Verdict::End(Entry::WithdrawRefused { fence, problem }));
+        }
+        let mut index = published.index_with_open_round(core, &migration, &table.head).await?;
+        let mut delta = FileDelta::default();
+        if migration.committed_at.is_some() || marker.state(&table.head) == GuestState::Applied {
+            // A change that is not accepted leaves files of the index missing, which refuses the undo.
+            index.change(&published.changes_of_others(core, &index, &table.head).await?.change);
+            delta = match guest::undo(&index, &table) {
+                Ok(delta) => delta,
+                Err(why) => return refused(why),
+            };
+        }
+        let draft = SnapshotDraft {
+            plan: Arc::new(guest::undoing_plan(&index, &table)),
+            base: table.head,
+            delta: &delta,
+            round: None,
+            changes_schema: false,
+            properties: marker.rolled_back(),
+            last_written: None,
+        };
+        match worker.stage_proved(draft).await {
+            Err(failure) if failure.code() == Code::StagedFileChanged && !delta.is_empty() => refused(format!(
+                "a file that it replaced cannot be restored: {}: {}",
+                failure.problem.what, failure.problem.why
+            )),
+            staged => Ok(Verdict::Send(worker.guest_snapshot(&delta, staged?))),
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! Rolls a whole migration back. A table that Skein created gets a tombstone under its name, so that nothing of it is visible and
+//! nothing late becomes so.
+
+use skein_protocol::data_plane::{Failure, RegisterRequest, ReplaceRequest, TombstoneRequest};
+use skein_protocol::defects::{self, Defect};
+use skein_protocol::ids::TableUuid;
+use skein_protocol::ledger::Entry;
+use skein_protocol::ledger::entry::Work;
+use skein_protocol::ledger::migration::Tombstone;
+use skein_protocol::lifecycle::others::modified;
+use skein_protocol::lifecycle::owners;
+use skein_protocol::machine::publishing::{
+    WithdrawVerdict, may_be_ours, tombstone_until, unreadable, withdraw_verdict,
+};
+use skein_protocol::problem::Problem;
+
+use super::undo::Undone;
+use super::{Effect, Goal, Sent, Verdict};
+use crate::actors::job::{End, JobError};
+use crate::actors::work::{WorkError, Worker};
+use crate::core::{DocumentError, Recorded};
+
+impl Worker {
+    pub(in crate::actors::work) async fn withdraw(&self) -> Result<End, JobError> {
+        self.finish(Work::Withdraw, self.roll_back().await).await
+    }
+
+    async fn roll_back(&self) -> Result<Entry, WorkError> {
+        let entry = if self.context.is_change {
+            self.commit(Undone).await?
+        } else {
+            self.commit(Buried(self.tombstone().await?)).await?
+        };
+        if let Entry::Withdrawn { .. } = entry {
+            self.remove_rejects().await?;
+        }
+        Ok(entry)
+    }
+
+    /// Writes the tombstone's metadata file, unless an earlier try has, and records where it is.
+    async fn tombstone(&self) -> Result<Tombstone, WorkError> {
+        let fence = self.context.fence;
+        let uuid = TableUuid::tombstone(fence.migration, fence.run);
+        let location = match &self.context.tombstone {
+            Some(tombstone) => tombstone.location.clone(),
+            None => {
+                let plan = self.load_plan().await?;
+                let at_millis = self.context.changed_at;
+                let request = TombstoneRequest {
+                    plan,
+                    run: fence.run,
+                    epoch: fence.epoch,
+                    attempt: self.attempt,
+                    uuid,
+                    at_millis,
+                };
+                self.core.act(|plane| plane.stage_tombstone(request)).await?
+            }
+        };
+        // An earlier try may have proposed a refusal that is not applied yet. This entry comes after it, and is then refused.
+        match self
+            .core
+            .record(Entry::TombstoneStaged { fence, location: location.clone() })
+            .await
+            .map_err(DocumentError::from)?
+        {
+            Recorded::Fact => Ok(Tombstone { location, uuid, placed: false, until: 0 }),
+            Recorded::Superseded => Err(WorkError::Superseded),
+        }
+    }
+
+    /// The verdict on the published table after it has got further commits: it goes if it has only rows that Skein wrote.
+    async fn judge_later_commits(&self) -> Result<WithdrawVerdict, WorkError> {
+        let (core, migration) = (&self.core, self.migration()?);
+        let mut published = Self::published(&migration)?;
+        let Some(head) = published.head(core).await? else { return Ok(WithdrawVerdict::TakeName) };
+        // An earlier call that had no answer may have placed the tombstone just now.
+        if head.uuid == TableUuid::tombstone(migration.id, migration.run) {
+            return Ok(WithdrawVerdict::Done);
+        }
+        if let Some(problem) =
+            published.forgotten_handover(core, &head).or_else(|| owners::lost_refs(&published.name, &head.ownership))
+        {
+            return Ok(WithdrawVerdict::Modified(problem));
+        }
+        let mut index = published.index_with_open_round(core, &migration, &head).await?;
+        let accepted = published.changes_of_others(core, &index, &head).await?;
+        index.change(&accepted.change);
+        let shared =
+            index.has_rows_of_others().then(|| "it has rows of other writers, or of another migration".to_owned());
+        let next = "the table stays; undo the later commits, or drop it yourself".to_owned();
+        Ok(match accepted.refusal.or(shared) {
+            Some(why) => WithdrawVerdict::Modified(Problem { next, ..modified(&published.name, &why) }),
+            None => WithdrawVerdict::Replace { expected: head.metadata_location },
+        })
+    }
+}
+
+/// The name with this tombstone.
+struct Buried(Tombstone);
+
+impl Goal for Buried {
+    type End = Entry;
+
+    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<Entry>, WorkError> {
+        let (tombstone, context) = (&self.0, &worker.context);
+        let found = worker.load_target().await?;
+        let mut verdict = withdraw_verdict(context.intent.as_ref(), tombstone, &context.target, found.as_ref());
+        if let WithdrawVerdict::Modified(_) = verdict {
+            verdict = worker.judge_later_commits().await?;
+        }
+        let was_published = context.committed_at.is_some();
+        if let Some(found) =
+            found.filter(|found| verdict == WithdrawVerdict::NotOurs && may_be_ours(found, tombstone, was_published))
+        {
+            let problem = unreadable(&context.target, &found);
+            if !was_published {
+                // A refusal would record the table as published.
+                return Err(Failure::permanent(problem).into());
+            }
+            verdict = WithdrawVerdict::Modified(problem);
+        }
+        let (fence, connection, name) = (context.fence, context.target_connection.clone(), context.target.clone());
+        let location = tombstone.location.clone();
+        Ok(match verdict {
+            WithdrawVerdict::Done => {
+                let now = worker.core.now();
+                let all_answered = context.tombstone.is_none() && sent.unanswered.is_none();
+                let until =
+                    tombstone_until(context.committed_at, all_answered, now, worker.core.config.tombstone_millis);
+                let until = if defects::is(Defect::TombstoneReleasedEarly) { now } else { until };
+                Verdict::End(Entry::Withdrawn { fence, tombstone: true, until })
+            }
+            WithdrawVerdict::TakeName if defects::is(Defect::NoTombstone) => {
+                Verdict::End(Entry::Withdrawn { fence, tombstone: false, until: 0 })
+            }
+            WithdrawVerdict::NotOurs => Verdict::End(Entry::Withdrawn { fence, tombstone: false, until: 0 }),
+            WithdrawVerdict::Modified(problem) => Verdict::End(Entry::WithdrawRefused { fence, problem }),
+            WithdrawVerdict::TakeName => Verdict::Send(Effect::Register(RegisterRequest {
+                connection,
+                name,
+                metadata_location: location,
+                replacing: None,
+            })),
+            WithdrawVerdict::Replace { expected } => {
+                let replacement = (!defects::is(Defect::NoTombstone)).then_some(location);
+                Verdict::Send(Effect::Replace(ReplaceRequest { connection, name, expected, replacement }))
+            }
+        })
+    }
+}

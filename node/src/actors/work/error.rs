@@ -1,0 +1,38 @@
+//! The ways in which work that is not a batch can end without its entry.
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::problem::Problem;
+
+use crate::core::DocumentError;
+use crate::lifecycle::FollowError;
+
+pub(super) enum WorkError {
+    Outdated(Problem),
+    Failed(Failure),
+    Document(DocumentError),
+    /// Too much is going on already.
+    Later(Problem),
+    /// Its run or epoch is over.
+    Superseded,
+}
+
+impl From<FollowError> for WorkError {
+    fn from(error: FollowError) -> Self {
+        match error {
+            FollowError::Failed(failure) => Self::Failed(failure),
+            FollowError::Document(error) => Self::Document(error),
+        }
+    }
+}
+
+impl From<Failure> for WorkError {
+    fn from(failure: Failure) -> Self {
+        Self::Failed(failure)
+    }
+}
+
+impl From<DocumentError> for WorkError {
+    fn from(error: DocumentError) -> Self {
+        Self::Document(error)
+    }
+}

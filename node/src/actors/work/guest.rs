@@ -1,0 +1,110 @@
+//! Finds the state of an existing table on which a change can be committed. The decisions are in `skein_protocol::lifecycle::guest`.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::ledger::Entry;
+use skein_protocol::lifecycle::commit::GuestMarker;
+use skein_protocol::lifecycle::guest::{self, ChangeFit, MAX_REPLANS};
+use skein_protocol::lifecycle::{FileDelta, LocationKey, TargetFile, TargetHead};
+use skein_protocol::plan::Plan;
+use skein_protocol::plan::change::{ExistingRequest, ExistingTable, PlannedChange};
+use skein_protocol::plan::trial::Trial;
+use skein_protocol::planner::existing;
+use skein_protocol::problem::{Code, Problem};
+
+use super::stage::SnapshotDraft;
+use super::{WorkError, Worker, defect};
+use crate::lifecycle::inputs::inspect_files;
+
+impl Worker {
+    pub(super) async fn existing_table(&self, lists_files: bool) -> Result<Option<ExistingTable>, Failure> {
+        let connection = self.context.target_connection.clone();
+        let request =
+            ExistingRequest { connection, name: self.context.target.clone(), migration: self.context.id, lists_files };
+        self.core.act(|plane| plane.existing_table(request)).await
+    }
+
+    /// The mark that the commit of `plan` leaves.
+    pub(super) fn guest_marker(&self, plan: &Plan) -> GuestMarker {
+        GuestMarker {
+            migration: self.context.id,
+            run: self.context.fence.run,
+            round: plan.round().and(self.context.plan),
+        }
+    }
+
+    /// The snapshot of a change on `base`.
+    pub(super) fn guest_draft<'a>(&self, plan: Arc<Plan>, delta: &'a FileDelta, base: TargetHead) -> SnapshotDraft<'a> {
+        SnapshotDraft {
+            base,
+            delta,
+            round: None,
+            changes_schema: plan.round().is_some_and(|round| round.changes_schema),
+            properties: self.guest_marker(&plan).applied(),
+            last_written: None,
+            plan,
+        }
+    }
+
+    /// The state of the table to commit on, or the entry for a change that no longer fits. `harmless` are the files that an upsert
+    /// need not compare: its own, and those of others that have none of its keys.
+    pub(super) async fn fitting_base(
+        &self,
+        plan: &Plan,
+        delta: &FileDelta,
+        table: Option<ExistingTable>,
+        harmless: &mut BTreeSet<LocationKey>,
+    ) -> Result<Result<TargetHead, Entry>, WorkError> {
+        let change = plan.change.as_deref().ok_or_else(|| Failure::permanent(defect("its plan changes no table")))?;
+        let why = match (guest::fit(plan, change, delta, table.as_ref()), table) {
+            (ChangeFit::Refused(problem), _) => return Ok(Err(self.paused(problem))),
+            (ChangeFit::Overtaken(why), _) => why,
+            (ChangeFit::Fits(_), None) => {
+                return Err(Failure::permanent(defect("a change fits a table that is gone")).into());
+            }
+            (ChangeFit::Fits(mut new), Some(table)) => {
+                new.retain(|file| !harmless.contains(&file.key()));
+                if new.is_empty() || !self.may_match(plan, change, &new).await? {
+                    harmless.extend(new.iter().map(TargetFile::key));
+                    return Ok(Ok(table.head));
+                }
+                "somebody else has written rows with the source's keys".to_owned()
+            }
+        };
+        Ok(Err(self.overtaken(&why)?))
+    }
+
+    /// The entry that plans a run again because of another writer, or pauses it if that keeps happening.
+    pub(super) fn overtaken(&self, why: &str) -> Result<Entry, WorkError> {
+        let migration = self.migration()?;
+        if migration.earlier.as_ref().is_none_or(|earlier| migration.run.0 - earlier.first_run.0 < MAX_REPLANS) {
+            return Ok(self.replanned(why));
+        }
+        let why = format!("other writers have overtaken {MAX_REPLANS} plans; the last time, {why}");
+        let next = match migration.round() {
+            Some(_) => "nothing of this round is visible. Pause these writers, then resume",
+            None => "nothing of this change is visible. Pause these writers, then cancel the migration and retry it",
+        };
+        // A round that is resumed comes here again, and its table must not stay paused for ever.
+        let was_resumed =
+            migration.history.last().is_some_and(|item| item.run == migration.run && item.what.starts_with("resumed"));
+        if was_resumed && migration.round().is_some() {
+            return Ok(self.replanned(why));
+        }
+        Ok(self.paused(Problem::new(Code::TargetModified, format!("target {}", migration.target), why, next)))
+    }
+
+    /// Whether these data files of the table may have keys of the upsert's source.
+    async fn may_match(&self, plan: &Plan, change: &PlannedChange, files: &[TargetFile]) -> Result<bool, Failure> {
+        let rows = inspect_files(&self.core, &plan.target.connection, &plan.target.name, files).await?;
+        let rows = rows.filter(|rows| rows.problems.is_empty());
+        let Some(change) = rows.and_then(|rows| existing::with_rows(change, files, &rows, &plan.target.columns)) else {
+            return Ok(true);
+        };
+        let plan = Arc::new(Plan { change: Some(Box::new(change)), ..plan.clone() });
+        let result = self.core.act(|plane| plane.try_plan(plan, Trial::Touched, self.memory_bytes())).await?;
+        Ok(result.touched.is_none_or(|touched| touched.matched > 0))
+    }
+}

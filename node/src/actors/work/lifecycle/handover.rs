@@ -1,0 +1,116 @@
+//! Hands a table over, and reverts that. Every effect here can be repeated.
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::ledger::cutover::Cutover;
+use skein_protocol::ledger::tasks::TaskEnd;
+use skein_protocol::ledger::{Entry, Migration};
+use skein_protocol::lifecycle::commit::HandoverMark;
+use skein_protocol::lifecycle::verify::{foreign_changes, target_name};
+use skein_protocol::lifecycle::{EntryChange, EntryRequest, SourceEntry, TableIndex};
+use skein_protocol::problem::{Code, Problem};
+use skein_protocol::shown;
+
+use crate::actors::work::WorkError;
+use crate::actors::work::{Worker, defect};
+use crate::lifecycle::cutover;
+use crate::lifecycle::others::Judgement;
+use crate::lifecycle::published::Published;
+
+impl Worker {
+    /// The table's last cut-over.
+    pub(super) fn cutover(&self, migration: &Migration) -> Option<Cutover> {
+        self.core.ledger.read(|state| state.cutover_of(migration).cloned())
+    }
+
+    pub(super) fn is_cutting_over(&self, migration: &Migration) -> bool {
+        self.cutover(migration).is_some_and(|cutover| !cutover.step.is_end())
+    }
+
+    pub(super) async fn change_entry(
+        &self,
+        published: &Published,
+        index: &TableIndex,
+        change: EntryChange,
+    ) -> Result<SourceEntry, Failure> {
+        let (connection, dataset) = (index.rules.source.connection.clone(), self.context.dataset.clone());
+        if !self.core.config.rules_of(&connection).cutover.as_ref().is_some_and(|rights| rights.rename) {
+            let (why, next) = (
+                format!("connection {connection} does not allow it on this node"),
+                "set its cutover.rename on every node",
+            );
+            return Err(Failure::permanent(Problem::new(
+                Code::CutoverFailed,
+                format!("renaming {dataset}"),
+                why,
+                next,
+            )));
+        }
+        let request =
+            EntryRequest { connection, dataset, target: self.context.target.clone(), uuid: published.uuid, change };
+        self.core.act(|plane| plane.change_entry(request)).await
+    }
+
+    pub(super) async fn hand_over(&self, migration: &Migration, published: &Published) -> Result<Entry, WorkError> {
+        let (core, renames) = (&self.core, self.cutover(migration).is_some_and(|cutover| cutover.settings.rename));
+        // The names are swapped after the tag, so a table that has left its own name is tagged.
+        if !(renames && published.head(core).await?.is_none()) {
+            let snapshot = migration.verified().and_then(|verified| verified.version.snapshot);
+            self.mark_table(published, HandoverMark::HandedOver(snapshot)).await?;
+        }
+        if renames {
+            self.change_entry(published, &published.index(core).await?, EntryChange::Swap).await?;
+        }
+        Ok(self.task_ended(TaskEnd::HandedOver))
+    }
+
+    pub(super) async fn revert(&self, migration: &Migration, published: &Published) -> Result<Entry, WorkError> {
+        let core = &self.core;
+        let cutover = self
+            .cutover(migration)
+            .ok_or_else(|| Failure::permanent(defect("it is handed over without a cut-over")))?;
+        let (index, mut head) = (published.index(core).await?, published.head(core).await?);
+        if head.is_none() && cutover.settings.rename {
+            head = core.act(|plane| plane.target_head(published.connection.clone(), migration.dataset.clone())).await?;
+        }
+        let refused = |why: String| {
+            let next =
+                "the table stays with its writers. Skein cannot copy rows back: undo those commits, or keep the table";
+            Ok(self.task_refused(Problem::new(Code::TargetModified, "the revert", why, next)))
+        };
+        let Some(head) = head else { return refused("the new table was dropped".to_owned()) };
+        if head.uuid != published.uuid {
+            return refused(format!("another table has its name, with metadata {}", head.metadata_location));
+        }
+        // In an open table, the rows of its writers stay as rows of others.
+        let mut judged = Judgement::default();
+        if !published.is_as_recorded(&head) {
+            judged = published.judge_target(core, &index, &head, false).await?;
+        }
+        if let Some(why) = judged.accepted.refusal {
+            let changes =
+                if judged.accepted.is_open { Default::default() } else { foreign_changes(&index, &judged.survey) };
+            let lost: Vec<String> =
+                changes.iter().map(|(partition, what)| format!("{}: {what}", target_name(&index, partition))).collect();
+            let lost = if lost.is_empty() { why } else { shown::shortened(&lost.join("; "), 2_000) };
+            return refused(format!("the new table has writes of its own, which would be lost: {lost}"));
+        }
+        if cutover.settings.rename {
+            match self.change_entry(published, &index, EntryChange::SwapBack).await {
+                Err(Failure { problem, .. }) if problem.code == Code::CutoverFailed => {
+                    return Ok(self.task_refused(problem));
+                }
+                outcome => drop(outcome?),
+            }
+        }
+        if cutover.settings.has_command {
+            let next = "repair the command, then retry the migration".to_owned();
+            cutover::run_command(core, &cutover, &[migration.id], "revert")
+                .await
+                .map_err(|problem| Failure::transient(Problem { next, ..problem }))?;
+        }
+        if head.ownership.handed_over(migration.as_guest()).is_some() {
+            self.mark_table(published, HandoverMark::Reverted).await?;
+        }
+        Ok(self.task_ended(TaskEnd::Reverted))
+    }
+}

@@ -1,0 +1,64 @@
+//! Lists and inspects the source of a round.
+
+use std::sync::Arc;
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::inspection::Inspection;
+use skein_protocol::lifecycle::{PartitionScope, RoundPlanner, SourceListing, SourceTables};
+use skein_protocol::problem::Code;
+
+use crate::actors::work::{WorkError, Worker};
+use crate::lifecycle::inputs::{Reach, Subject, inspect_rivals, moving_target};
+
+impl Worker {
+    /// Inspects these partitions of the tables that `sources` lists, and whatever else the round's plan depends on.
+    pub(super) async fn inspect(
+        &self,
+        planner: &RoundPlanner,
+        sources: &SourceTables,
+        scope: PartitionScope,
+    ) -> Result<Inspection, WorkError> {
+        let (core, policy, context) = (&self.core, &planner.policy, &self.context);
+        let merged = if sources.is_merge() { sources.datasets().cloned().collect() } else { Vec::new() };
+        let subject =
+            Subject { id: context.id, dataset: context.dataset.clone(), merged, target: context.target.clone() };
+        let reach = Reach::Scope(sources.scope(scope));
+        let mut inspection = subject.inspect_sources(core, policy, reach, &planner.index.rules.merged).await?;
+        if !sources.keeps_labels() {
+            inspection.remove_labels();
+        }
+        if planner.index.rules.rejects.is_none() {
+            inspection.inputs.rejects = subject.rejects_state(core, policy, false).await?;
+        }
+        if let Some(table) = planner.table_to_change().filter(|_| planner.is_upsert()) {
+            let rivals = inspect_rivals(core, &context.target_connection, &context.target, &table).await?;
+            inspection.inputs.existing_rows = rivals.ok_or_else(|| moving_target(&context.target))?;
+        }
+        Ok(inspection)
+    }
+
+    /// A source that cannot be read may be in the middle of an overwrite, so that is worth another attempt.
+    pub(super) async fn list(
+        &self,
+        planner: &RoundPlanner,
+        sources: &SourceTables,
+        scope: PartitionScope,
+    ) -> Result<Arc<SourceListing>, Failure> {
+        let listing =
+            crate::lifecycle::list_all(&self.core, &planner.policy.metadata.owner, sources, scope, None).await;
+        listing.map(Arc::new).map_err(|failure| match failure.code() {
+            Code::SourceUnreadable => Failure::transient(failure.problem),
+            _ => failure,
+        })
+    }
+
+    /// Runs a decision off the async threads: a table can have a million files.
+    pub(super) async fn with<T: Send + 'static>(
+        &self,
+        planner: &Arc<RoundPlanner>,
+        decide: impl FnOnce(&RoundPlanner) -> T + Send + 'static,
+    ) -> Result<T, WorkError> {
+        let planner = planner.clone();
+        Ok(self.core.compute(move || decide(&planner)).await?)
+    }
+}

@@ -1,0 +1,73 @@
+//! The preparation of a round: its plan, or the whole of a task that makes no snapshot.
+
+mod handover;
+mod inspect;
+mod others;
+mod prepare;
+mod restore;
+mod retire;
+mod samples;
+mod verify;
+
+use futures::future::BoxFuture;
+use skein_protocol::hash::Hash256;
+use skein_protocol::ledger::following::RecordedRound;
+use skein_protocol::ledger::tasks::{Task, TaskEnd};
+use skein_protocol::ledger::{Entry, Migration};
+use skein_protocol::lifecycle::RoundRecord;
+use skein_protocol::problem::Problem;
+
+use super::{WorkError, Worker};
+use crate::core::DocumentError;
+use crate::lifecycle::discovery;
+
+impl Worker {
+    pub(super) async fn prepare_round(&self, migration: &Migration, task: Option<&Task>) -> Result<Entry, WorkError> {
+        let is_sync = task.is_none() && migration.round().is_some_and(|round| round.settled.is_none());
+        let mut joined = None;
+        if is_sync && let Some((entry, _)) = Box::pin(discovery::missing_from_merge(&self.core, migration)).await? {
+            self.core.record(entry).await.map_err(DocumentError::Ledger)?;
+            joined = Some(self.migration()?);
+        }
+        let migration = joined.as_ref().unwrap_or(migration);
+        let published = &Self::published(migration)?;
+        // Boxed: each of them is large, and the future has room for the largest.
+        let step: BoxFuture<'_, _> = match task {
+            None | Some(Task::Repair(_) | Task::Release | Task::Detach) => {
+                Box::pin(self.plan_round(migration, published))
+            }
+            Some(Task::Verify { depth, .. }) => Box::pin(self.begin_verification(migration, published, *depth)),
+            Some(Task::Restore(wanted)) => Box::pin(self.plan_rollback(migration, published, wanted)),
+            Some(Task::HandOver) => Box::pin(self.hand_over(migration, published)),
+            Some(Task::Revert) => Box::pin(self.revert(migration, published)),
+            Some(Task::Retire) => Box::pin(self.retire(migration, published)),
+            Some(Task::DropEntry) => Box::pin(self.drop_entry(migration, published)),
+        };
+        step.await
+    }
+
+    /// The entry that ends a round with its record, which is in `blob`.
+    pub(super) async fn recorded(&self, blob: Hash256, record: &RoundRecord) -> Result<Entry, WorkError> {
+        let migration = self.migration()?;
+        let following = migration.following.as_deref();
+        let mut index = None;
+        if following.is_none_or(|following| following.index.is_none() || record.is_folded(following.unfolded)) {
+            let mut folded = Self::published(&migration)?.index(&self.core).await?;
+            record.apply(&mut folded);
+            folded.prune_aggregates();
+            index = Some(self.core.store(folded).await?.0);
+        }
+        let recorded =
+            RecordedRound { record: blob, index, table: record.table, is_committed: record.staged.is_some() };
+        Ok(Entry::RoundClosed { fence: self.context.fence, recorded: Some(recorded), behind: Some(record.postponed) })
+    }
+
+    fn task_ended(&self, end: TaskEnd) -> Entry {
+        Entry::TaskEnded { fence: self.context.fence, end: Box::new(end) }
+    }
+
+    /// The entry for a task that cannot be done.
+    pub(super) fn task_refused(&self, problem: Problem) -> Entry {
+        self.task_ended(TaskEnd::Refused(problem.of(&self.context.dataset)))
+    }
+}

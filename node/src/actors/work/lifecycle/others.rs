@@ -1,0 +1,152 @@
+//! Begins the plan of a round: reads the outputs, and takes the accepted changes of others into the planner's index.
+
+use std::collections::BTreeSet;
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::ledger::Migration;
+use skein_protocol::ledger::tasks::Depth;
+use skein_protocol::lifecycle::others::modified;
+use skein_protocol::lifecycle::verify::{self, Verification};
+use skein_protocol::lifecycle::{GroupChange, Output, RoundPlanner, Settled, Survey};
+use skein_protocol::plan::change::ChangeMode;
+use skein_protocol::problem::Problem;
+
+use crate::actors::work::{WorkError, Worker, defect};
+use crate::lifecycle::others::{Judgement, RejectsTable};
+use crate::lifecycle::published::Published;
+
+/// The changes of others. The surveys have only those that were not accepted.
+pub(super) struct Others {
+    pub(super) target: Judgement,
+    pub(super) rejects: RejectsTable,
+}
+
+impl Others {
+    /// The problem of changes that were not accepted.
+    pub(super) fn problem(&self, planner: &RoundPlanner) -> Option<Problem> {
+        let rules = &planner.index.rules;
+        let of_target = self.target.accepted.refusal.as_ref().map(|why| modified(&rules.target.name, why));
+        of_target.or_else(|| Some(modified(&rules.table(Output::Rejects)?.name, self.rejects.refusal()?)))
+    }
+}
+
+impl Worker {
+    /// The planner of the open round, or why its table is gone.
+    pub(super) async fn planner(
+        &self,
+        migration: &Migration,
+        published: &Published,
+    ) -> Result<Result<RoundPlanner, String>, WorkError> {
+        let core = &self.core;
+        let policy = core.ledger.read(|state| core.policy_of(state.migration(migration.id)?, state));
+        let (Some(policy), Some(following), Some(round)) = (policy, migration.following.as_deref(), migration.round())
+        else {
+            return Err(Failure::permanent(defect("its policy or its round is not there")).into());
+        };
+        let index = published.index(core).await?;
+        let (existing, base) = match index.rules.change_mode() {
+            None => (None, published.head(core).await?),
+            Some(mode) => {
+                let table = self.existing_table(mode != ChangeMode::Append).await?;
+                let head = table.as_ref().map(|table| table.head.clone());
+                (table, head)
+            }
+        };
+        let base = match base {
+            Some(base) if base.uuid == published.uuid => base,
+            Some(other) => {
+                return Ok(Err(format!("another table has its name, with metadata {}", other.metadata_location)));
+            }
+            None => return Ok(Err("it was dropped".to_owned())),
+        };
+        let settled = match round.settled {
+            Some(blob) => {
+                Some(core.document::<Settled>("the settled partitions", blob).await?.partitions.into_iter().collect())
+            }
+            None => None,
+        };
+        Ok(Ok(RoundPlanner {
+            policy,
+            generation: migration.stands_for,
+            number: following.rounds + 1,
+            index,
+            regrouped: GroupChange::default(),
+            is_always_recorded: !published.is_as_recorded(&base),
+            base,
+            existing,
+            last_rejects_field: 0,
+            settled,
+            behind: following.lag.behind,
+            broken: BTreeSet::new(),
+            now: core.now(),
+        }))
+    }
+
+    /// Judges both outputs. A verification, which has a `depth`, does not trust a table for having its recorded version.
+    pub(super) async fn accept_others(
+        &self,
+        published: &Published,
+        planner: &mut RoundPlanner,
+        depth: Option<Depth>,
+    ) -> Result<Others, Failure> {
+        let checks_files = depth == Some(Depth::Quick);
+        let mut target = Judgement::default();
+        if depth.is_some() || !published.is_as_recorded(&planner.base) {
+            target = published.judge_target(&self.core, &planner.index, &planner.base, checks_files).await?;
+        }
+        let mut rejects = published.judge_rejects(&self.core, &planner.index, checks_files).await?;
+        planner.accept(std::mem::take(&mut target.accepted.change), Output::Target, &mut target.survey);
+        match &mut rejects {
+            RejectsTable::Judged(head, judged) => {
+                let Judgement { survey, accepted } = &mut **judged;
+                planner.last_rejects_field = head.last_field_id;
+                planner.is_always_recorded |= !accepted.change.removed.is_empty();
+                planner.accept(std::mem::take(&mut accepted.change), Output::Rejects, survey);
+            }
+            RejectsTable::Ahead(head) => {
+                (planner.last_rejects_field, planner.is_always_recorded) = (head.last_field_id, true)
+            }
+            RejectsTable::Unplanned | RejectsTable::Dropped | RejectsTable::Replaced => {}
+        }
+        Ok(Others { target, rejects })
+    }
+
+    /// Marks the groups that the last verification suspects, or says why no round can repair the table.
+    pub(super) async fn mark_broken(
+        &self,
+        migration: &Migration,
+        planner: &mut RoundPlanner,
+        others: Others,
+    ) -> Result<Option<String>, WorkError> {
+        let verified =
+            migration.verified().ok_or_else(|| Failure::permanent(defect("it is repaired without a verification")))?;
+        let Verification { suspects, .. } = self.core.document("the last verification", verified.document).await?;
+        let again = || Ok(Some("the table has changed again since it was verified".to_owned()));
+        let Judgement { survey, accepted } = others.target;
+        // Others commit to an open table at any time, and `against_repair` guards their rows there.
+        if accepted.refusal.is_some() && suspects.version != planner.base.version && !accepted.is_open {
+            return again();
+        }
+        let rejects = match others.rejects {
+            RejectsTable::Judged(head, judged)
+                if judged.accepted.refusal.is_some() && suspects.rejects_version != Some(head.version) =>
+            {
+                return again();
+            }
+            RejectsTable::Judged(_, judged) => judged.survey,
+            RejectsTable::Replaced => return Ok(Some("another table has the name of the table of rejects".to_owned())),
+            RejectsTable::Dropped => {
+                let missing = planner.index.files(Output::Rejects).map(|file| file.location.clone()).collect();
+                Survey { missing, ..Survey::default() }
+            }
+            RejectsTable::Unplanned | RejectsTable::Ahead(_) => Survey::default(),
+        };
+        for (output, survey) in [(Output::Target, &survey), (Output::Rejects, &rejects)] {
+            let change = verify::repair(&planner.index, output, survey, &suspects, self.context.fence.run);
+            planner.broken.extend(change.added.iter().map(|group| group.id));
+            planner.regroup(change);
+        }
+        planner.is_always_recorded |= planner.index.rules.rejects.is_some();
+        Ok(survey.objection.or(accepted.against_repair).or(rejects.objection))
+    }
+}

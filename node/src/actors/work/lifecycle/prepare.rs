@@ -1,0 +1,132 @@
+//! Plans a round: checks the target, lists the source, and inspects the partitions that the round takes.
+
+use std::sync::Arc;
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::ledger::tasks::Task;
+use skein_protocol::ledger::{Entry, Migration};
+use skein_protocol::lifecycle::others::modified;
+use skein_protocol::lifecycle::{PartitionScope, RoundPlanner, RoundPlanning, SourceListing};
+use skein_protocol::plan::Planned;
+use skein_protocol::problem::{Code, Problem};
+
+use crate::actors::work::{WorkError, Worker, defect};
+use crate::lifecycle::published::Published;
+
+impl Worker {
+    pub(super) async fn plan_round(&self, migration: &Migration, published: &Published) -> Result<Entry, WorkError> {
+        let task = migration.open_task();
+        let mut planner = match self.planner(migration, published).await? {
+            Ok(planner) => planner,
+            Err(why) => return Ok(self.paused(modified(&published.name, &why))),
+        };
+        if let Some(problem) = published.forgotten_handover(&self.core, &planner.base) {
+            return Ok(if task.is_some() { self.task_refused(problem) } else { self.paused(problem) });
+        }
+        let others = self.accept_others(published, &mut planner, None).await?;
+        // A cut-over takes each recorded round for a write to the source.
+        if others.target.accepted.is_open && self.is_cutting_over(migration) {
+            planner.is_always_recorded = false;
+        }
+        if planner.is_upsert() && others.target.accepted.has_other_rows {
+            planner.upsert_again();
+        }
+        let closed =
+            |behind| Ok(Entry::RoundClosed { fence: self.context.fence, recorded: None, behind: Some(behind) });
+        if let Some(Task::Repair(_)) = task {
+            if let Some(why) = self.mark_broken(migration, &mut planner, others).await? {
+                let next = "undo the commits of others (in Spark: CALL system.rollback_to_snapshot), then verify again";
+                return Ok(self.task_refused(Problem::new(Code::TargetModified, "the repair", why, next)));
+            }
+        } else if let Some(problem) = others.problem(&planner) {
+            // A verification that waits for this round finds the same, and may repair it.
+            let is_verified_next = matches!(migration.task(), Some(Task::Verify { .. }));
+            return if is_verified_next { closed(planner.behind.max(1)) } else { Ok(self.paused(problem)) };
+        }
+        if task == Some(&Task::Release) {
+            // The release is recorded even if the source has gone back to the same files.
+            planner.index.held.clear();
+            planner.is_always_recorded = true;
+        }
+        let detaches = task == Some(&Task::Detach);
+        let refused =
+            |why: &str, next: &str| Ok(self.task_refused(Problem::new(Code::WrongPhase, "the detachment", why, next)));
+        if detaches && !planner.detach() {
+            return refused("the table shares no file with its source", "nothing");
+        }
+        match self.plan_from_source(migration, published, planner).await? {
+            RoundPlanning::Ready(plan, approval) => self.planned(migration, Planned::Ready(plan), Some(approval)).await,
+            RoundPlanning::Refused(refusal) => self.planned(migration, Planned::Refused(refusal), None).await,
+            RoundPlanning::Nothing(_) | RoundPlanning::Paused(Problem { code: Code::Lagging, .. }) if detaches => {
+                refused(
+                    "a partition with shared files is held or being written",
+                    "resume the table, or wait for the writer",
+                )
+            }
+            RoundPlanning::Nothing(behind) => closed(behind),
+            RoundPlanning::Paused(problem)
+                if problem.code == Code::Lagging && matches!(task, Some(Task::Repair(_))) =>
+            {
+                let next = "release them with `skein resume`, then repair again".to_owned();
+                Ok(self.task_refused(Problem { what: "the repair".to_owned(), next, ..problem }))
+            }
+            // Nodes of earlier formats would not release the held partitions when the table is resumed.
+            RoundPlanning::Paused(Problem { code: Code::Lagging, .. }) if !self.core.has_rounds_for_all() => closed(1),
+            RoundPlanning::Paused(problem) => Ok(self.paused(problem)),
+            RoundPlanning::NeedsAll => Err(Failure::permanent(defect("a complete inspection was not enough")).into()),
+        }
+    }
+
+    async fn plan_from_source(
+        &self,
+        migration: &Migration,
+        published: &Published,
+        planner: RoundPlanner,
+    ) -> Result<RoundPlanning, WorkError> {
+        let sources = &match published.all_sources(&self.core, migration, &planner.policy, &planner.index).await? {
+            Ok(sources) => sources,
+            Err(refusal) => return Ok(RoundPlanning::Refused(refusal)),
+        };
+        let mut planner = Arc::new(planner);
+        let scope = self.with(&planner, RoundPlanner::listing_scope).await?;
+        let mut listing = self.list(&planner, sources, scope).await?;
+        let mut is_complete = planner.needs_all(&listing);
+        loop {
+            if !listing.skipped.is_empty() && (is_complete || listing.is_atomic) {
+                listing = self.list(&planner, sources, PartitionScope::All).await?;
+            }
+            if planner.is_upsert() {
+                Arc::make_mut(&mut planner).unmix(&listing, self.context.fence.run);
+            }
+            let listed = listing.clone();
+            let inspected = self.with(&planner, move |planner| planner.inspection_scope(&listed, is_complete)).await?;
+            // Only all its files tell the columns of a merge.
+            if inspected.is_some() && sources.is_merge() && !is_complete {
+                is_complete = true;
+                continue;
+            }
+            let mut inspection = None;
+            if let Some(scope) = inspected {
+                let found = self.inspect(&planner, sources, scope.clone()).await?;
+                // A file that a writer removed meanwhile is no problem of the table.
+                if !found.problems.is_empty()
+                    && within(&*self.list(&planner, sources, scope.clone()).await?, &scope) != within(&listing, &scope)
+                {
+                    return Ok(RoundPlanning::Nothing(planner.behind.max(1)));
+                }
+                inspection = Some(found);
+            }
+            let listed = listing.clone();
+            match self.with(&planner, move |planner| planner.plan(&listed, inspection, is_complete)).await? {
+                RoundPlanning::NeedsAll if !is_complete => is_complete = true,
+                planning => return Ok(planning),
+            }
+        }
+    }
+}
+
+fn within(listing: &SourceListing, scope: &PartitionScope) -> impl PartialEq + use<> {
+    let mut partitions = listing.partitions();
+    partitions.retain(|partition, _| !scope.skips(partition));
+    partitions
+}

@@ -1,0 +1,66 @@
+//! Plans the round that rolls some partitions back.
+
+use skein_protocol::ledger::tasks::Restore;
+use skein_protocol::ledger::{Entry, Migration};
+use skein_protocol::lifecycle::others::modified;
+use skein_protocol::lifecycle::{FileReadings, Output, PlannedRound};
+use skein_protocol::plan::Planned;
+use skein_protocol::problem::{Code, Problem};
+
+use crate::actors::work::WorkError;
+use crate::actors::work::Worker;
+use crate::lifecycle::published::{Published, read_files};
+
+impl Worker {
+    pub(super) async fn plan_rollback(
+        &self,
+        migration: &Migration,
+        published: &Published,
+        wanted: &Restore,
+    ) -> Result<Entry, WorkError> {
+        let core = &self.core;
+        let mut planner = match self.planner(migration, published).await? {
+            Ok(planner) => planner,
+            Err(why) => return Ok(self.task_refused(modified(&published.name, &why))),
+        };
+        if let Some(problem) = published.forgotten_handover(core, &planner.base) {
+            return Ok(self.task_refused(problem));
+        }
+        let recorded = planner.index.clone();
+        let others = self.accept_others(published, &mut planner, None).await?;
+        if let Some(problem) = others.problem(&planner) {
+            return Ok(self.task_refused(problem));
+        }
+        let rollback = match published.rollback(core, recorded, planner.regrouped.clone(), wanted).await? {
+            Ok(rollback) => rollback,
+            Err(why) => {
+                return Ok(self.task_refused(Problem::new(
+                    Code::WrongPhase,
+                    "the rollback",
+                    why,
+                    "preview it again with --dry-run",
+                )));
+            }
+        };
+        let rules = &planner.index.rules;
+        let heads = [(Output::Target, Some(&planner.base)), (Output::Rejects, others.rejects.head())];
+        for (output, head) in heads {
+            let Some((table, head)) = rules.table(output).zip(head) else { continue };
+            let readings = read_files(core, table, head, rollback.returning_files(output), FileReadings::new()).await?;
+            if let Some(why) = rollback.obstacle(output, &readings) {
+                return Ok(self.files_are_gone(&why));
+            }
+        }
+        let sums = read_files(core, &rules.target, &planner.base, rollback.parted_files(), FileReadings::new()).await?;
+        let round = PlannedRound { regrouped: planner.regrouped, ..PlannedRound::empty(planner.number, planner.base) };
+        let (plan, approval) = rollback.plan(round, self.context.fence.run, &sums);
+        self.planned(migration, Planned::Ready(plan), Some(approval)).await
+    }
+
+    /// The entry for a rollback whose earlier files are not as they were.
+    pub(in crate::actors::work) fn files_are_gone(&self, why: &str) -> Entry {
+        let next =
+            "the table stays as it is. Owners who remove orphan files take the earlier ones; --remove needs none";
+        self.task_refused(Problem::new(Code::StagedFileChanged, "the rollback", why, next))
+    }
+}

@@ -1,0 +1,89 @@
+//! Explains the differences that a verification found, by columns and sample rows.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use skein_protocol::data_plane::{BatchRequest, BatchResult};
+use skein_protocol::ids::{BatchId, BatchNo, StageNo};
+use skein_protocol::lifecycle::verify::{Findings, SAMPLE_ROWS};
+use skein_protocol::lifecycle::{Probe, RowDetails};
+use skein_protocol::plan::Plan;
+
+use crate::actors::work::WorkError;
+use crate::actors::work::Worker;
+
+/// Partitions of one verification that get columns and sample rows, and the bytes that are read again for them.
+const EXPLAINED_PARTITIONS: usize = 10;
+const EXPLAINED_BYTES: u64 = 32 << 30;
+
+impl Worker {
+    /// Reads the first partitions that differ twice more: for the sums of their columns and the hashes of rows that only one side
+    /// has, then for the values of those rows.
+    pub(super) async fn explain(
+        &self,
+        plan: &Plan,
+        results: &[BatchResult],
+        findings: &mut Findings,
+    ) -> Result<(), WorkError> {
+        let (mut probe, mut batches) = (Probe::default(), BTreeSet::new());
+        let last = plan.stages.last().map_or(&[][..], |stage| &stage.batches);
+        for partition in findings.to_explain().into_iter().take(EXPLAINED_PARTITIONS) {
+            let has_rows = |result: &BatchResult| {
+                result.verified.iter().flat_map(|batch| &batch.sums).any(|sum| sum.target == partition)
+            };
+            let own = (0_u32..).zip(results).filter(|(_, result)| has_rows(result)).map(|(number, _)| number);
+            let all: BTreeSet<u32> = own.chain(batches.iter().copied()).collect();
+            if all.iter().map(|number| last[*number as usize].bytes).sum::<u64>() <= EXPLAINED_BYTES {
+                batches = all;
+                probe.partitions.insert(partition);
+            }
+        }
+        for [source, target] in self.probe(plan, &batches, &probe).await?.values() {
+            let sides = [source.sketch.only_here(&target.sketch), target.sketch.only_here(&source.sketch)];
+            probe.rows.extend(sides.into_iter().flat_map(|hashes| hashes.into_iter().take(SAMPLE_ROWS)));
+        }
+        self.probe(plan, &batches, &probe)
+            .await?
+            .iter()
+            .for_each(|(partition, sides)| findings.explain(partition, sides));
+        Ok(())
+    }
+
+    /// The details of the source and of the target, by partition.
+    async fn probe(
+        &self,
+        plan: &Plan,
+        batches: &BTreeSet<u32>,
+        probe: &Probe,
+    ) -> Result<BTreeMap<String, [RowDetails; 2]>, WorkError> {
+        let mut sides: BTreeMap<String, [RowDetails; 2]> = BTreeMap::new();
+        if batches.is_empty() {
+            return Ok(sides);
+        }
+        let mut plan = plan.clone();
+        let planned =
+            plan.follow.iter_mut().flat_map(|follow| &mut follow.round).flat_map(|round| &mut round.verification);
+        planned.for_each(|planned| planned.probe = Some(probe.clone()));
+        let (stage, plan) = (StageNo(u32::try_from(plan.stages.len() - 1).unwrap_or(0)), Arc::new(plan));
+        let (fence, prior) = (self.context.fence, self.load_prior(stage).await?);
+        for batch in batches.iter().map(|number| BatchId { stage, batch: BatchNo(*number) }) {
+            let side = usize::from(plan.batch(batch).is_some_and(|batch| batch.range.is_some()));
+            let (plan, prior, memory_bytes) = (plan.clone(), prior.clone(), self.memory_bytes());
+            let request = BatchRequest {
+                plan,
+                run: fence.run,
+                epoch: fence.epoch,
+                batch,
+                attempt: self.attempt,
+                prior,
+                memory_bytes,
+            };
+            for (partition, details) in
+                self.core.act(|plane| plane.run_batch(request)).await?.verified.unwrap_or_default().details
+            {
+                sides.entry(partition).or_default()[side].merge(details);
+            }
+        }
+        Ok(sides)
+    }
+}

@@ -1,0 +1,194 @@
+//! Writes the metadata of a commit and reads it back. Nothing here becomes visible.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use skein_protocol::data_plane::{Failure, ReadRequest, StageRequest, StagedFile, StagedTable, TableReading};
+use skein_protocol::ids::TableUuid;
+use skein_protocol::lifecycle::others::JudgedTable;
+use skein_protocol::lifecycle::{
+    FileDelta, LocationKey, Output, ReadRoundRequest, RoundOutcome, StageRoundRequest, StagedRound, Survey, TargetFile,
+    TargetHead,
+};
+use skein_protocol::plan::rejects::PlannedRejects;
+use skein_protocol::plan::{Plan, PlanTarget};
+use skein_protocol::problem::{Code, Problem};
+
+use super::Worker;
+
+/// A snapshot to be written.
+pub(super) struct SnapshotDraft<'a> {
+    pub(super) plan: Arc<Plan>,
+    pub(super) base: TargetHead,
+    pub(super) delta: &'a FileDelta,
+    /// The round's number, in a table that Skein created.
+    pub(super) round: Option<u64>,
+    pub(super) changes_schema: bool,
+    pub(super) properties: BTreeMap<String, String>,
+    pub(super) last_written: Option<PlanTarget>,
+}
+
+/// The commit of one output, as it was read back.
+#[derive(Default)]
+pub(super) struct Staged {
+    /// The new table, or the snapshot's manifest list. Absent if the output gets no commit.
+    pub(super) table: Option<StagedTable>,
+    /// Absent for a new table.
+    pub(super) snapshot: Option<StagedRound>,
+    pub(super) reading: TableReading,
+}
+
+impl Staged {
+    pub(super) fn location(&self) -> &str {
+        self.table.as_ref().map_or("", |table| &table.metadata_location)
+    }
+}
+
+impl Worker {
+    fn stage_request(&self, plan: &Arc<Plan>, files: Vec<StagedFile>, uuid: TableUuid, at_millis: u64) -> StageRequest {
+        let fence = self.context.fence;
+        let mut summary = BTreeMap::from([
+            ("skein.migration".to_owned(), fence.migration.to_string()),
+            ("skein.run".to_owned(), fence.run.to_string()),
+            ("skein.epoch".to_owned(), fence.epoch.to_string()),
+            ("skein.plan-hash".to_owned(), self.context.plan.unwrap_or_default().to_string()),
+            ("skein.policy".to_owned(), plan.policy.to_string()),
+        ]);
+        summary.extend(plan.round().map(|round| ("skein.round".to_owned(), round.number.to_string())));
+        let files = Arc::new(files);
+        StageRequest {
+            plan: plan.clone(),
+            run: fence.run,
+            epoch: fence.epoch,
+            attempt: self.attempt,
+            files,
+            uuid,
+            at_millis,
+            summary,
+        }
+    }
+
+    /// Stages a new table with these files.
+    pub(super) async fn stage_table(
+        &self,
+        plan: &Arc<Plan>,
+        files: Vec<StagedFile>,
+        uuid: TableUuid,
+    ) -> Result<Staged, Failure> {
+        let request = self.stage_request(plan, files, uuid, self.context.staged_at);
+        let files = request.files.clone();
+        let table = self.core.act(|plane| plane.stage(request)).await?;
+        let request =
+            ReadRequest { plan: plan.clone(), table: table.clone(), files, memory_bytes: self.memory_bytes() };
+        let reading = self.core.act(|plane| plane.read_staged(request)).await?;
+        Ok(Staged { table: Some(table), snapshot: None, reading })
+    }
+
+    /// Stages a further snapshot of a table.
+    pub(super) async fn stage_snapshot(
+        &self,
+        draft: SnapshotDraft<'_>,
+    ) -> Result<(StagedRound, TableReading), Failure> {
+        let SnapshotDraft { plan, base, delta, round, changes_schema, properties, last_written } = draft;
+        let added = self.stage_request(&plan, delta.added.clone(), base.uuid, self.core.now());
+        let files = added.files.clone();
+        let removed = Arc::new(delta.removed.clone());
+        let request = StageRoundRequest {
+            added,
+            base,
+            removed: removed.clone(),
+            round,
+            changes_schema,
+            properties,
+            last_written,
+        };
+        let staged = self.core.act(|plane| plane.stage_round(request)).await?;
+        let added = ReadRequest { plan, table: staged.table.clone(), files, memory_bytes: self.memory_bytes() };
+        let reading = self
+            .core
+            .act(|plane| plane.read_round(ReadRoundRequest { added, staged: staged.clone(), removed }))
+            .await?;
+        Ok((staged, reading))
+    }
+
+    /// Stages a snapshot outside of a validation. It fails unless it reads back as it was meant.
+    pub(super) async fn stage_proved(&self, draft: SnapshotDraft<'_>) -> Result<StagedRound, Failure> {
+        let (staged, mut reading) = self.stage_snapshot(draft).await?;
+        reading.file_differences.extend(miscount(&staged.table, &reading));
+        let Some(why) = reading.file_differences.into_iter().next() else { return Ok(staged) };
+        let next = "the table is as before; find out who writes to its folder";
+        Err(Failure::permanent(Problem::new(Code::StagedFileChanged, "the staged snapshot", why, next)))
+    }
+
+    /// Stages what makes the table of rejects have the index's files, whatever a round that was given up has left there. `None`
+    /// if others have changed it since the plan.
+    pub(super) async fn stage_rejects(&self, plan: &Plan, outcome: &RoundOutcome) -> Result<Option<Staged>, Failure> {
+        let Some(mut own) = plan.of_rejects() else { return Ok(Some(Staged::default())) };
+        let wanted: Vec<&TargetFile> = outcome.index.files(Output::Rejects).collect();
+        own.checks.final_checksum &= wanted.iter().all(|file| file.content.is_some());
+        let own = Arc::new(own);
+        let uuid = PlannedRejects::uuid(plan.migration);
+        let mut head = None;
+        if plan.round().is_some() {
+            head = self
+                .core
+                .act(|plane| plane.target_head(own.target.connection.clone(), own.target.name.clone()))
+                .await?;
+        }
+        let Some(base) = head.filter(|head| head.uuid == uuid) else {
+            let files = wanted.iter().map(|file| file.to_staged()).collect();
+            return Ok(Some(counted(self.stage_table(&own, files, uuid).await?)));
+        };
+        let table = JudgedTable { index: &outcome.index, output: Output::Rejects, guests: &[] };
+        let request = table.survey(&base.metadata_location, false).expect("the index has the plan's table of rejects");
+        let survey = self.core.act(|plane| plane.survey(request)).await?;
+        let is_own = survey.last_writer == Some(plan.migration.to_string());
+        if survey.has_deletes || !is_own && !is_as_planned(&survey, outcome) {
+            return Ok(None);
+        }
+        let missing: BTreeSet<&String> = survey.missing.iter().collect();
+        let added =
+            wanted.into_iter().filter(|file| missing.contains(&file.location)).map(TargetFile::to_staged).collect();
+        let delta = FileDelta { added, removed: survey.unknown };
+        let changes_schema = survey.objection.is_some();
+        if delta.is_empty() && !changes_schema {
+            return Ok(Some(Staged::default()));
+        }
+        let draft = SnapshotDraft {
+            plan: own,
+            base,
+            delta: &delta,
+            round: plan.round().map(|round| round.number),
+            changes_schema,
+            properties: BTreeMap::new(),
+            last_written: None,
+        };
+        Ok(Some(counted(self.stage_snapshot(draft).await?.into())))
+    }
+}
+
+impl From<(StagedRound, TableReading)> for Staged {
+    fn from((snapshot, reading): (StagedRound, TableReading)) -> Self {
+        Self { table: Some(snapshot.table.clone()), snapshot: Some(snapshot), reading }
+    }
+}
+
+/// Whether the table of rejects differs from the index afterwards by exactly the round's own change.
+fn is_as_planned(survey: &Survey, outcome: &RoundOutcome) -> bool {
+    let keys = |files: &[TargetFile]| -> BTreeSet<LocationKey> { files.iter().map(TargetFile::key).collect() };
+    keys(&survey.unknown) == keys(&outcome.rejects.removed)
+        && survey.missing.len() == outcome.rejects.added.len()
+        && (survey.objection.is_none() || outcome.changes_rejects_schema)
+}
+
+fn miscount(table: &StagedTable, reading: &TableReading) -> Option<String> {
+    let found = reading.manifest_rows;
+    (found != table.rows)
+        .then(|| format!("{}: it lists {found} rows in place of {}", table.metadata_location, table.rows))
+}
+
+fn counted(mut staged: Staged) -> Staged {
+    let difference = staged.table.as_ref().and_then(|table| miscount(table, &staged.reading));
+    staged.reading.file_differences.extend(difference);
+    staged
+}

@@ -1,0 +1,161 @@
+//! On the leader: moves cut-overs from step to step, and runs the command that stops and starts their writers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::stream::{FuturesUnordered, StreamExt};
+use skein_protocol::ids::MigrationId;
+use skein_protocol::ledger::Entry;
+use skein_protocol::ledger::cutover::{Cutover, CutoverStep};
+use skein_protocol::lifecycle::cutover::{Next, next, sync_millis};
+use skein_protocol::problem::{Code, Problem};
+use tokio::time::{sleep, timeout};
+
+use crate::core::Core;
+use crate::host::ProgramCall;
+
+/// Writers wait for each step, so the leader decides often.
+const TICK: Duration = Duration::from_millis(100);
+/// The pause after a command has failed.
+const RETRY_AFTER: Duration = Duration::from_secs(5);
+/// A command that takes longer is killed, and run again.
+const COMMAND_LIMIT: Duration = Duration::from_secs(10 * 60);
+
+/// Drives cut-overs for as long as the node runs.
+pub(super) async fn drive(core: Arc<Core>) {
+    let (mut running, mut busy) = (FuturesUnordered::new(), BTreeSet::new());
+    let mut synced_at: BTreeMap<u64, u64> = BTreeMap::new();
+    loop {
+        if running.is_empty() {
+            super::until(&core, |state| state.cutovers().values().any(|cutover| !cutover.step.is_end())).await;
+        }
+        let mut tick = std::pin::pin!(sleep(TICK));
+        loop {
+            tokio::select! {
+                biased;
+                Some(number) = running.next() => drop(busy.remove(&number)),
+                () = &mut tick => break,
+            }
+        }
+        if !core.ledger.is_leader() || !core.may_act() {
+            continue;
+        }
+        let now = core.now();
+        let due: Vec<(Cutover, Next)> = core.ledger.read(|state| {
+            synced_at.retain(|number, _| state.cutovers().get(number).is_some_and(|cutover| !cutover.step.is_end()));
+            let open =
+                state.cutovers().values().filter(|cutover| !cutover.step.is_end() && !busy.contains(&cutover.number));
+            let is_due = |(cutover, next): &(&Cutover, Next)| match next {
+                Next::Wait => false,
+                Next::Sync => {
+                    now.abs_diff(synced_at.get(&cutover.number).copied().unwrap_or(0).max(cutover.since()))
+                        >= sync_millis(cutover)
+                }
+                _ => true,
+            };
+            open.map(|cutover| (cutover, next(state, cutover, now)))
+                .filter(is_due)
+                .map(|(cutover, next)| (cutover.clone(), next))
+                .collect()
+        });
+        for (cutover, next) in due {
+            busy.insert(cutover.number);
+            synced_at.insert(cutover.number, now);
+            running.push(carry_out(&core, cutover, next));
+        }
+    }
+}
+
+async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> u64 {
+    let (number, migrations) = (cutover.number, cutover.tables.clone());
+    let record = async |entry: Entry| {
+        if let Err(error) = core.record(entry).await {
+            tracing::warn!(cutover = number, %error, "a step of a cut-over was not recorded; it is decided again");
+        }
+    };
+    let advanced = |to: CutoverStep, problem| Entry::CutoverAdvanced {
+        number,
+        migrations: migrations.clone(),
+        turn: cutover.turn,
+        to,
+        problem,
+    };
+    match &decided {
+        Next::Wait => {}
+        Next::Sync => record(Entry::SyncRequested { migrations: migrations.clone() }).await,
+        Next::Go(to, problem) => record(advanced(*to, problem.clone())).await,
+        Next::Run(action, to) => {
+            let run = async {
+                let Err(mut problem) = run_command(core, &cutover, &migrations, action).await else {
+                    return record(advanced(*to, None)).await;
+                };
+                if let Some(earlier) = &cutover.problem {
+                    // The reason for giving up stays.
+                    problem.why = format!("{}; {}", earlier.why, problem.why);
+                }
+                if cutover.problem.as_ref().is_none_or(|earlier| earlier.what != problem.what) {
+                    record(advanced(cutover.step, Some(problem))).await;
+                }
+                sleep(RETRY_AFTER).await;
+            };
+            // A command that stops writers must not outlive a timeout, an abort or this leader.
+            let is_wanted = || {
+                core.ledger.read(|state| {
+                    state.cutovers().get(&number).is_some_and(|now| next(state, now, core.now()) == decided)
+                })
+            };
+            let superseded = async {
+                while core.ledger.is_leader() && core.may_act() && is_wanted() {
+                    sleep(TICK).await;
+                }
+            };
+            tokio::select! {
+                biased;
+                () = superseded => {}
+                () = run => {}
+            }
+        }
+    }
+    number
+}
+
+/// Runs the command of the tables' source connection. Its input has a line for each table: the source, a tab, the new name.
+pub(crate) async fn run_command(
+    core: &Core,
+    cutover: &Cutover,
+    tables: &[MigrationId],
+    action: &str,
+) -> Result<(), Problem> {
+    let call = core.ledger.read(|state| {
+        let policy = &state.policies().get(&cutover.policy)?.policy;
+        let command = core.config.rules_of(&policy.source_connection).cutover.as_ref()?.command.clone();
+        // A table that was reverted in the middle of the hand-over has nothing to switch to.
+        let tables = tables
+            .iter()
+            .filter_map(|id| state.migration(*id))
+            .filter(|table| action != "switch" || table.is_handed_over());
+        let lines = tables.flat_map(|table| {
+            table.datasets().map(|dataset| {
+                format!("{dataset}\t{}\n", if cutover.settings.rename { dataset } else { &table.target })
+            })
+        });
+        let variables = vec![
+            ("SKEIN_ACTION", action.to_owned()),
+            ("SKEIN_CUTOVER", cutover.number.to_string()),
+            ("SKEIN_POLICY", cutover.policy.0.clone()),
+            ("SKEIN_TEAM", policy.owner.clone()),
+        ];
+        Some(ProgramCall { command, variables, input: lines.collect() })
+    });
+    let outcome = match call.as_ref().zip(core.env.programs.as_ref()) {
+        Some((call, programs)) => timeout(COMMAND_LIMIT, programs.run(call))
+            .await
+            .unwrap_or_else(|_| Err(anyhow::anyhow!("it took more than ten minutes"))),
+        None => Err(anyhow::anyhow!("this node's configuration has no cutover.command for the source's connection")),
+    };
+    outcome.map_err(|error| {
+        let next = "repair the command: it is run again. Or do its work by hand, then `skein cutover --confirm`";
+        Problem::new(Code::CutoverFailed, format!("the command's action `{action}`"), format!("{error:#}"), next)
+    })
+}

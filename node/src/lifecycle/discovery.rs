@@ -1,0 +1,152 @@
+//! Finds the new tables that policies select: on the leader for those with `follow`, and for a merge that is synced or verified.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use skein_protocol::data_plane::{Failure, SelectRequest};
+use skein_protocol::ids::{ConnectionName, PolicyName, TableName};
+use skein_protocol::ledger::policies::PolicyRecord;
+use skein_protocol::ledger::{Entry, Migration, Phase, State};
+use skein_protocol::planner;
+use skein_protocol::policy::Policy;
+use skein_protocol::problem::Problem;
+use tokio::time::sleep;
+
+use crate::core::Core;
+
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// Searches for as long as the node runs, for each policy as often as it polls.
+pub(super) async fn find_tables(core: Arc<Core>) {
+    let mut searched_at: BTreeMap<PolicyName, u64> = BTreeMap::new();
+    loop {
+        super::until_followed(&core).await;
+        sleep(PAUSE).await;
+        if !core.ledger.is_leader() || !core.may_act() {
+            continue;
+        }
+        let now = core.now();
+        let due: Vec<Arc<Policy>> = core.ledger.read(|state| {
+            let followed = state.policies().values().filter(|record| record.policy.follows);
+            let policies = followed.filter_map(|record| Some((record, core.parsed_policy(record)?)));
+            let due = policies.filter(|(record, policy)| {
+                let last = searched_at.get(&record.policy.name).copied().unwrap_or(0).max(record.applied_at);
+                policy.spec.follow.is_some_and(|follow| now >= last + follow.every.millis())
+            });
+            due.map(|(_, policy)| policy).collect()
+        });
+        let mut listed: BTreeMap<ConnectionName, Vec<TableName>> = BTreeMap::new();
+        for policy in due {
+            let (name, connection) = (&policy.metadata.name, &policy.spec.source.connection);
+            searched_at.insert(name.clone(), now);
+            if !listed.contains_key(connection) {
+                match core.act(|plane| plane.select(SelectRequest { connection: connection.clone() })).await {
+                    Ok(tables) => drop(listed.insert(connection.clone(), tables)),
+                    Err(failure) => tracing::warn!(policy = %name, %failure, "new tables cannot be searched for now"),
+                }
+            }
+            let Some(all) = listed.get(connection) else { continue };
+            let selected = match selected(&core, &policy, all).await {
+                Ok(selected) => selected,
+                Err(problem) => {
+                    tracing::warn!(policy = %name, %problem, "new tables cannot be searched for now");
+                    continue;
+                }
+            };
+            let found = core.ledger.read(|state| {
+                let (record, mut datasets) = new_tables(&core, state, &policy, &selected)?;
+                datasets.retain(|(_, target)| !(record.policy.merges && state.waits_to_join(record, target)));
+                entry(record, &policy, &selected, datasets)
+            });
+            if let Some(entry) = found
+                && let Err(error) = core.record(entry).await
+            {
+                tracing::warn!(policy = %name, %error, "new tables were not recorded");
+            }
+        }
+    }
+}
+
+/// The entry by which a merge would get the tables that its policy selects now, and these tables. `None` if there are none.
+pub(crate) async fn missing_from_merge(
+    core: &Core,
+    merge: &Migration,
+) -> Result<Option<(Entry, Vec<TableName>)>, Failure> {
+    if merge.merged.is_empty() {
+        return Ok(None);
+    }
+    let found = core.ledger.read(|state| {
+        let record = state.policies().get(&merge.policy).filter(|record| record.generation == merge.stands_for)?;
+        state.joining(&record.policy, &merge.target)?;
+        Some((core.parsed_policy(record)?, state.datasets_of(record)))
+    });
+    let Some((policy, known)) = found else { return Ok(None) };
+    let connection = policy.spec.source.connection.clone();
+    let mut all = core.act(|plane| plane.select(SelectRequest { connection })).await?;
+    all.retain(|table| known.contains(table) || policy.spec.target.name.render(table) == merge.target);
+    let selected = selected(core, &policy, &all).await.map_err(Failure::transient)?;
+    Ok(core.ledger.read(|state| {
+        let (record, datasets) = new_tables(core, state, &policy, &selected)?;
+        let tables = datasets.iter().map(|(table, _)| table.clone()).collect();
+        Some((entry(record, &policy, &selected, datasets)?, tables))
+    }))
+}
+
+/// The tables of `all` that the policy selects. Those that it migrates already are not asked about again.
+async fn selected(core: &Core, policy: &Policy, all: &[TableName]) -> Result<Vec<TableName>, Problem> {
+    let rules = core.config.rules_of(&policy.spec.source.connection);
+    let allowed = planner::selected(policy, all).into_iter().filter(|table| rules.allow(&policy.metadata.owner, table));
+    let (mut selected, new): (Vec<_>, Vec<_>) = core.ledger.read(|state| {
+        let known = state.policies().get(&policy.metadata.name).map(|record| state.datasets_of(record));
+        allowed.partition(|table| known.as_ref().is_some_and(|known| known.contains(table)))
+    });
+    selected.extend(super::matching::matching(core, policy, new).await?);
+    selected.sort();
+    Ok(selected)
+}
+
+/// Each table with its target.
+fn with_targets(policy: &Policy, tables: &[TableName]) -> Vec<(TableName, TableName)> {
+    tables.iter().map(|table| (table.clone(), policy.spec.target.name.render(table))).collect()
+}
+
+/// The policy's record, and those of the `selected` tables that it has no migration of, with their targets.
+fn new_tables<'a>(
+    core: &Core,
+    state: &'a State,
+    policy: &Arc<Policy>,
+    selected: &[TableName],
+) -> Option<(&'a PolicyRecord, Vec<(TableName, TableName)>)> {
+    let record = state.policies().get(&policy.metadata.name)?;
+    core.parsed_policy(record).filter(|present| present == policy)?;
+    let (team, connection) = (&policy.metadata.owner, &policy.spec.source.connection);
+    let (rules, known) = (core.config.rules_of(connection), state.datasets_of(record));
+    let mut datasets = with_targets(policy, selected);
+    datasets.retain(|(table, _)| !known.contains(table));
+    if datasets.is_empty() {
+        return None;
+    }
+    // A source may list the policy's own targets. And without access rules, a table belongs to the team that migrates it.
+    let migrations =
+        |record: &'_ PolicyRecord| record.migrations.clone().into_iter().filter_map(|id| state.migration(id));
+    let mut taken: BTreeSet<&TableName> = migrations(record).map(|migration| &migration.target).collect();
+    let is_foreign =
+        |other: &&PolicyRecord| other.policy.owner != *team && other.policy.source_connection == *connection;
+    let foreign = state.policies().values().filter(is_foreign).filter(|_| rules.access.is_none()).flat_map(migrations);
+    taken.extend(foreign.filter(|migration| migration.phase != Phase::Cancelled).map(|migration| &migration.dataset));
+    datasets.retain(|(table, _)| !taken.contains(table));
+    Some((record, datasets))
+}
+
+/// The entry that records new tables, if there are any.
+fn entry(
+    record: &PolicyRecord,
+    policy: &Policy,
+    selected: &[TableName],
+    datasets: Vec<(TableName, TableName)>,
+) -> Option<Entry> {
+    let selection = PolicyRecord::hash_of(&with_targets(policy, selected));
+    let (policy, generation) = (record.policy.name.clone(), record.generation);
+    (!datasets.is_empty()).then_some(Entry::TablesFound { policy, generation, datasets, selection })
+}

@@ -1,0 +1,122 @@
+//! Reads the rules that tables were made with, and adds to the API's answers how they differ from their policies.
+
+use std::sync::Arc;
+
+use futures::stream::{self, StreamExt};
+use skein_protocol::api::{MigrationRow, PublishedTable, RulesEffect};
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::{MigrationId, PolicyName};
+use skein_protocol::ledger::{Migration, State};
+use skein_protocol::lifecycle::drift::RulesInForce;
+use skein_protocol::plan::Plan;
+use skein_protocol::planner;
+use skein_protocol::policy::Policy;
+
+use crate::core::drifts::DriftKey;
+use crate::core::{Core, DocumentError};
+use crate::lifecycle::FollowError;
+use crate::lifecycle::published::Published;
+
+const TABLES_AT_ONCE: usize = 8;
+
+/// The rules of a table's present rows, given the plan of its first copy.
+pub(crate) async fn rules_in_force(
+    core: &Core,
+    migration: &Migration,
+    first: Plan,
+) -> Result<RulesInForce, DocumentError> {
+    let had_rounds = migration.following.as_ref().is_some_and(|following| following.rounds > 0);
+    match Published::of(migration) {
+        Some(published) if had_rounds => {
+            let index = published.index(core).await?;
+            core.compute(move || RulesInForce::of(first, Some(index))).await
+        }
+        _ => Ok(RulesInForce::of(first, None)),
+    }
+}
+
+/// The plan in this blob. That of a first copy gets the rules in force, if a round has changed them.
+pub async fn plan_in_force(core: &Core, hash: Hash256) -> Result<Plan, DocumentError> {
+    let plan: Plan = core.document("the plan", hash).await?;
+    let is_its_first = |one: &&Migration| one.first_publication().is_some_and(|first| first.plan.hash == hash);
+    match core.ledger.read(|state| state.migration(plan.migration).filter(is_its_first).cloned()) {
+        Some(migration) => Ok(rules_in_force(core, &migration, plan).await?.plan),
+        None => Ok(plan),
+    }
+}
+
+async fn try_compare(core: &Core, migration: Migration, policy: Arc<Policy>) -> Result<PublishedTable, DocumentError> {
+    let Some(first) = migration.first_plan() else { return Ok(PublishedTable::unchanged(&migration)) };
+    let first: Plan = core.document("the plan", first.hash).await?;
+    if !migration.is_settled() {
+        let warnings = planner::mask_warnings(&policy, &first);
+        return Ok(PublishedTable { warnings, ..PublishedTable::unchanged(&migration) });
+    }
+    let rules = rules_in_force(core, &migration, first).await?;
+    let keys = core.config.masking_keys_of(&policy.metadata.owner);
+    core.compute(move || rules.compare(&migration, &policy, keys)).await
+}
+
+/// Compares a table with a policy. One table whose documents are away fails no list.
+async fn compare(core: &Core, migration: Migration, policy: Arc<Policy>) -> PublishedTable {
+    let mut unknown = PublishedTable { effect: RulesEffect::Unknown, ..PublishedTable::unchanged(&migration) };
+    try_compare(core, migration, policy).await.unwrap_or_else(|error| {
+        let problem = FollowError::from(error).into_problem();
+        unknown
+            .warnings
+            .push(format!("its rules cannot be compared with the policy: {}: {}", problem.what, problem.why));
+        unknown
+    })
+}
+
+fn is_under(migration: &Migration, policy: &Policy) -> bool {
+    migration.claims_target()
+        && migration.withdrawing.is_none()
+        && migration.datasets().any(|dataset| policy.spec.source.selects(dataset))
+}
+
+/// Compares a table with its applied policy; `None` if they cannot differ.
+pub(crate) async fn of_migration(core: &Core, id: MigrationId) -> Option<PublishedTable> {
+    let (migration, policy) = core.ledger.read(|state| {
+        let migration = state.migration(id)?;
+        let policy = core.policy_of(migration, state)?;
+        let is_older = migration.is_settled() && migration.generation != migration.stands_for;
+        let may_differ = is_older || !policy.spec.lost_masks(&migration.dataset).is_empty();
+        (may_differ && is_under(migration, &policy)).then(|| (migration.clone(), policy))
+    })?;
+    let key = DriftKey::of(&migration);
+    if let Some(known) = core.drifts.get(id, &key) {
+        return Some(known);
+    }
+    let table = compare(core, migration, policy).await;
+    if table.effect != RulesEffect::Unknown {
+        core.drifts.insert(id, key, table.clone());
+    }
+    Some(table)
+}
+
+/// The published tables of a policy that get a warning: under the version `proposed`, or else under the applied one.
+pub(crate) async fn of_policy(core: &Core, name: &PolicyName, proposed: Option<&Arc<Policy>>) -> Vec<PublishedTable> {
+    let settled: Vec<MigrationId> = core.ledger.read(|state| {
+        let all = state.policies().get(name).into_iter().flat_map(|record| &record.migrations);
+        all.copied().filter(|id| state.migration(*id).is_some_and(Migration::is_settled)).collect()
+    });
+    let one = |id: MigrationId| async move {
+        let Some(policy) = proposed else { return of_migration(core, id).await };
+        let selected = |state: &State| state.migration(id).filter(|one| is_under(one, policy)).cloned();
+        Some(compare(core, core.ledger.read(selected)?, policy.clone()).await)
+    };
+    let all: Vec<_> = stream::iter(settled).map(one).buffered(TABLES_AT_ONCE).collect().await;
+    all.into_iter().flatten().filter(|table| !table.warnings.is_empty()).collect()
+}
+
+/// Adds its warnings to a row. A table with old rules is not in step.
+pub async fn annotate(core: &Core, row: &mut MigrationRow) {
+    let Some(table) = Box::pin(of_migration(core, row.id)).await else { return };
+    row.warnings = table.warnings;
+    row.old_rules = table.effect.summary().map(str::to_owned);
+    if let (Some(follow), Some(old_rules)) = (&mut row.follow, &row.old_rules) {
+        let says_more = follow.handover.is_some() || follow.behind > 0 || follow.held > 0;
+        follow.summary = if says_more { format!("{}; {old_rules}", follow.summary) } else { old_rules.clone() };
+    }
+}

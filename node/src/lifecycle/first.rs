@@ -1,0 +1,113 @@
+//! Plans a first copy, for a preparation and for `skein plan`.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use skein_protocol::data_plane::{Class, Failure};
+use skein_protocol::ids::Generation;
+use skein_protocol::inspection::Inspection;
+use skein_protocol::ledger::entry::RulesApproval;
+use skein_protocol::lifecycle::first::{self, Readiness};
+use skein_protocol::lifecycle::{PartitionScope, SourceListing, SourceTables, guest};
+use skein_protocol::plan::Planned;
+use skein_protocol::planner;
+use skein_protocol::policy::Policy;
+
+use super::FollowError;
+use super::inputs::{Reach, Subject, tried};
+use crate::core::Core;
+
+/// The outcome of planning a first copy.
+pub(crate) enum FirstPlan {
+    /// A plan or a refusal. The approval is present if it is of rules: for a followed table, or an upsert. The number is
+    /// of the bytes that adopting would not copy.
+    Made(Planned, Option<RulesApproval>, u64),
+    /// The source is being written: try again at this time.
+    Wait(u64, String),
+}
+
+/// Inspects a table and plans it. A followed table's plan waits for busy partitions if it has done so `since` some time.
+pub(crate) async fn plan(
+    core: &Core,
+    policy: Arc<Policy>,
+    (subject, generation): (&Subject, Generation),
+    since: Option<u64>,
+) -> Result<FirstPlan, FollowError> {
+    let (team, id, target) = (policy.metadata.owner.clone(), subject.id, subject.target.clone());
+    let listed = match policy.spec.follow {
+        None => None,
+        Some(follow) => match list(core, &policy, subject).await {
+            Err(FollowError::Failed(failure)) if failure.class == Class::Permanent => Some(Err(failure)),
+            listed => Some(Ok((follow, listed?))),
+        },
+    };
+    let Some(Ok((follow, (sources, listing)))) = listed else {
+        let (inspection, of) = (subject.inspect(core, &policy, false).await?, policy.clone());
+        let deletes = deletes_of(&inspection);
+        let plan = move || {
+            let planned = planner::plan(&of, id, generation, &target, &inspection);
+            let adoptable =
+                if let Planned::Ready(plan) = &planned { planner::adoption::saving(plan, &inspection) } else { 0 };
+            (planned, adoptable)
+        };
+        let (planned, adoptable) = core.compute(plan).await?;
+        // An inspection names every problem of a table that cannot be listed. If it finds none, a writer was in the way.
+        return match (planned, listed) {
+            (Planned::Ready(_), Some(Err(failure))) => Err(Failure::transient(failure.problem).into()),
+            (planned, _) => Ok(match tried(core, policy, core.admit_plan(planned), deletes).await? {
+                Planned::Ready(plan) => {
+                    let approval = guest::approval(&plan);
+                    FirstPlan::Made(Planned::Ready(plan), approval, adoptable)
+                }
+                refused @ Planned::Refused(_) => FirstPlan::Made(refused, None, 0),
+            }),
+        };
+    };
+    let busy = match since.map(|since| first::readiness(&listing, &follow, since, core.now())) {
+        Some(Readiness::Wait(until, why)) => return Ok(FirstPlan::Wait(until, why)),
+        Some(Readiness::Without(busy)) => busy,
+        None => BTreeSet::new(),
+    };
+    let inspection =
+        subject.inspect_sources(core, &policy, Reach::Scope(sources.scope(first::scope(&busy))), &[]).await?;
+    let inspection = subject.with_targets(core, &policy, inspection, false).await?;
+    let deletes = deletes_of(&inspection);
+    let has_moved = !inspection.problems.is_empty() && {
+        let still = |listing: &SourceListing| {
+            listing.partitions().into_iter().filter(|(partition, _)| !busy.contains(partition)).collect::<Vec<_>>()
+        };
+        still(&super::list_all(core, &team, &sources, PartitionScope::All, None).await?) != still(&listing)
+    };
+    let of = policy.clone();
+    let plan = move || first::plan(&of, (id, generation, &target), (&listing, busy), inspection);
+    Ok(match core.compute(plan).await?.filter(|_| !has_moved) {
+        Some((planned, approval)) => {
+            FirstPlan::Made(tried(core, policy, core.admit_plan(planned), deletes).await?, approval, 0)
+        }
+        None => {
+            FirstPlan::Wait(core.now() + follow.settle.millis(), "the source changed while it was inspected".to_owned())
+        }
+    })
+}
+
+/// Lists the whole source. Only an inspection tells the partition columns of a merge.
+async fn list(
+    core: &Core,
+    policy: &Arc<Policy>,
+    subject: &Subject,
+) -> Result<(SourceTables, SourceListing), FollowError> {
+    let mut sources = SourceTables::of_table(policy, &subject.dataset, subject.keeps_labels(core, policy));
+    if !subject.merged.is_empty() {
+        let union = subject.inspect_sources(core, policy, Reach::Sample, &[]).await?;
+        if let Some(problem) = union.problems.first() {
+            return Err(Failure::permanent(problem.clone()).into());
+        }
+        sources = sources.as_inspected(&union);
+    }
+    let listing = super::list_all(core, &policy.metadata.owner, &sources, PartitionScope::All, None).await?;
+    Ok((sources, listing))
+}
+
+fn deletes_of(inspection: &Inspection) -> Vec<(Option<String>, String)> {
+    inspection.inputs.existing.as_ref().map(|table| table.deletes.clone()).unwrap_or_default()
+}

@@ -1,0 +1,291 @@
+//! Gathers what a plan depends on, and tries a first plan on real rows.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use skein_protocol::data_plane::{Class, Failure, InspectRequest};
+use skein_protocol::ids::{ConnectionName, MigrationId, PolicyName, TableName};
+use skein_protocol::inspection::{Inspection, TargetState};
+use skein_protocol::ledger::{Migration, State};
+use skein_protocol::lifecycle::{ListRequest, PartitionScope, TargetFile, staging};
+use skein_protocol::plan::change::{ChangeMode, ExistingRequest, ExistingTable};
+use skein_protocol::plan::rejects::PlannedRejects;
+use skein_protocol::plan::{Plan, PlanSource, Planned};
+use skein_protocol::planner::{self, merge, trial};
+use skein_protocol::policy::Policy;
+use skein_protocol::problem::{Code, Problem};
+
+use super::{FollowError, MERGED_AT_ONCE};
+use crate::core::Core;
+
+/// How often an upsert's target is read before its writers are given time to pause.
+const TARGET_READS: usize = 3;
+
+/// The partitions that an inspection reads of each table.
+#[derive(Debug, Clone)]
+pub(crate) enum Reach {
+    Scope(PartitionScope),
+    /// A few, which tell its columns.
+    Sample,
+}
+
+/// The tables of one migration.
+#[derive(Debug, Clone)]
+pub(crate) struct Subject {
+    pub(crate) id: MigrationId,
+    pub(crate) dataset: TableName,
+    /// All its tables, if it is a merge.
+    pub(crate) merged: Vec<TableName>,
+    pub(crate) target: TableName,
+}
+
+impl Subject {
+    pub(crate) fn of(migration: &Migration) -> Self {
+        let Migration { id, dataset, merged, target, .. } = migration;
+        Self { id: *id, dataset: dataset.clone(), merged: merged.clone(), target: target.clone() }
+    }
+
+    /// Whether a first plan tells the partitions of an Iceberg source apart.
+    pub(crate) fn keeps_labels(&self, core: &Core, policy: &Policy) -> bool {
+        core.has_rounds_for_all() && self.merged.is_empty() && policy.spec.validate.witness.is_none()
+    }
+
+    /// Inspects its tables and their targets. For a preview, a few partitions of each table are enough.
+    pub(crate) async fn inspect(
+        &self,
+        core: &Core,
+        policy: &Arc<Policy>,
+        is_preview: bool,
+    ) -> Result<Inspection, FollowError> {
+        let reach = if is_preview { Reach::Sample } else { Reach::Scope(PartitionScope::All) };
+        let inspection = self.inspect_sources(core, policy, reach, &[]).await?;
+        self.with_targets(core, policy, inspection, is_preview).await
+    }
+
+    /// Inspects its tables as one source. One of `known` that has neither files nor a description keeps its columns.
+    pub(crate) async fn inspect_sources(
+        &self,
+        core: &Core,
+        policy: &Arc<Policy>,
+        reach: Reach,
+        known: &[PlanSource],
+    ) -> Result<Inspection, FollowError> {
+        let reach = &reach;
+        let inspect = |dataset: TableName| async move {
+            let scope = match reach {
+                Reach::Scope(scope) => scope.clone(),
+                Reach::Sample => few_partitions(core, policy, &dataset).await,
+            };
+            let request = InspectRequest {
+                connection: policy.spec.source.connection.clone(),
+                reading: policy.spec.source.reading_of(&dataset),
+                dataset,
+                target_connection: policy.spec.target.connection.clone(),
+                target: self.target.clone(),
+                scope,
+            };
+            let mut found = core.inspect_for(&policy.metadata.owner, request).await?;
+            if !self.merged.is_empty() {
+                found.remove_labels();
+            }
+            let is_blank = found.files.is_empty() && found.columns.is_empty();
+            Ok::<_, Failure>(match known.iter().find(|table| is_blank && table.dataset == found.dataset) {
+                Some(table) => Inspection { inputs: found.inputs, ..Inspection::of_source(table, found.target) },
+                None => found,
+            })
+        };
+        let first = inspect(self.dataset.clone()).await?;
+        let Some((_, others)) = self.merged.split_first() else { return Ok(first) };
+        let others = stream::iter(others.to_vec()).map(inspect).buffered(MERGED_AT_ONCE).try_collect().await?;
+        let policy = policy.clone();
+        Ok(core.compute(move || merge::unite(&policy, first, others)).await?)
+    }
+
+    /// Completes an inspection of its tables for a first plan.
+    pub(crate) async fn with_targets(
+        &self,
+        core: &Core,
+        policy: &Policy,
+        mut inspection: Inspection,
+        is_preview: bool,
+    ) -> Result<Inspection, FollowError> {
+        if !self.keeps_labels(core, policy) {
+            inspection.remove_labels();
+        }
+        self.place(policy, &mut inspection.target);
+        inspection.inputs.rejects = self.rejects_state(core, policy, is_preview).await?;
+        let Some(mode) = policy.spec.target.change_mode().filter(|_| inspection.target.occupied_by.is_some()) else {
+            inspection.target.occupied_by.take_if(|_| is_preview);
+            return Ok(inspection);
+        };
+        let connection = &policy.spec.target.connection;
+        let request = ExistingRequest {
+            connection: connection.clone(),
+            name: self.target.clone(),
+            migration: self.id,
+            lists_files: !is_preview,
+        };
+        for _ in 0..TARGET_READS {
+            let Some(table) = core.act(|plane| plane.existing_table(request.clone())).await? else { break };
+            if mode == ChangeMode::Upsert && !is_preview {
+                let Some(rows) = inspect_rivals(core, connection, &self.target, &table).await? else { continue };
+                inspection.inputs.existing_rows = rows;
+            }
+            inspection.inputs.existing = Some(Box::new(table));
+            return Ok(inspection);
+        }
+        Err(moving_target(&self.target).into())
+    }
+
+    /// Gives a new table that will take its source's name a folder outside of the staging database.
+    fn place(&self, policy: &Policy, target: &mut TargetState) {
+        if policy.spec.cutover.is_some_and(|rules| rules.rename)
+            && target.occupied_by.is_none()
+            && let Some(location) = staging::final_location(&target.location, &self.target, &self.dataset)
+        {
+            target.location = location;
+        }
+    }
+
+    /// The state of the name of the policy's table of rejects. One that an earlier run has left does not occupy it.
+    pub(crate) async fn rejects_state(
+        &self,
+        core: &Core,
+        policy: &Policy,
+        is_preview: bool,
+    ) -> Result<Option<TargetState>, Failure> {
+        let Some(name) = policy.spec.rejects.as_ref().map(|rejects| rejects.name_for(&self.target)) else {
+            return Ok(None);
+        };
+        let connection = &policy.spec.target.connection;
+        planner::check_target_name(&self.dataset, &name)
+            .and_then(|()| core.check_table(&policy.metadata.owner, connection, &name))
+            .map_err(Failure::permanent)?;
+        let mut state = core.act(|plane| plane.target_state(connection.clone(), name.clone())).await?;
+        if state.occupied_by.is_some() {
+            let table = core.act(|plane| plane.load(connection.clone(), name)).await?;
+            state
+                .occupied_by
+                .take_if(|_| is_preview || table.is_none_or(|table| table.uuid == PlannedRejects::uuid(self.id)));
+        }
+        Ok(Some(state))
+    }
+}
+
+/// The first, the middle and the last partition of a table. If it cannot be listed, its inspection says why.
+async fn few_partitions(core: &Core, policy: &Policy, dataset: &TableName) -> PartitionScope {
+    let request = ListRequest::all(
+        policy.spec.source.connection.clone(),
+        dataset.clone(),
+        policy.spec.source.reading_of(dataset),
+    );
+    let Ok(listing) = super::list(core, &policy.metadata.owner, request).await else { return PartitionScope::All };
+    let all: Vec<_> = listing.partitions().into_keys().collect();
+    match all.len() {
+        ..=3 => PartitionScope::All,
+        count => PartitionScope::Only(BTreeSet::from([0, count / 2, count - 1].map(|position| all[position].clone()))),
+    }
+}
+
+/// The failure to read a target that others keep changing.
+pub(crate) fn moving_target(name: &TableName) -> Failure {
+    let next = "nothing: it is retried; pause its writers if it persists";
+    Failure::transient(Problem::new(
+        Code::TargetModified,
+        format!("target {name}"),
+        "it changed while it was read",
+        next,
+    ))
+}
+
+/// Inspects the files of an upsert's target, unless the planner will refuse that table. `None` if it has lost one since.
+pub(crate) async fn inspect_rivals(
+    core: &Core,
+    connection: &ConnectionName,
+    name: &TableName,
+    table: &ExistingTable,
+) -> Result<Option<Option<Box<Inspection>>>, Failure> {
+    if table.layout.is_err() || !table.deletes.is_empty() {
+        return Ok(Some(None));
+    }
+    Ok(inspect_files(core, connection, name, &table.files).await?.map(|rows| Some(Box::new(rows))))
+}
+
+/// Inspects data files of a target as a source; `None` if it has lost one. The caller has checked that the team may write it.
+pub(crate) async fn inspect_files(
+    core: &Core,
+    connection: &ConnectionName,
+    name: &TableName,
+    files: &[TargetFile],
+) -> Result<Option<Inspection>, Failure> {
+    let file_name = |path: &str| path.rsplit('/').next().unwrap_or(path).to_owned();
+    let request = InspectRequest {
+        connection: connection.clone(),
+        dataset: name.clone(),
+        target_connection: connection.clone(),
+        target: name.clone(),
+        scope: PartitionScope::Files(files.iter().map(|file| file_name(&file.location)).collect()),
+        reading: Default::default(),
+    };
+    let mut rows = core.act(|plane| plane.inspect(request)).await?;
+    rows.remove_labels();
+    let found: BTreeSet<_> = rows.files.iter().map(|file| (file_name(&file.path), file.bytes)).collect();
+    let has_all = files.iter().all(|file| found.contains(&(file_name(&file.location), file.bytes)));
+    Ok((has_all || !rows.problems.is_empty()).then_some(rows))
+}
+
+/// Working memory of a policy's batches on this node.
+pub(crate) fn memory_bytes(core: &Core, policy: &Policy) -> u64 {
+    policy.spec.run.memory.map_or(u64::MAX, |memory| memory.bytes()).min(core.config.batch_memory_bytes)
+}
+
+/// The policy of another migration that has published a source of an append in the same table.
+fn earlier_append(state: &State, plan: &Plan) -> Option<PolicyName> {
+    if plan.change_mode() != Some(ChangeMode::Append) {
+        return None;
+    }
+    let is_same = |other: &&Migration| {
+        let source = state.policies().get(&other.policy).map(|record| &record.policy.source_connection);
+        (&other.target_connection, &other.target) == (&plan.target.connection, &plan.target.name)
+            && source == Some(&plan.source.connection)
+            && other.datasets().any(|dataset| plan.sources().iter().any(|table| table.dataset == *dataset))
+    };
+    let mut others = state.migrations().values().filter(|other| other.id != plan.migration && other.is_published());
+    others.find(is_same).map(|other| other.policy.clone())
+}
+
+/// Runs the trials of a plan, and asks DataHub about its columns. `deletes` are the delete files of an existing target.
+pub(super) async fn tried(
+    core: &Core,
+    policy: Arc<Policy>,
+    planned: Planned,
+    deletes: Vec<(Option<String>, String)>,
+) -> Result<Planned, FollowError> {
+    let Planned::Ready(mut plan) = planned else { return Ok(planned) };
+    if let Some(hub) = crate::data_catalogs::datahub::Hub::of(core) {
+        let notes = hub.notes(&plan).await;
+        plan.notes.extend(notes);
+    }
+    if let Some(other) = core.ledger.read(|state| earlier_append(state, &plan)) {
+        let warning = format!(
+            "warning: policy {other} has put this source into the table already; its rows would be there twice"
+        );
+        plan.notes.insert(0, warning);
+    }
+    let trials = trial::trials(&policy, &plan);
+    if trials.is_empty() && policy.spec.examples.is_empty() {
+        return Ok(Planned::Ready(plan));
+    }
+    let (shared, mut answers) = (Arc::new((*plan).clone()), Vec::new());
+    for trial in trials {
+        match core.act(|plane| plane.try_plan(shared.clone(), trial.clone(), memory_bytes(core, &policy))).await {
+            Err(failure) if failure.class != Class::Permanent => return Err(failure.into()),
+            Err(failure) if failure.code() == Code::SourceChanged => {
+                return Err(Failure::transient(failure.problem).into());
+            }
+            answer => answers.push((trial, answer)),
+        }
+    }
+    Ok(core.compute(move || trial::conclude(&policy, plan, answers, &deletes)).await?)
+}

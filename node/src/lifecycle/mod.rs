@@ -1,0 +1,125 @@
+//! The tasks that keep published tables in step: polls, the search for new tables, scheduled verifications, cut-overs,
+//! probation, and the removal of old documents.
+//! Rounds themselves are work of the actors, and the decisions are in `skein_protocol::lifecycle`.
+
+pub(crate) mod cutover;
+pub(crate) mod discovery;
+pub mod drift;
+pub(crate) mod first;
+mod gather;
+pub(crate) mod inputs;
+pub(crate) mod matching;
+pub(crate) mod others;
+mod poller;
+pub(crate) mod probation;
+pub(crate) mod published;
+pub(crate) mod retirement;
+mod schedule;
+mod sweep;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use skein_protocol::data_plane::Failure;
+use skein_protocol::defects::{self, Defect};
+use skein_protocol::ids::TableName;
+use skein_protocol::ledger::State;
+use skein_protocol::lifecycle::{BACKUP_SUFFIX, ListRequest, PartitionScope, SourceListing, SourceTables};
+use skein_protocol::problem::Code;
+use tokio::time::sleep;
+
+use crate::core::{Core, DocumentError};
+use crate::task::Task;
+
+/// A listing is tried so often at once: it fails whenever a writer removes a file that it has just seen.
+const LISTINGS: u32 = 3;
+/// Tables of a merge that are listed or inspected at once.
+const MERGED_AT_ONCE: usize = 4;
+
+/// Starts the tasks. They end when these are dropped.
+pub(crate) fn start(core: &Arc<Core>) -> [Task; 8] {
+    [
+        Task::start(poller::poll_all(core.clone())),
+        Task::start(discovery::find_tables(core.clone())),
+        Task::start(gather::gather(core.clone())),
+        Task::start(sweep::keep(core.clone())),
+        Task::start(cutover::drive(core.clone())),
+        Task::start(probation::watch(core.clone())),
+        Task::start(schedule::verify(core.clone())),
+        Task::start(retirement::inventory::serve(core.clone())),
+    ]
+}
+
+/// Why a step of following did not finish.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum FollowError {
+    #[error(transparent)]
+    Failed(#[from] Failure),
+    #[error(transparent)]
+    Document(#[from] DocumentError),
+}
+
+impl FollowError {
+    pub(crate) fn into_problem(self) -> skein_protocol::problem::Problem {
+        match self {
+            Self::Failed(Failure { problem, .. }) | Self::Document(DocumentError::Bad(problem)) => problem,
+            Self::Document(DocumentError::Ledger(error)) => error.problem(),
+        }
+    }
+}
+
+/// Lists the tables of a migration as one source.
+pub(crate) async fn list_all(
+    core: &Core,
+    team: &str,
+    sources: &SourceTables,
+    scope: PartitionScope,
+    known_version: Option<&String>,
+) -> Result<SourceListing, Failure> {
+    let listings = stream::iter(sources.requests(scope, known_version)).map(|request| async move {
+        let dataset = request.dataset.clone();
+        list(core, team, request).await.map_err(|mut failure| {
+            // A merge is shown under its first table.
+            if sources.is_merge() {
+                failure.problem.what = format!("{dataset}: {}", failure.problem.what);
+            }
+            failure
+        })
+    });
+    Ok(sources.unite(listings.buffered(MERGED_AT_ONCE).try_collect().await?))
+}
+
+/// Lists a table for `team`, if that may read it.
+pub(crate) async fn list(core: &Core, team: &str, request: ListRequest) -> Result<SourceListing, Failure> {
+    // A table that was renamed aside belongs to those who had it before.
+    let (database, table) = (&request.dataset.database, &request.dataset.table);
+    let dataset = TableName::new(database.clone(), table.strip_suffix(BACKUP_SUFFIX).unwrap_or(table));
+    core.check_table(team, &request.connection, &dataset).map_err(Failure::permanent)?;
+    let mut tries = 1;
+    loop {
+        match core.act(|plane| plane.list_partitions(request.clone())).await {
+            Err(_) if defects::is(Defect::FailedListingIsDrop) => return Ok(SourceListing::default()),
+            Err(failure) if failure.code() == Code::SourceUnreadable && tries < LISTINGS => tries += 1,
+            outcome => return outcome,
+        }
+    }
+}
+
+/// Waits until a policy has `follow`.
+async fn until_followed(core: &Core) {
+    until(core, |state| state.policies().values().any(|record| record.policy.follows)).await;
+}
+
+/// Waits until the ledger's state has work for a task.
+pub(crate) async fn until(core: &Core, has_work: impl Fn(&State) -> bool) {
+    /// A busy ledger changes thousands of times in this time.
+    const PAUSE: Duration = Duration::from_millis(250);
+    let mut changes = core.ledger.watch();
+    while !core.ledger.read(&has_work) {
+        if changes.changed().await.is_err() {
+            std::future::pending::<()>().await;
+        }
+        sleep(PAUSE).await;
+    }
+}

@@ -1,0 +1,145 @@
+//! Gathers the facts from which `skein_protocol::lifecycle::others` judges the commits of other writers.
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::ids::MigrationId;
+use skein_protocol::lifecycle::others::{Accepted, Changes, JudgedTable, RowSearch, is_round_ahead};
+use skein_protocol::lifecycle::{FileReadings, FindRowsRequest, Output, Survey, TableIndex, TargetHead};
+use skein_protocol::plan::rejects::PlannedRejects;
+
+use super::published::{Published, read_files};
+use crate::core::Core;
+
+/// How an output differs from the index, and the verdict on that.
+#[derive(Debug, Default)]
+pub(crate) struct Judgement {
+    pub(crate) survey: Survey,
+    pub(crate) accepted: Accepted,
+}
+
+/// The state of a migration's table of rejects.
+#[derive(Debug)]
+pub(crate) enum RejectsTable {
+    /// The migration has none.
+    Unplanned,
+    Dropped,
+    /// Another table has its name.
+    Replaced,
+    /// It has the commit of a round that was given up. The next round takes that out.
+    Ahead(TargetHead),
+    Judged(TargetHead, Box<Judgement>),
+}
+
+impl RejectsTable {
+    /// Why it pauses the migration, if it does.
+    pub(crate) fn refusal(&self) -> Option<&str> {
+        match self {
+            Self::Unplanned | Self::Ahead(_) => None,
+            Self::Dropped => Some("it was dropped"),
+            Self::Replaced => Some("another table has its name"),
+            Self::Judged(_, judgement) => judgement.accepted.refusal.as_deref(),
+        }
+    }
+
+    pub(crate) fn head(&self) -> Option<&TargetHead> {
+        if let Self::Ahead(head) | Self::Judged(head, _) = self { Some(head) } else { None }
+    }
+}
+
+impl Published {
+    fn guests(&self, core: &Core) -> Vec<MigrationId> {
+        core.ledger.read(|state| state.migration(self.migration).map(|own| state.guests_of(own))).unwrap_or_default()
+    }
+
+    /// Compares the target at `head` with its index.
+    pub(crate) async fn survey(&self, core: &Core, index: &TableIndex, head: &TargetHead) -> Result<Survey, Failure> {
+        survey(core, JudgedTable { index, output: Output::Target, guests: &self.guests(core) }, head, false).await
+    }
+
+    /// Judges the target at `head`.
+    pub(crate) async fn judge_target(
+        &self,
+        core: &Core,
+        index: &TableIndex,
+        head: &TargetHead,
+        checks_files: bool,
+    ) -> Result<Judgement, Failure> {
+        let table = JudgedTable { index, output: Output::Target, guests: &self.guests(core) };
+        self.judge(core, table, head, survey(core, table, head, checks_files).await?).await
+    }
+
+    /// The verdict on the target at `head`, which is not read if it has its recorded version.
+    pub(crate) async fn changes_of_others(
+        &self,
+        core: &Core,
+        index: &TableIndex,
+        head: &TargetHead,
+    ) -> Result<Accepted, Failure> {
+        if head.uuid != self.uuid {
+            let why = format!("another table has its name, with metadata {}", head.metadata_location);
+            return Ok(Accepted { refusal: Some(why), ..Accepted::default() });
+        }
+        if self.is_as_recorded(head) {
+            return Ok(Accepted::default());
+        }
+        Ok(self.judge_target(core, index, head, false).await?.accepted)
+    }
+
+    /// Reads and judges the table of rejects.
+    pub(crate) async fn judge_rejects(
+        &self,
+        core: &Core,
+        index: &TableIndex,
+        checks_files: bool,
+    ) -> Result<RejectsTable, Failure> {
+        let Some(planned) = index.rules.table(Output::Rejects) else { return Ok(RejectsTable::Unplanned) };
+        let name = || (planned.connection.clone(), planned.name.clone());
+        let (connection, table) = name();
+        match core.act(|plane| plane.load(connection, table)).await?.filter(|found| !found.tombstone) {
+            Some(found) if found.uuid != PlannedRejects::uuid(self.migration) => return Ok(RejectsTable::Replaced),
+            Some(_) => {}
+            None => return Ok(RejectsTable::Dropped),
+        }
+        let (connection, table) = name();
+        let Some(head) = core.act(|plane| plane.target_head(connection, table)).await? else {
+            return Ok(RejectsTable::Dropped);
+        };
+        let table = JudgedTable { index, output: Output::Rejects, guests: &[] };
+        let survey = survey(core, table, &head, checks_files).await?;
+        if is_round_ahead(index, head.marker.as_deref(), &survey, self.rounds + 1) {
+            return Ok(RejectsTable::Ahead(head));
+        }
+        let judgement = self.judge(core, table, &head, survey).await?;
+        Ok(RejectsTable::Judged(head, Box::new(judgement)))
+    }
+
+    async fn judge(
+        &self,
+        core: &Core,
+        table: JudgedTable<'_>,
+        head: &TargetHead,
+        survey: Survey,
+    ) -> Result<Judgement, Failure> {
+        let target = table.index.rules.table(table.output).expect("it was surveyed");
+        let mut changes = Changes::of(table, &survey);
+        let readings = read_files(core, target, head, changes.files_to_sum(), FileReadings::new()).await?;
+        for RowSearch { number, wanted, candidates } in changes.searches(&readings) {
+            let request = FindRowsRequest {
+                target: target.clone(),
+                metadata_location: head.metadata_location.clone(),
+                wanted,
+                candidates,
+                memory_bytes: core.config.batch_memory_bytes,
+            };
+            changes.found(number, core.act(|plane| plane.find_rows(request)).await?);
+        }
+        let accepted = changes.conclude(&readings, self.run);
+        Ok(Judgement { survey, accepted })
+    }
+}
+
+async fn survey(core: &Core, table: JudgedTable<'_>, head: &TargetHead, checks_files: bool) -> Result<Survey, Failure> {
+    match table.survey(&head.metadata_location, checks_files) {
+        Some(request) => core.act(|plane| plane.survey(request)).await,
+        None => Ok(Survey::default()),
+    }
+}

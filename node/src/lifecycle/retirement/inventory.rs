@@ -1,0 +1,64 @@
+//! Reads where the tables of all connections are stored. One task does it on demand, so that a wave of retirements shares
+//! one reading, and a request that times out does not end it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use skein_protocol::connection::Connection;
+use skein_protocol::ledger::Migration;
+use skein_protocol::lifecycle::retire::{Inventory, RetirementRecord};
+
+use crate::core::Core;
+use crate::core::inventory_cache::DatedInventory;
+use crate::lifecycle::FollowError;
+
+/// An inventory that was begun at `since_millis` or later.
+pub(crate) async fn since(core: &Core, since_millis: u64) -> Arc<Inventory> {
+    let now = core.env.clock.monotonic();
+    let since = now.saturating_sub(Duration::from_millis(core.now().saturating_sub(since_millis)));
+    let mut last = core.inventory.last.subscribe();
+    loop {
+        if let Some(dated) = last.borrow_and_update().as_ref().filter(|dated| dated.serves(since, now)) {
+            return dated.inventory.clone();
+        }
+        core.inventory.wanted_since.send_modify(|wanted| *wanted = Some(since).max(*wanted));
+        last.changed().await.expect("the core owns the sender");
+    }
+}
+
+/// Serves [`since`] for as long as the node runs.
+pub(crate) async fn serve(core: Arc<Core>) {
+    let mut wanted = core.inventory.wanted_since.subscribe();
+    wanted.mark_changed();
+    while wanted.changed().await.is_ok() {
+        let Some(since) = *wanted.borrow_and_update() else { continue };
+        let began = core.env.clock.monotonic();
+        if core.inventory.last.borrow().as_ref().is_some_and(|dated| dated.serves(since, began)) {
+            continue;
+        }
+        let inventory = Arc::new(read(&core).await);
+        core.inventory.last.send_replace(Some(DatedInventory { began, ended: core.env.clock.monotonic(), inventory }));
+    }
+}
+
+async fn read(core: &Core) -> Inventory {
+    let mut inventory = Inventory::default();
+    for (name, connection) in &core.config.connections {
+        if !matches!(connection, Connection::HiveServer2(_)) {
+            let tables = core.act(|plane| plane.footprints(name.clone())).await;
+            inventory.connections.insert(name.clone(), tables.map_err(|failure| failure.problem));
+        }
+    }
+    // After the connections, so that an entry which Skein drops meanwhile is in one of the two.
+    let record_of = |table: &Migration| Some((table.id, table.handover()?.retired?.1));
+    let records: Vec<_> = core.ledger.read(|state| state.migrations().values().filter_map(record_of).collect());
+    for (id, document) in records {
+        let folders = match core.document::<RetirementRecord>("a retirement", document).await {
+            Ok(record) => Ok(record.folders.into_iter().map(|folder| folder.key).collect()),
+            Err(error) => Err(FollowError::from(error).into_problem()),
+        };
+        inventory.retired.insert(id, folders);
+    }
+    tracing::info!(tables = inventory.tables().count(), "read the locations of all tables");
+    inventory
+}

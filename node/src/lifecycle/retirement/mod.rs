@@ -1,0 +1,197 @@
+//! Gathers the facts from which `skein_protocol::lifecycle::retire` decides whether a source may be removed.
+
+pub(crate) mod inventory;
+mod surroundings;
+
+use skein_protocol::access::Rights;
+use skein_protocol::connection::{Connection, HiveMetastore};
+use skein_protocol::data_plane::{Class, Failure};
+use skein_protocol::evidence::TableEvidence;
+use skein_protocol::ids::TableName;
+use skein_protocol::ledger::Migration;
+use skein_protocol::lifecycle::retire::{self, HandoverFacts, Inventory, RetirementRecord};
+use skein_protocol::lifecycle::{
+    ContentsRequest, EntryChange, EntryRequest, FileReading, FileReadings, HiddenValues, ListRequest, PartitionScope,
+    SourceContents, SourceEntry, backup_name,
+};
+use skein_protocol::plan::Plan;
+
+use super::FollowError;
+use super::published::{Published, read_files};
+use crate::core::{Core, DocumentError};
+
+/// A request reads a new table of up to this size. A larger one is read only by the task that retires it.
+const READ_BY_REQUEST_BYTES: u64 = 64 << 20;
+
+/// The name that one of a table's sources has now.
+fn source_name(table: &Migration, dataset: &TableName) -> TableName {
+    if is_renamed(table) { backup_name(dataset) } else { dataset.clone() }
+}
+
+fn is_renamed(table: &Migration) -> bool {
+    table.handover().is_some_and(|handover| handover.is_renamed)
+}
+
+/// The team of a table's policy.
+pub(crate) fn team_of(core: &Core, table: &Migration) -> String {
+    let team = core.ledger.read(|state| state.policies().get(&table.policy).map(|record| record.policy.owner.clone()));
+    team.unwrap_or_default()
+}
+
+/// The record of a table's retirement, if it is retired.
+async fn stored_record(core: &Core, table: &Migration) -> Result<Option<RetirementRecord>, DocumentError> {
+    match table.handover().and_then(|handover| handover.retired) {
+        Some((_, document)) => core.document("the retirement", document).await.map(Some),
+        None => Ok(None),
+    }
+}
+
+/// Reads the new table and the source of a table that was handed over. A merge has facts for each of its tables.
+pub(crate) async fn facts(
+    core: &Core,
+    table: &Migration,
+    published: &Published,
+) -> Result<Vec<HandoverFacts>, FollowError> {
+    let index = published.index(core).await?;
+    let mut records = match stored_record(core, table).await? {
+        Some(record) if record.merged.is_empty() => vec![record],
+        record => record.map(|record| record.merged).unwrap_or_default(),
+    }
+    .into_iter();
+    let target_name = if is_renamed(table) { &table.dataset } else { &table.target };
+    let target = core.act(|plane| plane.live_table(target_name.clone(), index.rules.target.clone())).await?;
+    let sources = published.sources(core, &index);
+    let mut tables = Vec::new();
+    for (source, usual) in index.rules.sources().iter().zip(sources.requests(PartitionScope::All, None)) {
+        let (folders, auxiliary) = records.next().map(|record| (record.folders, record.auxiliary)).unwrap_or_default();
+        let mut facts = HandoverFacts {
+            target: target.clone(),
+            target_name: target_name.clone(),
+            index: index.clone(),
+            uuid: published.uuid,
+            source_name: source_name(table, &source.dataset),
+            entry: SourceEntry::Missing,
+            is_dropped: table.handover().is_some_and(|handover| handover.is_dropped),
+            contents: SourceContents::default(),
+            listing: None,
+            unreadable: None,
+            auxiliary,
+        };
+        let contents = ContentsRequest {
+            connection: source.connection.clone(),
+            dataset: facts.source_name.clone(),
+            location: source.location.clone(),
+            folders: folders.into_iter().map(|folder| folder.location).collect(),
+        };
+        match read_source(core, &team_of(core, table), contents, usual, &mut facts).await {
+            Err(failure) if failure.class == Class::Permanent => facts.unreadable = Some(failure.problem),
+            outcome => outcome?,
+        }
+        if !sources.is_merge() {
+            facts.listing = facts.listing.map(|listing| sources.unite(vec![listing]));
+        }
+        tables.push(facts);
+    }
+    retire::facts_of_merge(&mut tables);
+    Ok(tables)
+}
+
+/// `usual` lists the table under the name with which it was migrated.
+async fn read_source(
+    core: &Core,
+    team: &str,
+    contents: ContentsRequest,
+    usual: ListRequest,
+    facts: &mut HandoverFacts,
+) -> Result<(), Failure> {
+    core.check_table(team, &usual.connection, &usual.dataset).map_err(Failure::permanent)?;
+    facts.entry = change_entry(core, facts, EntryChange::Read).await?;
+    facts.contents = core.act(|plane| plane.source_contents(contents)).await?;
+    if facts.contents.has_table {
+        let request = ListRequest { dataset: facts.source_name.clone(), may_be_missing: true, ..usual };
+        facts.listing = Some(super::list(core, team, request).await?);
+    }
+    Ok(())
+}
+
+/// Adds the damage that only a reading of the new table's files shows.
+pub(crate) async fn read_new_table(core: &Core, tables: &mut [HandoverFacts]) -> Result<(), Failure> {
+    let Some(facts) = tables.first().filter(|facts| facts.target_problem().is_none()) else { return Ok(()) };
+    let table = &facts.index.rules.target;
+    let mut target = None;
+    if let Some(head) = core.act(|plane| plane.target_head(table.connection.clone(), facts.target_name.clone())).await?
+    {
+        target.clone_from(&facts.target);
+        for (location, reading) in read_files(core, table, &head, facts.written_files(), FileReadings::new()).await? {
+            if let (FileReading::Damaged(why), Some(live)) = (reading, &mut target) {
+                live.damaged.push(format!("{location}: {why}"));
+            }
+        }
+    }
+    tables.iter_mut().for_each(|facts| facts.target.clone_from(&target));
+    Ok(())
+}
+
+/// The facts that can be had within a request. For a large table, the damage that its last task found still counts.
+pub(crate) async fn facts_for_request(
+    core: &Core,
+    table: &Migration,
+    published: &Published,
+) -> Result<Vec<HandoverFacts>, FollowError> {
+    let mut tables = facts(core, table, published).await?;
+    let refusal = table.following.as_ref().and_then(|following| following.task_problem.as_deref());
+    let written = tables.first().map(HandoverFacts::written_files).unwrap_or_default();
+    if written.iter().map(|file| file.bytes).sum::<u64>() <= READ_BY_REQUEST_BYTES {
+        read_new_table(core, &mut tables).await?;
+    } else if let Some(refusal) = refusal.filter(|one| one.what == retire::NOT_INTACT) {
+        for target in tables.iter_mut().flat_map(|facts| &mut facts.target).filter(|target| target.damaged.is_empty()) {
+            target.damaged.push(format!("the last `skein retire` found that {}", refusal.why));
+        }
+    }
+    Ok(tables)
+}
+
+/// Reads or drops the entry of a table's source.
+pub(crate) async fn change_entry(
+    core: &Core,
+    facts: &HandoverFacts,
+    change: EntryChange,
+) -> Result<SourceEntry, Failure> {
+    let request = EntryRequest {
+        connection: facts.index.rules.source.connection.clone(),
+        dataset: facts.source_name.clone(),
+        target: facts.index.rules.target.name.clone(),
+        uuid: facts.uuid,
+        change,
+    };
+    core.act(|plane| plane.change_entry(request)).await
+}
+
+/// The advice for a table's source. It names only the tables and policies that `rights` show.
+pub(crate) async fn advise(
+    core: &Core,
+    table: &Migration,
+    tables: Vec<HandoverFacts>,
+    inventory: &Inventory,
+    rights: &Rights,
+) -> Result<RetirementRecord, FollowError> {
+    let mut hidden = HiddenValues::default();
+    if let Some(first) = table.first_publication() {
+        let plan: Plan = core.document("the plan", first.intent.plan).await?;
+        let evidence: TableEvidence = core.document("the table's evidence", first.intent.evidence).await?;
+        hidden = HiddenValues::of(&plan, &evidence);
+    }
+    let connection = tables.first().and_then(|facts| core.config.connections.get(&facts.index.rules.source.connection));
+    let mut records = Vec::new();
+    for mut facts in tables {
+        facts.index.hidden_values.merge(hidden.clone());
+        let surroundings = surroundings::of(core, table, &facts, inventory, rights).await;
+        records.push(core.compute(move || retire::advise(&facts, &surroundings)).await?);
+    }
+    let mut record = retire::advice_for_all(records);
+    if let Some(Connection::HiveMetastore(HiveMetastore { catalog: Some(catalog), .. })) = connection {
+        record.advice.notes.push(format!("the source is the table of this name in the metastore's catalog {catalog}"));
+    }
+    record.advice.unmoved_consumers = core.ledger.read(|state| state.unmoved_consumers(table));
+    Ok(record)
+}

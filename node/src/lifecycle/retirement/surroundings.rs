@@ -1,0 +1,163 @@
+//! Finds the tables and migrations that use a source's folders, and words them for a caller who may not see all of them.
+
+use std::collections::BTreeSet;
+
+use skein_protocol::access::Rights;
+use skein_protocol::ids::{ConnectionName, MigrationId, TableName};
+use skein_protocol::ledger::{Migration, Phase, State};
+use skein_protocol::lifecycle::BACKUP_SUFFIX;
+use skein_protocol::lifecycle::retire::{HandoverFacts, Inventory, RetiredNeighbour, Surroundings};
+use skein_protocol::problem::Problem;
+
+use super::source_name;
+use crate::core::Core;
+use crate::lifecycle::published::Published;
+
+const HIDDEN_TABLE: &str = "a table of another team";
+
+pub(super) async fn of(
+    core: &Core,
+    table: &Migration,
+    facts: &HandoverFacts,
+    inventory: &Inventory,
+    rights: &Rights,
+) -> Surroundings {
+    let wording = Wording { core, rights };
+    let mut found = Surroundings { unknown: wording.gaps(inventory), ..Surroundings::default() };
+    let mut retired: BTreeSet<MigrationId> = inventory.retired_in(&facts.contents.folder_keys()).collect();
+    for overlap in inventory.overlaps(facts) {
+        let name = &overlap.table.name;
+        if overlap.table.uuid == Some(facts.uuid) && *name == facts.target_name {
+            found.use_by_new_table = Some(format!("the new table {}", overlap.how));
+            continue;
+        }
+        let label = wording.table(overlap.connection, name);
+        // In a Hive connection, an Iceberg table is no migration's source, even under a source's name.
+        let is_catalog = core.config.connections.get(overlap.connection).is_some_and(|one| one.kind() == "iceberg");
+        let may_be_source = is_catalog || overlap.table.uuid.is_none();
+        let mut is_given_up = overlap.is_source;
+        core.ledger.read(|state| {
+            for other in migrations_of(state, overlap.connection, name).filter(|other| other.id != table.id) {
+                if other.handover().is_some_and(|handover| handover.retired.is_some()) {
+                    is_given_up |=
+                        may_be_source && other.datasets().any(|dataset| source_name(other, dataset) == *name);
+                    retired.insert(other.id);
+                } else if needs_source(state, other) {
+                    found.users.push(format!("{} still needs {label}", wording.migration(state, other)));
+                }
+            }
+        });
+        if !is_given_up {
+            found.users.push(format!("{label} {}", overlap.how));
+            found.foreign_folders.extend(overlap.inner_folders);
+        }
+    }
+    retired.remove(&table.id);
+    for id in retired {
+        match retired_neighbours(&wording, id).await {
+            Ok(neighbours) => found.retired.extend(neighbours),
+            Err(why) => found.unknown.push(format!("a retired table that uses its folders cannot be checked: {why}")),
+        }
+    }
+    found.users.sort();
+    found.users.dedup();
+    found
+}
+
+async fn retired_neighbours(wording: &Wording<'_>, id: MigrationId) -> Result<Vec<RetiredNeighbour>, String> {
+    let core = wording.core;
+    let table = core.ledger.read(|state| state.migration(id).cloned()).ok_or("its migration is unknown")?;
+    let published = Published::of(&table).ok_or("it has published nothing")?;
+    let tables = super::facts_for_request(core, &table, &published)
+        .await
+        .map_err(|error| wording.cause(&error.into_problem()))?;
+    let neighbour = |facts: HandoverFacts| {
+        let source = &facts.index.rules.source;
+        RetiredNeighbour { label: wording.table(&source.connection, &source.dataset), facts }
+    };
+    Ok(tables.into_iter().map(neighbour).collect())
+}
+
+/// The name of a table before it was renamed aside.
+fn original_name(name: &TableName) -> TableName {
+    TableName::new(name.database.clone(), name.table.strip_suffix(BACKUP_SUFFIX).unwrap_or(&name.table))
+}
+
+/// The migrations that read a table.
+fn migrations_of<'a>(
+    state: &'a State,
+    connection: &'a ConnectionName,
+    name: &TableName,
+) -> impl Iterator<Item = &'a Migration> + use<'a> {
+    let name = original_name(name);
+    state.migrations().values().filter(move |migration| {
+        migration.datasets().any(|dataset| *dataset == name)
+            && state.policies().get(&migration.policy).is_some_and(|one| one.policy.source_connection == *connection)
+    })
+}
+
+/// Whether a migration that is not retired will read its source again.
+fn needs_source(state: &State, migration: &Migration) -> bool {
+    if !migration.is_published() {
+        return !matches!(migration.phase, Phase::Cancelled | Phase::RollingBack | Phase::RolledBack);
+    }
+    state.follows(migration)
+        || migration.is_handed_over()
+        || migration.round().is_some()
+        || migration.held() > 0
+        || state.cutover_of(migration).is_some_and(|cutover| !cutover.step.is_end())
+}
+
+struct Wording<'a> {
+    core: &'a Core,
+    rights: &'a Rights,
+}
+
+impl Wording<'_> {
+    fn table(&self, connection: &ConnectionName, name: &TableName) -> String {
+        if self.core.config.rules_of(connection).show(self.rights, &original_name(name)) {
+            format!("{name} of {connection}")
+        } else {
+            HIDDEN_TABLE.to_owned()
+        }
+    }
+
+    fn migration(&self, state: &State, migration: &Migration) -> String {
+        let owner = state.policies().get(&migration.policy).map(|record| &record.policy.owner);
+        if self.rights.teams.as_ref().is_none_or(|teams| owner.is_some_and(|owner| teams.contains(owner))) {
+            format!("the migration to {} of policy {}", migration.target, migration.policy)
+        } else {
+            "a migration of another team".to_owned()
+        }
+    }
+
+    /// The words of a problem may name any table or folder.
+    fn cause(&self, problem: &Problem) -> String {
+        match self.rights.teams {
+            None => self.core.secrets.hide(&format!("{}: {}", problem.what, problem.why)),
+            Some(_) => format!("{}; an administrator sees the details", problem.code),
+        }
+    }
+
+    /// The parts of an inventory that could not be read.
+    fn gaps(&self, inventory: &Inventory) -> Vec<String> {
+        let mut gaps = Vec::new();
+        let mut add = |subject: String, problem: &Problem| {
+            gaps.push(format!("{subject} cannot be read, and may use its folders: {}", self.cause(problem)));
+        };
+        for (connection, tables) in &inventory.connections {
+            if let Err(problem) = tables {
+                add(format!("the connection {connection}"), problem);
+            }
+        }
+        for (connection, table) in inventory.tables() {
+            if let Some(problem) = &table.problem {
+                add(self.table(connection, &table.name), problem);
+            }
+        }
+        for problem in inventory.retired.values().filter_map(|folders| folders.as_ref().err()) {
+            add("a retired table".to_owned(), problem);
+        }
+        gaps
+    }
+}

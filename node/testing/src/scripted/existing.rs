@@ -1,0 +1,127 @@
+//! Tables of the scripted world that exist before their migration, and the calls that only such a table needs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Value, json};
+use skein_protocol::data_plane::Failure;
+use skein_protocol::inspection::{IcebergField, IcebergFormat, Inspection, SourceColumn, SourceFile, SourceFormat};
+use skein_protocol::lifecycle::{FileMatch, FindRowsRequest, FoundRows, PartitionScope, TargetFile};
+use skein_protocol::partitioning::{PartitionField, Transform};
+use skein_protocol::plan::Plan;
+use skein_protocol::plan::change::{ChangeMode, ExistingTable, TableDefinition, TableLayout};
+use skein_protocol::plan::trial::Touched;
+use skein_protocol::problem::Code;
+
+use super::data::cells::{self, Cell};
+use super::data::rows::{self, Row, checksum, refuse};
+use super::inner::{Inner, Name};
+use super::store::{self, Metadata};
+use super::{batch, rounds, tables};
+
+fn columns_of(table: &Metadata) -> Vec<SourceColumn> {
+    cells::columns(table.columns.iter().any(|column| column == "part"))
+}
+
+pub(super) fn table(inner: &Inner, name: &Name, lists_files: bool) -> Option<ExistingTable> {
+    let table = inner.table(name).filter(|table| !table.tombstone)?;
+    let columns = columns_of(table);
+    let fields: Vec<Value> = (1..=columns.len()).map(|id| json!({ "id": id })).collect();
+    let identity = |column: &SourceColumn| PartitionField {
+        column: column.name.clone(),
+        transform: Transform::Identity,
+        name: column.name.clone(),
+    };
+    let layout = TableLayout {
+        location: tables::location(&name.1),
+        format_version: 2,
+        partitioning: columns.iter().filter(|column| column.partition).map(identity).collect(),
+        columns: columns.into_iter().map(|column| (column.name, column.data_type, false)).collect(),
+        definition: TableDefinition { schema: json!({ "fields": fields }).to_string(), spec: "{}".to_owned() },
+    };
+    Some(ExistingTable {
+        head: rounds::head(inner, name)?,
+        layout: Ok(layout),
+        files: if lists_files { table.files.iter().map(store::listed).collect() } else { Vec::new() },
+        deletes: Vec::new(),
+        odd_file: None,
+    })
+}
+
+/// Gives an inspection the columns and the wanted files of an upsert's target.
+pub(super) fn inspect(table: &Metadata, scope: &PartitionScope, blank: Inspection) -> Inspection {
+    let is_wanted = |location: &str| match scope {
+        PartitionScope::Files(names) => location.rsplit('/').next().is_some_and(|name| names.contains(name)),
+        _ => true,
+    };
+    let files = table.files.iter().filter(|file| is_wanted(&file.location)).map(|file| SourceFile {
+        path: file.location.clone(),
+        bytes: file.bytes,
+        modified_nanos: 0,
+        version: String::new(),
+        partition: Vec::new(),
+        rows: Some(file.rows),
+        row_groups: vec![file.rows],
+    });
+    let columns: Vec<_> = columns_of(table).into_iter().map(|one| SourceColumn { partition: false, ..one }).collect();
+    let fields = (1..).take(columns.len()).map(|id| IcebergField { id, ..IcebergField::default() }).collect();
+    let format = IcebergFormat { metadata: String::new(), fields, partition_values: BTreeMap::new() };
+    Inspection { format: Some(SourceFormat::Iceberg(format)), columns, files: files.collect(), ..blank }
+}
+
+/// The rows of a file of an upsert's target, which has the number `file` in its plan.
+pub(super) fn rows_of(inner: &Inner, file: u32, target: &TargetFile) -> Result<Vec<Row>, Failure> {
+    if inner.store.get(&target.location).is_none() {
+        return Err(refuse(Code::SourceChanged, &target.location, "it is gone"));
+    }
+    let row = |(place, cells): (u32, &Vec<Cell>)| Row {
+        value: cells::value_of(cells).expect("the rows of an existing table are made of numbers"),
+        part: None,
+        file,
+        place,
+        is_of_owners: cells::is_of_owners(cells),
+    };
+    Ok((0..).zip(inner.store.rows(&target.location)).map(row).collect())
+}
+
+/// How much of its target a change touches.
+pub(super) fn touched(inner: &Inner, plan: &Plan) -> Result<Option<Touched>, Failure> {
+    let Some(change) = &plan.change else { return Ok(None) };
+    let mut source = Vec::new();
+    for file in (0..).take(plan.source.files.len()) {
+        source.extend(batch::source_file(inner, plan, file)?.1.rows(file));
+    }
+    let source = rows::filtered(plan, &source)?;
+    let mut touched = Touched::default();
+    let written: BTreeSet<_> = source.iter().map(|row| Value::from(cells::partition(row.part)).to_string()).collect();
+    for file in &change.files {
+        let mut is_touched = written.contains(&file.partition);
+        if change.mode == ChangeMode::Upsert {
+            let matched = rows::matching(plan, &rows_of(inner, 0, file)?, &source)?.len() as u64;
+            touched.matched += matched;
+            is_touched = matched > 0;
+        }
+        touched.files += u64::from(is_touched);
+        touched.rows += if is_touched { file.rows } else { 0 };
+    }
+    if change.mode != ChangeMode::Upsert {
+        touched.partitions = written;
+    }
+    Ok(Some(touched))
+}
+
+pub(super) fn find_rows(inner: &Inner, request: &FindRowsRequest) -> FoundRows {
+    let files = request.wanted.iter().chain(&request.candidates);
+    if let Some(gone) = files.into_iter().find(|file| inner.store.get(&file.location).is_none()) {
+        return Err(format!("{} is missing", gone.location));
+    }
+    let mut wanted: Vec<&Vec<Cell>> = request.wanted.iter().flat_map(|file| inner.store.rows(&file.location)).collect();
+    let mut matches = Vec::new();
+    for file in &request.candidates {
+        let all = inner.store.rows(&file.location);
+        let mut take =
+            |row: &&Vec<Cell>| wanted.iter().position(|one| one == row).map(|at| wanted.remove(at)).is_some();
+        let found: Vec<_> = all.iter().filter(&mut take).cloned().collect();
+        matches.push(FileMatch { all: checksum(all), found: checksum(&found) });
+    }
+    Ok(matches)
+}

@@ -1,0 +1,4 @@
+//! The life of a table after its publication.
+
+pub(crate) mod rounds;
+mod tasks;

@@ -1,0 +1,146 @@
+//! The jobs of a data plane. No method has a default, so a test double that lacks a call does not compile.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+
+use super::{
+    BatchRequest, BatchResult, CollectRequest, Collected, Failure, InspectRequest, LoadedTable, ReadRequest,
+    RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, StageRequest, StagedTable, TableReading,
+    TombstoneRequest, WitnessRequest,
+};
+use crate::connection::{CheckOptions, CheckStep};
+use crate::evidence::testimonies::testimony::Answer;
+use crate::ids::{ConnectionName, TableName};
+use crate::inspection::{Documentation, Inspection, SourceFile, TargetState};
+use crate::lifecycle::{
+    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, FindRowsRequest, FoundRows,
+    ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
+    StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+};
+use crate::plan::change::{ExistingRequest, ExistingTable};
+use crate::plan::trial::{Trial, TrialResult};
+use crate::plan::{Plan, PlanTarget};
+
+/// Moves bytes. Implemented by the engine; scripted in tests and simulations.
+pub trait DataPlane: SourceReader + BatchRunner + TargetStore + TargetCatalog {}
+
+impl<P: SourceReader + BatchRunner + TargetStore + TargetCatalog> DataPlane for P {}
+
+/// Reads sources and their metastores. Only `change_entry` changes anything there.
+#[async_trait]
+pub trait SourceReader: Send + Sync + 'static {
+    /// Lists all tables of a source connection, sorted.
+    async fn select(&self, request: SelectRequest) -> Result<Vec<TableName>, Failure>;
+
+    /// Looks at one dataset and at its target's name. Whatever prevents a migration is in
+    /// [`Inspection::problems`]; a failure means that it could not even be looked at.
+    async fn inspect(&self, request: InspectRequest) -> Result<Inspection, Failure>;
+
+    /// Inspects a table that has no target yet, for an assessment.
+    async fn inspect_alone(&self, connection: ConnectionName, dataset: TableName) -> Result<Inspection, Failure>;
+
+    /// The owner and properties of each table, without reading its files.
+    async fn documentation(
+        &self,
+        connection: ConnectionName,
+        tables: Vec<TableName>,
+    ) -> Result<Vec<Documentation>, Failure>;
+
+    /// Lists the source's files again, in the form of the plan's fingerprint (row counts may be absent).
+    async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure>;
+
+    /// Lists a source that may be changing. Anything that cannot be read fails the whole listing.
+    async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure>;
+
+    /// Lets the legacy engine compute what the plan's source holds. Waits for its turn, and for an engine that is away.
+    async fn witness(&self, request: WitnessRequest) -> Result<Answer, Failure>;
+
+    /// Tries each step that a migration needs of a connection. A step that fails is part of the answer.
+    async fn check_connection(&self, name: ConnectionName, options: CheckOptions) -> Result<Vec<CheckStep>, Failure>;
+
+    /// The locations that each table of a connection uses.
+    async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure>;
+
+    /// Lists everything in the folders of a source.
+    async fn source_contents(&self, request: ContentsRequest) -> Result<SourceContents, Failure>;
+
+    /// Changes a source's entry in its metastore.
+    async fn change_entry(&self, request: EntryRequest) -> Result<SourceEntry, Failure>;
+}
+
+/// Moves rows through a plan's rules.
+#[async_trait]
+pub trait BatchRunner: Send + Sync + 'static {
+    /// Runs one batch, read-back included.
+    async fn run_batch(&self, request: BatchRequest) -> Result<BatchResult, Failure>;
+
+    /// Tries a plan's rules, and writes nothing.
+    async fn try_plan(&self, plan: Arc<Plan>, trial: Trial, memory_bytes: u64) -> Result<TrialResult, Failure>;
+}
+
+/// Writes and reads the files of targets. None of its calls makes anything visible.
+#[async_trait]
+pub trait TargetStore: Send + Sync + 'static {
+    /// Writes manifests and a metadata file, durable when it returns. Nothing becomes visible.
+    async fn stage(&self, request: StageRequest) -> Result<StagedTable, Failure>;
+
+    /// Reads a staged table through its metadata file: metadata, manifests, files.
+    async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure>;
+
+    /// Writes the manifests of a round's snapshot, durable when it returns. Nothing becomes visible.
+    async fn stage_round(&self, request: StageRoundRequest) -> Result<StagedRound, Failure>;
+
+    /// Reads a round's snapshot back. The reading's counts are of the files that it adds.
+    async fn read_round(&self, request: ReadRoundRequest) -> Result<TableReading, Failure>;
+
+    /// Writes a tombstone's metadata file, durable when it returns; its location.
+    async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure>;
+
+    /// Compares a published table's live files, schema and partitioning with what is known of it.
+    async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure>;
+
+    /// Reads data files of a published table. A damaged file is a reading; a store that cannot be asked is a failure.
+    async fn read_files(&self, request: ReadFilesRequest) -> Result<FileReadings, Failure>;
+
+    /// Looks for the rows of some data files in others.
+    async fn find_rows(&self, request: FindRowsRequest) -> Result<FoundRows, Failure>;
+
+    /// Runs a plan's SQL checks over data files of a table.
+    async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure>;
+
+    /// Removes staged files that nothing refers to.
+    async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure>;
+}
+
+/// Reads and changes what the names of targets point at. Every change is conditional.
+#[async_trait]
+pub trait TargetCatalog: Send + Sync + 'static {
+    /// What the name points at; `None` when it is free.
+    async fn load(&self, connection: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure>;
+
+    /// Where a new table of this name would be stored, and whether the name is taken.
+    async fn target_state(&self, connection: ConnectionName, name: TableName) -> Result<TargetState, Failure>;
+
+    /// The state of the table under a name; `None` when the name is free.
+    async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure>;
+
+    /// The table that a change is about; `None` when the name is free.
+    async fn existing_table(&self, request: ExistingRequest) -> Result<Option<ExistingTable>, Failure>;
+
+    /// Reads the table that was published as `target` and is now called `name`, and checks its files. `None` if the name is free.
+    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure>;
+
+    /// Points the target's name at a metadata file if the name is free. The one step that makes a target visible.
+    async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure>;
+
+    /// Points a name elsewhere if it points at what is expected; one atomic step.
+    async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure>;
+
+    /// Sends a round's conditional commit. Whatever the answer, only the table's marker tells whether it was applied.
+    /// Fails with `STAGED_FILE_CHANGED`, and sends nothing, if a file of the snapshot is gone.
+    async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure>;
+
+    /// Sends a conditional commit of properties and a tag. Only the table tells whether it was applied.
+    async fn tag(&self, request: TagRequest) -> Result<(), Failure>;
+}

@@ -1,0 +1,85 @@
+//! Requests with which a table is handed over: the tag of its proved snapshot, and changes of its Hive entry.
+
+use std::collections::BTreeMap;
+
+use crate::ids::{ConnectionName, MigrationId, TableName, TableUuid};
+
+/// The tag of the snapshot that was handed over.
+pub const HANDOVER_TAG: &str = "skein-handover";
+/// The table property with the run of the last hand-over, or [`HANDOVER_REVERTED`].
+pub const HANDOVER_PROPERTY: &str = "skein.handover";
+/// The value of [`HANDOVER_PROPERTY`] after a revert, which leaves the tag.
+pub const HANDOVER_REVERTED: &str = "reverted";
+/// Ends the name of a Hive table that was renamed aside. No policy selects such a table.
+pub const BACKUP_SUFFIX: &str = "_skein_backup";
+
+/// The name of a Hive table after it was renamed aside.
+#[must_use]
+pub fn backup_name(dataset: &TableName) -> TableName {
+    TableName::new(dataset.database.clone(), format!("{}{BACKUP_SUFFIX}", dataset.table))
+}
+
+/// The property that records a hand-over. In a table that existed before, each migration, the `guest`, has its own.
+#[must_use]
+pub fn handover_property(guest: Option<MigrationId>) -> String {
+    guest.map_or_else(|| HANDOVER_PROPERTY.to_owned(), |migration| format!("{HANDOVER_PROPERTY}.{migration}"))
+}
+
+/// Asks to set properties and a tag, if the table's name still points at `base`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TagRequest {
+    /// Target connection.
+    pub connection: ConnectionName,
+    /// Target table.
+    pub name: TableName,
+    /// Its metadata file.
+    pub base: String,
+    /// The properties.
+    pub properties: BTreeMap<String, String>,
+    /// The tag's name and snapshot.
+    pub tag: Option<(String, i64)>,
+}
+
+/// Asks about a source table's entry in its metastore, or changes it. No file is touched.
+#[derive(Debug, Clone)]
+pub struct EntryRequest {
+    /// Source connection.
+    pub connection: ConnectionName,
+    /// Source table.
+    pub dataset: TableName,
+    /// Target table.
+    pub target: TableName,
+    /// The target's uuid.
+    pub uuid: TableUuid,
+    /// What to do.
+    pub change: EntryChange,
+}
+
+/// A change of a metastore's entries. Each finishes what an interrupted try has left.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum EntryChange {
+    /// None.
+    Read,
+    /// None, but it fails where [`Self::Swap`] would.
+    CheckSwap,
+    /// The source gets its [`backup_name`], and the target gets the source's.
+    Swap,
+    /// Both get their own names back.
+    SwapBack,
+    /// The source's entry is dropped if it [keeps its files](SourceEntry::KeepsFiles) and has this
+    /// [identity](super::PlanFollow::identity).
+    Drop(String),
+}
+
+/// A source table's entry before a change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SourceEntry {
+    /// The connection has no metastore.
+    Unregistered,
+    /// The metastore has no Hive table of this name.
+    Missing,
+    /// An external table: `DROP TABLE` deletes no file.
+    KeepsFiles,
+    /// A managed or purging table: `DROP TABLE` deletes its files.
+    OwnsFiles,
+}

@@ -1,0 +1,241 @@
+//! The entries of a published table's index. Most say that some target files hold exactly the rows of some source files.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::listing::{FileId, Partition};
+use crate::data_plane::{StagedFile, StagedKind};
+use crate::evidence::{RowCounts, RowSum, Sum128};
+use crate::ids::Run;
+
+/// Names a group within its table: the run that made it, and its number in that run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+pub struct GroupId(pub Run, pub u32);
+
+/// The tables that a migration writes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Output {
+    /// The target.
+    Target,
+    /// The table of rejects.
+    Rejects,
+}
+
+/// Whose rows a group has, and where they are. Groups without source files have one data file each.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum GroupKind {
+    /// Rows of the source, in the target.
+    #[default]
+    Copied,
+    /// Rows of the source, in the table of rejects.
+    Rejected,
+    /// A file that another writer has in the target.
+    Others,
+    /// Rows of other writers that an upsert wrote again, without those that it displaced.
+    Carried,
+    /// A file of another writer that Skein took out of the target. A rollback returns it.
+    Displaced,
+    /// A file of Skein that others have rewritten, so that the displaced files cannot return without doubling rows.
+    Lost,
+}
+
+impl GroupKind {
+    /// The table that lists the group's files, if one does.
+    #[must_use]
+    pub fn output(self) -> Option<Output> {
+        match self {
+            Self::Copied | Self::Others | Self::Carried => Some(Output::Target),
+            Self::Rejected => Some(Output::Rejects),
+            Self::Displaced | Self::Lost => None,
+        }
+    }
+
+    /// Whether its rows come from the source.
+    #[must_use]
+    pub fn is_of_source(self) -> bool {
+        matches!(self, Self::Copied | Self::Rejected)
+    }
+
+    fn is_copied(&self) -> bool {
+        *self == Self::Copied
+    }
+}
+
+/// Data files that are replaced together. They may hold rows of many source partitions, and a source file may be in several groups.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct FileGroup {
+    /// Its name.
+    pub id: GroupId,
+    /// Its kind.
+    #[serde(default, skip_serializing_if = "GroupKind::is_copied")]
+    pub kind: GroupKind,
+    /// The source files whose rows it holds.
+    pub sources: Vec<GroupSource>,
+    /// Its data files. None if the rules removed every row.
+    pub files: Vec<TargetFile>,
+    /// The sum of the rows' hashes. Absent if the first copy computed no checksums.
+    pub sum: Option<Sum128>,
+    /// Rows of other writers that a compaction has put into its files, by Iceberg partition. `sum` includes them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub mixed_in: BTreeMap<String, RowSum>,
+    /// While it has such rows: its files before that, which return if the compaction is undone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unmixed: Vec<TargetFile>,
+}
+
+impl FileGroup {
+    /// A group without source files and checksum.
+    #[must_use]
+    pub fn new(id: GroupId, kind: GroupKind, files: Vec<TargetFile>) -> Self {
+        Self { id, kind, sources: Vec::new(), files, sum: None, mixed_in: BTreeMap::new(), unmixed: Vec::new() }
+    }
+
+    /// The same files as another kind.
+    #[must_use]
+    pub fn to_kind(&self, kind: GroupKind) -> Self {
+        Self { kind, ..self.clone() }
+    }
+
+    /// Whether its files also hold rows of other writers, so that Skein must not remove them.
+    #[must_use]
+    pub fn is_mixed(&self) -> bool {
+        !self.mixed_in.is_empty()
+    }
+
+    /// Its files, if `output` lists them.
+    #[must_use]
+    pub fn files_in(&self, output: Output) -> &[TargetFile] {
+        if self.kind.output() == Some(output) { &self.files } else { &[] }
+    }
+
+    /// The rows of its files.
+    #[must_use]
+    pub fn rows(&self) -> u64 {
+        self.files.iter().map(|file| file.rows).sum()
+    }
+}
+
+/// A group's source files in one partition.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+pub struct GroupSource {
+    /// The partition.
+    pub partition: Partition,
+    /// The files.
+    pub files: Vec<FileId>,
+    /// The partition's [context](super::PartitionFiles::context) when they were read.
+    pub context: u64,
+    /// The fate of their rows. Absent in groups of rejects, and where a release before format 8 has copied them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub counts: Option<RowCounts>,
+}
+
+/// A data file of the published table.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct TargetFile {
+    /// Absolute location.
+    pub location: String,
+    /// Rows.
+    pub rows: u64,
+    /// Length in bytes.
+    pub bytes: u64,
+    /// Its Iceberg partition: a JSON array of single values, as a string.
+    pub partition: String,
+    /// The hash of its bytes, if Skein wrote it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub content: Option<Sum128>,
+    /// The sum of its rows' hashes, if it was adopted with checksums.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sum: Option<Sum128>,
+}
+
+impl TargetFile {
+    /// A file that a batch has written or adopted.
+    #[must_use]
+    pub fn of(file: &StagedFile) -> Self {
+        Self {
+            location: file.location.clone(),
+            rows: file.rows,
+            bytes: file.bytes,
+            partition: serde_json::Value::from(file.partition.clone()).to_string(),
+            content: file.adopted.is_none().then_some(file.content),
+            sum: None,
+        }
+    }
+
+    /// The form in which it is staged again.
+    #[must_use]
+    pub fn to_staged(&self) -> StagedFile {
+        StagedFile {
+            location: self.location.clone(),
+            kind: StagedKind::Data,
+            rows: self.rows,
+            bytes: self.bytes,
+            content: self.content.unwrap_or_default(),
+            partition: serde_json::from_str(&self.partition).expect("a partition is recorded as a JSON array"),
+            adopted: None,
+        }
+    }
+
+    /// Its location in the form in which the spellings of manifests and connections are equal.
+    #[must_use]
+    pub fn key(&self) -> super::LocationKey {
+        super::LocationKey::of(&self.location)
+    }
+
+    /// Whether it is stored in the folder of a migration's data files.
+    #[must_use]
+    pub fn is_written_by(&self, migration: crate::ids::MigrationId) -> bool {
+        self.location.rsplit('/').nth(2) == Some(&migration.to_string())
+    }
+
+    /// The same file without its content hash, so that a [reading](super::ReadFilesRequest) sums its rows.
+    #[must_use]
+    pub fn to_be_summed(&self) -> Self {
+        Self { content: None, ..self.clone() }
+    }
+}
+
+/// A change of the index.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+pub struct GroupChange {
+    /// Groups that leave it.
+    pub removed: Vec<GroupId>,
+    /// Groups that enter it.
+    pub added: Vec<FileGroup>,
+}
+
+impl GroupChange {
+    /// Appends a later change.
+    pub fn then(&mut self, later: Self) {
+        let removed: BTreeSet<&GroupId> = later.removed.iter().collect();
+        self.added.retain(|group| !removed.contains(&group.id));
+        self.removed.extend(later.removed);
+        self.added.extend(later.added);
+    }
+
+    /// Puts `group` in the place of the one with its id.
+    pub fn replace(&mut self, group: FileGroup) {
+        self.removed.push(group.id);
+        self.added.push(group);
+    }
+}
+
+/// The data files that a commit adds and removes.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct FileDelta {
+    /// Files that come.
+    pub added: Vec<StagedFile>,
+    /// Files that go.
+    pub removed: Vec<TargetFile>,
+}
+
+impl FileDelta {
+    /// Whether no file comes or goes.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.added.is_empty() && self.removed.is_empty()
+    }
+}

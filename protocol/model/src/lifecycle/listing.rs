@@ -1,0 +1,195 @@
+//! Listings of a source that may change, and the fingerprints by which two of them are compared partition by partition.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
+use crate::hash::Hash256;
+use crate::ids::{ConnectionName, TableName};
+use crate::inspection::{HIVE_NULL_PARTITION, SourceColumn, SourceFile};
+use crate::transactional::{AcidSnapshot, Folder, ValidIds};
+
+/// The values of a source's partition columns. A table without such columns is one partition, with no values.
+///
+/// The partitions of an Iceberg source are no columns, so each of their values is a *label* with its field: `dt=2026-01-02`.
+pub type Partition = Vec<Option<String>>;
+
+/// Hash of a source file's path, length, modification time and version.
+pub type FileId = u64;
+
+/// Hash of everything that decides a partition's rows. It is 0 for a partition without files.
+pub type Fingerprint = u64;
+
+/// A partition as people write it: `dt=2026-01-02/hour=7`.
+#[must_use]
+pub fn partition_name(columns: &[SourceColumn], partition: &[Option<String>]) -> String {
+    let keys = columns.iter().filter(|column| column.partition).zip(partition);
+    let mut parts: Vec<String> =
+        keys.map(|(key, value)| format!("{}={}", key.name, value.as_deref().unwrap_or(HIVE_NULL_PARTITION))).collect();
+    if parts.is_empty() {
+        parts.extend(partition.iter().flatten().cloned());
+    }
+    if parts.is_empty() { "(whole table)".to_owned() } else { parts.join("/") }
+}
+
+/// The partitions that a listing or an inspection reads.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub enum PartitionScope {
+    /// All of them.
+    #[default]
+    All,
+    /// These. The set is not empty.
+    Only(BTreeSet<Partition>),
+    /// All but these.
+    Except(BTreeSet<Partition>),
+    /// The data files of an Iceberg table that have these names, whatever their folders.
+    Files(BTreeSet<String>),
+}
+
+impl PartitionScope {
+    /// Whether it leaves out the partition with these values. The first values of a partition are never left out.
+    #[must_use]
+    pub fn skips(&self, values: &[Option<String>]) -> bool {
+        match self {
+            Self::All | Self::Files(_) => false,
+            Self::Only(set) => set.first().is_some_and(|one| one.len() == values.len()) && !set.contains(values),
+            Self::Except(set) => set.contains(values),
+        }
+    }
+}
+
+/// Asks for the files of a source table, without opening them.
+#[derive(Debug, Clone)]
+pub struct ListRequest {
+    /// Source connection.
+    pub connection: ConnectionName,
+    /// Source table.
+    pub dataset: TableName,
+    /// The partitions to list.
+    pub scope: PartitionScope,
+    /// If the table still has this [version](SourceListing::version), every partition may be skipped.
+    pub known_version: Option<String>,
+    /// Whether a table without its folder counts as empty. Once it has had files, that is a failure.
+    pub may_be_missing: bool,
+    /// How its files are read.
+    pub reading: crate::inspection::ReadOptions,
+}
+
+impl ListRequest {
+    /// Asks for all partitions of a table, which may have no folder yet.
+    #[must_use]
+    pub fn all(connection: ConnectionName, dataset: TableName, reading: crate::inspection::ReadOptions) -> Self {
+        Self { connection, dataset, scope: PartitionScope::All, known_version: None, may_be_missing: true, reading }
+    }
+}
+
+/// A sign that a job is writing, such as its staging folder.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Writer {
+    /// The partition that it writes. Absent if that cannot be told.
+    pub partition: Option<Partition>,
+    /// When the sign was last modified, milliseconds since 1970.
+    pub modified_at: u64,
+}
+
+/// The files of a source at one moment. A partition that is neither listed nor skipped does not exist: a listing that
+/// cannot read something fails as a whole.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct SourceListing {
+    /// As [`super::PlanFollow::identity`].
+    pub identity: String,
+    /// As [`super::PlanFollow::definition`].
+    pub definition: Hash256,
+    /// Changes with each write, where the source has such a value: an Iceberg table's metadata location.
+    pub version: Option<String>,
+    /// Whether writes become visible in one step, so that nothing half-written is ever listed.
+    pub is_atomic: bool,
+    /// Whether a metastore says which partitions exist, so that a missing one was dropped on purpose.
+    pub is_registered: bool,
+    /// Whether it is of an Iceberg table, whose partitions are [labels](Partition).
+    pub has_labels: bool,
+    /// Data files of the listed partitions.
+    pub files: Vec<SourceFile>,
+    /// The committed writes and the delete files of a transactional table.
+    pub acid: Option<AcidSnapshot>,
+    /// Hashes of the formats that partitions have instead of the table's. In a merge, the sums of its tables' contexts.
+    pub formats: BTreeMap<Partition, u64>,
+    /// Partitions that exist and were not listed. One without values stands for all.
+    pub skipped: Vec<Partition>,
+    /// Partitions that exist, have no data file, and have no mark of a finished job.
+    pub emptied: BTreeSet<Partition>,
+    /// Signs of running jobs.
+    pub writers: Vec<Writer>,
+}
+
+impl SourceListing {
+    /// The listed partitions that have files.
+    #[must_use]
+    pub fn partitions(&self) -> BTreeMap<Partition, PartitionFiles> {
+        PartitionFiles::of(&self.files, self.acid.as_ref(), &self.formats)
+    }
+}
+
+/// The files of one partition.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct PartitionFiles {
+    /// Its data files.
+    pub files: BTreeSet<FileId>,
+    /// Hash of what else decides its rows: its own format, delete files, uncommitted writes within a file. Usually 0.
+    pub context: u64,
+}
+
+impl PartitionFiles {
+    /// Groups files by partition.
+    #[must_use]
+    pub fn of(
+        files: &[SourceFile],
+        acid: Option<&AcidSnapshot>,
+        formats: &BTreeMap<Partition, u64>,
+    ) -> BTreeMap<Partition, Self> {
+        let mut all: BTreeMap<Partition, Self> = BTreeMap::new();
+        for file in files {
+            let new = || Self { files: BTreeSet::new(), context: formats.get(&file.partition).copied().unwrap_or(0) };
+            all.entry(file.partition.clone()).or_insert_with(new).files.insert(file.id());
+        }
+        let Some(acid) = acid else { return all };
+        let data = files.iter().map(|file| (file, 0));
+        for (file, id) in data.chain(acid.delete_files.iter().map(|file| (file, file.id()))) {
+            if let Some(partition) = all.get_mut(&file.partition) {
+                let hidden = hidden_writes(&file.path, &acid.state.write_ids);
+                partition.context = partition.context.wrapping_add(id).wrapping_add(hidden);
+            }
+        }
+        all
+    }
+
+    /// Its fingerprint.
+    #[must_use]
+    pub fn fingerprint(&self) -> Fingerprint {
+        self.files.iter().fold(self.context, |sum, id| sum.wrapping_add(*id))
+    }
+}
+
+/// Hash of the writes within a delta folder that do not count. A commit changes it although no file changes.
+fn hidden_writes(path: &str, ids: &ValidIds) -> u64 {
+    let folder = path.rsplit('/').nth(1).and_then(Folder::named).filter(|folder| !folder.compacted);
+    let Some(writes) = folder.map(|folder| folder.writes).filter(|writes| !ids.has_all(writes)) else { return 0 };
+    let last = ids.high_water_mark.min(*writes.end());
+    let hidden: BTreeSet<&u64> = ids.open.iter().chain(&ids.aborted).filter(|id| writes.contains(id)).collect();
+    Hash256::of(format!("{path} {last} {hidden:?}").as_bytes()).first_word()
+}
+
+impl SourceFile {
+    /// Its id.
+    #[must_use]
+    pub fn id(&self) -> FileId {
+        let mut hasher = Sha256::new();
+        for number in [self.bytes, self.modified_nanos, self.path.len() as u64] {
+            hasher.update(number.to_le_bytes());
+        }
+        hasher.update(&self.path);
+        hasher.update(&self.version);
+        Hash256(hasher.finalize().into()).first_word()
+    }
+}

@@ -1,0 +1,113 @@
+//! The batches of a verification. They read source and target, sum the rows of each Iceberg partition, and write no data file.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{FileReading, FileReadings, Partition, RowSketch, TargetFile};
+use crate::evidence::{RowSum, Sum128};
+
+/// The part of a round's plan that makes it a verification.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PlannedVerification {
+    /// The target's data files. A batch of the last stage that has a `range` reads the files at that position.
+    pub files: Vec<Vec<TargetFile>>,
+    /// At the same positions, the files that are compared with the index alone, because their source files have changed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outdated_files: Vec<Vec<TargetFile>>,
+    /// Source partitions that have changed since they were copied.
+    pub changed: Vec<Partition>,
+    /// Whether the changed files are read too. If not, the target files that were made of them are `outdated_files`.
+    pub reads_changed: bool,
+    /// Iceberg partitions that commits of others have touched, unless those were compactions.
+    pub foreign: BTreeSet<String>,
+    /// Whether others have added or removed rows against which an upsert's rows win or lose.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_new_rivals: bool,
+    /// Present when batches are run again to explain a difference. It is never stored.
+    pub probe: Option<Probe>,
+}
+
+/// Asks a batch for the [details](RowDetails) of some partitions.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Probe {
+    /// Iceberg partitions, as [`TargetFile::partition`].
+    pub partitions: BTreeSet<String>,
+    /// Hashes of the rows whose values are wanted.
+    pub rows: BTreeSet<Sum128>,
+}
+
+/// The result of a verification's batch.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct VerifiedBatch {
+    /// The rows that it read, after the rules.
+    pub sums: Vec<PartitionSum>,
+    /// Each target file that it read. Nodes of format 7 leave it empty.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub readings: FileReadings,
+    /// The damaged ones among them, as nodes of format 7 expect them.
+    pub damaged: Vec<DamagedFile>,
+    /// The answer to a [`Probe`], by Iceberg partition.
+    pub details: BTreeMap<String, RowDetails>,
+}
+
+impl VerifiedBatch {
+    /// Records the reading of a target file.
+    pub fn record(&mut self, file: &TargetFile, reading: FileReading) {
+        if let FileReading::Damaged(why) = &reading {
+            self.damaged.push(DamagedFile::of(file, why));
+        }
+        self.readings.insert(file.location.clone(), reading);
+    }
+}
+
+/// The rows of one Iceberg partition.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PartitionSum {
+    /// The source partition that they come from. Absent for rows of the target.
+    pub source: Option<Partition>,
+    /// The Iceberg partition.
+    pub target: String,
+    /// Their count and sum, as [`super::FileShare::sum`].
+    pub sum: RowSum,
+}
+
+/// A data file that is missing or has other bytes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DamagedFile {
+    /// Its Iceberg partition.
+    pub partition: String,
+    /// Its location, and what is wrong with it.
+    pub why: String,
+}
+
+impl DamagedFile {
+    /// A finding about `file`.
+    #[must_use]
+    pub fn of(file: &TargetFile, why: &str) -> Self {
+        Self { partition: file.partition.clone(), why: format!("{}: {why}", file.location) }
+    }
+}
+
+/// One side of a partition, in enough detail to explain a difference.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct RowDetails {
+    /// The sum of each target column.
+    pub columns: Vec<RowSum>,
+    /// The hashes of its rows.
+    pub sketch: RowSketch,
+    /// The values of the rows that were asked for; `None` is null.
+    pub rows: BTreeMap<Sum128, Vec<Option<String>>>,
+}
+
+impl RowDetails {
+    /// Adds the rows of another batch.
+    pub fn merge(&mut self, other: Self) {
+        self.columns.resize(self.columns.len().max(other.columns.len()), RowSum::default());
+        self.columns.iter_mut().zip(&other.columns).for_each(|(sum, other)| sum.merge(other));
+        self.sketch.merge(&other.sketch);
+        self.rows.extend(other.rows);
+    }
+}

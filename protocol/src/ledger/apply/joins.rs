@@ -1,0 +1,74 @@
+//! Tables that a merge's policy selects after the merge was published. They join its migration, and its next round copies them.
+
+use super::{Stamp, rounds};
+use crate::ids::{MigrationId, TableName};
+use crate::ledger::entry::AppliedPolicy;
+use crate::ledger::fold::Fold;
+use crate::ledger::migration::Migration;
+use crate::ledger::policies::PolicyRecord;
+use crate::ledger::state::State;
+use crate::policy::Policy;
+use crate::wire::Format;
+
+/// The merge that a later table belongs to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Joining {
+    /// The table joins it.
+    Now(MigrationId),
+    /// It is not published yet, or is being cut over.
+    Later(MigrationId),
+    /// It is handed over.
+    Never(MigrationId),
+}
+
+impl State {
+    /// The merge that further tables with this target belong to, under `policy`.
+    #[must_use]
+    pub fn joining(&self, policy: &AppliedPolicy, target: &TableName) -> Option<Joining> {
+        if !policy.merges || self.format() < Format::ROUNDS_FOR_ALL {
+            return None;
+        }
+        let all = self.policies.get(&policy.name)?.migrations.iter().filter_map(|id| self.migrations.get(id));
+        let has_target =
+            |one: &&Migration| (&one.target, &one.target_connection) == (target, &policy.target_connection);
+        let merge = all.filter(has_target).find(|one| one.claims_target() && !one.merged.is_empty())?;
+        // Released policies with `ifExists` give each later table a migration of its own. Only cleaning rules must see all tables.
+        let cleans =
+            || serde_json::from_str::<Policy>(&policy.document).is_ok_and(|policy| !policy.spec.clean.is_empty());
+        if policy.changes_tables && !policy.follows && !cleans() {
+            return None;
+        }
+        Some(if merge.is_handed_over() {
+            Joining::Never(merge.id)
+        } else if merge.is_published() && self.cutover_of(merge).is_none_or(|cutover| cutover.step.is_end()) {
+            Joining::Now(merge.id)
+        } else {
+            Joining::Later(merge.id)
+        })
+    }
+
+    /// Whether a table that a search has found must wait for its merge. One that was cancelled or rolled back still has the other
+    /// tables, so the new one must not take its name alone.
+    #[must_use]
+    pub fn waits_to_join(&self, record: &PolicyRecord, target: &TableName) -> bool {
+        let is_its_merge =
+            |one: &Migration| one.stands_for == record.generation && one.target == *target && !one.merged.is_empty();
+        match self.joining(&record.policy, target) {
+            Some(joining) => matches!(joining, Joining::Later(_)),
+            None => record.migrations.iter().filter_map(|id| self.migrations.get(id)).any(is_its_merge),
+        }
+    }
+}
+
+/// Adds tables to a published merge. One that is not followed gets a sync.
+pub(super) fn join(state: &mut State, stamp: Stamp<'_>, id: MigrationId, tables: Vec<TableName>, is_followed: bool) {
+    let names: Vec<String> = tables.iter().map(ToString::to_string).collect();
+    state.change(id, stamp, |migration| {
+        migration.merged.extend(tables);
+        if !is_followed {
+            rounds::request_sync(migration, stamp);
+        }
+        None
+    });
+    state.tell(id, stamp, format!("the merge gets {}", crate::shown::shortened(&names.join(", "), 400)));
+}

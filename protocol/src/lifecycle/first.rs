@@ -1,0 +1,106 @@
+//! The first copy of a followed table. It waits a little for partitions that are being written, and leaves those that stay busy
+//! to the first rounds.
+
+use std::collections::BTreeSet;
+
+use super::poll::hold;
+use super::{Partition, PartitionFiles, PartitionScope, SourceListing, partition_name, rules};
+use crate::defects::{self, Defect};
+use crate::ids::{Generation, MigrationId, TableName};
+use crate::inspection::Inspection;
+use crate::ledger::entry::RulesApproval;
+use crate::plan::Planned;
+use crate::planner;
+use crate::policy::{Follow, Policy};
+
+/// How many times `settle` a first plan waits for busy partitions.
+const PATIENCE: u64 = 2;
+/// A file's time that is further in the future says nothing about its age.
+const CLOCKS_DIFFER_MILLIS: u64 = 60_000;
+
+/// Whether a first plan can be made now.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Readiness {
+    /// Not before this time, for this reason.
+    Wait(u64, String),
+    /// Yes, without these partitions.
+    Without(BTreeSet<Partition>),
+}
+
+/// Judges a complete listing. With no earlier listing to compare it with, the files' times tell whether a partition has settled.
+#[must_use]
+pub fn readiness(listing: &SourceListing, follow: &Follow, waiting_since: u64, now: u64) -> Readiness {
+    if listing.is_atomic || defects::is(Defect::UnsettledPublished) {
+        return Readiness::Without(BTreeSet::new());
+    }
+    let (settle, listed) = (follow.settle.millis(), listing.partitions());
+    let (mut busy, mut until) = (BTreeSet::new(), now);
+    for file in &listing.files {
+        let modified_at = file.modified_nanos / 1_000_000;
+        if (now.saturating_sub(settle) + 1..now + CLOCKS_DIFFER_MILLIS).contains(&modified_at) {
+            busy.insert(file.partition.clone());
+            until = until.max(modified_at + settle);
+        }
+    }
+    let all = listed.iter().map(|(partition, files)| (partition, files.fingerprint()));
+    for (partition, fingerprint) in all.chain(listing.emptied.iter().map(|partition| (partition, 0))) {
+        if hold(listing, (partition, fingerprint), follow, now, true).is_some() {
+            busy.insert(partition.clone());
+            until = until.max(now + settle);
+        }
+    }
+    let has_others = listed.keys().any(|partition| !busy.contains(partition));
+    if busy.is_empty() || has_others && now >= waiting_since + PATIENCE * settle {
+        return Readiness::Without(busy);
+    }
+    let why =
+        format!("{} of its partitions changed within the last {}, or a job is writing them", busy.len(), follow.settle);
+    Readiness::Wait(until, format!("the plan waits for the source to settle: {why}"))
+}
+
+/// The scope of an inspection that leaves `busy` out.
+#[must_use]
+pub fn scope(busy: &BTreeSet<Partition>) -> PartitionScope {
+    if busy.is_empty() { PartitionScope::All } else { PartitionScope::Except(busy.clone()) }
+}
+
+/// Plans the first copy from a listing and the inspection that followed it. `None` if no partition stood still between them.
+#[must_use]
+pub fn plan(
+    policy: &Policy,
+    (migration, generation, target): (MigrationId, Generation, &TableName),
+    (listing, mut busy): (&SourceListing, BTreeSet<Partition>),
+    mut inspection: Inspection,
+) -> Option<(Planned, Option<RulesApproval>)> {
+    let partitions = PartitionFiles::of(&inspection.files, inspection.described_by.acid(), &listing.formats);
+    let mut plan = match planner::plan(policy, migration, generation, target, &inspection) {
+        Planned::Ready(plan) => plan,
+        refused @ Planned::Refused(_) => return Some((refused, None)),
+    };
+    if !listing.is_atomic {
+        let listed = listing.partitions();
+        let all = listed.keys().chain(partitions.keys());
+        busy.extend(all.filter(|partition| listed.get(*partition) != partitions.get(*partition)).cloned());
+    }
+    let coupling = rules::coupling(&plan);
+    if let Some(first) = busy.first() {
+        let class =
+            |partition: &Partition| coupling.as_ref().map_or_else(|| partition.clone(), |by| by.class(partition));
+        let classes: BTreeSet<Partition> = busy.iter().map(class).collect();
+        rules::restrict(&mut inspection, |file| !classes.contains(&class(&file.partition)));
+        if inspection.files.is_empty() {
+            return None;
+        }
+        let name = partition_name(&inspection.columns, first);
+        inspection
+            .notes
+            .push(format!("{} partitions are being written, and are left to the first rounds ({name})", busy.len()));
+        match planner::plan(policy, migration, generation, target, &inspection) {
+            Planned::Ready(smaller) => plan = smaller,
+            refused @ Planned::Refused(_) => return Some((refused, None)),
+        }
+    }
+    rules::mark(&mut plan, policy, listing, &partitions);
+    let approval = rules::approval(&plan, true, None);
+    Some((Planned::Ready(plan), Some(approval)))
+}

@@ -1,0 +1,187 @@
+//! Makes the groups of an index: those that a plan's batches wrote, and those of other writers that they displace.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{
+    FileGroup, FileId, FileShare, GroupChange, GroupId, GroupKind, GroupSource, LocationKey, Partition, PartitionFiles,
+    TableIndex, TargetFile,
+};
+use crate::data_plane::{BatchResult, StagedFile};
+use crate::evidence::{RowCounts, Sum128};
+use crate::ids::Run;
+use crate::plan::change::{ChangeMode, PlannedChange};
+use crate::plan::{Batch, Plan};
+
+// Each step of a run numbers its groups in a range of its own. Batches begin at 0.
+pub(super) const FIRST_UNMIXED: u32 = 1 << 29;
+pub(super) const STRAYS: u32 = (1 << 30) - 1;
+pub(super) const STRAY_REJECTS: u32 = STRAYS - 1;
+pub(super) const FIRST_RESTORED: u32 = 1 << 30;
+pub(super) const FIRST_OF_OTHERS: u32 = 1 << 31;
+pub(super) const FIRST_OF_OTHERS_IN_REJECTS: u32 = 3 << 30;
+
+/// A group for each file, numbered from `first` on.
+pub(super) fn one_for_each<'a>(
+    first: GroupId,
+    kind: GroupKind,
+    files: impl IntoIterator<Item = &'a TargetFile>,
+) -> Vec<FileGroup> {
+    let group = |(number, file): (u32, &TargetFile)| FileGroup::new(GroupId(first.0, number), kind, vec![file.clone()]);
+    (first.1..).zip(files).map(group).collect()
+}
+
+/// The change of `index` by the results of a plan's last stage. `taken` are the Iceberg partitions that have Skein's rows
+/// already: a replacement displaces others only when it first writes to a partition.
+pub(super) fn change_by_batches(
+    index: &TableIndex,
+    taken: &BTreeSet<String>,
+    plan: &Plan,
+    run: Run,
+    results: &[BatchResult],
+) -> GroupChange {
+    let contexts = plan.partitions();
+    let mut added = Vec::new();
+    for (batch, result) in plan.stages.last().into_iter().flat_map(|stage| &stage.batches).zip(results) {
+        if result.replaced.is_some() {
+            let carried = |file| FileGroup::new(GroupId(run, 0), GroupKind::Carried, vec![TargetFile::of(file)]);
+            added.extend(result.files.iter().map(carried));
+        } else {
+            added.extend(groups_of_batch(plan, sources_of(plan, batch, &contexts), result));
+        }
+    }
+    for (number, group) in (0..).zip(&mut added) {
+        group.id = GroupId(run, number);
+    }
+    let mut change = GroupChange { removed: Vec::new(), added };
+    if let Some(planned) = &plan.change {
+        displace(&mut change, index, taken, planned, results);
+    }
+    change
+}
+
+fn displace(
+    change: &mut GroupChange,
+    index: &TableIndex,
+    taken: &BTreeSet<String>,
+    planned: &PlannedChange,
+    results: &[BatchResult],
+) {
+    let mut written = BTreeSet::new();
+    if planned.mode == ChangeMode::ReplacePartitions {
+        let copied = change.added.iter().filter(|group| group.kind == GroupKind::Copied);
+        written.extend(copied.flat_map(|group| &group.files).map(|file| file.partition.clone()));
+        written.retain(|partition| !taken.contains(partition));
+    }
+    let positions = results.iter().flat_map(|result| result.replaced.iter().flatten());
+    let rewritten: BTreeSet<LocationKey> =
+        positions.filter_map(|position| planned.files.get(*position as usize)).map(TargetFile::key).collect();
+    let leaves = |file: &TargetFile| written.contains(&file.partition) || rewritten.contains(&file.key());
+    for group in index.groups.iter().filter(|group| !group.kind.is_of_source() && group.files.iter().any(leaves)) {
+        match group.kind {
+            GroupKind::Others => change.replace(group.to_kind(GroupKind::Displaced)),
+            // The displaced files that it was made of have its rows.
+            GroupKind::Carried => change.removed.push(group.id),
+            _ => {}
+        }
+    }
+}
+
+fn sources_of(plan: &Plan, batch: &Batch, contexts: &BTreeMap<Partition, PartitionFiles>) -> Vec<GroupSource> {
+    let mut read: BTreeMap<&Partition, BTreeSet<FileId>> = BTreeMap::new();
+    for file in batch.inputs.iter().filter_map(|input| plan.source.files.get(input.file as usize)) {
+        read.entry(&file.partition).or_default().insert(file.id());
+    }
+    let source = |(partition, files): (&Partition, BTreeSet<FileId>)| GroupSource {
+        context: contexts.get(partition).map_or(0, |files| files.context),
+        partition: partition.clone(),
+        files: files.into_iter().collect(),
+        counts: None,
+    };
+    read.into_iter().map(source).collect()
+}
+
+/// The groups of one batch, without their ids.
+fn groups_of_batch(plan: &Plan, mut sources: Vec<GroupSource>, result: &BatchResult) -> Vec<FileGroup> {
+    let written = |kind, files, shares| Written { kind, files, shares, result };
+    let reject_shares = (result.reject_shares.len() == result.rejects.len()).then_some(&result.reject_shares[..]);
+    let mut rejected = written(GroupKind::Rejected, &result.rejects, reject_shares).groups(sources.clone(), None);
+    rejected.retain(|group| !group.files.is_empty());
+
+    let evidence = &result.evidence;
+    let counts: BTreeMap<&Partition, &RowCounts> = result.counts.iter().map(|(one, counts)| (one, counts)).collect();
+    for source in &mut sources {
+        source.counts = Some(counts.get(&source.partition).copied().cloned().unwrap_or_default());
+    }
+    // Nodes of format 7 count only the whole batch.
+    if let Some(first) = sources.first_mut().filter(|_| counts.is_empty()) {
+        let columns = if plan.checks.invalid_utf8_percent.is_some() { &evidence.columns[..] } else { &[] };
+        first.counts = Some(RowCounts::of(evidence.source.rows, &evidence.removed, columns));
+    }
+    let sum = (plan.checks.batch_checksum && evidence.summed).then_some(evidence.found.sum);
+    let mut groups = written(GroupKind::Copied, &result.files, result.follow.as_deref()).groups(sources, sum);
+    groups.append(&mut rejected);
+    groups
+}
+
+/// The files that a batch wrote to one output.
+struct Written<'a> {
+    kind: GroupKind,
+    files: &'a [StagedFile],
+    /// Absent if the files mix source partitions.
+    shares: Option<&'a [FileShare]>,
+    result: &'a BatchResult,
+}
+
+impl Written<'_> {
+    /// One group for each source, or one for all, with `sum`, if the files mix them.
+    fn groups(&self, sources: Vec<GroupSource>, sum: Option<Sum128>) -> Vec<FileGroup> {
+        let Some(shares) = self.shares else { return vec![self.group(sources, self.files.iter().collect(), sum)] };
+        let mut written: BTreeMap<&Partition, (Vec<&StagedFile>, u128)> = BTreeMap::new();
+        for (file, FileShare { partition, sum }) in self.files.iter().zip(shares) {
+            let (files, total) = written.entry(partition).or_default();
+            files.push(file);
+            *total = total.wrapping_add(sum.0);
+        }
+        let group = |source: GroupSource| {
+            let (files, sum) = written.remove(&source.partition).unwrap_or_default();
+            self.group(vec![source], files, Some(Sum128(sum)))
+        };
+        sources.into_iter().map(group).collect()
+    }
+
+    fn group(&self, sources: Vec<GroupSource>, files: Vec<&StagedFile>, sum: Option<Sum128>) -> FileGroup {
+        let file = |file: &StagedFile| TargetFile {
+            sum: self.result.adopted_sums.get(&file.location).copied(),
+            ..TargetFile::of(file)
+        };
+        FileGroup {
+            sources,
+            sum,
+            ..FileGroup::new(GroupId(Run(0), 0), self.kind, files.into_iter().map(file).collect())
+        }
+    }
+}
+
+/// The sources of several groups, one for each partition and context.
+pub(super) fn merged_sources<'a>(groups: impl Iterator<Item = &'a FileGroup>) -> Vec<GroupSource> {
+    let mut merged: BTreeMap<_, (BTreeSet<FileId>, Option<RowCounts>)> = BTreeMap::new();
+    for source in groups.flat_map(|group| &group.sources) {
+        let (files, counts) = merged.entry((&source.partition, source.context)).or_default();
+        files.extend(&source.files);
+        source.counts.iter().for_each(|own| counts.get_or_insert_default().merge(own));
+    }
+    let sources = merged.into_iter().map(|((partition, context), (files, counts))| GroupSource {
+        partition: partition.clone(),
+        files: files.into_iter().collect(),
+        context,
+        counts,
+    });
+    sources.collect()
+}
+
+/// The same group with a context that no listing has, so that a round replaces it.
+pub(super) fn tainted(group: &FileGroup) -> FileGroup {
+    let mut group = group.clone();
+    group.sources.iter_mut().for_each(|source| source.context = source.context.wrapping_add(1));
+    group
+}

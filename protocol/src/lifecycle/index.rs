@@ -1,0 +1,214 @@
+//! The index of a published table: its approved rules, and which data files hold the rows of which source files.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    Aggregates, FileGroup, Fingerprint, GroupChange, GroupId, GroupKind, HiddenValues, Output, Partition,
+    SourceListing, TargetFile, groups, rules,
+};
+use crate::anomaly::{self, PartitionProfile, history};
+use crate::data_plane::BatchResult;
+use crate::defects::{self, Defect};
+use crate::evidence::RowCounts;
+use crate::ids::Run;
+use crate::plan::Plan;
+
+/// The index of a published table.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct TableIndex {
+    /// The plan of its rows, without files and batches.
+    #[serde(rename = "follow", deserialize_with = "crate::planner::format::understood")]
+    pub rules: Box<Plan>,
+    /// Every live data file is in exactly one of them.
+    pub groups: Vec<FileGroup>,
+    /// Partitions that were rolled back. Rounds leave them alone.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub held: BTreeSet<Partition>,
+    /// The profiles of its newest partitions.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub profiles: Vec<PartitionProfile>,
+    /// Columns whose values a change of the rules has replaced. Earlier snapshots have them as they were.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub replaced_columns: BTreeSet<String>,
+    /// The values that rounds have left in the source. The first copy's are found in its plan and evidence.
+    #[serde(default, skip_serializing_if = "HiddenValues::is_empty")]
+    pub hidden_values: HiddenValues,
+    /// The aggregates of the checks over each group's files, by a hash of both.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub aggregates: BTreeMap<String, Aggregates>,
+}
+
+/// What the index knows of a source partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Known {
+    pub(super) fingerprint: Fingerprint,
+    /// The last run that changed it.
+    pub(super) run: Run,
+}
+
+impl TableIndex {
+    /// The index on which the plan of a first copy builds. It has the files of a table that exists.
+    #[must_use]
+    pub fn before(plan: &Plan, run: Run) -> Self {
+        let files = plan.change.iter().flat_map(|change| &change.files);
+        Self {
+            rules: Box::new(rules::of(plan)),
+            groups: groups::one_for_each(GroupId(run, groups::FIRST_OF_OTHERS), GroupKind::Others, files),
+            held: BTreeSet::new(),
+            profiles: Vec::new(),
+            replaced_columns: BTreeSet::new(),
+            hidden_values: HiddenValues::default(),
+            aggregates: BTreeMap::new(),
+        }
+    }
+
+    /// The index of a first publication, from the results of its last stage.
+    #[must_use]
+    pub fn of_first(plan: &Plan, run: Run, mut results: Vec<BatchResult>) -> Self {
+        let mut index = Self::before(plan, run);
+        index.change(&groups::change_by_batches(&index, &BTreeSet::new(), plan, run, &results));
+        history::update(&mut index.profiles, &plan.source.columns, &anomaly::take_profiles(&mut results));
+        index
+    }
+
+    /// Applies a change.
+    pub fn change(&mut self, change: &GroupChange) {
+        if !change.removed.is_empty() {
+            let removed: BTreeSet<&GroupId> = change.removed.iter().collect();
+            self.groups.retain(|group| !removed.contains(&group.id));
+        }
+        self.groups.extend_from_slice(&change.added);
+    }
+
+    /// Applies a change, and returns the one that undoes it.
+    pub(super) fn change_undoably(&mut self, change: &GroupChange) -> GroupChange {
+        let added = self.groups_of(&change.removed).cloned().collect();
+        self.change(change);
+        GroupChange { removed: change.added.iter().map(|group| group.id).collect(), added }
+    }
+
+    /// The partitions of a complete listing that differ from the table, each with its fingerprint.
+    #[must_use]
+    pub fn changed(&self, listing: &SourceListing) -> BTreeMap<Partition, Fingerprint> {
+        differences(&self.partitions(), listing)
+    }
+
+    /// The partitions that no round copies.
+    pub(super) fn left_alone(&self) -> &BTreeSet<Partition> {
+        static NONE: BTreeSet<Partition> = BTreeSet::new();
+        if defects::is(Defect::RollbackUndone) { &NONE } else { &self.held }
+    }
+
+    /// A source partition's name.
+    #[must_use]
+    pub fn name(&self, partition: &Partition) -> String {
+        super::partition_name(&self.rules.source.columns, partition)
+    }
+
+    /// The data files that an output lists.
+    pub fn files(&self, output: Output) -> impl Iterator<Item = &TargetFile> {
+        self.groups.iter().flat_map(move |group| group.files_in(output))
+    }
+
+    /// The groups of one kind.
+    pub fn of_kind(&self, kind: GroupKind) -> impl Iterator<Item = &FileGroup> + Clone {
+        self.groups.iter().filter(move |group| group.kind == kind)
+    }
+
+    /// The target's files with rows of the source.
+    pub fn copied_files(&self) -> impl Iterator<Item = &TargetFile> {
+        self.of_kind(GroupKind::Copied).flat_map(|group| &group.files)
+    }
+
+    /// Whether the table existed before its migration.
+    #[must_use]
+    pub fn is_guest(&self) -> bool {
+        self.rules.change.is_some()
+    }
+
+    /// Whether the target is known to have rows of other writers.
+    #[must_use]
+    pub fn has_rows_of_others(&self) -> bool {
+        self.groups.iter().any(|group| group.kind == GroupKind::Others || group.is_mixed())
+    }
+
+    /// Whether any source file was copied.
+    #[must_use]
+    pub fn has_sources(&self) -> bool {
+        self.groups.iter().any(|group| !group.sources.is_empty())
+    }
+
+    /// The counts of the whole table. A group that an earlier release has copied counts as if no rule had removed a row.
+    #[must_use]
+    pub fn totals(&self) -> RowCounts {
+        let mut totals = RowCounts::default();
+        for group in self.of_kind(GroupKind::Copied) {
+            let mut known = group.sources.iter().filter_map(|source| source.counts.as_ref()).peekable();
+            if known.peek().is_none() {
+                totals.read += group.rows();
+            }
+            known.for_each(|counts| totals.merge(counts));
+        }
+        totals
+    }
+
+    /// Whether a data file is one of the source's, which the table has adopted.
+    #[must_use]
+    pub fn is_shared(&self, file: &TargetFile) -> bool {
+        let path = |location: &'_ str| location.split_once("://").map_or(location, |(_, path)| path).to_owned();
+        let is_adopting = self.rules.strategy.kind == crate::plan::StrategyKind::Adopt;
+        is_adopting && !path(&file.location).starts_with(&format!("{}/", path(&self.rules.target.location)))
+    }
+
+    /// The groups with these ids.
+    pub fn groups_of(&self, ids: &[GroupId]) -> impl Iterator<Item = &FileGroup> + use<'_> {
+        let ids: BTreeSet<GroupId> = ids.iter().copied().collect();
+        self.groups.iter().filter(move |group| ids.contains(&group.id))
+    }
+
+    /// The source partitions as they were when they were copied.
+    pub(super) fn partitions(&self) -> BTreeMap<Partition, Known> {
+        // A file that was cut between row groups is in several groups, and counts once.
+        let mut parts: BTreeMap<&Partition, (Vec<u64>, Run)> = BTreeMap::new();
+        for group in &self.groups {
+            for source in &group.sources {
+                let (words, run) = parts.entry(&source.partition).or_default();
+                words.extend(source.files.iter().chain([&source.context]));
+                *run = group.id.0.max(*run);
+            }
+        }
+        let known = parts.into_iter().map(|(partition, (mut words, run))| {
+            words.sort_unstable();
+            words.dedup();
+            (partition.clone(), Known { fingerprint: words.into_iter().fold(0, u64::wrapping_add), run })
+        });
+        known.collect()
+    }
+
+    /// How many partitions of a complete listing differ from the table.
+    #[must_use]
+    pub fn behind(&self, listing: &SourceListing) -> usize {
+        differences(&self.partitions(), listing).len()
+    }
+}
+
+/// The partitions that a listing shows otherwise than they were copied, each with its new fingerprint: 0 if it has no files.
+pub(super) fn differences(
+    known: &BTreeMap<Partition, Known>,
+    listing: &SourceListing,
+) -> BTreeMap<Partition, Fingerprint> {
+    let listed = listing.partitions();
+    let skipped: BTreeSet<&Partition> = listing.skipped.iter().collect();
+    let skips_all = skipped.contains(&Partition::new());
+    let gone = known.keys().filter(|one| !skips_all && !skipped.contains(one) && !listed.contains_key(*one));
+    let mut differing: BTreeMap<Partition, Fingerprint> = gone.map(|partition| (partition.clone(), 0)).collect();
+    for (partition, files) in listed {
+        let fingerprint = files.fingerprint();
+        if known.get(&partition).is_none_or(|known| known.fingerprint != fingerprint) {
+            differing.insert(partition, fingerprint);
+        }
+    }
+    differing
+}

@@ -1,0 +1,115 @@
+use GroupKind::{Copied, Others};
+
+use super::*;
+use crate::lifecycle::fixture::{files, index};
+use crate::plan::change::ChangeMode;
+
+/// What others have done to a table with Skein's `a1` and `b1`. An open one also has their `a0`.
+#[derive(Default)]
+struct Commit {
+    removed: &'static str,
+    added: &'static str,
+    /// The sum of each new file. Skein's have 7.
+    sum: u128,
+    /// How many of Skein's rows a search finds in each new file.
+    found: &'static [u64],
+    /// New files that came with a commit of their own.
+    apart: &'static str,
+}
+
+/// The kinds of the groups that are accepted, or `None` for a pause; and whether a repair is allowed.
+fn verdict(is_open: bool, commit: &Commit) -> (Option<Vec<(GroupKind, bool)>>, bool) {
+    let groups = [(Copied, "a1"), (Copied, "b1"), (Others, "a0")];
+    let index = index(is_open.then_some(ChangeMode::Append), &groups[..2 + usize::from(is_open)]);
+    let missing = files(commit.removed).into_iter().map(|file| file.location).collect();
+    let mut survey = Survey { missing, unknown: files(commit.added), ..Survey::default() };
+    if !commit.removed.is_empty() && !commit.removed.contains("a0") {
+        let together = survey.unknown.iter().filter(|file| !files(commit.apart).contains(file));
+        survey.written_over = together.map(|file| file.location.clone()).collect();
+    }
+    let mut changes = Changes::of(JudgedTable { index: &index, output: Output::Target, guests: &[] }, &survey);
+    let all = RowSum { rows: 10, sum: Sum128(commit.sum) };
+    let reading = |file: TargetFile| (file.location, FileReading::Read { stamp: String::new(), rows: Some(all) });
+    let readings = changes.files_to_sum().into_iter().map(reading).collect();
+    for search in changes.searches(&readings) {
+        let matches = commit.found.iter().map(|rows| FileMatch { all, found: RowSum { rows: *rows, ..all } });
+        changes.found(search.number, Ok(matches.collect()));
+    }
+    let accepted = changes.conclude(&readings, Run(2));
+    let kinds = accepted.change.added.iter().map(|group| (group.kind, group.is_mixed())).collect();
+    (accepted.refusal.is_none().then_some(kinds), accepted.against_repair.is_none())
+}
+
+#[test]
+fn a_table_of_skein_alone_accepts_nothing_but_a_compaction() {
+    let compaction = Commit { removed: "a1", added: "a2", sum: 7, ..Commit::default() };
+    assert_eq!(verdict(false, &compaction).0, Some(vec![(Copied, false)]));
+    let pausing = [
+        ("an update", Commit { sum: 8, ..compaction }),
+        ("an insert", Commit { removed: "", ..compaction }),
+        ("a delete", Commit { added: "", ..compaction }),
+        ("the rows in another partition", Commit { added: "b2", ..compaction }),
+        ("the rows twice", Commit { added: "a2 a3", ..compaction }),
+    ];
+    for (case, commit) in pausing {
+        assert_eq!(verdict(false, &commit), (None, true), "{case}");
+    }
+}
+
+#[test]
+fn an_open_table_accepts_everything_that_keeps_skeins_rows_and_no_repair_removes_rows_of_others() {
+    let commit = |removed, added, found| Commit { removed, added, sum: 8, found, apart: "" };
+    let cases = [
+        ("an insert", commit("", "a2", &[]), Some(vec![(Others, false)]), true),
+        ("a delete of their rows", commit("a0", "", &[]), Some(vec![]), true),
+        ("a compaction apart", commit("a0 a1", "a2 a3", &[10, 0]), Some(vec![(Copied, false), (Others, false)]), true),
+        ("a compaction together", commit("a0 a1", "a2 a3", &[4, 6]), Some(vec![(Copied, true)]), true),
+        ("an update of Skein's rows", commit("a1", "a2", &[9]), None, true),
+        ("a delete of Skein's rows", commit("b1", "", &[]), None, true),
+        ("an update within a compaction", commit("a0 a1", "a2 a3", &[4, 5]), None, false),
+        ("an update and an insert", commit("b1", "b2 b3", &[9, 0]), None, false),
+    ];
+    for (case, commit, groups, may_repair) in cases {
+        assert_eq!(verdict(true, &commit), (groups, may_repair), "{case}");
+    }
+}
+
+#[test]
+fn a_repair_keeps_rows_that_others_have_inserted_in_another_commit_than_their_delete() {
+    let index = index(Some(ChangeMode::Append), &[(Copied, "a1")]);
+    let survey = Survey { missing: vec![files("a1").remove(0).location], unknown: files("a2"), ..Survey::default() };
+    let mut changes = Changes::of(JudgedTable { index: &index, output: Output::Target, guests: &[] }, &survey);
+    let all = RowSum { rows: 10, sum: Sum128(8) };
+    changes.found(0, Ok(vec![FileMatch { all, found: RowSum::default() }]));
+    let accepted = changes.conclude(&FileReadings::new(), Run(2));
+    assert!(accepted.refusal.is_some() && accepted.against_repair.is_none());
+    let groups: Vec<_> = accepted.change.added.into_iter().map(|group| (group.kind, group.files)).collect();
+    assert_eq!(groups, [(Others, files("a2"))]);
+
+    let rewritten_later = Commit { removed: "a1", added: "a2", sum: 8, found: &[9], apart: "a2" };
+    assert_eq!(verdict(true, &rewritten_later), (None, false));
+}
+
+#[test]
+fn a_group_is_skeins_alone_again_when_the_compaction_that_mixed_it_is_undone() {
+    let mut index = index(Some(ChangeMode::Append), &[(Copied, "a2")]);
+    index.groups[0].mixed_in.insert(files("a").remove(0).partition, RowSum { rows: 10, sum: Sum128(3) });
+    index.groups[0].unmixed = files("a1");
+    let survey = Survey { missing: vec![files("a2").remove(0).location], unknown: files("a0 a1"), ..Survey::default() };
+    let table = JudgedTable { index: &index, output: Output::Target, guests: &[] };
+    let accepted = Changes::of(table, &survey).conclude(&FileReadings::new(), Run(2));
+    assert_eq!((accepted.refusal, accepted.has_other_rows), (None, false));
+    let groups: Vec<_> =
+        accepted.change.added.into_iter().map(|one| (one.kind, one.is_mixed(), one.sum, one.files)).collect();
+    assert_eq!(groups, [(Copied, false, Some(Sum128(4)), files("a1")), (Others, false, None, files("a0"))]);
+}
+
+#[test]
+fn a_table_of_rejects_is_ahead_only_by_a_commit_of_its_own_migration() {
+    let index = index(None, &[]);
+    let own = Survey { last_writer: Some(index.rules.migration.to_string()), ..Survey::default() };
+    assert!(is_round_ahead(&index, Some("4:1"), &own, 4));
+    assert!(is_round_ahead(&index, None, &Survey { unknown: files("a1"), ..own.clone() }, 4));
+    assert!(!is_round_ahead(&index, Some("3:1"), &own, 4));
+    assert!(!is_round_ahead(&index, Some("4:1"), &Survey { unknown: files("a1"), ..Survey::default() }, 4));
+}

@@ -1,0 +1,302 @@
+//! Decides what the finished batches of a run change: the index, and the files of each output. A first copy is round 0.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::groups::{self, FIRST_OF_OTHERS, merged_sources};
+use super::hidden_values::extra_columns;
+use super::{
+    Aggregates, CheckPart, FileDelta, FileGroup, GroupChange, GroupKind, LocationKey, Output, Partition, PlannedRound,
+    RoundRecord, StagedRound, TableIndex, TargetFile, TargetHead, rules,
+};
+use crate::anomaly::{self, PartitionProfile, Pattern, Scoring, history};
+use crate::data_plane::{BatchResult, StagedFile, TableReading};
+use crate::defects::{self, Defect};
+use crate::evidence::{BatchEvidence, RowSum, RuleCheck, SourceEvidence, Sum128, TableEvidence};
+use crate::ids::{Run, TableUuid};
+use crate::judge;
+use crate::ledger::following::{OpenRound, TableState};
+use crate::plan::change::{ChangeEvidence, ChangeMode};
+use crate::plan::{Plan, PlanTarget};
+
+/// The changes that a run is about to commit.
+#[derive(Debug)]
+pub struct RoundOutcome {
+    /// The index afterwards.
+    pub index: TableIndex,
+    /// The files that the target gets and loses.
+    pub target: FileDelta,
+    /// The same of the table of rejects.
+    pub rejects: FileDelta,
+    /// Whether the target's rows or schema change.
+    pub changes_table: bool,
+    /// The target as Skein last wrote it.
+    pub last_written: PlanTarget,
+    /// Whether the table of rejects gets other columns.
+    pub changes_rejects_schema: bool,
+    /// Table properties that differ from those of the last round.
+    pub properties: BTreeMap<String, String>,
+    /// The evidence of the batches that read the source.
+    pub batches: Vec<BatchEvidence>,
+    /// The rows that the batches wrote to the table of rejects.
+    pub rejected_rows: u64,
+    change: GroupChange,
+    undo: Option<Vec<GroupChange>>,
+    has_new_rules: bool,
+    has_new_totals: bool,
+    displaced: ChangeEvidence,
+    /// Rows that an upsert has read from the files that it rewrites.
+    reread_rows: u64,
+    /// Rows of the batches that the table has already, in other files.
+    known_rows: u64,
+    changed_profiles: Vec<PartitionProfile>,
+    aggregates: BTreeMap<String, Aggregates>,
+}
+
+impl RoundOutcome {
+    /// Compares the batches' files with those that they replace. `index` is the one that the run was planned on.
+    #[must_use]
+    pub fn of(mut index: TableIndex, plan: &Plan, run: Run, mut results: Vec<BatchResult>) -> Self {
+        let first = PlannedRound::empty(0, TargetHead::of_table(TableUuid(uuid::Uuid::nil())));
+        let round = plan.round().unwrap_or(&first);
+        let changed_profiles = history::after_round(&index, round, anomaly::take_profiles(&mut results));
+        let taken = index.copied_files().map(|file| file.partition.clone()).collect();
+        let ungrouped = index.change_undoably(&round.regrouped);
+        let mut change = match &round.restored {
+            Some(groups) => GroupChange { removed: Vec::new(), added: groups.clone() },
+            None => groups::change_by_batches(&index, &taken, plan, run, &results),
+        };
+        let displaced = index.groups_of(&change.removed).flat_map(|group| &group.files).cloned().collect();
+        change.removed.extend(&round.replaced);
+
+        let mut rules = if round.restored.is_some() { (*index.rules).clone() } else { rules::of(plan) };
+        let has_same_ids = index.is_guest() || rules.target.field_ids() == index.rules.target.field_ids();
+        let is_same_schema = !round.changes_schema && has_same_ids;
+        let leaving: Vec<&FileGroup> = index.groups_of(&change.removed).collect();
+        let mut known_rows = 0;
+        // An adopted file is a source file. Once that has changed it cannot stay, even if its partition has the same rows.
+        let has_adopted = leaving.iter().flat_map(|group| &group.files).any(|file| index.is_shared(file));
+        if plan.round().is_some()
+            && is_same_schema
+            && !has_adopted
+            && let Some(groups) = with_published_files(&leaving, &change.added)
+        {
+            known_rows = results.iter().flat_map(|result| &result.files).map(|file| file.rows).sum();
+            change.added = groups;
+        }
+        let written = results.iter_mut().flat_map(|result| std::mem::take(&mut result.files)).collect();
+        let mut target = delta(Output::Target, &leaving, &change.added, written);
+        if defects::is(Defect::RollbackKeepsFiles) && round.restored.is_some() && !target.added.is_empty() {
+            target.removed.clear();
+        }
+        let rejected: Vec<_> = results.iter_mut().flat_map(|result| std::mem::take(&mut result.rejects)).collect();
+        let rejected_rows = rejected.iter().map(|file| file.rows).sum();
+        let mut rejects = delta(Output::Rejects, &leaving, &change.added, rejected);
+        if defects::is(Defect::RejectsKept) {
+            rejects.removed.clear();
+        }
+        let changes_table = plan.round().is_none() || !target.is_empty() || !is_same_schema;
+
+        let approved = &index.rules;
+        let properties = new_properties(&approved.target, &rules.target);
+        if !changes_table {
+            rules.target.properties.clone_from(&approved.target.properties);
+        }
+        // Only an inspection of every partition knows the table's format.
+        if approved.follow == rules.follow && approved.source.columns == rules.source.columns {
+            rules.source.format = approved.source.format.clone();
+        }
+        let changes_rejects_schema = rules::rejects_columns(&rules) != rules::rejects_columns(approved);
+        let has_same_rows = is_same_schema
+            && !changes_rejects_schema
+            && (&rules.rules, &rules.checks.rows) == (&approved.rules, &approved.checks.rows)
+            && rules.target.columns == approved.target.columns;
+        let has_new_rules = rules != **approved;
+        let last_written = std::mem::replace(&mut *index.rules, rules).target;
+        let totals = index.totals();
+        let undo = vec![index.change_undoably(&change), ungrouped];
+        let (rewrites, copies): (Vec<_>, Vec<_>) = results.into_iter().partition(|result| result.replaced.is_some());
+        let carried_rows = rewrites.iter().map(|result| result.evidence.kept.rows).sum();
+        Self {
+            has_new_totals: index.totals() != totals,
+            index,
+            target,
+            rejects,
+            changes_table,
+            last_written,
+            changes_rejects_schema,
+            properties,
+            batches: copies.into_iter().map(|result| result.evidence).collect(),
+            rejected_rows,
+            change,
+            undo: has_same_rows.then_some(undo),
+            has_new_rules,
+            displaced: ChangeEvidence { removed: displaced, carried_rows },
+            reread_rows: rewrites.iter().map(|result| result.evidence.source.rows).sum(),
+            known_rows,
+            changed_profiles,
+            aggregates: BTreeMap::new(),
+        }
+    }
+
+    /// The data files that have the source's rows afterwards.
+    #[must_use]
+    pub fn own_files(&self) -> BTreeSet<LocationKey> {
+        self.index.copied_files().map(TargetFile::key).collect()
+    }
+
+    /// Whether checks and tolerances may give another result than at the last commit.
+    fn is_judged(&self) -> bool {
+        self.changes_table || self.has_new_rules || self.has_new_totals || !self.rejects.is_empty()
+    }
+
+    /// The parts of the table as it will be, and the keys of their aggregates. `None` if no check needs to run.
+    #[must_use]
+    pub fn check_parts(&self, plan: &Plan) -> Option<(Vec<String>, Vec<CheckPart>)> {
+        if plan.checks.sql.is_empty() || !self.is_judged() {
+            return None;
+        }
+        // A first copy has no record that could keep aggregates.
+        Some(if plan.round().is_some() { self.index.check_parts() } else { (Vec::new(), self.index.as_one_part()) })
+    }
+
+    /// Keeps the aggregates that the checks have computed for later rounds.
+    pub fn keep_aggregates(&mut self, keys: &[String], computed: Vec<(usize, Aggregates)>) {
+        let keyed = computed.into_iter().filter_map(|(part, values)| Some((keys.get(part)?.clone(), values)));
+        self.aggregates = keyed.collect();
+    }
+
+    /// Scores the partitions that the run has read, unless it changes no row.
+    #[must_use]
+    pub fn score(&self, plan: &Plan, expected: &[Pattern], now: u64) -> Option<Scoring> {
+        let is_scored = plan.anomalies.is_some() && self.changes_table;
+        is_scored.then(|| anomaly::score(plan, (&self.changed_profiles, &self.index.profiles), expected, now))
+    }
+
+    /// The evidence of the batches, of the metadata at `location` as it was read back, and of the checks.
+    #[must_use]
+    pub fn evidence(
+        &self,
+        plan: &Plan,
+        location: &str,
+        mut reading: TableReading,
+        checks: Vec<RuleCheck>,
+    ) -> TableEvidence {
+        reading.manifest_rows += self.known_rows;
+        reading.summary_rows += self.known_rows;
+        let mut evidence = judge::table(location, &self.batches, reading);
+        evidence.checks.splice(..0, checks);
+        if plan.change_mode() == Some(ChangeMode::Upsert) {
+            let listed: u64 = self.displaced.removed.iter().map(|file| file.rows).sum();
+            evidence.checks.push(RuleCheck {
+                rule: "upsert".to_owned(),
+                checked: format!(
+                    "each of {listed} rows in the replaced files was written again or has lost against the source's"
+                ),
+                holds: listed == self.reread_rows,
+                found: format!("{} rows", self.reread_rows),
+            });
+        }
+        for table in &plan.merged {
+            SourceEvidence::of(&mut evidence.sources, &table.dataset);
+        }
+        evidence.change = plan.change.as_ref().map(|_| self.displaced.clone());
+        if plan.round().is_some() {
+            evidence.totals = Some(if self.is_judged() { self.index.totals() } else { Default::default() });
+        }
+        evidence
+    }
+
+    /// The record of the round of `plan`, made at `now`.
+    ///
+    /// # Panics
+    /// If the plan is of a first copy.
+    #[must_use]
+    pub fn record(
+        self,
+        plan: &Plan,
+        open: &OpenRound,
+        evidence: TableEvidence,
+        staged: Option<StagedRound>,
+        now: u64,
+    ) -> RoundRecord {
+        let round = plan.round().expect("only a round has a record");
+        let version = match &staged {
+            None => round.base.version,
+            Some(staged) if staged.base.accepts_commit_on(&round.base) => staged.version,
+            // The index does not know the commits of others since the plan.
+            Some(staged) => staged.version.unsurveyed(),
+        };
+        let is_compacted = |group: &FileGroup| {
+            group.kind.is_of_source() && group.id.1 >= FIRST_OF_OTHERS && !round.regrouped.removed.contains(&group.id)
+        };
+        RoundRecord {
+            number: round.number,
+            opened_at: open.opened_at,
+            requested_by: None,
+            partitions: round.partitions.clone(),
+            postponed: round.postponed,
+            changes_schema: round.changes_schema,
+            has_compaction: round.regrouped.added.iter().any(is_compacted),
+            rows_removed: self.target.removed.iter().map(|file| file.rows).sum(),
+            table: TableState {
+                version,
+                rows: self.index.files(Output::Target).map(|file| file.rows).sum(),
+                bytes: self.index.files(Output::Target).map(|file| file.bytes).sum(),
+                at_millis: now,
+                held: u32::try_from(round.held.len()).unwrap_or(u32::MAX),
+            },
+            evidence,
+            staged,
+            changes: vec![round.regrouped.clone(), self.change],
+            rules: self.has_new_rules.then_some(self.index.rules),
+            undo: self.undo,
+            held: round.held.clone(),
+            is_rollback: round.restored.is_some(),
+            profiles: self.changed_profiles,
+            extra_columns: extra_columns(plan),
+            aggregates: self.aggregates,
+            staged_rejects: None,
+        }
+    }
+}
+
+fn new_properties(before: &PlanTarget, after: &PlanTarget) -> BTreeMap<String, String> {
+    let mut properties = after.properties.clone();
+    properties.retain(|name, value| before.properties.get(name) != Some(value));
+    properties
+}
+
+/// The files of `output` that only one of the two sides has. Those that the batches have `written` keep their order.
+fn delta(output: Output, leaving: &[&FileGroup], coming: &[FileGroup], mut written: Vec<StagedFile>) -> FileDelta {
+    let coming = coming.iter().flat_map(|group| group.files_in(output));
+    let mut coming: BTreeMap<&String, &TargetFile> = coming.map(|file| (&file.location, file)).collect();
+    let leaving = leaving.iter().flat_map(|group| group.files_in(output));
+    let removed = leaving.filter(|file| coming.remove(&file.location).is_none()).cloned().collect();
+    written.retain(|file| coming.remove(&file.location).is_some());
+    written.extend(coming.into_values().map(TargetFile::to_staged));
+    FileDelta { added: written, removed }
+}
+
+/// If each partition has the rows that it had, as after a compaction of the source: groups that give the published files
+/// their new source files.
+fn with_published_files(leaving: &[&FileGroup], coming: &[FileGroup]) -> Option<Vec<FileGroup>> {
+    let mut sides: BTreeMap<&Partition, [Vec<&FileGroup>; 2]> = BTreeMap::new();
+    for (side, group) in leaving.iter().map(|group| (0, *group)).chain(coming.iter().map(|group| (1, group))) {
+        let ([source], GroupKind::Copied) = (group.sources.as_slice(), group.kind) else { return None };
+        sides.entry(&source.partition).or_default()[side].push(group);
+    }
+    let total = |groups: &[&FileGroup]| -> Option<RowSum> {
+        groups.iter().map(|group| group.sum.map(|sum: Sum128| RowSum { rows: group.rows(), sum })).sum()
+    };
+    let mut groups = Vec::new();
+    for [before, after] in sides.into_values() {
+        let sum = total(&before).filter(|sum| Some(*sum) == total(&after))?;
+        let files = before.iter().flat_map(|group| &group.files).cloned().collect();
+        groups.extend(after.first().map(|first| FileGroup {
+            sources: merged_sources(after.iter().copied()),
+            sum: Some(sum.sum),
+            ..FileGroup::new(first.id, GroupKind::Copied, files)
+        }));
+    }
+    Some(groups)
+}

@@ -1,0 +1,103 @@
+//! The records of commits: everything that is kept of a round, and of a first copy.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::{Aggregates, GroupChange, Partition, PartitionChanges, StagedRound, TableIndex};
+use crate::anomaly::{PartitionProfile, history};
+use crate::evidence::TableEvidence;
+use crate::ledger::following::TableState;
+use crate::plan::Plan;
+
+/// The index is written again when so many records are not in it, or one of them adds more groups.
+const UNFOLDED_RECORDS: u32 = 32;
+const UNFOLDED_GROUPS: usize = 256;
+
+/// Everything that is kept of a round.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RoundRecord {
+    /// Its number.
+    pub number: u64,
+    /// When it began, milliseconds since 1970.
+    pub opened_at: u64,
+    /// Who asked for it, if it was a sync.
+    pub requested_by: Option<String>,
+    /// The source partitions that it took.
+    pub partitions: PartitionChanges,
+    /// Changed partitions that it left to a later round.
+    pub postponed: u32,
+    /// Whether it changed the table's schema.
+    pub changes_schema: bool,
+    /// Whether it accepted a compaction.
+    pub has_compaction: bool,
+    /// Rows that it removed.
+    pub rows_removed: u64,
+    /// The table afterwards.
+    pub table: TableState,
+    /// The evidence of the files that it wrote.
+    pub evidence: TableEvidence,
+    /// Its snapshot. Absent if no row changed.
+    pub staged: Option<StagedRound>,
+    /// Changes of the index, in order.
+    #[serde(rename = "follow")]
+    pub changes: Vec<GroupChange>,
+    /// The rules from now on, if they are other than before.
+    #[serde(default, deserialize_with = "crate::planner::format::understood")]
+    pub rules: Option<Box<Plan>>,
+    /// The changes that lead back to the index before it, in order. Absent if it changed the rules for rows or columns.
+    pub undo: Option<Vec<GroupChange>>,
+    /// The partitions that are held after it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub held: Vec<Partition>,
+    /// Whether it was a rollback.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_rollback: bool,
+    /// The profiles of the partitions that it changed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub profiles: Vec<PartitionProfile>,
+    /// The [extra columns](super::HiddenValues::extra_columns) of the files that it read.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub extra_columns: BTreeSet<String>,
+    /// The [aggregates](TableIndex::aggregates) that its checks computed.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub aggregates: BTreeMap<String, Aggregates>,
+    /// The snapshot of the table of rejects. A table that the round creates is named in `evidence` alone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub staged_rejects: Option<StagedRound>,
+}
+
+impl RoundRecord {
+    /// Applies the round to the index that it was planned on.
+    pub fn apply(&self, index: &mut TableIndex) {
+        self.changes.iter().for_each(|change| index.change(change));
+        index.held = self.held.iter().cloned().collect();
+        index.aggregates.extend(self.aggregates.clone());
+        index.hidden_values.add(&self.extra_columns, &self.evidence);
+        if !self.profiles.is_empty() {
+            history::update(&mut index.profiles, &index.rules.source.columns, &self.profiles);
+        }
+        if let Some(rules) = &self.rules {
+            index.replaced_columns.extend(super::drift::clear_values::replaced_columns(&index.rules, rules));
+            index.rules.clone_from(rules);
+        }
+    }
+
+    /// Whether the index is written again with this record, when `unfolded` earlier ones are not in it.
+    #[must_use]
+    pub fn is_folded(&self, unfolded: u32) -> bool {
+        unfolded + 1 >= UNFOLDED_RECORDS || self.changes.iter().any(|change| change.added.len() > UNFOLDED_GROUPS)
+    }
+}
+
+/// The document of a first copy's intent. Without `staged`, it is the evidence alone.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct FirstRecord {
+    /// The evidence of the files that it wrote.
+    #[serde(flatten)]
+    pub evidence: TableEvidence,
+    /// The snapshot that was read back, if the table exists. Releases before format 8 did not keep it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub staged: Option<StagedRound>,
+}

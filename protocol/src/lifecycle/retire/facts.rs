@@ -1,0 +1,192 @@
+//! The facts about one table that was handed over, and which files of its source they account for.
+
+use std::collections::BTreeSet;
+
+use super::{files, listed};
+use crate::ids::{TableName, TableUuid};
+use crate::inspection::{DescribedBy, SourceFile};
+use crate::lifecycle::{
+    FileId, LiveTable, LocationKey, Output, SourceContents, SourceEntry, SourceListing, StoredFile, TableIndex,
+    TargetFile,
+};
+use crate::problem::{Code, Problem};
+use crate::transactional::Folder;
+
+/// The subject of a [`HandoverFacts::target_problem`].
+pub const NOT_INTACT: &str = "the table that was handed over is not intact";
+
+/// The files that Hadoop, Hive, Spark and Parquet's writers leave beside data files. Any other hidden file may hold rows.
+const MARKERS: [&str; 6] =
+    ["_SUCCESS", "_metadata", "_common_metadata", "_metadata_acid", "_orc_acid_version", ".DS_Store"];
+const MARKER_PREFIXES: [&str; 3] = ["_committed_", "_committed_vacuum", "_started_"];
+const MARKER_SUFFIXES: [&str; 2] = [".crc", ".avsc"];
+const STREAMING_LOG: &str = "_spark_metadata/";
+
+/// A table that was handed over, as it was just read.
+#[derive(Debug, Clone)]
+pub struct HandoverFacts {
+    /// Its index at the hand-over.
+    pub index: TableIndex,
+    /// The uuid of the table that was handed over.
+    pub uuid: TableUuid,
+    /// The new table's name now.
+    pub target_name: TableName,
+    /// The table of that name.
+    pub target: Option<LiveTable>,
+    /// The source's name now.
+    pub source_name: TableName,
+    /// The entry of that name.
+    pub entry: SourceEntry,
+    /// Whether Skein has dropped the source's entry.
+    pub is_dropped: bool,
+    /// The source's folders.
+    pub contents: SourceContents,
+    /// The files that its readers see, unless it is gone or `unreadable`.
+    pub listing: Option<SourceListing>,
+    /// Why the source cannot be listed.
+    pub unreadable: Option<Problem>,
+    /// Files that its retirement found to have no rows of their own: symlink manifests, and the delete files and superseded
+    /// files of a transactional table.
+    pub auxiliary: BTreeSet<FileId>,
+}
+
+impl HandoverFacts {
+    /// The problem if the new table is gone, is another one, or lacks files.
+    #[must_use]
+    pub fn target_problem(&self) -> Option<Problem> {
+        let name = &self.target_name;
+        let why = match &self.target {
+            None => format!("the new table {name} no longer exists"),
+            Some(table) if table.uuid.0.is_nil() => {
+                format!("the new table {name} has lost its metadata, or was replaced by a table that is not Iceberg")
+            }
+            Some(table) if table.uuid != self.uuid => {
+                format!("the new table {name} was replaced: it has the uuid {}, not {}", table.uuid, self.uuid)
+            }
+            Some(table) if table.damaged.is_empty() => return None,
+            Some(table) => format!("the new table {name} has missing or damaged files: {}", listed(&table.damaged)),
+        };
+        let next = "keep the old table, which may be the only copy. Restore the new table, then resume";
+        let problem = Problem::new(Code::TargetModified, NOT_INTACT, why, next);
+        Some(problem.of(&self.index.rules.source.dataset))
+    }
+
+    /// The files that Skein wrote and the new table still has. Their bytes can be compared with their hashes.
+    #[must_use]
+    pub fn written_files(&self) -> Vec<TargetFile> {
+        let live: BTreeSet<&LocationKey> = self.target.iter().flat_map(|table| &table.files).collect();
+        let is_live = |file: &&TargetFile| live.contains(&LocationKey::of(&file.location));
+        self.index.files(Output::Target).filter(|file| file.content.is_some()).filter(is_live).cloned().collect()
+    }
+
+    /// The reasons to doubt that the new table has the rows that the source's readers see.
+    pub(super) fn doubts(&self) -> Vec<String> {
+        let mut doubts = Vec::from_iter(self.target_problem().map(|problem| problem.why));
+        if let Some(Problem { what, why, .. }) = &self.unreadable {
+            doubts.push(format!("the source cannot be listed: {what}: {why}"));
+        }
+        let Some(listing) = &self.listing else { return doubts };
+        let identity = self.index.rules.follow.as_ref().map_or("", |follow| follow.identity.as_str());
+        if self.is_dropped || !identity.is_empty() && identity != listing.identity {
+            doubts.push(format!("{} is another table than the one that was migrated", self.source_name));
+        }
+        let migrated = self.migrated();
+        let new = listing.files.iter().filter(|file| !migrated.contains(&file.id()));
+        let new: Vec<String> = new.map(|file| file.path.clone()).collect();
+        if !new.is_empty() {
+            let count = files(new.len() as u64);
+            doubts.push(format!("never migrated: {count} written or changed after the hand-over ({})", listed(&new)));
+        } else if listing.acid.is_some() && !self.index.changed(listing).is_empty() {
+            doubts.push("never migrated: transactions that were committed after the hand-over".to_owned());
+        }
+        doubts
+    }
+
+    /// Whether the source is an Iceberg table.
+    #[must_use]
+    pub fn is_iceberg_source(&self) -> bool {
+        matches!(self.index.rules.source.described_by, DescribedBy::Iceberg { .. })
+    }
+
+    fn migrated(&self) -> BTreeSet<FileId> {
+        self.index.groups.iter().flat_map(|group| &group.sources).flat_map(|source| &source.files).copied().collect()
+    }
+
+    pub(super) fn listed_files(&self) -> impl Iterator<Item = &SourceFile> {
+        self.listing.iter().flat_map(|listing| &listing.files)
+    }
+
+    /// The files in its folders that may hold rows.
+    fn data_files(&self) -> impl Iterator<Item = &StoredFile> {
+        self.contents.files.iter().filter(|file| file.bytes > 0 && !is_marker(file))
+    }
+
+    /// The files whose removal loses no row.
+    pub(super) fn accounted_files(&self) -> impl Iterator<Item = &StoredFile> {
+        let mut accounted = self.migrated();
+        accounted.extend(self.auxiliary_files());
+        self.data_files().filter(move |file| accounted.contains(&file.id))
+    }
+
+    /// The data files that were not migrated, and that the source's readers do not see either.
+    pub(super) fn strays(&self) -> Vec<&StoredFile> {
+        let known: BTreeSet<FileId> =
+            self.accounted_files().map(|file| file.id).chain(self.listed_files().map(SourceFile::id)).collect();
+        self.data_files().filter(|file| !known.contains(&file.id)).collect()
+    }
+
+    pub(super) fn auxiliary_files(&self) -> BTreeSet<FileId> {
+        let manifests = self.contents.files.iter().filter(|file| file.is_manifest).map(|file| file.id);
+        manifests.chain(self.settled_by_transactions()).chain(self.auxiliary.iter().copied()).collect()
+    }
+
+    /// The files in the partitions of an unchanged transactional table whose writes have ended. The migration has applied
+    /// them, or they were aborted or compacted into a file that it read.
+    fn settled_by_transactions(&self) -> Vec<FileId> {
+        let Some(listing @ SourceListing { acid: Some(acid), .. }) = &self.listing else { return Vec::new() };
+        if !self.index.changed(listing).is_empty() {
+            return Vec::new();
+        }
+        let delta_of = |file: &StoredFile| Folder::named(file.key.parent().name());
+        let partition_of = |file: &StoredFile| match delta_of(file) {
+            Some(_) => file.key.parent().parent(),
+            None => file.key.parent(),
+        };
+        let migrated = self.migrated();
+        let (read, others): (Vec<_>, Vec<_>) = self.data_files().partition(|file| migrated.contains(&file.id));
+        let partitions: BTreeSet<LocationKey> = read.into_iter().map(partition_of).collect();
+        let ids = &acid.state.write_ids;
+        let has_ended =
+            |delta: Folder| *delta.writes.end() <= ids.high_water_mark && ids.open.range(delta.writes).next().is_none();
+        let is_settled =
+            |file: &&StoredFile| partitions.contains(&partition_of(file)) && delta_of(file).is_some_and(has_ended);
+        others.into_iter().filter(is_settled).map(|file| file.id).collect()
+    }
+
+    /// The number and bytes of the source's data files.
+    pub(super) fn size(&self) -> (u64, u64) {
+        let lengths: Vec<u64> = if self.is_iceberg_source() {
+            self.listed_files().map(|file| file.bytes).collect()
+        } else {
+            self.data_files().map(|file| file.bytes).collect()
+        };
+        (lengths.len() as u64, lengths.iter().sum())
+    }
+
+    /// How many files of the new table are adopted, or are stored in the source's folders.
+    pub(super) fn shared_files(&self) -> u64 {
+        let mut shared = self.contents.folder_keys();
+        let adopted = self.index.files(Output::Target).filter(|file| self.index.is_shared(file));
+        shared.extend(adopted.map(|file| LocationKey::of(&file.location)));
+        self.target.iter().flat_map(|table| &table.files).filter(|file| file.is_within(&shared)).count() as u64
+    }
+}
+
+fn is_marker(file: &StoredFile) -> bool {
+    let name = file.key.name();
+    let is_transaction = |id: &str| id.parse::<u64>().is_ok();
+    MARKERS.contains(&name)
+        || MARKER_PREFIXES.iter().any(|prefix| name.strip_prefix(prefix).is_some_and(is_transaction))
+        || name.starts_with(['.', '_']) && MARKER_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
+        || file.path.starts_with(STREAMING_LOG)
+}

@@ -1,0 +1,94 @@
+//! The retirement of a merge: each table is judged as if it were the only source, and the advice is that for all of them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{HandoverFacts, RetirementRecord};
+use crate::ids::Run;
+use crate::lifecycle::sources::identity_of;
+use crate::lifecycle::{FileGroup, FileId, GroupId, GroupKind, GroupSource, Partition, SourceTables, TableIndex};
+use crate::plan::merge::{partition_positions, united_file, united_partition};
+
+/// Gives each table an index of its own, in which its files have the ids that its own listing gives them.
+pub fn facts_of_merge(tables: &mut [HandoverFacts]) {
+    let Some(whole) = tables.first().map(|first| first.index.clone()).filter(|index| !index.rules.merged.is_empty())
+    else {
+        return;
+    };
+    let listings = tables.iter().map(|table| table.listing.clone().unwrap_or_default()).collect();
+    let changed = whole.changed(&SourceTables::of_plan(&whole.rules).unite(listings));
+    let migrated: BTreeSet<FileId> =
+        whole.groups.iter().flat_map(|group| &group.sources).flat_map(|one| &one.files).copied().collect();
+    let mut unexplained: BTreeSet<&Partition> = changed.keys().collect();
+    for (facts, source) in tables.iter_mut().zip(&whole.rules.merged) {
+        let positions = partition_positions(&whole.rules.source.columns, &source.columns);
+        let listing = facts.listing.clone().unwrap_or_default();
+        let mut sources: BTreeMap<Partition, GroupSource> = BTreeMap::new();
+        for (partition, files) in listing.partitions() {
+            let united = united_partition(&positions, &partition);
+            unexplained.remove(&united);
+            let context = files.context.wrapping_add(changed.get(&united).map_or(0, |fingerprint| fingerprint | 1));
+            sources.insert(partition.clone(), GroupSource { partition, files: Vec::new(), context, counts: None });
+        }
+        for file in
+            listing.files.iter().filter(|file| migrated.contains(&united_file(&source.dataset, &positions, file).id()))
+        {
+            sources.entry(file.partition.clone()).and_modify(|known| known.files.push(file.id()));
+        }
+        facts.index.rules.source = source.clone();
+        if let Some(follow) = &mut facts.index.rules.follow {
+            follow.identity = identity_of(&follow.identity, &source.dataset).to_owned();
+        }
+        facts.index.groups.iter_mut().for_each(|group| group.sources.clear());
+        add_sources(&mut facts.index, sources.into_values().collect());
+    }
+    // The index does not say which table a partition that is gone was in.
+    if let Some(first) = tables.iter_mut().find(|table| table.listing.is_some()) {
+        let gone = |partition: &Partition| GroupSource {
+            partition: partition.clone(),
+            files: Vec::new(),
+            context: 1,
+            counts: None,
+        };
+        add_sources(&mut first.index, unexplained.into_iter().map(gone).collect());
+    }
+}
+
+fn add_sources(index: &mut TableIndex, sources: Vec<GroupSource>) {
+    index.groups.push(FileGroup { sources, ..FileGroup::new(GroupId(Run(0), 0), GroupKind::Copied, Vec::new()) });
+}
+
+/// The record of a migration from that of each of its tables. One obstacle withholds the statements for all.
+///
+/// # Panics
+/// If there is no record.
+#[must_use]
+pub fn advice_for_all(mut records: Vec<RetirementRecord>) -> RetirementRecord {
+    if records.len() == 1 {
+        return records.remove(0);
+    }
+    let mut all = RetirementRecord {
+        advice: crate::api::Retirement::of(records[0].advice.dataset.clone()),
+        folders: records.iter().flat_map(|record| record.folders.clone()).collect(),
+        auxiliary: BTreeSet::new(),
+        merged: Vec::new(),
+    };
+    let advice = &mut all.advice;
+    let add_new = |known: &mut Vec<String>, own: &[String]| {
+        let new: Vec<String> = own.iter().filter(|line| !known.contains(line)).cloned().collect();
+        known.extend(new);
+    };
+    for own in records.iter().map(|record| &record.advice) {
+        advice.files += own.files;
+        advice.bytes += own.bytes;
+        advice.shared_files += own.shared_files;
+        advice.withheld.extend(own.withheld.iter().map(|why| format!("{}: {why}", own.dataset)));
+        add_new(&mut advice.only_in_source, &own.only_in_source);
+        add_new(&mut advice.notes, &own.notes);
+    }
+    if advice.withheld.is_empty() {
+        advice.commands = records.iter().flat_map(|record| record.advice.commands.clone()).collect();
+        let drops: Vec<&str> = records.iter().filter_map(|record| record.advice.drop.as_deref()).collect();
+        advice.drop = (!drops.is_empty()).then(|| drops.join("\n"));
+    }
+    RetirementRecord { merged: records, ..all }
+}

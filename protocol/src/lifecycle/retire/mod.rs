@@ -1,0 +1,145 @@
+//! Decides whether the source of a table that was handed over may be removed.
+//!
+//! [`advise`] gives statements only if the new table is sound, every data file that they would delete was migrated, and nothing
+//! else uses the folders. Anything that could not be read counts against a removal.
+
+mod facts;
+mod inventory;
+mod merge;
+mod only_in_source;
+mod probation;
+mod statements;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::{FileId, LocationKey, SourceEntry, SourceFolder};
+use crate::api::Retirement;
+use crate::shown;
+pub use facts::{HandoverFacts, NOT_INTACT};
+pub use inventory::{Inventory, Overlap};
+pub use merge::{advice_for_all, facts_of_merge};
+pub use probation::{alert, new_strays, vanished_partitions};
+
+/// Items that a message names; further ones are counted.
+const NAMED: usize = 20;
+
+/// Everything but the table itself that bears on the removal of its source. Its strings name only what the caller may see.
+#[derive(Debug, Clone, Default)]
+pub struct Surroundings {
+    /// A sentence for each other table or migration that uses the source's folders.
+    pub users: Vec<String>,
+    /// A sentence if the new table uses them.
+    pub use_by_new_table: Option<String>,
+    /// A sentence for each connection or table that could not be read.
+    pub unknown: Vec<String>,
+    /// Other tables that use the folders, and are retired.
+    pub retired: Vec<RetiredNeighbour>,
+    /// The folders of `users` inside the source's. Messages name no file in them.
+    pub foreign_folders: BTreeSet<LocationKey>,
+}
+
+/// A retired table whose source loses files with the removal.
+#[derive(Debug, Clone)]
+pub struct RetiredNeighbour {
+    /// How messages call it.
+    pub label: String,
+    /// Its own facts.
+    pub facts: HandoverFacts,
+}
+
+/// The advice for a source, and what later checks cannot find out once its entry is dropped. A retirement stores it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RetirementRecord {
+    /// The advice. It is never repeated from a stored record: each request proves it again.
+    #[serde(flatten)]
+    pub advice: Retirement,
+    /// The source's folders.
+    #[serde(default)]
+    pub folders: Vec<SourceFolder>,
+    /// As [`HandoverFacts::auxiliary`].
+    #[serde(default)]
+    pub auxiliary: BTreeSet<FileId>,
+    /// In a merge, the record of each table.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub merged: Vec<RetirementRecord>,
+}
+
+/// The statements that remove a source, or the reasons why there are none. Skein runs none that deletes a file.
+#[must_use]
+pub fn advise(facts: &HandoverFacts, surroundings: &Surroundings) -> RetirementRecord {
+    let mut advice = Retirement::of(facts.index.rules.source.dataset.clone());
+    (advice.files, advice.bytes) = facts.size();
+    advice.shared_files = facts.shared_files();
+    advice.only_in_source = only_in_source::of(facts);
+    advice.notes = statements::notes(facts);
+    advice.withheld = obstacles(facts, surroundings);
+    let mut adoption = surroundings.use_by_new_table.clone();
+    if advice.shared_files > 0 {
+        adoption = Some(format!("the new table reads {} in its folders", files(advice.shared_files)));
+    }
+    if advice.withheld.is_empty() && adoption.is_none() {
+        advice.drop = statements::drop_table(facts);
+        advice.commands = statements::removals(facts);
+        let shared = |other: &RetiredNeighbour| format!("this also removes files of {}, which is retired", other.label);
+        advice.notes.extend(surroundings.retired.iter().map(shared));
+    } else if advice.withheld.is_empty() && facts.entry == SourceEntry::KeepsFiles {
+        // The files stay for the new table, which does not need the entry.
+        advice.drop = statements::drop_table(facts);
+    }
+    advice.withheld.extend(adoption);
+    let mut auxiliary = facts.auxiliary_files();
+    // Only a listing relates the files of a merged table to the index, and a dropped table has none.
+    if !facts.index.rules.merged.is_empty() {
+        auxiliary.extend(facts.accounted_files().map(|file| file.id));
+    }
+    RetirementRecord { advice, folders: facts.contents.folders.clone(), auxiliary, merged: Vec::new() }
+}
+
+fn obstacles(facts: &HandoverFacts, surroundings: &Surroundings) -> Vec<String> {
+    let mut obstacles = facts.doubts();
+    obstacles.extend(statements::obstacle(facts));
+    obstacles.extend(bounded(&surroundings.users));
+    obstacles.extend(bounded(&surroundings.unknown));
+
+    let folders = facts.contents.folder_keys();
+    let mut foreign_folders = surroundings.foreign_folders.clone();
+    let mut migrated_by_others = BTreeSet::new();
+    for RetiredNeighbour { label, facts: other } in &surroundings.retired {
+        let migrated: Vec<&LocationKey> = other.accounted_files().map(|file| &file.key).collect();
+        let is_affected = other.contents.has_table || migrated.iter().any(|key| key.is_within(&folders));
+        let mut inner = other.contents.folder_keys();
+        inner.retain(|key| key.parent().is_within(&folders));
+        let has_strays = other.strays().iter().any(|file| file.key.is_within(&inner));
+        if is_affected && (has_strays || !other.doubts().is_empty()) {
+            obstacles.push(format!("{label} uses its folders and is retired, but is not proved to be migrated"));
+            foreign_folders.extend(inner);
+        }
+        migrated_by_others.extend(migrated);
+    }
+    let mut strays = facts.strays();
+    strays.retain(|file| !migrated_by_others.contains(&file.key) && !file.key.is_within(&foreign_folders));
+    if !strays.is_empty() {
+        let paths: Vec<String> = strays.iter().map(|file| file.path.clone()).collect();
+        obstacles.push(format!("never migrated: {} in its folders ({})", files(paths.len() as u64), listed(&paths)));
+    }
+    obstacles
+}
+
+/// The first items, and the number of the others.
+fn bounded(items: &[String]) -> Vec<String> {
+    let more = (items.len() > NAMED).then(|| format!("and {} more", items.len() - NAMED));
+    items.iter().take(NAMED).cloned().chain(more).collect()
+}
+
+fn listed(items: &[String]) -> String {
+    bounded(items).join(", ")
+}
+
+fn files(count: u64) -> String {
+    if count == 1 { "1 file".to_owned() } else { format!("{} files", shown::number(count)) }
+}

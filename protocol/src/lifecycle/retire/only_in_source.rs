@@ -1,0 +1,93 @@
+//! Names the data that the policy or the new table's owners have left out, and that a removal therefore ends.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{HandoverFacts, listed};
+use crate::lifecycle::verify::target_name;
+use crate::lifecycle::{HiddenValues, Output, TableIndex};
+use crate::plan::{Conversion, Origin, Plan, Rule};
+
+pub(super) fn of(facts: &HandoverFacts) -> Vec<String> {
+    let mut lost = by_rules(&facts.index.rules);
+    lost.extend(never_shown(&facts.index));
+    let rejected: u64 = facts.index.files(Output::Rejects).map(|file| file.rows).sum();
+    if let Some(table) = facts.index.rules.table(Output::Rejects).filter(|_| rejected > 0) {
+        lost.push(format!("{} rejected rows, unless {} stays", crate::shown::number(rejected), table.name));
+    }
+    if facts.is_iceberg_source() {
+        lost.push("its earlier snapshots, tags and branches".to_owned());
+    }
+    let Some(table) = facts.target.as_ref().filter(|_| facts.target_problem().is_none()) else { return lost };
+    let target = &facts.index.rules.target;
+    let dropped = target.columns.iter().zip(target.field_ids()).filter(|(_, ids)| !table.columns.contains(&ids.id));
+    let dropped: Vec<String> = dropped.map(|(column, _)| column.name.clone()).collect();
+    lost.extend(named("columns that were dropped since the hand-over", &dropped));
+    if table.is_rolled_back {
+        lost.push("the rows that the new table lost when it was rolled back to before the hand-over".to_owned());
+    }
+    lost.extend(gone_partitions(facts));
+    let shrunk = partitions_where(facts, |before, now| (1..before).contains(&now));
+    lost.extend(named("rows of partitions that have fewer than at the hand-over", &shrunk));
+    if table.partitions.is_none() {
+        lost.push(
+            "perhaps partitions: the new table's partitioning has changed, so they cannot be compared".to_owned(),
+        );
+    }
+    lost
+}
+
+fn never_shown(index: &TableIndex) -> Vec<String> {
+    let HiddenValues { extra_columns, misfit_columns } = &index.hidden_values;
+    // The description may have gained a column since.
+    let described: BTreeSet<String> =
+        index.rules.source.columns.iter().map(|column| format!("{:?}", column.name)).collect();
+    let extra: Vec<String> = extra_columns.difference(&described).cloned().collect();
+    let misfits: Vec<String> = misfit_columns.iter().cloned().collect();
+    let extra = named("columns that its files have and its description lacks", &extra);
+    let misfits = named(
+        "the original values of columns in which some were read as null, shortened or had invalid bytes",
+        &misfits,
+    );
+    extra.into_iter().chain(misfits).collect()
+}
+
+fn by_rules(plan: &Plan) -> Vec<String> {
+    let mut dropped = Vec::new();
+    let mut changed = Vec::new();
+    for name in plan.source.columns.iter().map(|column| &column.name) {
+        match plan.target.columns.iter().find(|column| column.origin.source_column() == Some(name.as_str())) {
+            None => dropped.push(name.clone()),
+            Some(column) if matches!(column.origin, Origin::Computed { .. }) => changed.push(name.clone()),
+            Some(column) if matches!(column.conversion, Conversion::Cast { .. }) => changed.push(name.clone()),
+            Some(_) => {}
+        }
+    }
+    let mut lost = Vec::from_iter(named("dropped columns", &dropped));
+    lost.extend(named("the original values of masked, computed or cast columns", &changed));
+    lost.extend(plan.rules.iter().map(|planned| match &planned.rule {
+        Rule::Filter { sql } => format!("rows that the filter {sql} leaves out"),
+        Rule::DropExactDuplicates => "exact duplicates of rows".to_owned(),
+        Rule::KeepOne { key, .. } | Rule::Upsert { key, .. } => format!("further rows of each ({})", key.join(", ")),
+    }));
+    lost
+}
+
+pub(super) fn gone_partitions(facts: &HandoverFacts) -> Option<String> {
+    let gone = partitions_where(facts, |before, now| before > 0 && now == 0);
+    named("partitions that are gone from the new table since the hand-over", &gone)
+}
+
+/// The names of the new table's partitions whose rows at the hand-over and now are `wanted`.
+fn partitions_where(facts: &HandoverFacts, wanted: impl Fn(u64, u64) -> bool) -> Vec<String> {
+    let Some(now) = facts.target.as_ref().and_then(|table| table.partitions.as_ref()) else { return Vec::new() };
+    let mut before: BTreeMap<&String, u64> = BTreeMap::new();
+    for file in facts.index.copied_files() {
+        *before.entry(&file.partition).or_default() += file.rows;
+    }
+    before.retain(|partition, rows| wanted(*rows, now.get(*partition).copied().unwrap_or(0)));
+    before.into_keys().map(|partition| target_name(&facts.index, partition)).collect()
+}
+
+fn named(what: &str, names: &[String]) -> Option<String> {
+    (!names.is_empty()).then(|| format!("{what}: {}", listed(names)))
+}

@@ -1,0 +1,116 @@
+//! Chooses the changed partitions that a round takes. One that is being written or is held blocks all that are tied to it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::RoundPlanner;
+use crate::lifecycle::coupling::{Coupling, Sets};
+use crate::lifecycle::index::{Known, differences};
+use crate::lifecycle::poll::hold;
+use crate::lifecycle::{Fingerprint, Partition, SourceListing};
+use crate::problem::{Code, Problem};
+
+/// The partitions that differ, by whether this round takes them.
+#[derive(Debug, Default)]
+pub(super) struct Choice {
+    pub(super) ready: BTreeMap<Partition, Fingerprint>,
+    /// Those that are not ready, and those that must be copied together with one of them.
+    pub(super) blocked: BTreeSet<Partition>,
+    /// The ready ones, and those that may have to be copied with them.
+    pub(super) involved: BTreeSet<Partition>,
+    pub(super) postponed: u32,
+    /// Whether a blocked partition is more than a held one without rows.
+    pub(super) blocks_rewrite: bool,
+    /// A changed partition that is tied to the rows of a held one.
+    pub(super) tied_to_held: Option<Partition>,
+    /// The held partitions with rows, and all that are tied to them.
+    pub(super) by_held: BTreeSet<Partition>,
+}
+
+/// A partition, or a class of partitions.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Link<'a> {
+    Partition(&'a Partition),
+    Class(Partition),
+}
+
+impl RoundPlanner {
+    /// `seeds`, and those of `all` that share a data file or a class with one of them.
+    pub(super) fn linked<'a>(
+        &'a self,
+        seeds: impl Iterator<Item = &'a Partition> + Clone,
+        all: impl Iterator<Item = &'a Partition> + Clone,
+    ) -> BTreeSet<Partition> {
+        let coupling = self.coupling();
+        let mut mixed = self.index.groups.iter().filter(|group| group.sources.len() > 1).peekable();
+        if coupling.is_none() && mixed.peek().is_none() {
+            return seeds.cloned().collect();
+        }
+        let mut sets = Sets::new();
+        for pair in mixed.flat_map(|group| group.sources.windows(2)) {
+            sets.join(Link::Partition(&pair[0].partition), Link::Partition(&pair[1].partition));
+        }
+        let all = all.chain(seeds.clone());
+        if let Some(coupling) = coupling {
+            all.clone().for_each(|one| sets.join(Link::Class(coupling.class(one)), Link::Partition(one)));
+        }
+        let wanted: BTreeSet<usize> = seeds.map(|seed| sets.find(Link::Partition(seed))).collect();
+        all.filter(|one| wanted.contains(&sets.find(Link::Partition(one)))).cloned().collect()
+    }
+
+    pub(super) fn coupling(&self) -> Option<Coupling> {
+        let rules = &self.index.rules;
+        let witness = self.policy.spec.validate.witness.as_ref();
+        Coupling::of(
+            &rules.source.columns,
+            &rules.rules,
+            witness.is_some_and(|one| one.is_about(&rules.source.dataset)),
+        )
+    }
+
+    /// `moved` are the partitions that changed between the listing and the inspection.
+    pub(super) fn choose(
+        &self,
+        listing: &SourceListing,
+        known: &BTreeMap<Partition, Known>,
+        moved: &BTreeSet<Partition>,
+    ) -> Choice {
+        let follow = self.policy.spec.follow.unwrap_or_default();
+        let held = self.index.left_alone();
+        let mut differing = differences(known, listing);
+        differing.retain(|partition, _| !held.contains(partition));
+        let is_ready = |partition: &Partition, fingerprint: Fingerprint| {
+            let is_settled = self.settled.as_ref().map(|settled| settled.get(partition) == Some(&fingerprint));
+            let is_written = hold(listing, (partition, fingerprint), &follow, self.now, is_settled.is_none()).is_some();
+            listing.is_atomic || is_settled.unwrap_or(true) && !is_written
+        };
+        let all = known.keys().chain(differing.keys());
+        let by_held = self.linked(held.iter().filter(|one| known.contains_key(*one)), all.clone());
+        let waiting = differing.iter().filter(|(partition, fingerprint)| !is_ready(partition, **fingerprint));
+        let mut blocked = self.linked(waiting.map(|(partition, _)| partition).chain(moved), all.clone());
+        let tied_to_held = differing.keys().find(|partition| by_held.contains(*partition)).cloned();
+        blocked.extend(by_held.iter().cloned());
+        let blocks_rewrite = !blocked.is_empty();
+        blocked.extend(held.iter().cloned());
+        let mut ready = differing.clone();
+        ready.retain(|partition, _| !blocked.contains(partition));
+        let count = |partitions: usize| u32::try_from(partitions).unwrap_or(u32::MAX);
+        let seen =
+            count(differing.len() - ready.len() + moved.iter().filter(|one| !differing.contains_key(*one)).count());
+        let unseen = if listing.skipped.is_empty() { 0 } else { self.behind.saturating_sub(count(ready.len())) };
+        let involved = self.linked(ready.keys(), all);
+        Choice { ready, blocked, involved, postponed: seen.max(unseen), blocks_rewrite, tied_to_held, by_held }
+    }
+
+    /// The problem of a table whose held rows keep it from following. `change` says what cannot be applied.
+    pub(super) fn held_back(&self, known: &BTreeMap<Partition, Known>, change: &str) -> Option<Problem> {
+        let held = self.index.left_alone().iter().filter(|one| known.contains_key(*one));
+        let names: Vec<String> = held.map(|partition| self.index.name(partition)).collect();
+        let names = Some(names).filter(|names| !names.is_empty())?.join(", ");
+        let why = format!(
+            "{change} would change the rows of {}, which a rollback holds",
+            crate::shown::shortened(&names, 300)
+        );
+        let next = "`skein resume` copies the held partitions again from the source, and following goes on";
+        Some(Problem::new(Code::Lagging, "the table cannot follow its source", why, next))
+    }
+}

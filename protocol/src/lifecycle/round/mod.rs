@@ -1,0 +1,382 @@
+//! Plans a round: which changed partitions it takes, which published files they replace, and whether a person must approve it.
+
+mod choice;
+mod guest;
+mod replacement;
+#[cfg(test)]
+mod tests;
+mod verification;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::groups::tainted;
+use super::index::Known;
+use super::rules::{self, Outdated, RulesChange};
+use super::{
+    FileId, Fingerprint, GroupChange, GroupId, Output, Partition, PartitionChanges, PartitionFiles, PartitionScope,
+    PlannedRound, SourceListing, Survey, TableIndex, TargetHead, partition_name,
+};
+use crate::ids::Generation;
+use crate::inspection::{DescribedBy, Inspection, TargetState};
+use crate::ledger::entry::RulesApproval;
+use crate::plan::change::ExistingTable;
+use crate::plan::{Plan, PlanTarget, Planned, Refusal};
+use crate::planner;
+use crate::policy::{NewColumns, Policy, Revision};
+use crate::problem::{Code, Problem};
+use choice::Choice;
+
+pub use verification::add_target_batches;
+
+/// Everything that a round's plan depends on, but for the source.
+#[derive(Debug, Clone)]
+pub struct RoundPlanner {
+    /// The migration's policy as it is now.
+    pub policy: std::sync::Arc<Policy>,
+    /// Its generation.
+    pub generation: Generation,
+    /// The round's number.
+    pub number: u64,
+    /// The index, with `regrouped` applied.
+    pub index: TableIndex,
+    /// The accepted changes of others that are not recorded yet.
+    pub regrouped: GroupChange,
+    /// The published table.
+    pub base: TargetHead,
+    /// The same with its form and files, if it existed before its migration.
+    pub existing: Option<ExistingTable>,
+    /// The highest field id that the table of rejects ever had; 0 if that is not known.
+    pub last_rejects_field: i32,
+    /// Whether the round is recorded even if it takes no partition, as when `base` has another version than is recorded.
+    pub is_always_recorded: bool,
+    /// The partitions that the round may take, if they still have these fingerprints. A sync takes all that no job is writing.
+    pub settled: Option<BTreeMap<Partition, Fingerprint>>,
+    /// Partitions that were behind when the round began.
+    pub behind: u32,
+    /// Groups that a repair replaces, all or none.
+    pub broken: BTreeSet<GroupId>,
+    /// Milliseconds since 1970.
+    pub now: u64,
+}
+
+/// The outcome of planning a round.
+#[derive(Debug)]
+pub enum RoundPlanning {
+    /// There is nothing to do now. So many partitions still differ.
+    Nothing(u32),
+    /// Every partition must be inspected before the round can be planned.
+    NeedsAll,
+    /// The plan, and the approval that it needs.
+    Ready(Box<Plan>, RulesApproval),
+    /// The source cannot be migrated as it is now.
+    Refused(Refusal),
+    /// The round would change rows that must stay as they are, until a person decides.
+    Paused(Problem),
+}
+
+impl RoundPlanner {
+    /// Applies a further change that leaves the table's rows alone.
+    pub fn regroup(&mut self, change: GroupChange) {
+        self.index.change(&change);
+        self.regrouped.then(change);
+    }
+
+    /// Applies the accepted changes of others, and leaves the `survey` of their output with the rest.
+    pub fn accept(&mut self, accepted: GroupChange, output: Output, survey: &mut Survey) {
+        self.regroup(accepted);
+        let known: BTreeSet<&String> = self.index.files(output).map(|file| &file.location).collect();
+        survey.missing.retain(|location| known.contains(location));
+        survey.unknown.retain(|file| !known.contains(&file.location));
+    }
+
+    /// Makes the round replace all files that the table shares with its source. False if there are none.
+    pub fn detach(&mut self) -> bool {
+        let shared = self.index.groups.iter().filter(|group| group.files.iter().any(|file| self.index.is_shared(file)));
+        self.broken = shared.map(|group| group.id).collect();
+        let mut change = GroupChange::default();
+        self.taint(&self.broken, &mut change);
+        // With equal sums, a node of format 7 would keep the files that it has.
+        change.added.iter_mut().for_each(|group| group.sum = None);
+        self.regroup(change);
+        !self.broken.is_empty()
+    }
+
+    /// The partitions that are listed first.
+    #[must_use]
+    pub fn listing_scope(&self) -> PartitionScope {
+        let Some(settled) = &self.settled else { return PartitionScope::All };
+        let known = self.index.partitions();
+        let linked = self.linked(settled.keys(), known.keys());
+        PartitionScope::Except(known.into_keys().filter(|partition| !linked.contains(partition)).collect())
+    }
+
+    /// Whether the source's definition or the policy has changed, so that every partition must be inspected.
+    #[must_use]
+    pub fn needs_all(&self, listing: &SourceListing) -> bool {
+        let policy = Revision::key(&self.policy, &self.index.rules.source.dataset);
+        !self.index.rules.follow.as_ref().is_some_and(|planned| planned.describes(listing, policy))
+            || self.has_columns_of_owners()
+            || self.is_upsert() && !self.broken.is_empty()
+    }
+
+    /// The partitions to inspect; `None` if no file needs to be read.
+    #[must_use]
+    pub fn inspection_scope(&self, listing: &SourceListing, is_complete: bool) -> Option<PartitionScope> {
+        let choice = self.choose(listing, &self.index.partitions(), &BTreeSet::new());
+        if is_complete {
+            return Some(super::first::scope(&choice.blocked));
+        }
+        let is_read = listing.files.iter().any(|file| choice.involved.contains(&file.partition));
+        is_read.then_some(PartitionScope::Only(choice.involved))
+    }
+
+    /// Plans the round from a listing and the inspection that followed it, which is of every partition that is not blocked if
+    /// `is_complete`.
+    #[must_use]
+    pub fn plan(&self, listing: &SourceListing, inspection: Option<Inspection>, is_complete: bool) -> RoundPlanning {
+        let known = self.index.partitions();
+        let Some((listing, moved)) = self.reconciled(listing, &known, inspection.as_ref(), is_complete) else {
+            return RoundPlanning::NeedsAll;
+        };
+        let (choice, partitions) = (self.choose(&listing, &known, &moved), listing.partitions());
+        let mut inspection = inspection.map(|inspection| self.as_published(inspection));
+        let change = match inspection.as_ref().map(|inspection| self.rules_change(inspection, &listing, is_complete)) {
+            None => RulesChange::default(),
+            Some(Ok(change)) if change.outdated != Outdated::Nothing && !is_complete => return RoundPlanning::NeedsAll,
+            Some(Ok(change)) => change,
+            Some(Err(_)) if !is_complete && inspection.as_ref().is_some_and(|one| one.problems.is_empty()) => {
+                return RoundPlanning::NeedsAll;
+            }
+            // A table whose files are all in blocked partitions shows no columns.
+            Some(Err(refusal))
+                if choice.blocks_rewrite && refusal.problems.iter().all(|one| one.code == Code::NoSchema) =>
+            {
+                return self.postponed_rewrite(&choice, &known);
+            }
+            Some(Err(refusal)) => return RoundPlanning::Refused(*refusal),
+        };
+        let is_rewritten = change.outdated == Outdated::Everything;
+        if (is_rewritten || change.outdates_rejects) && choice.blocks_rewrite {
+            return self.postponed_rewrite(&choice, &known);
+        }
+        if let Some(tied) = choice.tied_to_held.as_ref().filter(|_| choice.ready.is_empty())
+            && let Some(problem) = self.held_back(&known, &format!("the change of {}", self.index.name(tied)))
+        {
+            return RoundPlanning::Paused(problem);
+        }
+        if choice.ready.is_empty() && !is_complete && !self.is_always_recorded {
+            return RoundPlanning::Nothing(choice.postponed);
+        }
+        let (replaced, outdated) = self.replaced(&choice, &partitions, &change, inspection.as_ref());
+        if !self.broken.is_subset(&replaced) {
+            let mut broken = self
+                .index
+                .groups
+                .iter()
+                .filter(|group| self.broken.contains(&group.id))
+                .flat_map(|group| &group.sources);
+            let is_held = broken.any(|source| choice.by_held.contains(&source.partition));
+            let held_back = if is_held { self.held_back(&known, "copying the rows again") } else { None };
+            return held_back.map_or(RoundPlanning::Nothing(choice.postponed), RoundPlanning::Paused);
+        }
+        let mut plan = match &mut inspection {
+            None => self.index.rules.clone(),
+            Some(inspection) => {
+                let stays = self.index.groups.iter().filter(|group| !replaced.contains(&group.id));
+                let sources =
+                    stays.flat_map(|group| &group.sources).filter(|one| partitions.contains_key(&one.partition));
+                let copied: BTreeSet<FileId> = sources.flat_map(|source| &source.files).copied().collect();
+                rules::restrict(inspection, |file| {
+                    !choice.blocked.contains(&file.partition) && !copied.contains(&file.id())
+                });
+                match self.planned(inspection) {
+                    Ok(plan) => plan,
+                    Err(refusal) => return RoundPlanning::Refused(*refusal),
+                }
+            }
+        };
+        if let Some(file) = self.forgotten_file(&replaced, &listing.files, &plan.source.files) {
+            let why = format!("it would remove the rows of {} without copying them again", file.path);
+            let problem = Problem::new(Code::Internal, "the round", why, "the table is unchanged; report this defect");
+            return if is_complete { RoundPlanning::Paused(problem) } else { RoundPlanning::NeedsAll };
+        }
+        rules::mark(&mut plan, &self.policy, &listing, &partitions);
+        let changes_schema = self.evolve(&mut plan, is_rewritten);
+        if let Some(problem) = self.harm_to_others(&plan, &replaced, is_rewritten) {
+            return RoundPlanning::Paused(problem);
+        }
+        let mut regrouped = self.regrouped.clone();
+        self.taint(&outdated, &mut regrouped);
+        let round = PlannedRound {
+            regrouped,
+            replaced: replaced.into_iter().collect(),
+            partitions: named(&choice, &known, &plan),
+            postponed: choice.postponed,
+            changes_schema,
+            held: self.index.held.iter().cloned().collect(),
+            ..PlannedRound::empty(self.number, self.base.clone())
+        };
+        let question = self.question(&change, round.partitions.dropped.len(), known.len());
+        plan.notes.extend(question.clone());
+        if is_rewritten {
+            plan.notes.push("every partition is copied again".to_owned());
+            let replaced = super::drift::clear_values::replaced_columns(&self.index.rules, &plan);
+            let masked = super::drift::clear_values::masked_among(&self.policy, &plan, &replaced);
+            if !masked.is_empty() {
+                let warning = super::drift::clear_values::in_history(&self.index.rules, &plan.target.name, &masked);
+                plan.notes.insert(0, format!("warning: {warning}"));
+            }
+        }
+        rules::into_round(&mut plan, round);
+        let approval = rules::approval(&plan, change.by_policy, question);
+        RoundPlanning::Ready(plan, approval)
+    }
+
+    /// The outcome of a round that needs every partition while some are blocked.
+    fn postponed_rewrite(&self, choice: &Choice, known: &BTreeMap<Partition, Known>) -> RoundPlanning {
+        let behind = u32::try_from(known.len().max(choice.blocked.len())).unwrap_or(u32::MAX);
+        let held_back = self.held_back(known, "the new rules or columns");
+        held_back.map_or(RoundPlanning::Nothing(behind), RoundPlanning::Paused)
+    }
+
+    /// The inspection with the tables that the migration has published.
+    fn as_published(&self, mut inspection: Inspection) -> Inspection {
+        let approved = &self.index.rules;
+        let own = |table: &PlanTarget| TargetState { location: table.location.clone(), occupied_by: None };
+        if let Some(rejects) = approved.table(Output::Rejects) {
+            inspection.inputs.rejects = Some(own(rejects));
+        }
+        inspection.target = own(&approved.target);
+        inspection.inputs.existing = self.table_to_change().map(Box::new);
+        let is_new = |name: &&String| approved.source.columns.iter().all(|known| known.name != **name);
+        inspection.inputs.new_columns =
+            inspection.columns.iter().map(|column| &column.name).filter(is_new).cloned().collect();
+        inspection.inputs.is_round = true;
+        inspection
+    }
+
+    /// Gives the plan's tables the field ids that follow from the published ones. Returns whether the target's schema changes.
+    fn evolve(&self, plan: &mut Plan, is_rewritten: bool) -> bool {
+        let evolve = |approved: &PlanTarget, new: &mut PlanTarget, last_field_id: i32, is_rewritten: bool| {
+            let ids = rules::evolve_ids(approved, new, last_field_id, is_rewritten);
+            new.evolved_ids = if ids == approved.field_ids() { approved.evolved_ids.clone() } else { ids };
+        };
+        let approved = &self.index.rules;
+        evolve(&approved.target, &mut plan.target, self.base.last_field_id, is_rewritten);
+        if let Some((approved, new)) = approved.table(Output::Rejects).zip(plan.rejects.as_mut()) {
+            evolve(approved, &mut new.target, self.last_rejects_field.max(approved.last_field_id()), true);
+            new.target.format_version = approved.format_version;
+        }
+        let described = |table: &PlanTarget| -> Vec<_> {
+            table.columns.iter().map(|one| (one.name.clone(), one.data_type.clone(), one.doc.clone())).collect()
+        };
+        match self.existing.as_ref().and_then(|table| table.layout.as_ref().ok()) {
+            Some(layout) => plan.target.columns.len() > layout.columns.len(),
+            None => described(&approved.target) != described(&plan.target),
+        }
+    }
+
+    /// The listing to plan from, and the partitions that changed between it and the inspection. `None` if a transactional table
+    /// got a commit in between, which may have changed partitions that were not inspected.
+    fn reconciled(
+        &self,
+        listing: &SourceListing,
+        known: &BTreeMap<Partition, Known>,
+        inspection: Option<&Inspection>,
+        is_complete: bool,
+    ) -> Option<(SourceListing, BTreeSet<Partition>)> {
+        let Some(inspection) = inspection.filter(|inspection| inspection.problems.is_empty()) else {
+            return Some((listing.clone(), BTreeSet::new()));
+        };
+        let acid = inspection.described_by.acid();
+        let is_iceberg =
+            matches!(inspection.described_by, DescribedBy::Iceberg { .. }) && inspection.inputs.merged.is_empty();
+        if listing.is_atomic && (is_complete || is_iceberg) {
+            // The inspection leaves out blocked partitions, which have not been dropped for that.
+            let blocked = self.choose(listing, known, &BTreeSet::new()).blocked;
+            let unread = listing.files.iter().filter(|file| blocked.contains(&file.partition));
+            let read = inspection.files.iter().filter(|file| !blocked.contains(&file.partition));
+            let seen =
+                SourceListing { files: read.chain(unread).cloned().collect(), acid: acid.cloned(), ..listing.clone() };
+            return Some((seen, BTreeSet::new()));
+        }
+        let (listed, inspected) = (listing.partitions(), PartitionFiles::of(&inspection.files, acid, &listing.formats));
+        let choice = self.choose(listing, known, &BTreeSet::new());
+        let asked = |one: &&Partition| {
+            if is_complete { !choice.blocked.contains(*one) } else { choice.involved.contains(*one) }
+        };
+        let all = listed.keys().chain(inspected.keys()).filter(asked);
+        let moved: BTreeSet<Partition> = all.filter(|one| listed.get(*one) != inspected.get(*one)).cloned().collect();
+        let states =
+            acid.zip(listing.acid.as_ref()).map(|(now, before)| (&now.state.write_ids, &before.state.write_ids));
+        let has_commit = states.is_some_and(|(now, before)| now.committed_since(before).is_some());
+        (!(listing.is_atomic && (has_commit || !moved.is_empty()))).then(|| (listing.clone(), moved))
+    }
+
+    fn planned(&self, inspection: &Inspection) -> Result<Box<Plan>, Box<Refusal>> {
+        let approved = &self.index.rules;
+        // A round copies, also into a table that began with adopted files.
+        let mut policy = std::borrow::Cow::Borrowed(&*self.policy);
+        if policy.spec.strategy == crate::policy::Strategy::Adopt {
+            policy.to_mut().spec.strategy = crate::policy::Strategy::Auto;
+        }
+        match planner::plan(&policy, approved.migration, self.generation, &approved.target.name, inspection) {
+            Planned::Refused(refusal) => Err(Box::new(refusal)),
+            Planned::Ready(mut plan) => {
+                plan.target.connection = approved.target.connection.clone();
+                if approved.strategy.kind == crate::plan::StrategyKind::Adopt {
+                    plan.strategy = approved.strategy.clone();
+                }
+                Ok(plan)
+            }
+        }
+    }
+
+    fn rules_change(
+        &self,
+        inspection: &Inspection,
+        listing: &SourceListing,
+        is_complete: bool,
+    ) -> Result<RulesChange, Box<Refusal>> {
+        let mut plan = self.planned(inspection)?;
+        rules::mark(&mut plan, &self.policy, listing, &BTreeMap::new());
+        rules::compare(&self.index.rules, &plan, is_complete).map_err(|why| {
+            let next = "undo that change and retry, or roll the table back and retry: that migrates it again";
+            let problem = Problem::new(Code::RuleInapplicable, "the round", why, next).of(&plan.source.dataset);
+            let (dataset, target) = (plan.source.dataset, Some(plan.target.name));
+            Box::new(Refusal { dataset, target, problems: vec![problem], notes: Vec::new() })
+        })
+    }
+
+    /// Gives groups a context that no listing has, so that a later round replaces them.
+    fn taint(&self, ids: &BTreeSet<GroupId>, change: &mut GroupChange) {
+        change.added.retain(|group| !ids.contains(&group.id));
+        for group in self.index.groups.iter().filter(|group| ids.contains(&group.id)) {
+            change.replace(tainted(group));
+        }
+    }
+
+    /// The change of the source that a person must approve.
+    fn question(&self, change: &RulesChange, dropped: usize, known: usize) -> Option<String> {
+        let follow = self.policy.spec.follow.unwrap_or_default();
+        let is_allowed = matches!(change.outdated, Outdated::FilesWith(_)) && follow.new_columns == NewColumns::Add;
+        let is_large =
+            (dropped > 1 || dropped == known) && !follow.max_drop_percent.allows(dropped as u64, known as u64);
+        let drop = is_large.then(|| format!("{dropped} of {known} partitions are gone from the source"));
+        let all: Vec<String> = change.of_source.clone().filter(|_| !is_allowed).into_iter().chain(drop).collect();
+        (!all.is_empty()).then(|| all.join("; "))
+    }
+}
+
+fn named(choice: &Choice, known: &BTreeMap<Partition, Known>, plan: &Plan) -> PartitionChanges {
+    let mut changes = PartitionChanges::default();
+    for (partition, fingerprint) in &choice.ready {
+        let names = match (*fingerprint, known.contains_key(partition)) {
+            (0, _) => &mut changes.dropped,
+            (_, true) => &mut changes.changed,
+            (_, false) => &mut changes.added,
+        };
+        names.push(partition_name(&plan.source.columns, partition));
+    }
+    changes
+}

@@ -1,0 +1,189 @@
+//! The source of a migration as one listing. A merge's tables are listed one by one, and united as their inspections are.
+
+use super::{ListRequest, PartitionScope, SourceListing, TableIndex, Writer};
+use crate::hash::Hash256;
+use crate::ids::{ConnectionName, TableName};
+use crate::inspection::{Inspection, ReadOptions};
+use crate::plan::merge::{add_contexts, partition_positions, united_file, united_partition};
+use crate::plan::{Plan, PlanSource};
+use crate::policy::Policy;
+
+/// The tables that a migration reads.
+#[derive(Debug, Clone)]
+pub struct SourceTables {
+    connection: ConnectionName,
+    tables: Vec<SourceTable>,
+    is_merge: bool,
+    /// Tables of a merge that no plan has read yet. They are not listed.
+    joining: Vec<TableName>,
+    keeps_labels: bool,
+    may_be_missing: bool,
+}
+
+#[derive(Debug, Clone)]
+struct SourceTable {
+    dataset: TableName,
+    reading: ReadOptions,
+    /// The positions of the union's partition columns among its own.
+    positions: Vec<usize>,
+    /// Whether it has exactly the union's partition columns.
+    has_same_partitions: bool,
+}
+
+impl SourceTables {
+    /// One table, before its first plan.
+    #[must_use]
+    pub fn of_table(policy: &Policy, dataset: &TableName, keeps_labels: bool) -> Self {
+        let reading = policy.spec.source.reading_of(dataset);
+        let table = SourceTable { dataset: dataset.clone(), reading, positions: Vec::new(), has_same_partitions: true };
+        Self {
+            connection: policy.spec.source.connection.clone(),
+            tables: vec![table],
+            is_merge: false,
+            joining: Vec::new(),
+            keeps_labels,
+            may_be_missing: true,
+        }
+    }
+
+    /// The tables of a plan.
+    #[must_use]
+    pub fn of_plan(plan: &Plan) -> Self {
+        let tables = plan.sources().iter().map(|table| SourceTable::of(table, &plan.source.columns)).collect();
+        Self {
+            connection: plan.source.connection.clone(),
+            tables,
+            is_merge: !plan.merged.is_empty(),
+            joining: Vec::new(),
+            keeps_labels: plan.source.has_labels(),
+            may_be_missing: true,
+        }
+    }
+
+    /// The tables of a published table. `merged` are those that the ledger has for it. An index keeps the
+    /// [labels](super::Partition) of an Iceberg source for life or never, and `may_label` decides for one that is still empty.
+    #[must_use]
+    pub fn of_index(index: &TableIndex, merged: &[TableName], may_label: bool) -> Self {
+        let tables = Self::of_plan(&index.rules);
+        let mut sources = index.groups.iter().flat_map(|group| &group.sources);
+        Self {
+            joining: merged.iter().filter(|table| !tables.datasets().any(|known| known == *table)).cloned().collect(),
+            keeps_labels: !tables.is_merge && sources.next().map_or(may_label, |source| !source.partition.is_empty()),
+            may_be_missing: !index.has_sources(),
+            ..tables
+        }
+    }
+
+    /// The same source, with the tables and partition columns that an inspection of a merge has found.
+    #[must_use]
+    pub fn as_inspected(self, union: &Inspection) -> Self {
+        let tables = union.inputs.merged.iter().map(|table| SourceTable::of(table, &union.columns)).collect();
+        Self { tables, is_merge: true, joining: Vec::new(), keeps_labels: false, ..self }
+    }
+
+    /// The same tables, read as a policy says.
+    #[must_use]
+    pub fn under(mut self, policy: &Policy) -> Self {
+        self.connection = policy.spec.source.connection.clone();
+        for table in &mut self.tables {
+            table.reading = policy.spec.source.reading_of(&table.dataset);
+        }
+        self
+    }
+
+    /// The tables that are listed.
+    pub fn datasets(&self) -> impl Iterator<Item = &TableName> {
+        self.tables.iter().map(|table| &table.dataset)
+    }
+
+    /// The tables of a merge that are not copied yet.
+    #[must_use]
+    pub fn joining(&self) -> &[TableName] {
+        &self.joining
+    }
+
+    /// Whether they are united.
+    #[must_use]
+    pub fn is_merge(&self) -> bool {
+        self.is_merge
+    }
+
+    /// Whether an Iceberg source has more than one partition.
+    #[must_use]
+    pub fn keeps_labels(&self) -> bool {
+        self.keeps_labels
+    }
+
+    /// The scope to ask each table for. It is wider than `wanted` if their partitions are not the union's.
+    #[must_use]
+    pub fn scope(&self, wanted: PartitionScope) -> PartitionScope {
+        if self.tables.iter().all(|table| table.has_same_partitions) { wanted } else { PartitionScope::All }
+    }
+
+    /// The request for each table.
+    #[must_use]
+    pub fn requests(&self, scope: PartitionScope, known_version: Option<&String>) -> Vec<ListRequest> {
+        let scope = self.scope(scope);
+        let request = |table: &SourceTable| ListRequest {
+            connection: self.connection.clone(),
+            dataset: table.dataset.clone(),
+            scope: scope.clone(),
+            known_version: known_version.cloned(),
+            may_be_missing: self.may_be_missing,
+            reading: table.reading.clone(),
+        };
+        self.tables.iter().map(request).collect()
+    }
+
+    /// Unites the answers to [`Self::requests`].
+    #[must_use]
+    pub fn unite(&self, mut listings: Vec<SourceListing>) -> SourceListing {
+        for listing in listings.iter_mut().filter(|listing| listing.has_labels && !self.keeps_labels) {
+            listing.files.iter_mut().for_each(|file| file.partition.clear());
+        }
+        if !self.is_merge {
+            return listings.pop().unwrap_or_default();
+        }
+        let mut union = SourceListing { is_atomic: true, is_registered: true, ..SourceListing::default() };
+        let mut definitions = format!("{:?}", self.joining.iter().map(ToString::to_string).collect::<Vec<_>>());
+        for (SourceTable { dataset, positions, .. }, own) in self.tables.iter().zip(listings) {
+            let united = |partition: &[Option<String>]| united_partition(positions, partition);
+            union.identity += &format!("{dataset} {}\n", own.identity);
+            definitions += &own.definition.to_string();
+            union.is_atomic &= own.is_atomic;
+            union.is_registered &= own.is_registered;
+            add_contexts(&mut union.formats, positions, &own.partitions());
+            union.files.extend(own.files.iter().map(|file| united_file(dataset, positions, file)));
+            union.skipped.extend(own.skipped.iter().map(|partition| united(partition)));
+            union.emptied.extend(own.emptied.iter().map(|partition| united(partition)));
+            union.writers.extend(own.writers.iter().map(|writer| {
+                // A job may show only the first values of its partitions.
+                let known = |own: &Vec<_>| positions.iter().map_while(|position| own.get(*position).cloned()).collect();
+                Writer { partition: writer.partition.as_ref().map(known), ..*writer }
+            }));
+            if own.acid.is_some_and(|acid| !acid.state.write_ids.open.is_empty()) {
+                union.writers.push(Writer { partition: None, modified_at: u64::MAX / 2 });
+            }
+        }
+        union.definition = Hash256::of(definitions.as_bytes());
+        union
+    }
+}
+
+impl SourceTable {
+    fn of(table: &PlanSource, united: &[crate::inspection::SourceColumn]) -> Self {
+        let positions = partition_positions(united, &table.columns);
+        let keys = table.columns.iter().filter(|column| column.partition).count();
+        Self {
+            dataset: table.dataset.clone(),
+            reading: table.reading.clone(),
+            has_same_partitions: positions.iter().copied().eq(0..keys),
+            positions,
+        }
+    }
+}
+
+/// The identity of one table within that of a merge.
+pub(super) fn identity_of<'a>(united: &'a str, dataset: &TableName) -> &'a str {
+    united.lines().find_map(|line| line.strip_prefix(&format!("{dataset} "))).unwrap_or_default()
+}

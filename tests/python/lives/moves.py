@@ -1,0 +1,572 @@
+"""The moves of a life. Each leaves the table in step with the model; one that does not apply returns without a note.
+
+To add a move, write a function and give it a weight in `MOVES`.
+"""
+
+import shutil
+import time
+from collections.abc import Callable
+from dataclasses import replace
+
+from lake import LiveFile, arrow_schema
+from life import Disturbance, Life
+from model import WHOLE_TABLE, Model, difference, is_theirs
+from policy import REJECTS, RULES, SOURCE, TARGET, Row, Rows
+from rig import Answer, require, wait_until
+from source import ANCHOR, SHARED_KEYS
+
+Move = Callable[[Life], None]
+
+
+# Changes of the source, without a round
+
+
+def add_partition(life: Life, rows: Rows | None = None) -> str:
+    dt = life.source.new_partition()
+    life.source.write(life.random.choice(life.source.tables), dt, rows or life.source.draw_rows(life.random))
+    life.note("add partition", dt)
+    return dt
+
+
+def add_late_file(life: Life) -> None:
+    """Repeats a row of the partition, or has only a row that the filters remove: 100 % of this round, but not of the table."""
+    file = life.random.choice(life.source.files)
+    filtered = life.source.plain_row() | {"plays": 0, "country": "us"}
+    repeated = dict.fromkeys(life.source.new_columns) | file.rows[0]
+    life.source.write(file.table, file.dt, life.random.choice([[filtered], [*life.source.draw_rows(life.random), repeated]]))
+    life.note("late file", file.dt)
+
+
+def overwrite_partition(life: Life, dt: str | None = None) -> None:
+    dt = dt or life.random.choice(life.source.partitions())
+    for table in life.source.drop(dt):
+        life.source.write(table, dt, life.source.draw_rows(life.random))
+    life.note("overwrite partition", dt)
+
+
+def drop_partition(life: Life) -> None:
+    if len(life.source.partitions()) <= 2:
+        add_partition(life)
+        return
+    dt = life.random.choice([dt for dt in life.source.partitions() if dt != ANCHOR])
+    life.source.drop(dt)
+    life.note("drop partition", dt)
+
+
+def change_source(life: Life) -> None:
+    changes: list[Callable[[Life], object]] = [add_partition, add_late_file, overwrite_partition, drop_partition]
+    life.random.choice(changes)(life)
+
+
+# Rounds
+
+
+def begin(life: Life) -> None:
+    policy = life.policy
+    for _ in range(policy.tables):
+        life.source.add_table(life.random)
+    for _ in range(3):
+        life.source.write(life.random.choice(life.source.tables), life.source.new_partition(), life.source.draw_rows(life.random))
+    if policy.if_exists:
+        life.lake.create(TARGET, arrow_schema(policy.target_columns(), "cast" in policy.rules), policy.target_partition)
+        add_their_rows(life)
+    life.node.start()
+    life.apply(policy)
+    life.publish()
+
+
+def sync_changes(life: Life) -> None:
+    for _ in range(life.random.randint(1, 3)):
+        change_source(life)
+    life.sync()
+
+
+def verify_changes(life: Life) -> None:
+    add_partition(life)
+    life.verify(*(["equal"] if verification_syncs(life) else ["behind"]), options=life.random.choice([(), ("--quick",)]))
+    life.sync()
+    life.last_round = None
+
+
+def verification_syncs(life: Life) -> bool:
+    is_adopted = life.policy.strategy == "adopt" and not life.policy.is_from_iceberg
+    return bool(is_adopted and life.policy.follow_every and not life.model.held)
+
+
+def verify_unchanged(life: Life) -> None:
+    life.verify_healthy(*life.random.choice([(), ("--quick",)]))
+    life.judge()
+
+
+def touch_file(life: Life) -> None:
+    file = life.random.choice(life.source.files)
+    life.source.touch(file)
+    life.note("touch file", file.dt)
+    life.sync()
+
+
+def poll(life: Life) -> None:
+    """A change arrives without a command."""
+    if not life.policy.follow_every or life.model.held:
+        return
+    add_partition(life)
+    await_poll(life)
+    life.sync()
+
+
+def await_poll(life: Life, may_ask: bool = False) -> None:
+    policy = life.policy
+    life.apply(replace(policy, follow_every="1s"))
+    after = life.model.after_round(life.policy, life.source.files)
+
+    def has_arrived() -> bool:
+        life.require_running(life.settle(may_ask))
+        return not difference(life.lake.rows(), after.rows())
+
+    wait_until(has_arrived, "a poll")
+    life.apply(policy)
+    life.judge([after], with_history=False)
+    life.note("poll")
+
+
+def add_column(life: Life) -> None:
+    release_whole_table(life)
+    life.source.add_column()
+    life.source.write(SOURCE, ANCHOR, life.source.draw_rows(life.random))
+    add_partition(life)
+    life.note("new column")
+    life.sync()
+
+
+def add_rule(life: Life) -> None:
+    names = [name for name, rule in RULES.items() if rule.can_come_later and life.policy.allows(name) and name not in life.policy.rules]
+    if not names:
+        return
+    release_whole_table(life)
+    name = life.random.choice(names)
+    life.note(f"new rule: {name}")
+    if life.random.random() < 0.5:
+        change_source(life)
+    life.apply(replace(life.policy, rules=life.policy.rules | {name}))
+    life.sync()
+
+
+def join_table(life: Life) -> None:
+    policy = life.policy
+    cleans = bool(policy.rules & {"dropDuplicates", "keepOne"})
+    if policy.strategy != "merge" or (policy.if_exists and not policy.follow_every and not cleans):
+        return
+    release_whole_table(life)
+    life.source.add_table(life.random)
+    life.source.write(life.source.tables[-1], life.source.new_partition(), life.source.draw_rows(life.random))
+    life.note("table joins")
+    life.policy = replace(policy, tables=policy.tables + 1)
+    way = life.random.choice(["apply", "sync", "poll"])
+    if way == "apply":
+        life.apply(life.policy)
+    elif way == "poll" and policy.follow_every and not life.model.held:
+        await_poll(life, may_ask=policy.needs_approval)
+    else:
+        life.verify("behind", options=life.random.choice([(), ("--quick",)]))
+    life.sync()
+
+
+def load_bad_rows(life: Life) -> None:
+    """The round must stop, readers keep the old rows, and it goes on once the source is mended."""
+    rules = life.policy.rules
+    flood = 4 * sum(len(file.rows) for file in life.source.files + life.model.files)
+    loads: list[tuple[bool, str, Row, int]] = [
+        ("check" in rules, "CHECK_FAILED", {"plays": 5000}, 1),
+        ("row check" in rules and "rejects" not in rules, "CHECK_FAILED", {"country": "zz"}, 1),
+        ("cast" in rules and "rejects" not in rules, "CAST_FAILED", {"amount": "many"}, 1),
+        ({"cast", "rejects"} <= rules, "TOLERANCE_EXCEEDED", {"amount": "many"}, flood),
+        ({"filter", "tolerance"} <= rules, "TOLERANCE_EXCEEDED", {"plays": 0}, flood),
+    ]
+    possible = [load for load in loads if load[0]]
+    if not possible:
+        return
+    release_if_tied(life)
+    _, code, values, count = life.random.choice(possible)
+    dt = add_partition(life, [life.source.plain_row() | values for _ in range(count)])
+    life.note("bad rows", values)
+    life.sync_must_stop(code)
+    life.judge()
+    overwrite_partition(life, dt)
+    life.run("retry", SOURCE).expect(0)
+    life.sync()
+
+
+# Rollbacks
+
+
+def resume(life: Life) -> None:
+    if life.model.held:
+        life.sync(resume=True)
+
+
+def release_whole_table(life: Life) -> None:
+    if WHOLE_TABLE in life.model.held:
+        resume(life)
+
+
+def release_if_tied(life: Life) -> None:
+    """For moves that need a round to run, which held partitions could prevent."""
+    if life.policy.may_tie_partitions() or WHOLE_TABLE in life.model.held:
+        resume(life)
+
+
+def rollback_obstacle(life: Life, partitions: frozenset[str], earlier: Model) -> str | None:
+    """The reason that the manual gives for refusing this partial rollback, if it gives one."""
+    restored = earlier.files_with(partitions, [])
+    if any(file in life.adopted and file not in life.source.files for file in restored):
+        return "an adopted file is overwritten"
+    if life.policy.ties_partitions() and life.policy.has_partitions():
+        return "a rule ties partitions"
+    for file in life.lake.files() + life.lake.files(REJECTS):
+        inside = {life.model.partition(row["dt"]) in partitions for row in file.rows if not is_theirs(row)}
+        if len(inside) == 2:
+            return "a file has other partitions"
+    return None
+
+
+def roll_back_part(life: Life, partitions: frozenset[str], earlier: Model, *options: str) -> None:
+    outcomes = life.model.after_partial_rollback(partitions, earlier)
+    obstacle = rollback_obstacle(life, partitions, earlier)
+    words = ("rollback", SOURCE, *options, "--yes")
+    answer = life.run_disturbed(*words, outcomes=[life.model, *outcomes])
+    if answer is None and life.settle()["follow"]["held"] == len(life.model.held):
+        answer = life.run(*words)
+    life.require_running(life.settle())
+    life.last_round = None
+    if answer and answer.code != 0:
+        require(obstacle and "INTERNAL" not in str(answer), f"no reason in the manual: {answer}")
+        life.note(f"rollback refused: {obstacle}", answer)
+        life.judge()
+        return
+    life.note(f"rollback {'--remove' if '--remove' in options else options[0]}", sorted(partitions))
+    life.judge(outcomes)
+    dts = [dt for dt in life.source.partitions() if life.model.partition(dt) in partitions]
+    if dts and life.random.random() < 0.5:
+        overwrite_partition(life, life.random.choice(dts))
+        life.note("change while held")
+        life.sync()
+
+
+def roll_back_change(life: Life) -> None:
+    if not life.last_round:
+        disturbance = life.disturbance
+        life.disturbance = None
+        sync_changes(life)
+        life.disturbance = disturbance
+    last = life.last_round
+    if not last:
+        return
+    if life.policy.has_partitions() and life.random.random() < 0.5:
+        dt = life.random.choice(sorted(last.partitions))
+        roll_back_part(life, frozenset([dt]), last.before, "--partition", f"dt={dt}")
+    else:
+        roll_back_part(life, last.partitions, last.before, "--round", str(last.number))
+
+
+def remove_partition(life: Life) -> None:
+    dts = sorted({file.dt for file in life.model.files} - life.model.held - {ANCHOR})
+    if life.policy.has_partitions() and dts:
+        dt = life.random.choice(dts)
+        roll_back_part(life, frozenset([dt]), Model(life.policy), "--partition", f"dt={dt}", "--remove")
+
+
+def roll_back_table(life: Life) -> None:
+    after = life.model.after_whole_rollback()
+    if not life.policy.if_exists and life.disturbance is Disturbance.COMMIT:
+        life.disturbance = None  # The owners cannot annotate a table that is gone.
+    answer = life.run_disturbed("rollback", SOURCE, "--yes", outcomes=[life.model, after])
+    if answer is None and life.settle()["phase"] == "committed":
+        answer = life.run("rollback", SOURCE, "--yes")
+    if answer:
+        answer.expect(0)
+    status = life.settle()
+    require(status["phase"] == "rolled_back", f"after a rollback it is {status['phase']} with {status['problem']}")
+    if not life.policy.if_exists:
+        life.annotation = None
+    life.judge([after])
+    life.note("whole rollback")
+    change_source(life)
+    life.run("retry", SOURCE).expect(0)
+    life.publish()
+
+
+# Damage, and other writers
+
+
+def files_of_skein(life: Life, name: str = TARGET) -> list[LiveFile]:
+    """Files that have only rows of the migration, of partitions that are not held, and that are not the source's."""
+
+    def is_free(row: Row) -> bool:
+        return not is_theirs(row) and life.model.partition(row["dt"]) not in life.model.held
+
+    return [file for file in life.lake.files(name) if file.rows and all(map(is_free, file.rows)) and life.node.lake in file.path.parents]
+
+
+def repair(life: Life) -> None:
+    """A repair copies the damaged partitions from the present source, and may leave other changes to the next round."""
+    after = life.model.after_round(life.policy, life.source.files)
+    words = ("verify", SOURCE, "--repair")
+    if life.disturbance is Disturbance.KILL:
+        life.run_disturbed(*words)
+        life.settle()
+    is_behind = life.model.held or life.model.changed_partitions(life.source.files)
+    result = life.verify(*(["equal", "behind"] if is_behind else ["equal"]), options=("--repair",))
+    life.lake.rows()
+    if result == "behind":
+        life.run("sync", SOURCE, "--wait").expect(0)
+    else:
+        require(not after.changed_partitions(life.source.files), "the verification says equal while held partitions differ")
+    life.judge([after], with_history=False)
+    life.last_round = None
+    life.note("repair")
+
+
+def damage_file(life: Life) -> None:
+    release_if_tied(life)
+    name = REJECTS if life.model.rejects and life.random.random() < 0.3 else TARGET
+    files = files_of_skein(life, name)
+    if not files:
+        return
+    path = life.random.choice(files).path
+    if life.random.random() < 0.5:
+        path.unlink()
+        life.note("deleted file", path)
+    else:
+        data = path.read_bytes()
+        path.write_bytes(data[:20] + bytes(byte ^ 0xFF for byte in data[20:60]) + data[60:])
+        life.note("damaged file", path)
+    if life.random.random() < 0.5:
+        change_source(life)
+        life.note("damage with a changed source")
+    if life.verify("differs", *(["equal"] if verification_syncs(life) else [])) == "equal":
+        life.judge([life.model.after_round(life.policy, life.source.files)], with_history=False)
+        life.last_round = None
+    else:
+        repair(life)
+
+
+def update_our_row(life: Life) -> None:
+    """Others change a migrated row. Skein must neither build on their commit nor remove it unasked."""
+    release_if_tied(life)
+    files = files_of_skein(life)
+    if not files:
+        return
+    file = life.random.choice(files)
+    updated = life.lake.write([file.rows[0] | {"plays": 777}, *file.rows[1:]])
+    life.lake.commit([file.entry], updated)
+    life.note("others update our row", file.rows[0]["dt"])
+    modified = life.lake.rows()
+    if life.random.random() < 0.5:
+        life.disturbance = None
+        add_partition(life)
+        life.sync_must_stop("TARGET_MODIFIED")
+    else:
+        life.verify("differs")
+    require(not difference(life.lake.rows(), modified), "the commit of others did not stay")
+    if life.model.theirs:
+        answer = life.run("verify", SOURCE, "--repair")
+        if answer.code == 1 and "rows of other writers" in str(answer):
+            require(not difference(life.lake.rows(), modified), "a refused repair changed the table")
+            life.note("repair refused: rows of others")
+            life.lake.commit(updated, [file.entry])
+            life.judge(with_history=False)
+            life.settle()
+        else:
+            answer.expect(0, 3)
+    repair(life)
+
+
+def delete_our_row(life: Life) -> None:
+    """Others delete a migrated row, and insert one of their own in another commit. The repair must keep theirs."""
+    if not life.policy.if_exists:
+        return
+    release_if_tied(life)
+    files = files_of_skein(life)
+    if not files:
+        return
+    file = life.random.choice(files)
+    row = life.their_row(dt=file.rows[0]["dt"], country=file.rows[0]["country"])
+    commits = [([file.entry], life.lake.write(file.rows[1:]) if file.rows[1:] else []), ([], life.lake.write([row]))]
+    for removed, added in life.random.sample(commits, 2):
+        life.lake.commit(removed, added)
+    life.note("others delete our row", row["dt"])
+    life.model = replace(life.model, theirs=[*life.model.theirs, row])
+    life.verify("differs")
+    repair(life)
+
+
+def add_their_rows(life: Life) -> None:
+    """One row is apart from the source's. Two are in its partitions, with keys that it may have."""
+    taken = {row["id"] for row in life.model.theirs + life.model.displaced}
+    keys = [key for key in (*SHARED_KEYS, *(file.rows[0]["id"] for file in life.source.files)) if key not in taken]
+    rows = [life.their_row()]
+    for key in life.random.sample(sorted(set(keys)), min(2, len(set(keys)))):
+        rows.append(life.their_row(life.random.random() < 0.5, id=key, country="de", dt=life.random.choice(life.source.partitions())))
+    life.lake.commit([], life.lake.write(rows))
+    life.note("others add rows", [(row["id"], row["seq"], row["dt"]) for row in rows])
+    life.judge([replace(life.model, theirs=life.model.theirs + rows)])
+
+
+def others_write(life: Life) -> None:
+    if not life.policy.if_exists or life.random.random() < 0.2:
+        life.annotate()
+        life.note("others annotate")
+        life.judge()
+        return
+    own = [file for file in life.lake.files() if all(map(is_theirs, file.rows))]
+    if own and life.random.random() < 0.3:
+        file = life.random.choice(own)
+        gone = {row["seq"] for row in file.rows}
+        life.lake.commit([file.entry], [])
+        life.note("others delete their rows", sorted(gone))
+        life.judge([replace(life.model, theirs=[row for row in life.model.theirs if row["seq"] not in gone])])
+    else:
+        add_their_rows(life)
+    if life.policy.if_exists == "upsert":
+        life.sync()
+
+
+def compact(life: Life) -> None:
+    """The owners rewrite Skein's files, and leave those with their own rows alone."""
+    files = [file for file in life.lake.files() if not any(map(is_theirs, file.rows))]
+    if not files:
+        return
+    files = life.random.sample(files, life.random.randint(1, len(files)))
+    life.lake.commit([file.entry for file in files], life.lake.write([row for file in files for row in file.rows]))
+    life.note("compaction", sorted({row["dt"] for file in files for row in file.rows}))
+    life.judge()
+    if life.random.random() < 0.5:
+        life.verify_healthy()
+
+
+def compact_together(life: Life) -> None:
+    """The owners put Skein's rows and their own into one file. Rounds that add go on; one that removes pauses until that is undone."""
+    if not life.policy.if_exists:
+        return
+    resume(life)
+    files = files_of_skein(life)
+    if not files:
+        return
+    ours = life.random.choice(files)
+    row = life.their_row(dt=ours.rows[0]["dt"], country=ours.rows[0]["country"])
+    theirs = life.lake.write([row])
+    life.lake.commit([], theirs)
+    life.judge([replace(life.model, theirs=[*life.model.theirs, row])])
+    mixed = life.lake.write([*ours.rows, row])
+    life.lake.commit([ours.entry, *theirs], mixed)
+    life.note("compaction with their rows", row["dt"])
+    life.judge()
+    if "keepOne" not in life.policy.rules and (life.policy.has_partitions() or "dropDuplicates" not in life.policy.rules):
+        add_partition(life, [life.source.plain_row()])
+    life.sync()
+    life.verify_healthy()
+    overwrite_partition(life, row["dt"])
+    if life.policy.if_exists == "upsert" and life.run("sync", SOURCE, "--wait").code == 0:
+        life.sync()  # An upsert may rewrite the file instead, if their row stays.
+        return
+    life.sync_must_stop("TARGET_MODIFIED")
+    life.judge()
+    life.lake.commit(mixed, [ours.entry, *theirs])
+    life.run("resume", SOURCE).expect(0)
+    life.sync()
+
+
+def detach(life: Life) -> None:
+    if life.policy.strategy != "adopt" or life.model.held or not shares_files(life):
+        return
+    life.run("detach", SOURCE).expect(0)
+    life.require_running(life.settle())
+    life.judge()
+    require(not shares_files(life), "a detached table shares files with its source")
+    life.last_round = None
+    life.note("detach")
+
+
+def shares_files(life: Life) -> bool:
+    return any(life.node.warehouse in file.path.parents for file in life.lake.files())
+
+
+# The end
+
+
+def cutover_step(life: Life) -> str:
+    step: str = life.status()["follow"]["cutover"][1]
+    require(step != "aborted", "the cut-over was given up")
+    return step
+
+
+def cut_over(life: Life) -> None:
+    life.run("cutover", SOURCE, "--yes").expect(3)
+    if life.policy.needs_approval:
+        life.run("cutover", SOURCE, "--approve").expect(0)
+    wait_until(lambda: cutover_step(life) == "stop", "the cut-over's verification")
+    change_source(life)
+    life.disturbance = Disturbance.KILL if life.random.random() < 0.2 else None
+    answer: Answer | None = life.run_disturbed("cutover", SOURCE, "--confirm")
+    if answer is None and cutover_step(life) == "stop":
+        answer = life.run("cutover", SOURCE, "--confirm")
+    if answer:
+        answer.expect(0)
+    wait_until(lambda: cutover_step(life) == "done", "the hand-over")
+    life.judge([life.model.after_round(life.policy, life.source.files)])
+    table = life.lake.load()
+    tags = {ref.snapshot_id for name, ref in table.refs().items() if name.startswith("skein-handover")}
+    require(table.metadata.current_snapshot_id in tags, "the current snapshot lacks the tag of the hand-over")
+    life.note("cut-over")
+
+
+def retire(life: Life) -> None:
+    """Deletes the source if Skein advises it. The table must not need it."""
+    time.sleep(max(0.0, life.status()["follow"]["handover"]["probationUntil"] / 1000 + 0.05 - time.time()))
+    sources = life.run("retire", SOURCE, "--yes", "-o", "json").expect(0).json()["tables"]
+    is_advised = all(source["commands"] or source["drop"] for source in sources)
+    require(is_advised != shares_files(life), f"the advice does not fit the files that the table shares: {sources}")
+    if is_advised:
+        shutil.rmtree(life.node.lake / "old" if life.policy.is_from_iceberg else life.node.warehouse)
+    life.judge()
+    life.note("retire")
+
+
+def end(life: Life) -> None:
+    if life.model.held:
+        life.run("cutover", SOURCE, "--yes").expect(1)
+        life.note("cut-over refused: held partitions")
+        resume(life)
+    life.verify_healthy()
+    cut_over(life)
+    if life.random.random() < 0.25:
+        life.run("cutover", SOURCE, "--revert", "--yes").expect(0)
+        life.require_running(life.settle())
+        life.note("revert")
+        sync_changes(life)
+        cut_over(life)
+    retire(life)
+
+
+MOVES: dict[Move, int] = {
+    sync_changes: 5,
+    verify_changes: 1,
+    verify_unchanged: 1,
+    touch_file: 1,
+    poll: 1,
+    add_column: 2,
+    add_rule: 3,
+    join_table: 3,
+    load_bad_rows: 3,
+    roll_back_change: 4,
+    remove_partition: 2,
+    resume: 2,
+    roll_back_table: 1,
+    damage_file: 3,
+    update_our_row: 1,
+    delete_our_row: 2,
+    others_write: 4,
+    compact: 3,
+    compact_together: 2,
+    detach: 1,
+}

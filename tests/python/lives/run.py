@@ -1,0 +1,112 @@
+"""Runs random lives of a table on real nodes, and judges each step by an independent model of the manual.
+
+A seed fixes the policy, the data and the moves. The moment at which a kill or another writer meets a command also depends on timing.
+"""
+
+import argparse
+import json
+import logging
+import shutil
+import sys
+import tempfile
+import traceback
+import warnings
+from collections import Counter
+from concurrent.futures import ProcessPoolExecutor
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+from multiprocessing import get_context
+from pathlib import Path
+from random import Random
+
+from life import Disturbance, Life
+from moves import MOVES, begin, end
+from policy import SOURCE, Policy
+from rig import Fault, Node
+
+
+@dataclass(frozen=True)
+class Outcome:
+    holds: bool
+    report: str
+    counts: dict[str, Counter[str]]
+
+
+def play(life: Life, seed: int) -> None:
+    plan = Random(f"{seed} moves")
+    moves = plan.choices(list(MOVES), list(MOVES.values()), k=plan.randint(9, 14))
+    for number, move in enumerate([begin, *moves, end]):
+        # A generator for each move, so that an outcome that depends on timing does not shift later draws.
+        life.random = Random(f"{seed} move {number}")
+        life.disturbance = plan.choices([None, Disturbance.KILL, Disturbance.COMMIT], [13, 3, 4])[0]
+        if move is begin and life.disturbance is Disturbance.COMMIT:
+            life.disturbance = None
+        life.log.append(f"{number}. {move.__name__}")
+        move(life)
+
+
+def live(options: argparse.Namespace, seed: int) -> Outcome:
+    warnings.filterwarnings("ignore", module="pyiceberg")
+    logging.getLogger("pyiceberg").setLevel(logging.ERROR)
+    folder = Path(tempfile.mkdtemp(prefix=f"skein-life-{seed}-")).resolve()
+    node = Node(options.programs.resolve(), folder)
+    policy = Policy.draw(Random(f"{seed} policy"))
+    life = Life(node, policy, Random(seed))
+    failure = None
+    try:
+        play(life, seed)
+    except Exception as error:  # A reader that fails on Skein's table is a finding too.
+        failure = str(error) if isinstance(error, Fault) else traceback.format_exc(limit=-6)
+        with suppress(Fault):
+            failure += "\n" + node.run("show", SOURCE).stdout.partition("\nTIME ")[0]
+    finally:
+        node.kill()
+        if not options.keep:
+            shutil.rmtree(folder, ignore_errors=True)
+
+    lines = [f"seed {seed} {'FAILS' if failure else 'holds'}: {', '.join([*policy.kinds(), *sorted(policy.rules)])}"]
+    if failure or options.verbose:
+        lines += [json.dumps(policy.document()["spec"]), *life.log]
+    if failure:
+        lines += [
+            f"FAULT: {failure}",
+            f"replay: {sys.executable} {sys.argv[0]} --programs {options.programs} --from {seed} --lives 1 --keep",
+        ]
+    if options.keep:
+        lines.append(f"kept in {folder}")
+    counts = {"kinds": Counter(policy.kinds()), "rules": Counter(life.model.policy.rules), "moves": life.effects}
+    return Outcome(not failure, "\n".join(lines), counts)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--programs", type=Path, required=True, metavar="DIR", help="the folder with skein and skein-node")
+    parser.add_argument("--from", dest="first", type=int, default=0, metavar="SEED", help="the first seed")
+    parser.add_argument("--lives", type=int, default=1, metavar="N", help="how many seeds to run")
+    parser.add_argument("--jobs", type=int, default=1, metavar="J", help="how many lives run at once")
+    parser.add_argument("--verbose", action="store_true", help="print the moves of lives that hold, too")
+    parser.add_argument("--keep", action="store_true", help="keep each life's folder")
+    options = parser.parse_args()
+    if options.lives < 1 or options.jobs < 1:
+        parser.error("--lives and --jobs must be at least 1")
+
+    seeds = range(options.first, options.first + options.lives)
+    totals: dict[str, Counter[str]] = {}
+    failed = []
+    with ProcessPoolExecutor(options.jobs, get_context("spawn")) as pool:
+        run = pool.map if options.jobs > 1 else map
+        for seed, outcome in zip(seeds, run(partial(live, options), seeds)):
+            print(outcome.report, flush=True)
+            for title, counts in outcome.counts.items():
+                totals.setdefault(title, Counter()).update(counts)
+            if not outcome.holds:
+                failed.append(seed)
+    for title, counts in totals.items():
+        print(f"\n{title}: {', '.join(f'{name} {count}' for name, count in sorted(counts.items()))}")
+    print(f"\n{len(seeds) - len(failed)} of {len(seeds)} lives hold" + (f"; failed seeds: {failed}" if failed else ""))
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
