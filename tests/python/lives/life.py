@@ -43,6 +43,7 @@ class Life:
         self.last_round: LastRound | None = None  # while the model knows what rolling it back means
         self.adopted = list(self.source.files)
         self.annotation: str | None = None
+        self.has_rewritten_their_file = False  # which an upsert cannot undo
         self.judged_snapshots: set[int] = set()
         self.concurrent_rows: Rows = []
         self.their_numbers = itertools.count(1)
@@ -127,6 +128,10 @@ class Life:
 
         wait_until(is_idle, "the migration to be idle")
         return status
+
+    def is_shared_and_held(self, dt: str) -> bool:
+        """No round follows a change of such a partition, so the table would lose the files that it has adopted."""
+        return self.model.partition(dt) in self.model.held and any(file.dt == dt for file in self.adopted)
 
     def require_running(self, status: Json) -> None:
         require(status["phase"] == "committed", f"it is {status['phase']} with {status['problem']}")
@@ -240,6 +245,8 @@ class Life:
         rows = self.lake.rows()
         model = self.match(rows, outcomes, "now")
         snapshots = self.lake.snapshots()
+        # Commits of an Iceberg source need not settle, so the poll after a start can take some changes of a move.
+        with_history &= not (self.policy.follow_every and self.policy.is_from_iceberg)
         for snapshot in snapshots[:-1]:
             if with_history and snapshot not in self.judged_snapshots:
                 self.match(self.lake.rows(snapshot=snapshot), [self.model, model], f"in snapshot {snapshot}")

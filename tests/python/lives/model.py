@@ -1,12 +1,11 @@
 """The rows that the manual promises for the target and its rejects. Nothing here asks Skein."""
 
-import json
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from itertools import combinations
 
-from policy import Policy, Row, Rows, newest
+from policy import Policy, Row, Rows, identity, newest
 from source import SourceFile
 
 WHOLE_TABLE = "the whole table"
@@ -19,12 +18,9 @@ def is_theirs(row: Row) -> bool:
 
 
 def difference(found: Rows, expected: Rows) -> str | None:
-    """Compares without regard to order. A null equals an absent column."""
-
-    def bag(rows: Rows) -> Counter[str]:
-        return Counter(json.dumps({name: value for name, value in row.items() if value is not None}, sort_keys=True) for row in rows)
-
-    sides = {"missing": bag(expected) - bag(found), "extra": bag(found) - bag(expected)}
+    """Compares without regard to order."""
+    have, want = Counter(map(identity, found)), Counter(map(identity, expected))
+    sides = {"missing": want - have, "extra": have - want}
     return "; ".join(f"{rows.total()} rows are {side}, such as {min(rows)}" for side, rows in sides.items() if rows) or None
 
 
@@ -37,7 +33,6 @@ class Model:
     rejects: Rows = field(default_factory=list)
     theirs: Rows = field(default_factory=list)
     displaced: Rows = field(default_factory=list)
-    written: frozenset[str | None] = frozenset()  # target partitions whose rows `replacePartitions` has displaced
 
     def rows(self) -> Rows:
         return self.ours + self.theirs
@@ -68,19 +63,18 @@ class Model:
         left = [self.held.union(some) for count in range(len(changed) + 1) for some in combinations(changed, count)]
         return [replace(self, policy=policy).with_files(self.files_with(partitions, source)) for partitions in left]
 
-    def with_files(self, files: list[SourceFile]) -> "Model":
+    def with_files(self, files: list[SourceFile], *, is_rollback: bool = False) -> "Model":
         ours, rejects = self.transform(files)
         losers: Rows = []
-        written = self.written
-        if self.policy.if_exists == "replacePartitions":
-            written |= {self.target_partition(row) for row in ours}
-            losers = [row for row in self.theirs if self.target_partition(row) in written - self.written]
+        if self.policy.if_exists == "replacePartitions" and not is_rollback:
+            entered = set(map(self.target_partition, ours)) - set(map(self.target_partition, self.ours))
+            losers = [row for row in self.theirs if self.target_partition(row) in entered]
         elif self.policy.if_exists == "upsert":
             winners = newest(self.theirs + ours)
             ours = [row for row in winners if not is_theirs(row)]
             losers = [row for row in self.theirs if row not in winners]
         theirs = [row for row in self.theirs if row not in losers]
-        return replace(self, files=files, ours=ours, rejects=rejects, theirs=theirs, displaced=self.displaced + losers, written=written)
+        return replace(self, files=files, ours=ours, rejects=rejects, theirs=theirs, displaced=self.displaced + losers)
 
     def transform(self, files: list[SourceFile]) -> tuple[Rows, Rows]:
         """Returns the rows to write, and the source values of the rejected ones."""
@@ -103,7 +97,7 @@ class Model:
     def after_partial_rollback(self, partitions: frozenset[str], earlier: "Model") -> list["Model"]:
         """The partitions are as in `earlier`. The manual leaves open whether displaced rows return, so there are several outcomes."""
         files = earlier.files_with(partitions, self.files)
-        without = replace(self, held=self.held | partitions).with_files(files)
+        without = replace(self, held=self.held | partitions).with_files(files, is_rollback=True)
         if self.policy.if_exists == "upsert":
             keys = {row["id"] for row in without.rows()}
             back = [row for row in self.displaced if row["id"] not in keys]
@@ -113,8 +107,7 @@ class Model:
         outcomes = [without]
         for rows in (back, [row for row in back if row not in earlier.displaced]):
             displaced = [row for row in self.displaced if row not in rows]
-            written = without.written - {self.target_partition(row) for row in rows}
-            outcomes.append(replace(without, theirs=without.theirs + rows, displaced=displaced, written=written))
+            outcomes.append(replace(without, theirs=without.theirs + rows, displaced=displaced))
         return outcomes
 
     def after_whole_rollback(self) -> "Model":

@@ -39,6 +39,8 @@ def add_late_file(life: Life) -> None:
 
 def overwrite_partition(life: Life, dt: str | None = None) -> None:
     dt = dt or life.random.choice(life.source.partitions())
+    if life.is_shared_and_held(dt):
+        return
     for table in life.source.drop(dt):
         life.source.write(table, dt, life.source.draw_rows(life.random))
     life.note("overwrite partition", dt)
@@ -49,6 +51,8 @@ def drop_partition(life: Life) -> None:
         add_partition(life)
         return
     dt = life.random.choice([dt for dt in life.source.partitions() if dt != ANCHOR])
+    if life.is_shared_and_held(dt):
+        return
     life.source.drop(dt)
     life.note("drop partition", dt)
 
@@ -234,7 +238,7 @@ def roll_back_part(life: Life, partitions: frozenset[str], earlier: Model, *opti
     obstacle = rollback_obstacle(life, partitions, earlier)
     words = ("rollback", SOURCE, *options, "--yes")
     answer = life.run_disturbed(*words, outcomes=[life.model, *outcomes])
-    if answer is None and life.settle()["follow"]["held"] == len(life.model.held):
+    if answer is None and life.settle().get("follow", {}).get("held", 0) == len(life.model.held):
         answer = life.run(*words)
     life.require_running(life.settle())
     life.last_round = None
@@ -276,6 +280,8 @@ def remove_partition(life: Life) -> None:
 
 
 def roll_back_table(life: Life) -> None:
+    if life.has_rewritten_their_file:
+        return
     after = life.model.after_whole_rollback()
     if not life.policy.if_exists and life.disturbance is Disturbance.COMMIT:
         life.disturbance = None  # The owners cannot annotate a table that is gone.
@@ -467,6 +473,7 @@ def compact_together(life: Life) -> None:
     life.verify_healthy()
     overwrite_partition(life, row["dt"])
     if life.policy.if_exists == "upsert" and life.run("sync", SOURCE, "--wait").code == 0:
+        life.has_rewritten_their_file = True
         life.sync()  # An upsert may rewrite the file instead, if their row stays.
         return
     life.sync_must_stop("TARGET_MODIFIED")

@@ -19,8 +19,13 @@ SOURCE_COLUMNS = ("id", "seq", "plays", "email", "country", "amount", "dt")
 NEWEST = {"key": ["id"], "orderBy": [{"column": "seq", "direction": "desc"}]}
 
 
+def identity(row: Row) -> str:
+    """A null equals an absent column."""
+    return json.dumps({name: value for name, value in row.items() if value is not None}, sort_keys=True)
+
+
 def distinct(rows: Rows) -> Rows:
-    return list({json.dumps(row, sort_keys=True): row for row in rows}.values())
+    return list({identity(row): row for row in rows}.values())
 
 
 def newest(rows: Rows) -> Rows:
