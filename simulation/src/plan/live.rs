@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use skein_testing::scripted::ForeignCommit;
+use skein_testing::scripted::{Arrival, ForeignCommit};
 
 use super::{Draw, Fault, Order, Plan, Planned, SourceChange, Wish};
 
@@ -102,8 +102,9 @@ fn finish(plan: &mut Plan, draw: &mut Draw) {
         };
         for table in 0..planned.tables.len() {
             // A repair removes the rows of others, which the world's record would take for a loss.
+            let is_merged = planned.arrival == Arrival::Merged;
             let has_foreign_rows = plan.faults.iter().any(|planned| {
-                matches!(planned.fault, Fault::Foreign { policy: one, table: other, commit: ForeignCommit::Insert | ForeignCommit::Update } if (one, other) == (policy, table))
+                matches!(planned.fault, Fault::Foreign { policy: one, table: other, commit: ForeignCommit::Insert | ForeignCommit::Update } if one == policy && (other == table || is_merged))
             });
             let repair = if has_foreign_rows { "verify" } else { "repair" };
             for _ in 0..draw.below(3) {

@@ -17,7 +17,7 @@ use super::faults::{Faults, Strike};
 use super::outside::Author;
 use super::publication::{By, Naming, Record};
 use super::source::{Source, Sources};
-use super::store::{Metadata, Object, Store};
+use super::store::{Metadata, Object, Purpose, Store};
 
 /// Calls take up to so long, in tokio's time, unless it is said otherwise: enough to change places with one another.
 const LONGEST_CALL_MICROS: u64 = 20_000;
@@ -218,6 +218,10 @@ impl Inner {
         };
         if !fits {
             return false;
+        }
+        // No tombstone keeps the name of a removed table of rejects from a late registration.
+        if location.is_none() && self.table(name).is_some_and(|table| table.purpose == Purpose::Rejects) {
+            self.forget_late(name);
         }
         match location {
             Some(location) => self.catalog.insert(name.clone(), location.clone()),

@@ -272,7 +272,11 @@ pub(super) fn collect(inner: &mut Inner, machine: Option<usize>, request: &Colle
     let author =
         Author { migration: request.migration, run: request.run, epoch: request.up_to, attempt: Attempt::default() };
     let mut collected = Collected::default();
-    for location in inner.store.below(&folder) {
+    // The engine keeps every file that its table lists. Only rejects rely on that: they can be a round ahead of the ledger.
+    let name = (request.connection.clone(), request.name.clone());
+    let is_of_rejects = inner.table(&name).is_some_and(|table| table.purpose == Purpose::Rejects);
+    let listed = if is_of_rejects { inner.reachable(&name) } else { Default::default() };
+    for location in inner.store.below(&folder).into_iter().filter(|location| !listed.contains(location)) {
         let epoch = location[folder.len()..].split('-').next().and_then(|epoch| epoch.parse().ok()).map(Epoch);
         if request.keep.contains(&location) || epoch.is_none_or(|epoch| epoch > request.up_to) {
             continue;

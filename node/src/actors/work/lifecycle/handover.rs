@@ -92,6 +92,15 @@ impl Worker {
             let lost: Vec<String> =
                 changes.iter().map(|(partition, what)| format!("{}: {what}", target_name(&index, partition))).collect();
             let lost = if lost.is_empty() { why } else { shown::shortened(&lost.join("; "), 2_000) };
+            // An earlier attempt may have stopped between its renames, and left no table under the writers' name.
+            if cutover.settings.rename && migration.handover().is_some() {
+                match self.change_entry(published, &index, EntryChange::Swap).await {
+                    Err(Failure { problem, .. }) if problem.code == Code::CutoverFailed => {
+                        tracing::warn!(dataset = %migration.dataset, %problem, "the names cannot be checked");
+                    }
+                    outcome => drop(outcome?),
+                }
+            }
             return refused(format!("the new table has writes of its own, which would be lost: {lost}"));
         }
         if cutover.settings.rename {
