@@ -3,6 +3,7 @@
 //! In: requests of the control plane. Out: staged files, evidence, tables. Not here: decisions, the ledger, clusters.
 
 pub mod batch;
+mod batch_size;
 mod blocking;
 pub mod checks;
 pub mod checksum;

@@ -22,6 +22,7 @@ pub mod lifecycle;
 pub mod lineage;
 pub mod machine;
 pub mod messages;
+pub mod packing;
 pub mod planner;
 pub mod policy;
 pub mod report;

@@ -109,6 +109,7 @@ impl Machine {
                 fleet: Some(fleet),
                 agent,
                 data_catalogs,
+                packs_files: seed >= crate::plan::lives::FIRST_SEED && seed % 2 == 1,
                 ..Config::for_tests()
             },
             net,

@@ -29,7 +29,8 @@ fn main() -> ExitCode {
 }
 
 /// The data plane that a configuration's connections stand for: the first source and the first target.
-fn plane(config: &Config) -> Result<PacedPlane> {
+fn plane(config: &mut Config) -> Result<PacedPlane> {
+    config.packs_files = false;
     let (mut source, mut target) = (None, None);
     for connection in config.connections.values() {
         match connection {

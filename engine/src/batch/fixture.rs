@@ -15,7 +15,7 @@ use skein_model::data_plane::{BatchRequest, BatchResult, Failure, StagedFile};
 use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName};
 use skein_model::inspection::TargetState;
 use skein_model::plan::{Batch, BatchInput, Plan, Planned, Stage, StageKind};
-use skein_protocol::{judge, planner, policy};
+use skein_protocol::{judge, packing, planner, policy};
 
 use super::{Cancel, Counters, Work, run_batch};
 use crate::checksum::RowHasher;
@@ -118,10 +118,17 @@ impl Warehouse {
         let mut ran = Ran { files: Vec::new(), results: Vec::new(), all: Vec::new() };
         for (number, stage) in (0..).zip(&plan.stages) {
             let prior = Arc::new(std::mem::take(&mut ran.files));
-            ran.results.clear();
+            let before = std::mem::take(&mut ran.results);
             for batch in 0..u32::try_from(stage.batches.len()).unwrap() {
                 let id = BatchId { stage: StageNo(number), batch: BatchNo(batch) };
-                let result = self.batch(plan, id, &prior)?;
+                let result = match stage.batches[batch as usize].pack {
+                    None => self.batch(plan, id, &prior)?,
+                    Some(pack) => {
+                        let written = pack.written_by().filter(|_| pack.part == 0);
+                        let written = written.map(|number| before[number as usize].clone()).collect();
+                        packing::completed(plan, pack, self.batch(plan, id, &prior)?, written)
+                    }
+                };
                 if let Some(difference) = judge::batch(plan, id, &result.evidence) {
                     panic!("{difference}\n{:#?}", result.evidence);
                 }
@@ -184,7 +191,7 @@ pub(crate) const FIRST: BatchId = BatchId { stage: StageNo(0), batch: BatchNo(0)
 
 /// The same plan with its rows resolved in `ranges` ranges before the writing, in batches of one row group each.
 pub(crate) fn staged(mut plan: Plan, ranges: u32) -> Plan {
-    let batch = |inputs, range| Batch { inputs, range, rows: None, bytes: 0 };
+    let batch = |inputs, range| Batch { inputs, range, ..Batch::default() };
     let files = (0_u32..).zip(&plan.source.files);
     let pieces: Vec<Batch> = files
         .flat_map(|(file, source)| {

@@ -6,7 +6,8 @@
 //!
 //! Read it from the top: [`run_batch`] chooses the stage. `write` takes record batches from `input`, passes them through `write::rows`
 //! (checksums, filter, duplicates, transform) into `write::sink` (partitions, files), and `write::read_back` decodes every file again.
-//! Plans whose duplicates may lie anywhere have two stages before that, in `dedup`.
+//! Plans whose duplicates may lie anywhere have two stages before that, in `dedup`. Where several batches write to one
+//! partition, `pack` makes its files in a stage after it.
 
 mod cancel;
 mod dedup;
@@ -14,6 +15,7 @@ mod failures;
 #[cfg(test)]
 pub(crate) mod fixture;
 mod input;
+mod pack;
 #[cfg(test)]
 mod tests;
 mod trial;
@@ -43,5 +45,6 @@ pub fn run_batch(work: &Work<'_>) -> Result<BatchResult, Failure> {
         StageKind::Identify { ranges } => identify::identify(work, ranges),
         StageKind::Match { ranges } => matching::identify_matches(work, ranges),
         StageKind::Resolve => resolve::resolve(work),
+        StageKind::Pack => pack::pack(work),
     })
 }

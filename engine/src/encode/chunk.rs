@@ -31,6 +31,8 @@ const JUDGED_AT_END: usize = 2 * 1024;
 /// A dictionary stays if it makes values smaller than this part of their plain form, in percent; zstd finds some
 /// repetition without it.
 const WORTH_PERCENT: usize = 75;
+/// Fewer distinct values tell nothing about the rate at which more will come.
+const LEAST_GROWING: usize = 1024;
 
 /// Encodes one chunk.
 pub(super) struct Chunk {
@@ -166,7 +168,14 @@ impl Chunk {
         self.judged = true;
         let mean = dictionary.bytes(self.physical) / dictionary.len().max(1);
         let rows = self.expected.max(seen);
-        let distinct = expected_distinct(dictionary.len(), seen, rows);
+        // Indexes count values in the order of their first rows. Those of ordered rows go on coming at the same rate.
+        let in_first_half = self.page.indexes[..seen / 2].iter().max().map_or(0, |last| *last as usize + 1);
+        let keeps_growing = dictionary.len() >= LEAST_GROWING && 10 * dictionary.len() >= 19 * in_first_half;
+        let distinct = if keeps_growing {
+            dictionary.len() * rows / seen
+        } else {
+            expected_distinct(dictionary.len(), seen, rows)
+        };
         let of_dictionary = distinct.saturating_mul(mean);
         let with = of_dictionary.saturating_add(rows * usize::from(hybrid::width(distinct)) / 8);
         if of_dictionary > DICTIONARY_BYTES || with > rows * mean / 100 * WORTH_PERCENT {

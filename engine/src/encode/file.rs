@@ -13,14 +13,21 @@ use parquet::column::writer::ColumnCloseResult;
 use parquet::errors::{ParquetError, Result};
 use parquet::file::properties::{EnabledStatistics, WriterProperties, WriterPropertiesPtr};
 use parquet::file::writer::SerializedFileWriter;
-use parquet::schema::types::{SchemaDescPtr, TypePtr};
+use parquet::schema::types::{ColumnPath, SchemaDescPtr, TypePtr};
+use skein_model::plan::PlanTarget;
+use skein_model::plan::write_properties::WriteProperties;
 
 use super::Codec;
 use super::chunk::Chunk;
 use super::nans::NanCounts;
+use crate::dictionaries;
 
 /// Rows of a row group: what other engines' defaults are about, and what bounds the work that is lost on a reader's miss.
 const GROUP_ROWS: usize = 1024 * 1024;
+/// The same in a sorted table, where the bounds of a group let readers skip it.
+const SORTED_GROUP_ROWS: usize = 512 * 1024;
+/// A Bloom filter has room for at least so many values.
+const LEAST_BLOOM_VALUES: usize = 1024;
 /// Encoded bytes of a row group, which wait in memory until it is complete.
 const GROUP_BYTES: usize = 32 * 1024 * 1024;
 
@@ -34,6 +41,8 @@ pub(crate) struct FileFormat {
     /// For each column, whether a dictionary is tried. A column that gave it up once is not asked again.
     dictionaries: Vec<bool>,
     expected_rows: usize,
+    group_rows: usize,
+    group_bytes: usize,
 }
 
 impl FileFormat {
@@ -56,7 +65,34 @@ impl FileFormat {
             properties: Arc::new(properties),
             dictionaries: vec![true; schema.fields().len()],
             expected_rows: usize::try_from(expected_rows).unwrap_or(GROUP_ROWS).min(GROUP_ROWS),
+            group_rows: GROUP_ROWS,
+            group_bytes: GROUP_BYTES,
         })
+    }
+
+    /// The same as the table's sort order and properties want it.
+    pub(crate) fn of_table(mut self, target: &PlanTarget) -> Self {
+        let wanted = WriteProperties(&target.properties);
+        if let Some(bytes) = wanted.row_group_bytes() {
+            (self.group_rows, self.group_bytes) = (usize::MAX, bytes);
+        } else if !target.sort.is_empty() {
+            self.group_rows = SORTED_GROUP_ROWS;
+        }
+        self.expected_rows = self.expected_rows.min(self.group_rows);
+        let mut properties = WriterProperties::clone(&self.properties).into_builder();
+        for (column, probability) in wanted.bloom_filters() {
+            let mut fields = target.columns.iter().zip(self.arrow.fields());
+            let Some((_, stored)) = fields.find(|(planned, _)| planned.name == column) else { continue };
+            let path = ColumnPath::new(vec![stored.name().clone()]);
+            properties = properties
+                .set_column_bloom_filter_fpp(path.clone(), probability)
+                .set_column_bloom_filter_ndv(path, self.expected_rows.max(LEAST_BLOOM_VALUES) as u64);
+        }
+        Self { properties: Arc::new(properties.build()), ..self }
+    }
+
+    pub(super) fn begin<W: Write + Send>(&self, sink: W) -> Result<SerializedFileWriter<W>> {
+        SerializedFileWriter::new(sink, Arc::clone(&self.root), Arc::clone(&self.properties))
     }
 }
 
@@ -84,7 +120,7 @@ impl<W: Write + Send> FileEncoder<W> {
     /// # Errors
     /// The sink refuses.
     pub(crate) fn new(sink: W, format: &FileFormat) -> Result<Self> {
-        let file = SerializedFileWriter::new(sink, Arc::clone(&format.root), Arc::clone(&format.properties))?;
+        let file = format.begin(sink)?;
         let others = ArrowRowGroupWriterFactory::new(&file, Arc::clone(&format.arrow));
         Ok(Self {
             file,
@@ -134,7 +170,7 @@ impl<W: Write + Send> FileEncoder<W> {
             match column {
                 Column::Here(chunk) => chunk.append(array, codec)?,
                 Column::There(leaves) => {
-                    for (leaf, values) in leaves.iter_mut().zip(compute_leaves(field, array)?) {
+                    for (leaf, values) in leaves.iter_mut().zip(compute_leaves(field, &dictionaries::unpack(array)?)?) {
                         leaf.write(&values)?;
                     }
                 }
@@ -143,7 +179,7 @@ impl<W: Write + Send> FileEncoder<W> {
         self.nans.add(batch);
         self.group_rows += batch.num_rows();
         self.rows += batch.num_rows() as u64;
-        if self.group_rows >= GROUP_ROWS || self.waiting_bytes() >= GROUP_BYTES {
+        if self.group_rows >= format.group_rows || self.waiting_bytes() >= format.group_bytes {
             self.end_group(format, codec)?;
         }
         Ok(())
@@ -180,7 +216,7 @@ impl<W: Write + Send> FileEncoder<W> {
                 .take_while(|leaf| format.schema.get_column_root_idx(*leaf) == at)
                 .count();
             let column = format.schema.column(leaf);
-            let here = if nested(at) {
+            let here = if nested(at) || format.properties.bloom_filter_properties(column.path()).is_some() {
                 None
             } else {
                 Chunk::new(&column, field.data_type(), format.dictionaries[at], format.expected_rows)

@@ -16,6 +16,7 @@ mod codec;
 mod dictionary;
 mod file;
 mod hybrid;
+mod joined;
 mod nans;
 mod page;
 #[cfg(test)]
@@ -27,6 +28,7 @@ use arrow::datatypes::SchemaRef;
 
 pub(crate) use codec::Codec;
 pub(crate) use file::{FileEncoder, FileFormat};
+pub(crate) use joined::{JoinedFile, footer_to_copy};
 #[cfg(test)]
 pub(crate) use nans::nan_entry;
 pub(crate) use nans::nan_value_counts;

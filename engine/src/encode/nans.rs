@@ -104,10 +104,14 @@ impl NanCounts {
             let info = column.self_type().get_basic_info();
             Some((info.has_id().then(|| info.id())?, (*count)?))
         };
-        let counts: BTreeMap<i32, u64> = self.leaves.iter().enumerate().filter_map(counted).collect();
-        let json = serde_json::to_string(&counts).ok().filter(|_| !counts.is_empty())?;
-        Some(KeyValue::new(KEY.to_owned(), json))
+        entry_of(&self.leaves.iter().enumerate().filter_map(counted).collect())
     }
+}
+
+/// The entry of a footer with these counts by field id.
+pub(super) fn entry_of(counts: &BTreeMap<i32, u64>) -> Option<KeyValue> {
+    let json = serde_json::to_string(counts).ok().filter(|_| !counts.is_empty())?;
+    Some(KeyValue::new(KEY.to_owned(), json))
 }
 
 fn count<T: Copy>(values: &[T], is_nan: impl Fn(T) -> bool, nulls: impl FnOnce() -> Option<NullBuffer>) -> u64 {

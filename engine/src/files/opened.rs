@@ -197,6 +197,24 @@ impl Opened {
         Ok(())
     }
 
+    /// Exactly these bytes. None of an object's are kept, for a caller that reads in many files at once.
+    ///
+    /// # Errors
+    /// As [`Opened::read_exact_at`].
+    pub(crate) fn range(&self, bytes: std::ops::Range<u64>) -> io::Result<Bytes> {
+        let length = usize::try_from(bytes.end - bytes.start).ok().filter(|_| bytes.end <= self.length);
+        let length = length.ok_or(io::ErrorKind::UnexpectedEof)?;
+        match (self.in_memory(bytes.start, length), &self.kind) {
+            (Some(held), _) => Ok(held),
+            (None, Kind::Object(remote)) => remote.fetch(bytes.start, bytes.end),
+            (None, _) => {
+                let mut read = vec![0; length];
+                self.read_exact_at(&mut read, bytes.start)?;
+                Ok(read.into())
+            }
+        }
+    }
+
     /// Reads on from a position.
     #[must_use]
     pub fn from(&self, at: u64) -> Cursor {

@@ -11,7 +11,7 @@ use iceberg::spec::{PrimitiveLiteral, PrimitiveType};
 use super::transform::first_characters;
 
 /// Characters of a text, and bytes of a binary value, that bounds keep; as in other Iceberg writers.
-pub(super) const BOUND_LENGTH: usize = 16;
+pub(super) const BOUND_LENGTH: usize = skein_model::plan::write_properties::MetricsMode::DEFAULT_LENGTH;
 
 /// The value of a bound as Parquet's statistics have it. None: not a value of this type, so there is no bound.
 #[must_use]
@@ -65,10 +65,15 @@ pub(super) fn compare(one: &PrimitiveLiteral, other: &PrimitiveLiteral) -> Order
 /// The lower bound: the value, or its beginning, which is less.
 #[must_use]
 pub(super) fn lower(value: PrimitiveLiteral) -> PrimitiveLiteral {
+    lower_within(value, BOUND_LENGTH)
+}
+
+/// The same with at most `length` characters or bytes.
+pub(super) fn lower_within(value: PrimitiveLiteral, length: usize) -> PrimitiveLiteral {
     match value {
-        PrimitiveLiteral::String(text) => PrimitiveLiteral::String(first_characters(&text, BOUND_LENGTH).to_owned()),
+        PrimitiveLiteral::String(text) => PrimitiveLiteral::String(first_characters(&text, length).to_owned()),
         PrimitiveLiteral::Binary(mut bytes) => {
-            bytes.truncate(BOUND_LENGTH);
+            bytes.truncate(length);
             PrimitiveLiteral::Binary(bytes)
         }
         other => other,
@@ -78,19 +83,24 @@ pub(super) fn lower(value: PrimitiveLiteral) -> PrimitiveLiteral {
 /// The upper bound: the value, or a short one that is greater than all that begin as it does. None if there is none.
 #[must_use]
 pub(super) fn upper(value: PrimitiveLiteral) -> Option<PrimitiveLiteral> {
+    upper_within(value, BOUND_LENGTH)
+}
+
+/// The same with at most `length` characters or bytes.
+pub(super) fn upper_within(value: PrimitiveLiteral, length: usize) -> Option<PrimitiveLiteral> {
     match value {
         PrimitiveLiteral::String(text) => {
-            let start = first_characters(&text, BOUND_LENGTH);
+            let start = first_characters(&text, length);
             if start.len() == text.len() {
                 return Some(PrimitiveLiteral::String(text));
             }
             next_text(start).map(PrimitiveLiteral::String)
         }
         PrimitiveLiteral::Binary(bytes) => {
-            if bytes.len() <= BOUND_LENGTH {
+            if bytes.len() <= length {
                 return Some(PrimitiveLiteral::Binary(bytes));
             }
-            next_bytes(&bytes[..BOUND_LENGTH]).map(PrimitiveLiteral::Binary)
+            next_bytes(&bytes[..length]).map(PrimitiveLiteral::Binary)
         }
         other => Some(other),
     }

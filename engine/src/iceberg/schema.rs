@@ -17,8 +17,8 @@ use iceberg::spec::{
 use parquet::arrow::PARQUET_FIELD_ID_META_KEY;
 use skein_model::data_plane::Failure;
 use skein_model::partitioning::Transform;
-use skein_model::plan::PlanTarget;
 use skein_model::plan::change::TableDefinition;
+use skein_model::plan::{Plan, PlanTarget};
 use skein_model::problem::{Code, Problem};
 use skein_model::types::{DataType, StructField};
 
@@ -128,6 +128,21 @@ pub fn writer_schema(target: &PlanTarget) -> ArrowSchemaRef {
         field_with_id(&column.name, with_ids(&arrow_type(&column.data_type), &mut nested), true, id)
     });
     Arc::new(ArrowSchema::new(fields.collect::<Fields>()))
+}
+
+/// The [`writer_schema`] of one of a plan's tables, with the names that its data files give the columns.
+pub(crate) fn stored_schema(plan: &Plan, target: &PlanTarget) -> ArrowSchemaRef {
+    let schema = writer_schema(target);
+    if !plan.escapes_dots() {
+        return schema;
+    }
+    let stored = schema.fields().iter().map(|field| Field::clone(field).with_name(stored_name(field.name())));
+    Arc::new(ArrowSchema::new(stored.collect::<Fields>()))
+}
+
+/// Iceberg's writers escape the dots in a column's name, which pyiceberg would take for the path of a field.
+pub(crate) fn stored_name(column: &str) -> String {
+    if column.contains('.') { avro_name(column) } else { column.to_owned() }
 }
 
 /// The name of a partition field as files can carry it: Avro's names have letters, digits and `_` only. Other

@@ -15,6 +15,7 @@ use parquet::basic::Type as PhysicalType;
 use parquet::errors::ParquetError;
 use parquet::file::metadata::{ColumnChunkMetaData, ParquetMetaData, ParquetMetaDataReader, RowGroupMetaData};
 use parquet::schema::types::ColumnDescriptor;
+use skein_model::plan::write_properties::{MetricsMode, WriteProperties};
 
 use super::{bounds, value};
 use crate::encode::nan_value_counts;
@@ -73,6 +74,32 @@ pub(super) fn of_footer(footer: &ParquetMetaData, schema: &Schema) -> Result<Fil
 }
 
 impl FileStatistics {
+    /// Leaves out what the table's metrics modes keep from its manifests.
+    pub(super) fn restrict(&mut self, schema: &Schema, properties: WriteProperties<'_>) {
+        if !properties.has_metrics_modes() {
+            return;
+        }
+        let mode = |id: &i32| properties.metrics_mode(schema.name_by_field_id(*id).unwrap_or_default());
+        for counts in [&mut self.column_sizes, &mut self.value_counts, &mut self.null_counts, &mut self.nan_counts] {
+            counts.retain(|id, _| mode(id) != MetricsMode::None);
+        }
+        let shorten = |all: &mut BTreeMap<i32, Vec<u8>>,
+                       within: fn(PrimitiveLiteral, usize) -> Option<PrimitiveLiteral>| {
+            let shortened = std::mem::take(all).into_iter().filter_map(|(id, bytes)| {
+                let MetricsMode::Truncate(length) = mode(&id) else { return None };
+                match schema.field_by_id(id)?.field_type.as_primitive_type()? {
+                    kind @ (PrimitiveType::String | PrimitiveType::Binary) => {
+                        Some((id, value::to_bytes(kind, &within(bounds::value(kind, &bytes)?, length)?).ok()?))
+                    }
+                    _ => Some((id, bytes)),
+                }
+            });
+            *all = shortened.collect();
+        };
+        shorten(&mut self.lower, |value, length| Some(bounds::lower_within(value, length)));
+        shorten(&mut self.upper, bounds::upper_within);
+    }
+
     fn column(
         &mut self,
         id: i32,

@@ -26,8 +26,8 @@ use skein_protocol::data_plane::DataPlane;
 
 pub use worker::worker_program;
 
-/// Makes the data plane of a node from its configuration.
-pub type MakePlane = dyn Fn(&Config) -> anyhow::Result<Arc<dyn DataPlane>>;
+/// Makes the data plane of a node from its configuration, and turns off there what it cannot do.
+pub type MakePlane = dyn Fn(&mut Config) -> anyhow::Result<Arc<dyn DataPlane>>;
 
 /// What is logged unless somebody says otherwise.
 const DEFAULT_LOG: &str = "info,openraft=error,openraft::replication=off,chitchat=warn";

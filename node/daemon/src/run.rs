@@ -62,7 +62,8 @@ pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
     for warning in config.warnings() {
         tracing::warn!(%warning, "configuration");
     }
-    let (plane, provider) = (plane(&config)?, provider::of(&config, arguments)?);
+    let plane = plane(&mut config)?;
+    let provider = provider::of(&config, arguments)?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .thread_name("skein")

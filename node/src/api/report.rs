@@ -9,13 +9,15 @@ use skein_protocol::evidence::{BatchEvidence, Difference, TableEvidence};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{BatchId, BatchNo, StageNo};
 use skein_protocol::ledger::{BatchState, Migration, Phase};
-use skein_protocol::plan::Plan;
+use skein_protocol::packing;
+use skein_protocol::plan::{Batch, Plan};
 pub use skein_protocol::{judge, report};
 
 use super::drift;
 use super::rows::migration_detail;
 use super::selecting::iceberg;
 use crate::core::{Core, DocumentError};
+use crate::lifecycle::published::documents;
 
 /// Most batches whose evidence a report shows one by one; the table's evidence adds up all of them.
 const MAX_BATCHES: usize = 1000;
@@ -50,7 +52,7 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
         notes: plan.as_ref().map(|plan| plan.notes.clone()).unwrap_or_default(),
         verdict: report::verdict(migration, table.as_ref()),
         // What differs comes first.
-        batches: batch.into_iter().chain(batches(core, migration).await?).collect(),
+        batches: batch.into_iter().chain(batches(core, migration, plan.as_ref()).await?).collect(),
         difference,
         outsider,
         readers: readers(core, migration).await,
@@ -106,13 +108,32 @@ async fn readers(core: &Core, migration: &Migration) -> Vec<skein_protocol::api:
     }
 }
 
-/// The evidence of the batches that are done, stage by stage.
-async fn batches(core: &Core, migration: &Migration) -> Result<Vec<(String, BatchEvidence)>, DocumentError> {
+/// The evidence of the batches that are done, stage by stage. A packed unit counts as one batch, once all units are done.
+async fn batches(
+    core: &Core,
+    migration: &Migration,
+    plan: Option<&Plan>,
+) -> Result<Vec<(String, BatchEvidence)>, DocumentError> {
+    let is_shown = |id: BatchId| {
+        let Some(plan) = plan else { return true };
+        let is_unit = plan.batch(id).is_some_and(|batch| batch.pack.is_some());
+        let is_repeated = plan.packs() && id.stage.0 as usize + 2 == plan.stages.len();
+        !is_repeated && (!is_unit || migration.open_stage().is_none())
+    };
     let done = all_batches(migration).into_iter().filter_map(|(id, state)| state.done.map(|(blob, _)| (id, blob)));
-    let done: Vec<(BatchId, Hash256)> = done.take(MAX_BATCHES).collect();
-    let reads = done.into_iter().map(|(id, blob)| async move {
-        let result: BatchResult = core.document("a batch's result", blob).await?;
-        Ok((id.to_string(), result.evidence))
+    let mut shown: Vec<(BatchId, Vec<Hash256>)> = Vec::new();
+    for (id, blob) in done.filter(|(id, _)| is_shown(*id)) {
+        let continues = plan.and_then(|plan| plan.batch(id)).is_some_and(Batch::continues_unit);
+        let is_full = shown.len() == MAX_BATCHES;
+        match shown.last_mut() {
+            Some((_, parts)) if continues => parts.push(blob),
+            _ if is_full => break,
+            _ => shown.push((id, vec![blob])),
+        }
+    }
+    let reads = shown.into_iter().map(|(id, parts)| async move {
+        let parts: Vec<BatchResult> = documents(core, "a batch's result", parts).await?;
+        Ok((id.to_string(), packing::unit_of(parts).evidence))
     });
     stream::iter(reads).buffered(READS_AT_ONCE).try_collect().await
 }

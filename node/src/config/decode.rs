@@ -184,6 +184,7 @@ fn decode(
         small_tables: node
             .small_tables
             .map_or(if node.slots.is_some() { 0 } else { SMALL_TABLES_PER_SLOT * slots }, usize::from),
+        packs_files: true,
         batch_memory_bytes: batch_memory(node.batch_memory.as_ref(), &mut errors),
         tombstone_millis: tombstone(node.tombstone_seconds, &connections, &mut errors),
         outgoing_proxy: node.outgoing_proxy.inspect(|proxy| check_proxy(proxy, &mut errors)),

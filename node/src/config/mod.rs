@@ -82,6 +82,8 @@ pub struct Config {
     pub small_tables: usize,
     /// Most working memory of a batch, bytes.
     pub batch_memory_bytes: u64,
+    /// Whether the data plane can run a stage that packs files. Only test doubles cannot.
+    pub packs_files: bool,
     /// How long a tombstone stands.
     pub tombstone_millis: u64,
     /// Where data lives.
@@ -167,6 +169,7 @@ impl Config {
             slots: 2,
             small_tables: 0,
             batch_memory_bytes: DEFAULT_BATCH_MEMORY_BYTES,
+            packs_files: false,
             tombstone_millis: TOMBSTONE_MILLIS,
             connections: Connections::new(),
             connection_rules: BTreeMap::new(),

@@ -58,7 +58,16 @@ fn what_is_not_written_has_its_default() {
     let agent = super::AgentConfig { background: true, model: None };
     assert_eq!(
         config,
-        Config { listen, api, agent, data_dir: "/d".to_owned(), slots: 5, small_tables: 40, ..Config::for_tests() }
+        Config {
+            listen,
+            api,
+            agent,
+            data_dir: "/d".to_owned(),
+            slots: 5,
+            small_tables: 40,
+            packs_files: true,
+            ..Config::for_tests()
+        }
     );
     assert_eq!(config.warnings().len(), 1, "no connections");
 }

@@ -333,8 +333,18 @@ impl Core {
     }
 
     /// Refuses a plan that some node of the fleet would not understand.
-    pub(crate) fn admit_plan(&self, planned: Planned) -> Planned {
+    pub(crate) fn admit_plan(&self, mut planned: Planned) -> Planned {
+        if let Planned::Ready(plan) = &mut planned
+            && self.may_pack()
+        {
+            planner::layout::arrange(plan);
+        }
         planner::format::admit(planned, self.ledger.read(skein_protocol::ledger::fold::Fold::format))
+    }
+
+    /// Whether every node of the fleet can run a stage that packs files.
+    pub(crate) fn may_pack(&self) -> bool {
+        self.config.packs_files && self.has_rounds_for_all()
     }
 
     /// Whether every node of the fleet can keep every kind of table in step.

@@ -94,7 +94,7 @@ pub fn draw(tables: &[AssessedTable]) -> Vec<(TableName, Vec<u64>)> {
 pub fn sample(plan: &Plan, position: u64) -> Option<Plan> {
     let total = plan.source_bytes();
     let position = position.min(total.saturating_sub(SAMPLE_BYTES));
-    let (mut end, mut batch) = (0, Batch { inputs: Vec::new(), range: None, rows: Some(0), bytes: 0 });
+    let (mut end, mut batch) = (0, Batch { rows: Some(0), ..Batch::default() });
     for (file, source) in (0..).zip(&plan.source.files) {
         let all_rows = source.row_groups.iter().sum::<u64>().max(1) as f64;
         let group = |(number, rows): (u32, &u64)| {

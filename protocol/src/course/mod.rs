@@ -77,7 +77,7 @@ pub fn pace(migration: &Migration, now: u64) -> Option<Pace> {
     if done == 0 || worked == 0 {
         return None;
     }
-    let read: u64 = migration.stages.iter().flatten().filter_map(|batch| batch.done).map(|(_, it)| it.rows_in).sum();
+    let read = migration.totals().rows_in;
     Some(Pace {
         rows_per_second: read.saturating_mul(1000) / worked,
         remaining_seconds: (worked.saturating_mul(u64::from(all - done)) / u64::from(done)).div_ceil(1000),

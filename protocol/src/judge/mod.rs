@@ -45,6 +45,10 @@ pub fn batch(plan: &Plan, id: BatchId, evidence: &BatchEvidence) -> Option<Diffe
     if plan.verification().is_some() {
         return None;
     }
+    if plan.defers_read_back(id) {
+        let unread = Sums { found: &evidence.expected, lossless: None, ..Sums::of_batch(evidence) };
+        return sums(checks.batch_count, checks.batch_checksum && evidence.summed, &unread).map(at);
+    }
     sums(checks.batch_count, checks.batch_checksum && evidence.summed, &Sums::of_batch(evidence))
         .or_else(|| evidence.first_difference.clone())
         .or_else(|| columns(checks, &evidence.columns))
@@ -54,6 +58,12 @@ pub fn batch(plan: &Plan, id: BatchId, evidence: &BatchEvidence) -> Option<Diffe
             let known = evidence.first_difference.as_ref().and_then(|first| first.column.clone());
             at(Difference { column: column.or(known), ..difference })
         })
+}
+
+/// The first difference in the joined evidence of a packed unit. No policy turns this off: its rows have left their batches.
+#[must_use]
+pub fn packed_unit(plan: &Plan, evidence: &BatchEvidence) -> Option<Difference> {
+    sums(true, evidence.summed, &Sums::of_batch(evidence)).or_else(|| columns(&plan.checks, &evidence.columns))
 }
 
 /// Most batches for which a table's evidence says why they were copied and not adopted.
@@ -80,11 +90,7 @@ pub fn table(location: &str, batches: &[BatchEvidence], reading: TableReading) -
         evidence.found.merge(&batch.found);
         merge_removed(&mut evidence.removed, &batch.removed);
         merge_columns(&mut evidence.columns, &batch.columns);
-        for share in &batch.sources {
-            let all = SourceEvidence::of(&mut evidence.sources, &share.dataset);
-            all.read.merge(&share.read);
-            all.kept.merge(&share.kept);
-        }
+        merge_sources(&mut evidence.sources, &batch.sources);
         if let Some(spark) = &batch.spark {
             evidence.spark.get_or_insert_default().merge(spark);
         }
@@ -334,7 +340,15 @@ fn tolerances(checks: &PlannedChecks, totals: &RowCounts) -> Option<Difference> 
     })
 }
 
-fn merge_removed(all: &mut Vec<Removed>, batch: &[Removed]) {
+pub(crate) fn merge_sources(all: &mut Vec<SourceEvidence>, batch: &[SourceEvidence]) {
+    for share in batch {
+        let table = SourceEvidence::of(all, &share.dataset);
+        table.read.merge(&share.read);
+        table.kept.merge(&share.kept);
+    }
+}
+
+pub(crate) fn merge_removed(all: &mut Vec<Removed>, batch: &[Removed]) {
     for removed in batch {
         match all.iter_mut().find(|one| one.rule == removed.rule) {
             Some(one) => one.rows.merge(&removed.rows),
@@ -345,7 +359,7 @@ fn merge_removed(all: &mut Vec<Removed>, batch: &[Removed]) {
 
 /// Adds counts up. Least and greatest values are texts here and have no common order: they are compared batch by
 /// batch, and the table's are left out.
-fn merge_columns(all: &mut Vec<ColumnEvidence>, batch: &[ColumnEvidence]) {
+pub(crate) fn merge_columns(all: &mut Vec<ColumnEvidence>, batch: &[ColumnEvidence]) {
     for column in batch {
         match all.iter_mut().find(|one| one.column == column.column) {
             Some(one) => {

@@ -30,7 +30,7 @@ pub(super) fn one_for_each<'a>(
     (first.1..).zip(files).map(group).collect()
 }
 
-/// The change of `index` by the results of a plan's last stage. `taken` are the Iceberg partitions that have Skein's rows
+/// The change of `index` by the [joined](crate::packing::joined) results of a plan. `taken` are the Iceberg partitions that have Skein's rows
 /// already: a replacement displaces others only when it first writes to a partition.
 pub(super) fn change_by_batches(
     index: &TableIndex,
@@ -41,7 +41,7 @@ pub(super) fn change_by_batches(
 ) -> GroupChange {
     let contexts = plan.partitions();
     let mut added = Vec::new();
-    for (batch, result) in plan.stages.last().into_iter().flat_map(|stage| &stage.batches).zip(results) {
+    for (batch, result) in crate::packing::units(plan).zip(results) {
         if result.replaced.is_some() {
             let carried = |file| FileGroup::new(GroupId(run, 0), GroupKind::Carried, vec![TargetFile::of(file)]);
             added.extend(result.files.iter().map(carried));

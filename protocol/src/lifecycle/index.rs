@@ -66,7 +66,8 @@ impl TableIndex {
 
     /// The index of a first publication, from the results of its last stage.
     #[must_use]
-    pub fn of_first(plan: &Plan, run: Run, mut results: Vec<BatchResult>) -> Self {
+    pub fn of_first(plan: &Plan, run: Run, results: Vec<BatchResult>) -> Self {
+        let mut results = crate::packing::joined(plan, results);
         let mut index = Self::before(plan, run);
         index.change(&groups::change_by_batches(&index, &BTreeSet::new(), plan, run, &results));
         history::update(&mut index.profiles, &plan.source.columns, &anomaly::take_profiles(&mut results));

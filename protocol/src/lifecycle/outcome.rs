@@ -13,10 +13,10 @@ use crate::data_plane::{BatchResult, StagedFile, TableReading};
 use crate::defects::{self, Defect};
 use crate::evidence::{BatchEvidence, RowSum, RuleCheck, SourceEvidence, Sum128, TableEvidence};
 use crate::ids::{Run, TableUuid};
-use crate::judge;
 use crate::ledger::following::{OpenRound, TableState};
 use crate::plan::change::{ChangeEvidence, ChangeMode};
 use crate::plan::{Plan, PlanTarget};
+use crate::{judge, packing};
 
 /// The changes that a run is about to commit.
 #[derive(Debug)]
@@ -41,6 +41,7 @@ pub struct RoundOutcome {
     pub rejected_rows: u64,
     change: GroupChange,
     undo: Option<Vec<GroupChange>>,
+    lost_in_packing: Vec<String>,
     has_new_rules: bool,
     has_new_totals: bool,
     displaced: ChangeEvidence,
@@ -55,7 +56,9 @@ pub struct RoundOutcome {
 impl RoundOutcome {
     /// Compares the batches' files with those that they replace. `index` is the one that the run was planned on.
     #[must_use]
-    pub fn of(mut index: TableIndex, plan: &Plan, run: Run, mut results: Vec<BatchResult>) -> Self {
+    pub fn of(mut index: TableIndex, plan: &Plan, run: Run, results: Vec<BatchResult>) -> Self {
+        let mut results = packing::joined(plan, results);
+        let lost_in_packing = packing::differences(plan, &results);
         let first = PlannedRound::empty(0, TargetHead::of_table(TableUuid(uuid::Uuid::nil())));
         let round = plan.round().unwrap_or(&first);
         let changed_profiles = history::after_round(&index, round, anomaly::take_profiles(&mut results));
@@ -129,6 +132,7 @@ impl RoundOutcome {
             rejected_rows,
             change,
             undo: has_same_rows.then_some(undo),
+            lost_in_packing,
             has_new_rules,
             displaced: ChangeEvidence { removed: displaced, carried_rows },
             reread_rows: rewrites.iter().map(|result| result.evidence.source.rows).sum(),
@@ -185,6 +189,7 @@ impl RoundOutcome {
         reading.summary_rows += self.known_rows;
         let mut evidence = judge::table(location, &self.batches, reading);
         evidence.checks.splice(..0, checks);
+        evidence.file_differences.extend_from_slice(&self.lost_in_packing);
         if plan.change_mode() == Some(ChangeMode::Upsert) {
             let listed: u64 = self.displaced.removed.iter().map(|file| file.rows).sum();
             evidence.checks.push(RuleCheck {

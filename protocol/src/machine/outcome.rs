@@ -120,7 +120,7 @@ pub fn totals(result: &BatchResult) -> BatchTotals {
     BatchTotals {
         rows_in: evidence.source.rows,
         rows_removed: evidence.removed.iter().map(|removed| removed.rows.rows).sum(),
-        rows_out: if result.verified.is_some() || !own {
+        rows_out: if result.verified.is_some() || result.is_packed || !own {
             evidence.kept.rows
         } else {
             result.files.iter().map(|file| file.rows).sum()

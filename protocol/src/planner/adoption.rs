@@ -71,6 +71,10 @@ fn copied(inspection: &Inspection) -> BTreeMap<String, BTreeSet<&Partition>> {
         let why = format!("Iceberg's readers have a column {} of their own", column.name);
         copied.entry(why).or_default().extend(all.iter().map(|file| &file.partition));
     }
+    if let Some(column) = inspection.columns.iter().find(|column| !column.partition && column.name.contains('.')) {
+        let why = format!("pyiceberg cannot filter by {} under that name in a data file", column.name);
+        copied.entry(why).or_default().extend(all.iter().map(|file| &file.partition));
+    }
     for (why, partitions) in &inspection.adoption.misread {
         copied.entry(why.clone()).or_default().extend(partitions);
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::stages;
+use super::{layout, stages};
 use crate::hash::Hash256;
 use crate::inspection::SourceFormat;
 use crate::ledger::entry::{BatchTotals, KeptBatch};
@@ -11,8 +11,13 @@ use crate::plan::change::ChangeMode;
 use crate::plan::{Batch, BatchInput, Plan, PlanSource, PlanTarget, PlannedChecks, StrategyKind};
 
 /// Cuts `plan` again so that its last stage ends with the batches of `earlier` that are still right, and returns those.
-/// `results` are of the earlier plan's last stage.
-pub fn keep_batches(plan: &mut Plan, earlier: &Plan, results: &[Option<(Hash256, BatchTotals)>]) -> Vec<KeptBatch> {
+/// `results` are of the earlier plan's last stage. The other batches are [arranged](layout::arrange) if the plan `may_pack`.
+pub fn keep_batches(
+    plan: &mut Plan,
+    earlier: &Plan,
+    results: &[Option<(Hash256, BatchTotals)>],
+    may_pack: bool,
+) -> Vec<KeptBatch> {
     let Some(batches) = earlier.stages.last().map(|stage| &stage.batches).filter(|_| does_the_same(plan, earlier))
     else {
         return Vec::new();
@@ -22,10 +27,11 @@ pub fn keep_batches(plan: &mut Plan, earlier: &Plan, results: &[Option<(Hash256,
         let input = |input: &BatchInput| Some(BatchInput { file: positions.get(&input.file).copied()?, ..*input });
         Some(Batch { inputs: batch.inputs.iter().map(input).collect::<Option<_>>()?, ..batch.clone() })
     };
+    let unit = |number: usize| number..number + batches[number].pack.map_or(1, |pack| pack.parts as usize);
     let mut kept: BTreeMap<usize, Batch> = BTreeMap::new();
     for (number, batch) in batches.iter().enumerate() {
         // A verification's batches over the target have no inputs, and are cut anew.
-        if results.get(number).is_some_and(Option::is_some) && !batch.inputs.is_empty() {
+        if !batch.inputs.is_empty() && unit(number).all(|part| results.get(part).is_some_and(Option::is_some)) {
             kept.extend(moved(batch).map(|batch| (number, batch)));
         }
     }
@@ -47,15 +53,22 @@ pub fn keep_batches(plan: &mut Plan, earlier: &Plan, results: &[Option<(Hash256,
     for input in stages.iter_mut().flat_map(|stage| &mut stage.batches).flat_map(|batch| &mut batch.inputs) {
         input.file = rest[input.file as usize].0;
     }
-    let last = &mut stages.last_mut().expect("every plan has a stage that writes").batches;
-    last.extend(pieces);
-    let mut done = Vec::new();
-    for (number, batch) in kept {
-        let position = u32::try_from(last.len()).expect("plans count in 32 bits");
-        done.extend(results[number].map(|(result, totals)| (position, result, totals)));
-        last.push(batch);
-    }
+    stages.last_mut().expect("every plan has a stage that writes").batches.extend(pieces);
     plan.stages = stages;
+    if may_pack {
+        layout::arrange(plan);
+    }
+    let last = &mut plan.stages.last_mut().expect("every plan has a stage that writes").batches;
+    let mut done = Vec::new();
+    for (number, first) in kept {
+        let others = unit(number).skip(1).map(|part| batches[part].clone());
+        for (part, mut batch) in unit(number).zip(std::iter::once(first).chain(others)) {
+            let position = u32::try_from(last.len()).expect("plans count in 32 bits");
+            done.extend(results[part].map(|(result, totals)| (position, result, totals)));
+            batch.pack.iter_mut().for_each(|pack| pack.count = 0);
+            last.push(batch);
+        }
+    }
     plan.notes.push(format!("{} batches of the last run are kept: their source files are unchanged", done.len()));
     done
 }

@@ -9,6 +9,7 @@ mod columns;
 mod conversion;
 pub mod existing;
 pub mod format;
+pub mod layout;
 pub mod merge;
 mod rejects;
 pub mod revised;
@@ -29,6 +30,7 @@ use crate::expr::typed::NotPlanned;
 use crate::ids::{Generation, MigrationId, TableName};
 use crate::inspection::{DescribedBy, Documentation, Inspection};
 use crate::plan::change::ChangeMode;
+use crate::plan::write_properties::WriteProperties;
 use crate::plan::{
     Conversion, Dialect, Origin, PLAN_FORMAT, Plan, PlanTarget, Planned, PlannedChecks, Refusal, SqlCheck, Strategy,
     StrategyKind, TargetColumn,
@@ -269,7 +271,7 @@ fn new_table(policy: &Policy, name: &TableName, location: &str, columns: Vec<Tar
     }
 }
 
-/// Says what a change, a table of rejects or a merge means for the migration.
+/// Says what a change, a table of rejects or a write property means for the migration.
 fn note_kind(plan: &mut Plan, policy: &Policy) {
     let rows =
         plan.source_rows().map_or_else(|| "the".to_owned(), |rows| format!("at most {}", crate::shown::number(rows)));
@@ -294,6 +296,16 @@ fn note_kind(plan: &mut Plan, policy: &Policy) {
         plan.notes.push(format!(
             "rows that break a rule go to {}, up to {} % of the rows read",
             rejects.target.name, rejects.max_percent
+        ));
+    }
+    let is_plain = |name: &str| {
+        plan.target.columns.iter().any(|column| column.name == name && column.data_type.iceberg_primitive().is_some())
+    };
+    let passed_on = WriteProperties(&plan.target.properties).only_passed_on(is_plain);
+    if !passed_on.is_empty() {
+        plan.notes.push(format!(
+            "these properties are set for the table's later writers, and Skein's own files do not follow them: {}",
+            passed_on.join(", ")
         ));
     }
     if plan.rejects.is_some() && plan.can_shift_masked_values() {

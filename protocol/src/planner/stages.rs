@@ -43,9 +43,7 @@ pub(super) fn stages(
     let all_rows: u64 = files.iter().map(rows).sum();
     let ranges = all_rows.div_ceil(ROWS_PER_RANGE).clamp(1, MOST_RANGES);
     let ranges = u32::try_from(ranges).expect("it was clamped");
-    let resolve = (0..ranges)
-        .map(|range| Batch { inputs: Vec::new(), range: Some(range), rows: None, bytes: 0 })
-        .collect::<Vec<_>>();
+    let resolve = (0..ranges).map(|range| Batch { range: Some(range), ..Batch::default() }).collect::<Vec<_>>();
     let batches = cut(files);
     let stages = vec![
         Stage { kind: StageKind::Identify { ranges }, batches: batches.clone() },
@@ -77,7 +75,7 @@ fn index(position: usize) -> u32 {
     u32::try_from(position).expect("a table has fewer than 2^32 files")
 }
 
-fn batch_bytes(files: &[SourceFile]) -> u64 {
+pub(super) fn batch_bytes(files: &[SourceFile]) -> u64 {
     let bytes: u64 = files.iter().map(|file| file.bytes).sum();
     (bytes / BATCHES_PER_SOURCE).clamp(LEAST_BATCH_BYTES, MOST_BATCH_BYTES)
 }
@@ -146,7 +144,7 @@ pub(super) fn batch_of(input: BatchInput, file: &SourceFile) -> Batch {
     let of_groups = |(first, count): (u32, u32)| file.row_groups.iter().skip(first as usize).take(count as usize).sum();
     let rows = input.row_groups.map(of_groups).or(file.rows);
     let share = u128::from(file.bytes) * u128::from(rows.unwrap_or(1)) / u128::from(file.rows.unwrap_or(1).max(1));
-    Batch { inputs: vec![input], range: None, rows, bytes: u64::try_from(share).unwrap_or(file.bytes) }
+    Batch { inputs: vec![input], rows, bytes: u64::try_from(share).unwrap_or(file.bytes), ..Batch::default() }
 }
 
 fn pieces(position: u32, file: &SourceFile, most: u64) -> Vec<(BatchInput, u64, Option<u64>)> {
@@ -193,7 +191,7 @@ impl Building {
 
     fn build(self) -> Batch {
         let rows = if self.uncounted { None } else { self.rows };
-        Batch { inputs: self.inputs, range: None, rows, bytes: self.bytes }
+        Batch { inputs: self.inputs, rows, bytes: self.bytes, ..Batch::default() }
     }
 }
 

@@ -26,7 +26,8 @@ pub(crate) const FAULTS: [&str; 11] = [
     "operator: revert",
 ];
 /// The situations that must come up in it.
-pub(crate) const SITUATIONS: [&str; 15] = [
+pub(crate) const SITUATIONS: [&str; 16] = [
+    "files packed",
     "existing table changed",
     "change of an existing table undone",
     "round of rejects committed",

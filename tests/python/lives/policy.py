@@ -97,6 +97,8 @@ class Policy:
     follow_every: str | None
     adds_new_columns: bool
     needs_approval: bool
+    has_large_files: bool
+    is_sorted: bool
 
     @staticmethod
     def draw(random: Random) -> "Policy":
@@ -122,6 +124,8 @@ class Policy:
             follow_every=random.choice([None, "300d"]),
             adds_new_columns=random.random() < 0.5,
             needs_approval=random.random() < 0.3,
+            has_large_files=random.random() < 0.4,
+            is_sorted=random.random() < 0.3 and strategy != "adopt" and not if_exists,
         )
         return replace(policy, rules=frozenset(filter(policy.allows, rules)))
 
@@ -134,7 +138,9 @@ class Policy:
         return [rule for name, rule in RULES.items() if name in self.rules]
 
     def ties_partitions(self) -> bool:
-        return "keepOne" in self.rules or self.if_exists == "upsert"
+        # Equal rows of an Iceberg table can be in files of different partitionings.
+        spans_labels = "dropDuplicates" in self.rules and self.is_from_iceberg
+        return "keepOne" in self.rules or self.if_exists == "upsert" or spans_labels
 
     def has_partitions(self) -> bool:
         """Whether the source's partitions can be held one by one."""
@@ -155,6 +161,8 @@ class Policy:
             "repartitioned": self.is_repartitioned(),
             "follow": self.follow_every,
             "approval": self.needs_approval,
+            "large files": self.has_large_files and not self.is_from_iceberg,
+            "sorted": self.is_sorted,
         }
         return [self.strategy, self.if_exists or "new table", *(name for name, is_set in flags.items() if is_set)]
 
@@ -169,6 +177,8 @@ class Policy:
             target["partitioning"] = [{"column": self.target_partition}] if self.target_partition else "none"
         if self.if_exists == "upsert":
             target["upsert"] = NEWEST
+        if self.is_sorted:
+            target["sortBy"] = [{"column": "seq", "direction": "desc"}]
         if self.has_origin:
             target["originColumn"] = "origin"
         spec: Json = {

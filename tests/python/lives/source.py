@@ -26,6 +26,16 @@ class SourceFile:
     rows: Rows
 
 
+def pad(path: Path) -> None:
+    """Puts a hole before the footer. Plans go by a file's size, so each such file gets a batch, and their rows are packed."""
+    data = path.read_bytes()
+    footer_start = len(data) - 8 - int.from_bytes(data[-8:-4], "little")
+    with path.open("wb") as file:
+        file.write(data[:footer_start])
+        file.seek(40 << 20)
+        file.write(data[footer_start:])
+
+
 class Source:
     def __init__(self, warehouse: Path, lake: Lake, policy: Policy) -> None:
         self.warehouse = warehouse
@@ -94,6 +104,8 @@ class Source:
         path.parent.mkdir(parents=True, exist_ok=True)
         hidden = path.with_name(f".{path.name}")
         pq.write_table(pa.Table.from_pylist(file.rows, arrow_schema(columns)), hidden)
+        if self.policy.has_large_files:
+            pad(hidden)
         hidden.rename(path)
 
     def drop(self, dt: str) -> list[str]:

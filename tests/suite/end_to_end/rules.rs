@@ -134,6 +134,21 @@ fn a_sorted_table_of_format_version_3_with_properties_is_what_independent_reader
 }
 
 #[test]
+fn a_table_with_other_partitions_and_an_order_gets_one_file_for_each_and_leaves_no_scratch_file() {
+    let rows = "SELECT i AS id, i % 12 AS month, md5(i::text) AS title, [i, NULL] AS tags FROM range(150000) t(i)";
+    let world = World::with(&[("music.db/plays/dt=1/a", rows), ("music.db/plays/dt=2/a", rows)]);
+    let node = world.start();
+    let target = "target: { connection: lake, partitioning: [{ column: month }], sortBy: [{ column: title }] }";
+    node.cli.migrate(&policy("plays", "music.plays", target).replacen("  target: { connection: lake }\n", "", 1));
+    node.cli.expect("music.plays", "committed", "");
+    assert_eq!(node.cli.show("music.plays")["row"]["batches"], 2, "one writes, and one packs");
+    world.agrees(&["music.plays"], &[]);
+    world.assert_collected(&node.cli);
+    assert_eq!(skein_tests::contents(&world.lake().join("music/plays/data")).len(), 12);
+    node.cli.run(&["verify", "music.plays"]).ended_with(0);
+}
+
+#[test]
 fn partition_columns_become_ordinary_ones_when_there_is_to_be_no_partitioning() {
     let world = world();
     let node = world.start();

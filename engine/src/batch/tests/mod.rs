@@ -4,6 +4,7 @@ mod dictionaries;
 mod failures;
 mod model;
 mod order;
+mod packing;
 mod partitions;
 mod rules;
 mod values;

@@ -17,14 +17,17 @@ mod witness;
 
 use std::collections::BTreeMap;
 
+use arrow::array::RecordBatch;
 use arrow::error::ArrowError;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};
 use skein_model::evidence::{BatchEvidence, ColumnEvidence, RuleCheck, Sum128};
 use skein_model::lifecycle::{FileShare, Partition};
 use skein_model::plan::Rule;
+use skein_model::plan::pack::PackMode;
 
 use super::dedup::duplicate_rows::DuplicateRows;
 use super::input::Readings;
+use super::pack::runs::RunWriter;
 use super::work::{Counters, Work};
 use crate::extremes::Columns;
 use crate::failure::{internal, of_io};
@@ -34,8 +37,8 @@ use layout::Layout;
 use read_back::Found;
 pub(super) use rows::transformed;
 use rows::{RowPass, RowPassTotals};
-use sink::Sink;
-pub(super) use sink::is_uniform;
+pub(super) use sink::{Sink, is_uniform};
+pub(super) use sorter::Sorter;
 pub(super) use verify::values;
 
 /// Runs a writing batch.
@@ -60,7 +63,8 @@ pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let (mut evidence, sums) = evidence?;
     evidence.rules.extend(unadopted);
     let share = |(file, partition): (&StagedFile, Partition)| FileShare { partition, sum: sums[&file.location] };
-    let follow = work.plan().follow.as_ref().map(|_| files.iter().zip(partitions).map(share).collect());
+    let read_back = files.iter().zip(partitions).filter(|(file, _)| sums.contains_key(&file.location));
+    let follow = work.plan().follow.as_ref().map(|_| read_back.map(share).collect());
     let (rejects, reject_shares) = rejects.into_iter().unzip();
     Ok(BatchResult { files, evidence, follow, rejects, reject_shares, counts, profiles, ..BatchResult::default() })
 }
@@ -90,6 +94,28 @@ pub(super) struct Written<'a> {
     pub(super) expected: Expected,
 }
 
+/// Where a batch's kept rows go.
+enum Destination<'a> {
+    Files(Box<Sink<'a>>),
+    Runs(Box<RunWriter<'a>>),
+}
+
+impl Destination<'_> {
+    fn write(&mut self, rows: &RecordBatch) -> Result<(), Failure> {
+        match self {
+            Self::Files(sink) => sink.write(rows),
+            Self::Runs(writer) => writer.write(rows),
+        }
+    }
+
+    fn finish(self) -> Result<(Vec<StagedFile>, Unsynced), Failure> {
+        match self {
+            Self::Files(sink) => sink.finish(),
+            Self::Runs(writer) => writer.finish(),
+        }
+    }
+}
+
 /// Whether the plan wants checksums.
 fn is_summed(work: &Work<'_>) -> bool {
     let plan = work.plan();
@@ -101,7 +127,10 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
     let plan = work.plan();
     let summed = is_summed(work);
     let layout = Layout::of(plan);
-    let mut sink = Sink::new(work, &plan.target)?;
+    let mut sink = match plan.pack_mode(work.request.batch) {
+        PackMode::Keep | PackMode::Concatenate => Destination::Files(Box::new(Sink::new(work, &plan.target)?)),
+        PackMode::Regroup => Destination::Runs(Box::new(RunWriter::new(work)?)),
+    };
     let mut rejects = rejects::RejectsWriter::of(work)?;
     let mut expecting = Expecting::new(work, &layout, summed)?;
     let (pass, mut profiler) = (RowPass::new(work, summed)?, profile::Profiler::of(plan));
@@ -111,6 +140,7 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
         let partition = &plan.source.files[kept.file as usize].partition;
         if plan.follow.is_some()
             && let Some(ended) = open.replace(partition).filter(|open| *open != partition)
+            && let Destination::Files(sink) = &mut sink
         {
             partitions.resize(sink.close_all()?, ended.clone());
         }
@@ -150,6 +180,9 @@ pub(super) fn prove(
     let exact = plan.rules.iter().find(|rule| rule.rule == Rule::DropExactDuplicates);
     // Over several batches, equal rows may be in different ones: the resolving stage has the check then.
     let exact = exact.filter(|_| work.request.batch.stage.0 == 0 && summed && layout.target_tells_source_apart());
+    if plan.defers_read_back(work.request.batch) {
+        return Ok((evidence(work, passed, (&expected, Found::nothing(work)), None)?, BTreeMap::new()));
+    }
     let mut found = if summed || plan.checks.nulls || plan.checks.min_max {
         read_back::read_back(work, files, &layout, summed, exact.is_some())?
     } else {
@@ -170,6 +203,29 @@ pub(super) fn prove(
     let first_difference = if differs { read_back::first_difference(work, files, &layout)? } else { None };
     let sums = std::mem::take(&mut found.file_sums);
     Ok((evidence(work, passed, (&expected, found), first_difference)?, sums))
+}
+
+/// Reads packed files back. Returns evidence that has nothing but that, and the sum of each file of a followed table.
+pub(super) fn evidence_of_files(
+    work: &Work<'_>,
+    files: &[StagedFile],
+) -> Result<(BatchEvidence, BTreeMap<String, Sum128>), Failure> {
+    let summed = is_summed(work);
+    let found = read_back::read_back(work, files, &Layout::of(work.plan()), summed, false)?;
+    let columns = work.plan().target.columns.iter().zip(found.columns.nulls);
+    let columns = columns.map(|(column, nulls_found)| ColumnEvidence {
+        column: column.name.clone(),
+        nulls_found,
+        ..ColumnEvidence::default()
+    });
+    let evidence = BatchEvidence {
+        found: found.rows,
+        lossless_target: found.lossless,
+        columns: columns.collect(),
+        summed,
+        ..BatchEvidence::default()
+    };
+    Ok((evidence, found.file_sums))
 }
 
 fn evidence(

@@ -11,8 +11,9 @@ use arrow::datatypes::Schema;
 use parquet::arrow::arrow_reader::{
     ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder,
 };
-use skein_model::data_plane::{Failure, StagedFile};
+use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use skein_model::evidence::{Difference, RowSum, Sum128};
+use skein_model::plan::TargetColumn;
 
 use super::expected::Expected;
 use super::layout::Layout;
@@ -20,12 +21,13 @@ use super::rows::{RowPass, add};
 use super::witness::WitnessRows;
 use crate::batch::dedup::spill::DistinctHashes;
 use crate::batch::failures::{changed, refused};
+use crate::batch::pack::run_file::RunFile;
 use crate::batch::work::{Counters, Work};
 use crate::checksum::{EvolvedHasher, RowHasher};
 use crate::dictionaries;
 use crate::extremes::Columns;
 use crate::failure::internal;
-use crate::iceberg::schema::writer_schema;
+use crate::iceberg::schema::{stored_name, writer_schema};
 
 /// What was found in the files.
 pub(crate) struct Found<'a> {
@@ -38,6 +40,31 @@ pub(crate) struct Found<'a> {
     pub(crate) witness: Option<WitnessRows<'a>>,
     /// The sum of each file of a followed table, by its location.
     pub(crate) file_sums: BTreeMap<String, Sum128>,
+}
+
+impl<'a> Found<'a> {
+    /// Before any file is read.
+    pub(super) fn nothing(work: &Work<'a>) -> Self {
+        let plan = work.plan();
+        Self {
+            lossless: RowSum::default(),
+            rows: RowSum::default(),
+            columns: Columns::new(plan.target.columns.len(), plan.checks.min_max),
+            distinct: None,
+            witness: WitnessRows::of_table(work),
+            file_sums: BTreeMap::new(),
+        }
+    }
+}
+
+type Batches<'a> = Box<dyn Iterator<Item = Result<RecordBatch, Failure>> + 'a>;
+
+/// The rows of a data file, or of a scratch file.
+fn rows_of<'a>(work: &'a Work<'a>, file: &'a StagedFile) -> Result<Batches<'a>, Failure> {
+    Ok(match file.kind {
+        StagedKind::Runs => Box::new(RunFile::open(work, file)?.into_rows()?),
+        _ => Box::new(Reading::at(work, &file.location)?),
+    })
 }
 
 /// Decodes all files. `telling_apart`: counts how many rows are different, too.
@@ -53,14 +80,7 @@ pub(crate) fn read_back<'a>(
     let hasher = |columns: &[usize]| RowHasher::new(&schema, columns).map_err(|error| refused(work, error));
     let mut lossless = hasher(&layout.lossless_target)?;
     let mut target = hasher(&layout.target)?;
-    let mut found = Found {
-        lossless: RowSum::default(),
-        rows: RowSum::default(),
-        columns: Columns::new(plan.target.columns.len(), plan.checks.min_max),
-        distinct: telling_apart.then_some(0),
-        witness: WitnessRows::of_table(work),
-        file_sums: BTreeMap::new(),
-    };
+    let mut found = Found { distinct: telling_apart.then_some(0), ..Found::nothing(work) };
     let mut hashes = Vec::new();
     // Equal rows have equal partitions: what is told apart is held for one partition at a time.
     let mut ordered: Vec<&StagedFile> = files.iter().collect();
@@ -72,7 +92,7 @@ pub(crate) fn read_back<'a>(
     let reading = Work { files: &ahead, ..*work };
     for (at, file) in ordered.iter().enumerate() {
         let (before, mut own) = (found.rows.sum.0, RowSum::default());
-        for batch in Reading::at(&reading, &file.location)? {
+        for batch in rows_of(&reading, file)? {
             let batch = batch?;
             let rows = batch.num_rows();
             found.columns.add(batch.columns()).map_err(|error| internal("looking at columns", error.to_string()))?;
@@ -116,6 +136,10 @@ pub(crate) fn read_back<'a>(
 pub(crate) fn count<'a>(work: &Work<'a>, files: &[StagedFile], expected: &Expected) -> Result<Found<'a>, Failure> {
     let mut sum = RowSum::default();
     for file in files {
+        if file.kind == StagedKind::Runs {
+            sum.rows += rows_of(work, file)?.map(|rows| Ok(rows?.num_rows() as u64)).sum::<Result<u64, Failure>>()?;
+            continue;
+        }
         let rows = Reading::at(work, &file.location)?.footer_rows;
         sum.rows += u64::try_from(rows)
             .map_err(|_| changed(work.plan(), &file.location, "its footer has a negative row count"))?;
@@ -146,7 +170,7 @@ pub(crate) fn first_difference(
     RowPass::new(work, false)?
         .run(|kept| hasher.add_each(kept.target, &mut expected).map_err(|error| refused(work, error)))?;
     for file in files {
-        for batch in Reading::at(work, &file.location)? {
+        for batch in rows_of(work, file)? {
             hasher.add_each(&batch?, &mut found).map_err(|error| refused(work, error))?;
         }
     }
@@ -197,16 +221,20 @@ impl<'a> Reading<'a> {
         let plain = ArrowReaderMetadata::load(&opened, options).map_err(|error| unreadable(error.to_string()))?;
         let (metadata, fields) = (plain.metadata(), plain.schema().fields());
         let names = fields.iter().map(|field| field.name());
-        if !names.eq(target.columns.iter().map(|column| &column.name)) {
+        // Releases before format 8 kept the dots in names.
+        let is_named =
+            |(name, column): (&String, &TargetColumn)| *name == column.name || *name == stored_name(&column.name);
+        if fields.len() != target.columns.len() || !names.zip(&target.columns).all(is_named) {
             return Err(unreadable("it has other columns".to_owned()));
         }
         let footer_rows = metadata.file_metadata().num_rows();
         let groups: Vec<usize> = (0..metadata.num_row_groups()).collect();
-        let fields = dictionaries::parquet_fields(fields, metadata, &groups, work.batch_rows, |_| true);
+        let batch_rows = crate::batch_size::rows_at_once(metadata, work.batch_rows);
+        let fields = dictionaries::parquet_fields(fields, metadata, &groups, batch_rows, |_| true);
         let options = ArrowReaderOptions::new().with_schema(Arc::new(Schema::new(fields)));
         let reader = ArrowReaderMetadata::try_new(Arc::clone(metadata), options)
             .map(|metadata| ParquetRecordBatchReaderBuilder::new_with_metadata(opened, metadata))
-            .and_then(|builder| builder.with_batch_size(work.batch_rows).build())
+            .and_then(|builder| builder.with_batch_size(batch_rows).build())
             .map_err(|error| unreadable(error.to_string()))?;
         Ok(Self { work, place, reader, footer_rows })
     }

@@ -28,7 +28,7 @@ use crate::encode::{Codec, FileEncoder, FileFormat};
 use crate::failure::{internal, of_error, of_io};
 use crate::files::{StagedWriter, Unsynced};
 use crate::iceberg::partition::Partitioner;
-use crate::iceberg::schema::writer_schema;
+use crate::iceberg::schema::stored_schema;
 
 /// Files that are open at once: each holds up to a row group of encoded pages.
 const MAX_OPEN: usize = 8;
@@ -52,6 +52,11 @@ pub(crate) struct Sink<'a> {
     sorter: Option<Sorter>,
     /// Whether all rows of one source file have one partition.
     uniform: bool,
+    /// Whether the rows of a partition follow each other.
+    is_ordered: bool,
+    file_bytes: u64,
+    /// The rows that the batch may still write, if its footers tell.
+    rows_left: Option<u64>,
     /// The file that was written last is at the end.
     open: Vec<OpenFile>,
     waiting: BTreeMap<String, Waiting>,
@@ -81,10 +86,23 @@ struct Waiting {
 impl<'a> Sink<'a> {
     /// A sink for `target`, which is the plan's own or that of its rejects.
     pub(crate) fn new(work: &'a Work<'a>, target: &'a PlanTarget) -> Result<Self, Failure> {
-        let schema: SchemaRef = writer_schema(target);
+        Self::for_files_of(work, target, expected_rows(work)?)
+    }
+
+    /// A sink for rows that come in the order of their partitions and of the plan's sort order. The caller ends their files.
+    pub(crate) fn of_ordered_rows(work: &'a Work<'a>, partition_rows: u64) -> Result<Self, Failure> {
+        let target = &work.plan().target;
+        // The caller knows the size of rows only from a sample.
+        let file_bytes = target.file_bytes / 2 * 3;
+        let sink = Self::for_files_of(work, target, partition_rows)?;
+        Ok(Self { sorter: None, uniform: false, is_ordered: true, file_bytes, rows_left: None, ..sink })
+    }
+
+    fn for_files_of(work: &'a Work<'a>, target: &'a PlanTarget, expected_rows: u64) -> Result<Self, Failure> {
+        let schema: SchemaRef = stored_schema(work.plan(), target);
         let broken = |error: ParquetError| internal("preparing data files", error.to_string());
         let codec = Codec::new(target.zstd_level).map_err(broken)?;
-        let format = FileFormat::new(&schema, &codec, expected_rows(work)?).map_err(broken)?;
+        let format = FileFormat::new(&schema, &codec, expected_rows).map_err(broken)?.of_table(target);
         Ok(Self {
             work,
             target,
@@ -93,6 +111,9 @@ impl<'a> Sink<'a> {
             partitioner: Partitioner::of(target)?,
             sorter: Sorter::of(target),
             uniform: target.partitioning.is_empty() || is_uniform(work.plan()),
+            is_ordered: false,
+            file_bytes: target.file_bytes,
+            rows_left: work.batch()?.rows,
             open: Vec::new(),
             waiting: BTreeMap::new(),
             waiting_bytes: 0,
@@ -121,6 +142,11 @@ impl<'a> Sink<'a> {
             return self.write_whole(name_of(&part.partition), part.partition, batch);
         }
         for part in parts {
+            if self.is_ordered {
+                let rows = batch.slice(part.rows.value(0) as usize, part.rows.len());
+                self.write_to(name_of(&part.partition), part.partition, &rows)?;
+                continue;
+            }
             let rows = take_record_batch(batch, &part.rows)
                 .map_err(|error| internal("telling partitions apart", error.to_string()))?;
             let name = name_of(&part.partition);
@@ -138,6 +164,10 @@ impl<'a> Sink<'a> {
     fn write_whole(&mut self, name: String, partition: Vec<Value>, batch: &RecordBatch) -> Result<(), Failure> {
         if self.sorter.is_none() {
             return self.write_to(name, partition, batch);
+        }
+        // A partition that is over is sorted by itself, so that memory never cuts the next one in two.
+        if self.uniform && !self.waiting.contains_key(&name) {
+            self.write_waiting()?;
         }
         self.wait(name, partition, batch.clone());
         self.write_waiting_if_many()
@@ -210,7 +240,7 @@ impl<'a> Sink<'a> {
             Some(at) => self.open.remove(at),
             None => {
                 // With uniform files a partition is over when another begins: their inputs are sorted.
-                let most = if self.uniform { 1 } else { MAX_OPEN };
+                let most = if self.uniform || self.is_ordered { 1 } else { MAX_OPEN };
                 if self.open.len() >= most {
                     let oldest = self.open.remove(0);
                     self.close(oldest)?;
@@ -219,8 +249,15 @@ impl<'a> Sink<'a> {
             }
         };
         file.encoder.write(batch, &mut self.format, &mut self.codec).map_err(|error| broken(&file.place, &error))?;
-        let full = file.encoder.bytes() as u64 >= self.target.file_bytes;
-        if full { self.close(file) } else { self.keep(file) }
+        self.rows_left = self.rows_left.map(|left| left.saturating_sub(batch.num_rows() as u64));
+        if self.is_full(&file) { self.close(file) } else { self.keep(file) }
+    }
+
+    /// A file takes the batch's last rows too, if they would make a small one.
+    fn is_full(&self, file: &OpenFile) -> bool {
+        let bytes = file.encoder.bytes() as u64;
+        let is_end_near = self.rows_left.is_some_and(|left| left < file.encoder.rows() / 2);
+        bytes >= self.file_bytes && (!is_end_near || bytes >= self.file_bytes / 2 * 3)
     }
 
     fn keep(&mut self, file: OpenFile) -> Result<(), Failure> {

@@ -9,6 +9,7 @@
 use arrow::array::{RecordBatch, UInt32Array};
 use arrow::compute::{SortColumn, SortOptions, concat_batches, lexsort_to_indices, take_record_batch};
 use arrow::error::ArrowError;
+use arrow::row::{RowConverter, Rows, SortField};
 use skein_model::plan::PlanTarget;
 
 /// Rows of a piece that is taken out at once: the whole would be in memory a third time.
@@ -47,6 +48,15 @@ impl Sorter {
             let piece = order.slice(start, PIECE_ROWS.min(order.len() - start));
             take_record_batch(&all, &piece)
         }))
+    }
+
+    /// For each row, bytes that compare in the plan's order.
+    pub(crate) fn keys(&self, rows: &RecordBatch) -> Result<Rows, ArrowError> {
+        let columns: Vec<_> = self.terms.iter().map(|(position, _)| rows.column(*position).clone()).collect();
+        let fields = columns.iter().zip(&self.terms);
+        let fields =
+            fields.map(|(column, (_, options))| SortField::new_with_options(column.data_type().clone(), *options));
+        RowConverter::new(fields.collect())?.convert_columns(&columns)
     }
 
     fn order(&self, rows: &RecordBatch) -> Result<UInt32Array, ArrowError> {

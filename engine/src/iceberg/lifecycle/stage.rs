@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use skein_model::data_plane::{Failure, StagedTable};
 use skein_model::hash::Hash256;
 use skein_model::lifecycle::{StageRoundRequest, StagedRound, TargetFile, TargetVersion};
+use skein_model::plan::write_properties::WriteProperties;
 
 use super::{MARKER, edits, entries_of, manifests_of, metadata_at, partition_of, spelt, updated};
 use crate::failure::internal;
@@ -73,8 +74,12 @@ pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<StagedR
         manifests: Vec::new(),
         next_row_id: header.first_row_id,
     };
+    let mut in_force: BTreeMap<String, String> = metadata.properties().clone().into_iter().collect();
+    in_force.extend(
+        edits::properties(request, &metadata).into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())),
+    );
     for chunk in added.files.chunks(most) {
-        snapshot.write(&stage::entries(files, &snapshot.shape, chunk)?)?;
+        snapshot.write(&stage::entries(files, &snapshot.shape, WriteProperties(&in_force), chunk)?)?;
     }
     let reused = rewrite(files, &metadata, &request.removed, (most, round.is_some()), &mut snapshot)?;
     let Snapshot { shape, names, mut pending, mut manifests, next_row_id, .. } = snapshot;

@@ -138,9 +138,10 @@ impl Scan {
             }
         }
         let mask = ProjectionMask::roots(builder.parquet_schema(), roots.iter().flatten().copied());
+        let batch_rows = crate::batch_size::rows_at_once(builder.metadata(), BATCH_ROWS);
         let reader = builder
             .with_projection(mask)
-            .with_batch_size(BATCH_ROWS)
+            .with_batch_size(batch_rows)
             .build()
             .map_err(|error| unreadable(&location, &error))?;
         // Projected columns come in the file's order.

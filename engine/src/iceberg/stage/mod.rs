@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_model::data_plane::{Failure, StageRequest, StagedFile, StagedKind, StagedTable};
 use skein_model::hash::Hash256;
 use skein_model::plan::Plan;
+use skein_model::plan::write_properties::WriteProperties;
 use skein_model::problem::{Code, Problem};
 
 use super::manifest::{self, Entry, Listed};
@@ -58,7 +59,12 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedTable, Failu
     let mut manifests = Vec::new();
     for (number, chunk) in request.files.chunks(entries_per_manifest(plan)).enumerate() {
         let path = names.manifest(number);
-        let (listed, bytes) = write_manifest(&shape, &names, &path, &entries(files, &shape, chunk)?)?;
+        let (listed, bytes) = write_manifest(
+            &shape,
+            &names,
+            &path,
+            &entries(files, &shape, WriteProperties(&target.properties), chunk)?,
+        )?;
         manifests.push(listed);
         pending.add(path, bytes)?;
     }
@@ -142,9 +148,17 @@ pub(super) fn write_metadata_files(files: &Files, set: &[(String, Vec<u8>)]) -> 
     files.write_new_set(&borrowed).map_err(|error| failure::of_io("writing table metadata", &place(), &error))
 }
 
-pub(super) fn entries(files: &Files, shape: &TableShape, chunk: &[StagedFile]) -> Result<Vec<Entry>, Failure> {
+pub(super) fn entries(
+    files: &Files,
+    shape: &TableShape,
+    properties: WriteProperties<'_>,
+    chunk: &[StagedFile],
+) -> Result<Vec<Entry>, Failure> {
     let opened = chunk.iter().find(|file| file.adopted.is_none()).map_or("", |file| &file.location);
-    crate::files::side_by_side(opened, chunk, |file| entry(files, shape, file)).into_iter().collect()
+    let entries = crate::files::side_by_side(opened, chunk, |file| entry(files, shape, file));
+    let mut entries: Vec<Entry> = entries.into_iter().collect::<Result<_, _>>()?;
+    entries.iter_mut().for_each(|entry| entry.statistics.restrict(&shape.schema, properties));
+    Ok(entries)
 }
 
 pub(super) fn write_manifest(

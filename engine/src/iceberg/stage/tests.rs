@@ -87,6 +87,23 @@ fn a_sorted_table_of_format_version_3_is_read_back_as_planned() {
 }
 
 #[test]
+fn metrics_modes_keep_values_and_counts_out_of_the_manifests() {
+    let shape = TableShape::of(&fixture::target(&[("a", "string"), ("b", "string"), ("c", "string")])).unwrap();
+    let bounds: BTreeMap<i32, Vec<u8>> = (1..=3).map(|id| (id, b"oslo".to_vec())).collect();
+    let mut found = statistics::FileStatistics {
+        null_counts: (1..=3).map(|id| (id, 0)).collect(),
+        lower: bounds.clone(),
+        upper: bounds,
+        ..Default::default()
+    };
+    let modes = [("default", "none"), ("column.a", "truncate(2)"), ("column.b", "counts")];
+    let properties = modes.map(|(name, mode)| (format!("write.metadata.metrics.{name}"), mode.to_owned())).into();
+    found.restrict(&shape.schema, WriteProperties(&properties));
+    assert_eq!(found.null_counts, [(1, 0), (2, 0)].into());
+    assert_eq!((found.lower, found.upper), ([(1, b"os".to_vec())].into(), [(1, b"ot".to_vec())].into()));
+}
+
+#[test]
 fn bounds_enclose_every_value_of_the_file() {
     let folder = tempfile::tempdir().unwrap();
     let plan = Arc::new(fixture::plan(fixture::all_types(), folder.path()));

@@ -2,15 +2,19 @@
 
 use std::sync::Arc;
 
-use skein_protocol::data_plane::{BatchRequest, Failure, StagedFile};
-use skein_protocol::ids::{BatchId, StageNo};
+use skein_protocol::data_plane::{BatchRequest, BatchResult, Failure, StagedFile};
+use skein_protocol::ids::{BatchId, BatchNo, StageNo};
 use skein_protocol::ledger::Entry;
 use skein_protocol::machine::outcome;
+use skein_protocol::packing;
+use skein_protocol::plan::Plan;
+use skein_protocol::plan::pack::{Pack, PackMode};
 use skein_protocol::problem::{Code, Problem};
 
 use super::super::job::{End, JobError, sort};
-use super::Worker;
+use super::{Worker, defect};
 use crate::core::DocumentError;
+use crate::lifecycle::published::documents;
 
 impl Worker {
     pub(super) async fn batch(&self, batch: BatchId) -> Result<End, JobError> {
@@ -46,13 +50,22 @@ impl Worker {
         if let Some(problem) = plan.outdated() {
             return Err(BatchError::Outdated(problem));
         }
-        if let Some(runner) = self.runner {
-            let result = self.run_elsewhere(runner, batch).await?;
-            let (document, result) = self.core.store(result).await?;
-            return Ok(outcome::batch_ended(self.context.fence, (batch, self.attempt), &plan, &result, document));
+        let pack = plan.batch(batch).and_then(|batch| batch.pack);
+        let mut result = match self.runner {
+            _ if pack.is_some_and(|pack| pack.mode == PackMode::Keep) => BatchResult::default(),
+            Some(runner) => self.run_elsewhere(runner, batch).await?,
+            None => self.run_here(plan.clone(), batch).await?,
+        };
+        if let Some(pack) = pack {
+            result = packing::completed(&plan, pack, result, self.load_written(batch, pack).await?);
         }
+        let (document, result) = self.core.store(result).await?;
+        Ok(outcome::batch_ended(self.context.fence, (batch, self.attempt), &plan, &result, document))
+    }
+
+    async fn run_here(&self, plan: Arc<Plan>, batch: BatchId) -> Result<BatchResult, BatchError> {
         let request = BatchRequest {
-            plan: plan.clone(),
+            plan,
             run: self.context.fence.run,
             epoch: self.context.fence.epoch,
             batch,
@@ -60,9 +73,22 @@ impl Worker {
             prior: self.load_prior(batch.stage).await?,
             memory_bytes: self.memory_bytes(),
         };
-        let result = self.core.act(|plane| plane.run_batch(request)).await?;
-        let (document, result) = self.core.store(result).await?;
-        Ok(outcome::batch_ended(self.context.fence, (batch, self.attempt), &plan, &result, document))
+        Ok(self.core.act(|plane| plane.run_batch(request)).await?)
+    }
+
+    /// The results of the writing batches that the first part of a unit carries on.
+    async fn load_written(&self, batch: BatchId, pack: Pack) -> Result<Vec<BatchResult>, DocumentError> {
+        if pack.part > 0 {
+            return Ok(Vec::new());
+        }
+        let stage = StageNo(batch.stage.0.saturating_sub(1));
+        let blobs: Option<Vec<_>> = self.core.ledger.read(|state| {
+            let migration = state.migration(self.context.id).filter(|one| one.run == self.context.fence.run)?;
+            let result = |number| Some(migration.batch(BatchId { stage, batch: BatchNo(number) })?.done?.0);
+            pack.written_by().map(result).collect()
+        });
+        let blobs = blobs.ok_or_else(|| DocumentError::Bad(defect("the batches that it packs are not done")))?;
+        documents(&self.core, "a batch's result", blobs).await
     }
 
     pub(super) fn batch_failure(&self, batch: BatchId, failure: &Failure) -> Entry {

@@ -54,8 +54,10 @@ impl Worker {
             Planned::Ready(mut plan) => {
                 if let Some(run) = migration.earlier.clone().filter(|run| run.results.iter().any(Option::is_some)) {
                     let earlier = core.executable_plan(run.plan).await?;
-                    (kept, plan) =
-                        core.compute(move || (carry::keep_batches(&mut plan, &earlier, &run.results), plan)).await?;
+                    let may_pack = core.may_pack();
+                    let keep = move || (carry::keep_batches(&mut plan, &earlier, &run.results, may_pack), plan);
+                    (kept, plan) = core.compute(keep).await?;
+                    skein_protocol::planner::format::declare(&mut plan);
                 }
                 skein_protocol::lifecycle::add_target_batches(&mut plan);
                 let (hash, plan) = core.store(plan).await?;

@@ -7,11 +7,13 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 use skein_protocol::data_plane::{BatchRequest, BatchResult, Failure, StagedFile, StagedKind};
+use skein_protocol::evidence::ColumnEvidence;
 use skein_protocol::ids::TableName;
 use skein_protocol::inspection::SourceFile;
 use skein_protocol::lifecycle::{FileShare, Partition};
+use skein_protocol::plan::pack::Pack;
 use skein_protocol::plan::source_changes;
-use skein_protocol::plan::{Batch, Plan, StageKind};
+use skein_protocol::plan::{Batch, Plan, StageKind, TargetColumn};
 use skein_protocol::problem::{Code, Problem};
 
 use super::data::cells::{self, Cell};
@@ -72,6 +74,9 @@ pub(super) fn read(inner: &mut Inner, request: &BatchRequest, strike: Option<&St
         return Err(Failure::permanent(problem));
     }
     let batch = plan.batch(request.batch).ok_or_else(|| refuse(Code::Internal, "the batch", "the plan has none"))?;
+    if let Some(pack) = batch.pack {
+        return pack_files(inner, request, pack, strike);
+    }
     let prior = prior(inner, request, batch)?;
     let kind = plan.stage(request.batch.stage).map(|stage| stage.kind);
     let mut running = Running::default();
@@ -131,6 +136,45 @@ pub(super) fn read(inner: &mut Inner, request: &BatchRequest, strike: Option<&St
         files.extend(rejects(&rejected));
         running.left = named(request, files);
     }
+    Ok(running)
+}
+
+/// One file for each of this part's partitions, of those that the unit has staged.
+fn pack_files(
+    inner: &mut Inner,
+    request: &BatchRequest,
+    pack: Pack,
+    strike: Option<&Strike>,
+) -> Result<Running, Failure> {
+    let is_of_unit = |file: &&StagedFile| {
+        let mut batches = pack.written_by().map(|batch| format!("-{}.{batch}-", request.batch.stage.0 - 1));
+        batches.any(|batch| file.location.rsplit('/').next().is_some_and(|name| name.contains(&batch)))
+    };
+    let mut partitions: BTreeMap<String, (Vec<Value>, Vec<Vec<Cell>>)> = BTreeMap::new();
+    for file in request.prior.iter().filter(is_of_unit) {
+        let Some(Object::Data(rows)) = inner.store.get(&file.location) else {
+            return Err(refuse(Code::StagedFileChanged, &file.location, "it is missing"));
+        };
+        let packed = partitions.entry(format!("{:?}", file.partition)).or_insert((file.partition.clone(), Vec::new()));
+        packed.1.extend(rows.iter().cloned());
+    }
+    let mut own: Vec<_> = partitions.into_values().skip(pack.part as usize).step_by(pack.parts as usize).collect();
+    if let Some(name) = strikes(strike, |effect| matches!(effect, Effect::LoseRow))
+        && own.iter_mut().find(|(_, rows)| rows.len() > 1).and_then(|(_, rows)| rows.pop()).is_some()
+    {
+        inner.faults.count(name);
+    }
+    inner.record.mark("files packed");
+    let file = |(partition, rows)| Unwritten {
+        kind: StagedKind::Data,
+        object: Object::Data(rows),
+        partition,
+        rejected_of: None,
+    };
+    let mut running = Running { left: named(request, own.into_iter().map(file).collect()), ..Running::default() };
+    let column = |column: &TargetColumn| ColumnEvidence { column: column.name.clone(), ..ColumnEvidence::default() };
+    running.result.evidence.columns = request.plan.target.columns.iter().map(column).collect();
+    running.result.evidence.summed = true;
     Ok(running)
 }
 

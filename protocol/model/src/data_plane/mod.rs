@@ -134,6 +134,8 @@ pub enum StagedKind {
         /// The range.
         range: u32,
     },
+    /// Rows of the target in sorted runs, for the packing stage.
+    Runs,
 }
 
 /// A file that was written once and is never changed.
@@ -184,6 +186,9 @@ pub struct BatchResult {
     /// Present if the batch is about an upsert's target: the positions, among the target's files, of those that it has rewritten.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaced: Option<Vec<u32>>,
+    /// Whether its files were packed from those of other batches. Its evidence is then whole only with that of its unit's other parts.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_packed: bool,
     /// Present if the plan has its partitions scored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profiles: Option<Vec<crate::anomaly::PartitionProfile>>,

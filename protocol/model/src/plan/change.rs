@@ -174,13 +174,13 @@ impl Plan {
             self.rules.iter().map(|planned| PlannedRule { id: planned.id.clone(), ..upsert.clone() }).collect();
         (plan.checks.rows, plan.checks.witness, plan.checks.spark64) = (Vec::new(), None, false);
         plan.target.sort.clear();
-        Some(plan.with_batch(id, Batch { inputs, range: None, rows, bytes: 0 }))
+        Some(plan.with_batch(id, Batch { inputs, rows, ..Batch::default() }))
     }
 
     /// The plan with `batch` as its only work, under the name `id`.
     #[must_use]
     pub fn with_batch(mut self, id: BatchId, batch: Batch) -> Self {
-        let mut batches = vec![Batch { inputs: Vec::new(), range: None, rows: None, bytes: 0 }; id.batch.0 as usize];
+        let mut batches = vec![Batch::default(); id.batch.0 as usize];
         batches.push(batch);
         self.stages = vec![Stage { kind: StageKind::Write, batches: Vec::new() }; id.stage.0 as usize];
         self.stages.push(Stage { kind: StageKind::Write, batches });

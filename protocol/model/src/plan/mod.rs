@@ -8,11 +8,13 @@ mod dialect;
 pub mod difference;
 mod masking;
 pub mod merge;
+pub mod pack;
 pub mod rejects;
 pub mod source_changes;
 mod strategy;
 pub mod trial;
 pub(crate) mod witness_scope;
+pub mod write_properties;
 
 use std::collections::BTreeMap;
 
@@ -33,6 +35,8 @@ use witness_scope::Witnessed;
 
 /// The [`Plan::format`] of a plan that needs no stored format above 7.
 pub const PLAN_FORMAT: u32 = 1;
+/// From this format on, nodes read data files in which the dots of column names are escaped.
+pub const ESCAPED_DOTS_FORMAT: u32 = 8;
 
 /// A plan that can be executed.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -172,7 +176,7 @@ pub struct PlanTarget {
     pub evolved_ids: Vec<FieldIds>,
     /// Partition fields.
     pub partitioning: Vec<PartitionField>,
-    /// The order of rows within each data file, by columns of the target; empty for the order in which they come.
+    /// The order of rows within each partition, by columns of the target; empty for the order in which they come.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sort: Vec<OrderBy>,
     /// Parquet compression level of zstd.
@@ -377,10 +381,12 @@ pub enum StageKind {
         /// Number of ranges.
         ranges: u32,
     },
+    /// Makes few large files of those that the writing stage has staged. See [`pack`].
+    Pack,
 }
 
 /// The unit of work and of validation.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Batch {
     /// The files and row groups to read; empty for `Resolve`.
@@ -391,6 +397,9 @@ pub struct Batch {
     pub rows: Option<u64>,
     /// Bytes of the inputs.
     pub bytes: u64,
+    /// Present in a batch that packs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pack: Option<pack::Pack>,
 }
 
 /// A source file, or some of its row groups.
@@ -521,6 +530,12 @@ impl Plan {
             (self.rejects.is_some(), "a table of rejects"),
         ];
         parts.into_iter().find_map(|(is_used, part)| is_used.then_some(part))
+    }
+
+    /// Whether its data files escape the dots in the names of columns.
+    #[must_use]
+    pub fn escapes_dots(&self) -> bool {
+        self.format >= ESCAPED_DOTS_FORMAT
     }
 
     /// How it changes a table that exists, if it does.

@@ -382,6 +382,10 @@ impl Migration {
             totals.bytes_out += done.bytes_out;
             totals.files += done.files;
         }
+        // A packing stage repeats the counts of the stage before it, unit by unit.
+        let read =
+            |stage: &Vec<BatchState>| stage.iter().filter_map(|batch| batch.done).map(|(_, done)| done.rows_in).sum();
+        totals.rows_in = self.stages.iter().map(read).max().unwrap_or(0);
         totals
     }
 

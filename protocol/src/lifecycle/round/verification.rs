@@ -156,6 +156,7 @@ pub fn add_target_batches(plan: &mut Plan) {
         inputs: Vec::new(),
         range: Some(chunk),
         rows: None,
+        pack: None,
         bytes: files
             .iter()
             .chain(planned.outdated_files.get(chunk as usize).into_iter().flatten())

@@ -26,11 +26,17 @@ pub fn admit(planned: Planned, fleet: Format) -> Planned {
         let target = Some(plan.target.name);
         return Planned::Refused(Refusal { dataset: plan.source.dataset, target, problems, notes: plan.notes });
     }
+    declare(&mut plan);
+    Planned::Ready(plan)
+}
+
+/// Gives a plan the format that it needs.
+pub fn declare(plan: &mut Plan) {
+    let (needed, _) = needs::least_format(plan);
     // A plan that an earlier release could have made keeps its hash, and with that its approvals.
     if needed >= Format::CHECKED_PLANS {
         plan.format = needed.0.into();
     }
-    Planned::Ready(plan)
 }
 
 /// Reads a stored plan for execution.

@@ -41,6 +41,11 @@ pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
             Format::ROUNDS_FOR_ALL,
             "following adopted files",
         ),
+        (
+            plan.stages.iter().flat_map(|stage| &stage.batches).any(|batch| batch.pack.is_some()),
+            Format::ROUNDS_FOR_ALL,
+            "a stage that packs files",
+        ),
         (source.has_labels(), Format::ROUNDS_FOR_ALL, "the partitions of an Iceberg source"),
         (plan.anomalies.is_some_and(|planned| planned.pauses), Format::ANOMALIES, "a pause at anomalies"),
     ];

@@ -121,6 +121,7 @@ impl ParquetReader {
         texts: TextForm,
     ) -> Result<Self, DecodeFailure> {
         let groups = selected(&metadata, row_groups)?;
+        let batch_rows = crate::batch_size::rows_at_once(&metadata, batch_rows);
         let rows = groups.iter().map(|group| u64::try_from(metadata.row_group(*group).num_rows()).unwrap_or(0)).sum();
         let wanted = |position: usize| {
             texts == TextForm::Dictionary && positions.binary_search(&position).is_ok_and(|at| adapted.is_unchanged(at))

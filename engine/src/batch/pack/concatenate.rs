@@ -1,0 +1,86 @@
+//! Joins the data files of a partition by copying their row groups.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+use skein_model::data_plane::{Failure, StagedFile};
+use skein_model::plan::pack::Pack;
+use skein_model::problem::Code;
+
+use crate::batch::failures::changed;
+use crate::batch::work::{Counters, Work};
+use crate::encode::{Codec, FileFormat, JoinedFile, footer_to_copy};
+use crate::failure::{internal, of_error, of_io};
+use crate::files::Unsynced;
+use crate::iceberg::schema::stored_schema;
+
+/// This part's share of the unit's files.
+pub(super) fn concatenate(
+    work: &Work<'_>,
+    pack: Pack,
+    staged: &[&StagedFile],
+) -> Result<(Vec<StagedFile>, Unsynced), Failure> {
+    let target = &work.plan().target;
+    let format =
+        Codec::new(target.zstd_level).and_then(|codec| FileFormat::new(&stored_schema(work.plan(), target), &codec, 0));
+    let format = format.map_err(|error| internal("preparing data files", error.to_string()))?;
+    let all = pieces_by_file(staged, target.file_bytes);
+    let own =
+        all.iter().enumerate().filter(|(position, _)| position * pack.parts as usize / all.len() == pack.part as usize);
+    let mut unsynced = Unsynced::new(work.files);
+    let mut files = Vec::new();
+    for (number, (_, pieces)) in (0..).zip(own) {
+        files.push(match pieces.as_slice() {
+            [only] => (*only).clone(),
+            _ => join(work, &format, pieces, work.path(number)?, &mut unsynced)?,
+        });
+    }
+    unsynced.await_uploads().map_err(|error| of_io("writing a data file", &target.location, &error))?;
+    Ok((files, unsynced))
+}
+
+/// The pieces of each file: for each partition, as many files of about equal size as come nearest to `file_bytes`.
+fn pieces_by_file<'a>(staged: &[&'a StagedFile], file_bytes: u64) -> Vec<Vec<&'a StagedFile>> {
+    let mut partitions: BTreeMap<String, Vec<&StagedFile>> = BTreeMap::new();
+    for file in staged {
+        partitions.entry(Value::from(file.partition.clone()).to_string()).or_default().push(file);
+    }
+    let mut all = Vec::new();
+    for pieces in partitions.into_values() {
+        let bytes: u64 = pieces.iter().map(|piece| piece.bytes).sum();
+        let count = ((bytes + file_bytes / 2) / file_bytes.max(1)).max(1);
+        let mut files: BTreeMap<u64, Vec<&StagedFile>> = BTreeMap::new();
+        let mut before = 0;
+        for piece in pieces {
+            files.entry((before + piece.bytes / 2) / bytes.div_ceil(count).max(1)).or_default().push(piece);
+            before += piece.bytes;
+        }
+        all.extend(files.into_values());
+    }
+    all
+}
+
+fn join(
+    work: &Work<'_>,
+    format: &FileFormat,
+    pieces: &[&StagedFile],
+    place: String,
+    unsynced: &mut Unsynced,
+) -> Result<StagedFile, Failure> {
+    let unwritten = |error| of_error("writing a data file", &place, &error, Code::Internal);
+    let sink = work.files.create_new(&place).map_err(|error| of_io("writing a data file", &place, &error))?;
+    let mut joined = JoinedFile::new(sink, format).map_err(unwritten)?;
+    let reading = work.files.reading(pieces.iter().map(|piece| piece.location.clone()));
+    for piece in pieces {
+        work.cancel.check()?;
+        let unreadable = |why: String| changed(work.plan(), &piece.location, &why);
+        let opened = reading.open(&piece.location).map_err(|error| unreadable(error.to_string()))?;
+        let footer = footer_to_copy(&opened).map_err(|error| unreadable(error.to_string()))?;
+        joined.append(&opened, &footer).map_err(unwritten)?;
+    }
+    let sink = joined.finish().map_err(unwritten)?;
+    let (bytes, content) = sink.finish_into(unsynced).map_err(|error| of_io("writing a data file", &place, &error))?;
+    Counters::add(&work.counters.bytes_written, bytes);
+    let rows = pieces.iter().map(|piece| piece.rows).sum();
+    Ok(StagedFile { location: place, rows, bytes, content, ..pieces[0].clone() })
+}

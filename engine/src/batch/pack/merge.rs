@@ -1,0 +1,261 @@
+//! Merges the sorted runs of a unit into data files, with one block of each run in memory.
+
+use std::cmp::Ordering;
+use std::collections::BinaryHeap;
+
+use arrow::array::{Array, AsArray, BinaryArray, RecordBatch};
+use arrow::compute::interleave_record_batch;
+use bytes::Bytes;
+use skein_model::data_plane::{Failure, StagedFile};
+use skein_model::plan::pack::Pack;
+
+use super::cuts::{Cut, Share, share};
+use super::run_file::{Block, BlockDecoder, RunFile};
+use crate::batch::work::Work;
+use crate::batch::write::Sink;
+use crate::failure::internal;
+use crate::files::Unsynced;
+
+/// Blocks that are fetched ahead take this part of the batch's memory.
+const FETCHED_SHARE: u64 = 8;
+/// Most bytes of one request.
+const MAX_FETCH_BYTES: u64 = 2 << 20;
+/// Bytes of merged rows that are encoded at once.
+const OUTPUT_BYTES: usize = 8 << 20;
+
+/// This part's share of the unit's files.
+pub(super) fn merge(
+    work: &Work<'_>,
+    pack: Pack,
+    staged: &[&StagedFile],
+) -> Result<(Vec<StagedFile>, Unsynced), Failure> {
+    let target = &work.plan().target;
+    let files: Vec<RunFile<'_>> = staged.iter().map(|file| RunFile::open(work, file)).collect::<Result<_, _>>()?;
+    let runs: Vec<(&RunFile<'_>, &[Block])> =
+        files.iter().flat_map(|file| file.index.runs.iter().map(move |run| (file, run.as_slice()))).collect();
+    let sample_rows: u64 = files.iter().map(|file| file.index.sample_rows).sum();
+    let sample_bytes: u64 = files.iter().map(|file| file.index.sample_bytes).sum();
+    let file_rows = (target.file_bytes.saturating_mul(sample_rows) / sample_bytes.max(1)).max(1);
+    let blocks: Vec<&[Block]> = runs.iter().map(|(_, blocks)| *blocks).collect();
+    let rows: u64 = staged.iter().map(|file| file.rows).sum();
+    let mut sink = Sink::of_ordered_rows(work, rows / partitions_about(&blocks))?;
+    let Some(Share { start, file_ends, end }) = share(&blocks, file_rows, pack.part, pack.parts) else {
+        return sink.finish();
+    };
+
+    let fetch_bytes = (work.request.memory_bytes / FETCHED_SHARE / runs.len() as u64).min(MAX_FETCH_BYTES);
+    let mut merger =
+        Merger { decoder: BlockDecoder::new(target)?, cursors: BinaryHeap::new(), output: Output::default() };
+    for (run, (file, blocks)) in runs.into_iter().enumerate() {
+        let reader = RunReader { file, blocks, position: 0, fetched: Bytes::new(), fetch_bytes };
+        merger.cursors.extend(Cursor::at(reader, run, &start, &mut merger.decoder)?.map(Box::new));
+    }
+    for file_end in file_ends.iter().map(Some).chain([end.as_ref()]) {
+        merger.write_until(file_end, work.batch_rows, &mut sink)?;
+        sink.close_all()?;
+    }
+    sink.finish()
+}
+
+/// How many partitions a block begins in. Where they are small, there are more.
+fn partitions_about(runs: &[&[Block]]) -> u64 {
+    let blocks = runs.iter().copied().flatten();
+    let partitions: std::collections::BTreeSet<&[u8]> =
+        blocks.map(|block| &block.first_key[..block.partition_length]).collect();
+    partitions.len().max(1) as u64
+}
+
+/// Reads the blocks of a run, several with one request.
+struct RunReader<'a> {
+    file: &'a RunFile<'a>,
+    /// Those that are not read yet.
+    blocks: &'a [Block],
+    /// The rows of the run before them.
+    position: u64,
+    /// The bytes of the first of them.
+    fetched: Bytes,
+    fetch_bytes: u64,
+}
+
+impl RunReader<'_> {
+    /// The position of the next block's first row, and its rows.
+    fn next(&mut self, decoder: &mut BlockDecoder) -> Result<Option<(u64, RecordBatch)>, Failure> {
+        let Some((block, rest)) = self.blocks.split_first() else { return Ok(None) };
+        if self.fetched.is_empty() {
+            let ahead = rest.iter().take_while(|later| later.bytes.end - block.bytes.start <= self.fetch_bytes);
+            self.fetched = self.file.fetch(block.bytes.start..ahead.last().unwrap_or(block).bytes.end)?;
+        }
+        let length = usize::try_from(block.bytes.end - block.bytes.start).expect("it was fetched");
+        let rows = self.file.decode(decoder, block, &self.fetched.split_to(length))?;
+        let position = self.position;
+        self.blocks = rest;
+        self.position += block.rows;
+        Ok(Some((position, rows)))
+    }
+}
+
+/// The next row of a run.
+struct Cursor<'a> {
+    reader: RunReader<'a>,
+    run: usize,
+    /// The block without its keys, and the position of its first row in the run.
+    rows: RecordBatch,
+    keys: BinaryArray,
+    position: u64,
+    row: usize,
+    /// The number of the output that has the block, and its place there.
+    in_output: Option<(u64, usize)>,
+}
+
+impl<'a> Cursor<'a> {
+    /// The first row from `start` on, if there is one.
+    fn at(
+        mut reader: RunReader<'a>,
+        run: usize,
+        start: &Cut,
+        decoder: &mut BlockDecoder,
+    ) -> Result<Option<Self>, Failure> {
+        while let [block, next, ..] = reader.blocks
+            && (next.first_key.as_slice(), run, reader.position + block.rows) <= place_of(start)
+        {
+            reader.position += block.rows;
+            reader.blocks = &reader.blocks[1..];
+        }
+        let Some((position, mut rows)) = reader.next(decoder)? else { return Ok(None) };
+        let keys = take_keys(&mut rows);
+        let mut cursor = Self { reader, run, rows, keys, position, row: 0, in_output: None };
+        let skipped = cursor.rows_before(place_of(start));
+        Ok(cursor.advance(skipped, decoder)?.then_some(cursor))
+    }
+
+    fn place(&self, row: usize) -> (&[u8], usize, u64) {
+        (self.keys.value(row), self.run, self.position + row as u64)
+    }
+
+    /// How many of the block's next rows come before `limit`. Mostly these are few, so the search widens from the first.
+    fn rows_before(&self, limit: (&[u8], usize, u64)) -> usize {
+        let left = self.keys.len() - self.row;
+        let is_before = |offset: usize| self.place(self.row + offset) < limit;
+        let (mut low, mut high) = (0, 1);
+        while high <= left && is_before(high - 1) {
+            (low, high) = (high, high * 2);
+        }
+        high = (high - 1).min(left);
+        while low < high {
+            let middle = low.midpoint(high);
+            if is_before(middle) { low = middle + 1 } else { high = middle }
+        }
+        low
+    }
+
+    /// Passes rows of the block. False at the end of the run.
+    fn advance(&mut self, rows: usize, decoder: &mut BlockDecoder) -> Result<bool, Failure> {
+        self.row += rows;
+        if self.row < self.keys.len() {
+            return Ok(true);
+        }
+        let Some(block) = self.reader.next(decoder)? else { return Ok(false) };
+        (self.position, self.rows) = block;
+        self.keys = take_keys(&mut self.rows);
+        self.row = 0;
+        self.in_output = None;
+        Ok(true)
+    }
+}
+
+fn place_of(cut: &Cut) -> (&[u8], usize, u64) {
+    (&cut.key, cut.run, cut.position)
+}
+
+fn take_keys(rows: &mut RecordBatch) -> BinaryArray {
+    rows.remove_column(rows.num_columns() - 1).as_binary::<i32>().clone()
+}
+
+/// The heap gives the greatest first, so the least row is the greatest cursor.
+impl Ord for Cursor<'_> {
+    fn cmp(&self, other: &Self) -> Ordering {
+        other.place(other.row).cmp(&self.place(self.row))
+    }
+}
+
+impl PartialOrd for Cursor<'_> {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for Cursor<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        self.cmp(other).is_eq()
+    }
+}
+
+impl Eq for Cursor<'_> {}
+
+/// Merged rows that are not encoded yet.
+#[derive(Default)]
+struct Output {
+    number: u64,
+    /// The blocks that have them, each with its bytes for a row.
+    blocks: Vec<(RecordBatch, usize)>,
+    /// The block and row of each.
+    places: Vec<(usize, usize)>,
+    bytes: usize,
+}
+
+impl Output {
+    fn take(&mut self, cursor: &mut Cursor<'_>, rows: usize) {
+        let block = match cursor.in_output {
+            Some((number, block)) if number == self.number => block,
+            _ => {
+                // All columns of a block share one buffer.
+                let buffer = cursor.keys.values().capacity();
+                self.blocks.push((cursor.rows.clone(), buffer / cursor.keys.len()));
+                self.blocks.len() - 1
+            }
+        };
+        cursor.in_output = Some((self.number, block));
+        self.places.extend((cursor.row..cursor.row + rows).map(|row| (block, row)));
+        self.bytes += rows * self.blocks[block].1;
+    }
+
+    fn write(&mut self, sink: &mut Sink<'_>) -> Result<(), Failure> {
+        let Self { blocks, places, .. } = std::mem::replace(self, Self { number: self.number + 1, ..Self::default() });
+        if places.is_empty() {
+            return Ok(());
+        }
+        let blocks: Vec<&RecordBatch> = blocks.iter().map(|(rows, _)| rows).collect();
+        sink.write(
+            &interleave_record_batch(&blocks, &places).map_err(|error| internal("merging rows", error.to_string()))?,
+        )
+    }
+}
+
+struct Merger<'a> {
+    decoder: BlockDecoder,
+    cursors: BinaryHeap<Box<Cursor<'a>>>,
+    output: Output,
+}
+
+impl Merger<'_> {
+    /// Writes the rows before `end`, or all that are left.
+    fn write_until(&mut self, end: Option<&Cut>, batch_rows: usize, sink: &mut Sink<'_>) -> Result<(), Failure> {
+        while let Some(mut least) = self.cursors.pop() {
+            let next = self.cursors.peek().map(|next| next.place(next.row));
+            let limit = next.into_iter().chain(end.map(place_of)).min();
+            let rows = limit.map_or(least.keys.len() - least.row, |limit| least.rows_before(limit));
+            if rows == 0 {
+                self.cursors.push(least);
+                break;
+            }
+            self.output.take(&mut least, rows);
+            if least.advance(rows, &mut self.decoder)? {
+                self.cursors.push(least);
+            }
+            if self.output.places.len() >= batch_rows || self.output.bytes >= OUTPUT_BYTES {
+                self.output.write(sink)?;
+            }
+        }
+        self.output.write(sink)
+    }
+}

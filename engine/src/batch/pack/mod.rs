@@ -1,0 +1,52 @@
+//! The packing stage: makes few large data files of those that a unit's writing batches have staged, and reads them back.
+
+mod concatenate;
+mod cuts;
+mod merge;
+pub(super) mod run_file;
+pub(super) mod runs;
+
+use skein_model::data_plane::{BatchResult, Failure, StagedFile};
+use skein_model::lifecycle::FileShare;
+use skein_model::plan::pack::{Pack, PackMode};
+
+use super::work::{Counters, Work};
+use super::write::evidence_of_files;
+use crate::failure::{internal, of_io};
+use crate::iceberg::names::parse_staged_name;
+
+/// Runs a packing batch. Its evidence has only the read-back; the node adds that of the writing batches.
+pub(super) fn pack(work: &Work<'_>) -> Result<BatchResult, Failure> {
+    let pack = work.batch()?.pack.ok_or_else(|| internal("packing files", "the batch names no unit"))?;
+    let staged = staged_files(work, pack);
+    let (files, unsynced) = Counters::time(&work.counters.write_micros, || match pack.mode {
+        PackMode::Concatenate => concatenate::concatenate(work, pack, &staged),
+        PackMode::Regroup => merge::merge(work, pack, &staged),
+        PackMode::Keep => Err(internal("packing files", "the unit's files are final")),
+    })?;
+    let read_back = || unsynced.sync_during(|| evidence_of_files(work, &files));
+    let (found, synced) = Counters::time(&work.counters.verify_micros, read_back);
+    synced.map_err(|error| of_io("writing data files", &work.plan().target.location, &error))?;
+    let (evidence, sums) = found?;
+
+    let plan = work.plan();
+    let mut follow = None;
+    if plan.follow.is_some() {
+        // The unit of a followed table has one source partition.
+        let input = plan.writing_batches().get(pack.first as usize).and_then(|batch| batch.inputs.first());
+        let source = input.and_then(|input| plan.source.files.get(input.file as usize));
+        let partition = &source.ok_or_else(|| internal("packing files", "the unit reads no file"))?.partition;
+        let share = |file: &StagedFile| FileShare { partition: partition.clone(), sum: sums[&file.location] };
+        follow = Some(files.iter().map(share).collect());
+    }
+    Ok(BatchResult { files, evidence, follow, ..BatchResult::default() })
+}
+
+/// The files of the unit's writing batches, in their order.
+fn staged_files<'a>(work: &Work<'a>, pack: Pack) -> Vec<&'a StagedFile> {
+    let is_of_unit = |file: &&StagedFile| {
+        let name = file.location.rsplit('/').next().and_then(parse_staged_name);
+        name.is_some_and(|(handout, _)| pack.written_by().contains(&handout.batch.batch.0))
+    };
+    work.request.prior.iter().filter(is_of_unit).collect()
+}

@@ -1,0 +1,188 @@
+//! Sorts a writing batch's rows by partition and sort order, as many at a time as its memory holds, into a scratch file.
+
+use std::sync::Arc;
+
+use arrow::array::{Array, ArrayRef, AsArray, BinaryBuilder, RecordBatch};
+use arrow::compute::interleave_record_batch;
+use arrow::datatypes::SchemaRef;
+use arrow::error::ArrowError;
+use arrow::row::{RowConverter, Rows, SortField};
+use skein_model::data_plane::{Failure, StagedFile};
+
+use super::run_file::{Block, RunFileWriter, keyed_schema};
+use crate::batch::work::Work;
+use crate::batch::write::Sorter;
+use crate::dictionaries;
+use crate::encode::encode_file;
+use crate::failure::{internal, of_io};
+use crate::files::Unsynced;
+use crate::iceberg::partition::Partitioner;
+use crate::iceberg::schema::writer_schema;
+
+/// A run takes this part of the batch's memory.
+const RUN_SHARE: usize = 4;
+/// And at most so many bytes: the strings of one array have 31-bit offsets.
+const MAX_RUN_BYTES: usize = 1 << 30;
+/// Bytes of a block before compression. A packing batch holds one of each run.
+const BLOCK_BYTES: usize = 128 << 10;
+/// A block has at least so many bytes for each column, which needs some for its description.
+const BLOCK_BYTES_PER_COLUMN: usize = 1 << 10;
+/// Blocks that are put in order at once.
+const BLOCKS_AT_ONCE: usize = 16;
+
+/// Rows that wait for their run.
+struct Waiting {
+    /// With their keys as the last column.
+    rows: RecordBatch,
+    /// The length of the partition's part of each key.
+    partition_lengths: Vec<u32>,
+}
+
+/// Writes the scratch file of a batch.
+pub(in crate::batch) struct RunWriter<'a> {
+    work: &'a Work<'a>,
+    schema: SchemaRef,
+    partitioner: Option<Partitioner>,
+    sorter: Option<Sorter>,
+    waiting: Vec<Waiting>,
+    waiting_bytes: usize,
+    file: Option<RunFileWriter>,
+}
+
+fn unsorted(error: ArrowError) -> Failure {
+    internal("sorting rows", error.to_string())
+}
+
+impl<'a> RunWriter<'a> {
+    pub(in crate::batch) fn new(work: &'a Work<'a>) -> Result<Self, Failure> {
+        let target = &work.plan().target;
+        Ok(Self {
+            work,
+            schema: keyed_schema(target),
+            partitioner: Partitioner::of(target)?,
+            sorter: Sorter::of(target),
+            waiting: Vec::new(),
+            waiting_bytes: 0,
+            file: None,
+        })
+    }
+
+    pub(in crate::batch) fn write(&mut self, rows: &RecordBatch) -> Result<(), Failure> {
+        let rows = dictionaries::unpack_batch(rows).map_err(unsorted)?;
+        let partitions = self.partitioner.as_ref().map(|partitioner| partitioner.values(&rows)).transpose()?;
+        let partitions = partitions.map(|columns| comparable(&columns)).transpose().map_err(unsorted)?;
+        let order = self.sorter.as_ref().map(|sorter| sorter.keys(&rows)).transpose().map_err(unsorted)?;
+        let mut keys = BinaryBuilder::with_capacity(rows.num_rows(), 16 * rows.num_rows());
+        let (mut key, mut partition_lengths) = (Vec::new(), Vec::with_capacity(rows.num_rows()));
+        for row in 0..rows.num_rows() {
+            key.clear();
+            partitions.iter().for_each(|partitions| key.extend_from_slice(partitions.row(row).data()));
+            partition_lengths.push(u32::try_from(key.len()).expect("an array has fewer than 2^31 bytes"));
+            order.iter().for_each(|order| key.extend_from_slice(order.row(row).data()));
+            keys.append_value(&key);
+        }
+        let columns = rows.columns().iter().cloned().chain([Arc::new(keys.finish()) as ArrayRef]).collect();
+        let rows = RecordBatch::try_new(Arc::clone(&self.schema), columns).map_err(unsorted)?;
+        self.waiting_bytes += rows.get_array_memory_size() + rows.num_rows() * size_of::<SortEntry>();
+        self.waiting.push(Waiting { rows, partition_lengths });
+        let is_full = self.waiting_bytes > (self.work.memory() / RUN_SHARE).min(MAX_RUN_BYTES);
+        if is_full { self.end_run() } else { Ok(()) }
+    }
+
+    /// The scratch file, unless there was no row. It can be read, but is not durable yet.
+    pub(in crate::batch) fn finish(mut self) -> Result<(Vec<StagedFile>, Unsynced), Failure> {
+        self.end_run()?;
+        let mut unsynced = Unsynced::new(self.work.files);
+        let file = self.file.map(|file| file.finish(self.work, &mut unsynced)).transpose()?;
+        let location = &self.work.plan().target.location;
+        unsynced.await_uploads().map_err(|error| of_io("writing a scratch file", location, &error))?;
+        Ok((Vec::from_iter(file), unsynced))
+    }
+
+    fn end_run(&mut self) -> Result<(), Failure> {
+        let waiting = std::mem::take(&mut self.waiting);
+        let order = sorted(&waiting);
+        let row_bytes = std::mem::take(&mut self.waiting_bytes).div_ceil(order.len().max(1));
+        if order.is_empty() {
+            return Ok(());
+        }
+        let block_rows = (BLOCK_BYTES.max(self.schema.fields().len() * BLOCK_BYTES_PER_COLUMN) / row_bytes).max(1);
+        let file = match &mut self.file {
+            Some(file) => file,
+            None => self.file.insert(RunFileWriter::new(self.work, &self.schema)?),
+        };
+        let batches: Vec<&RecordBatch> = waiting.iter().map(|one| &one.rows).collect();
+        let partition = |(batch, row): (usize, usize)| {
+            &key_of(batches[batch], row)[..waiting[batch].partition_lengths[row] as usize]
+        };
+        let mut run = Vec::new();
+        for places in order.chunks(block_rows * BLOCKS_AT_ONCE) {
+            self.work.cancel.check()?;
+            let rows = interleave_record_batch(&batches, places).map_err(unsorted)?;
+            if file.index.sample_rows == 0 {
+                (file.index.sample_rows, file.index.sample_bytes) =
+                    (places.len() as u64, encoded_bytes(self.work, &rows)?);
+            }
+            for (start, places) in (0..).step_by(block_rows).zip(places.chunks(block_rows)) {
+                let (first, last) = (partition(places[0]), partition(places[places.len() - 1]));
+                run.push(Block {
+                    first_key: key_of(&rows, start).to_vec(),
+                    partition_length: first.len(),
+                    is_one_partition: first == last,
+                    ..file.write(&rows.slice(start, places.len()))?
+                });
+            }
+        }
+        file.index.runs.push(run);
+        Ok(())
+    }
+}
+
+/// Bytes that compare as the rows of `columns` do.
+fn comparable(columns: &[ArrayRef]) -> Result<Rows, ArrowError> {
+    let fields = columns.iter().map(|column| SortField::new(column.data_type().clone())).collect();
+    RowConverter::new(fields)?.convert_columns(columns)
+}
+
+fn key_of(rows: &RecordBatch, row: usize) -> &[u8] {
+    rows.column(rows.num_columns() - 1).as_binary::<i32>().value(row)
+}
+
+/// The first bytes of a key, and its row. Most comparisons need no more.
+type SortEntry = (u128, u32, u32);
+
+/// The batch and row of each waiting row, by key. Equal keys keep their order.
+fn sorted(waiting: &[Waiting]) -> Vec<(usize, usize)> {
+    const HEAD: usize = size_of::<u128>();
+    let keys: Vec<_> =
+        waiting.iter().map(|one| one.rows.column(one.rows.num_columns() - 1).as_binary::<i32>()).collect();
+    let mut entries: Vec<SortEntry> = Vec::with_capacity(keys.iter().map(|keys| keys.len()).sum());
+    let mut has_long_keys = false;
+    for (batch, keys) in (0..).zip(&keys) {
+        for (row, key) in (0..).zip(keys.iter().flatten()) {
+            let mut head = [0; HEAD];
+            head[..key.len().min(HEAD)].copy_from_slice(&key[..key.len().min(HEAD)]);
+            has_long_keys |= key.len() > HEAD;
+            entries.push((u128::from_be_bytes(head), batch, row));
+        }
+    }
+    // No key is the beginning of another, so the padding of short ones decides nothing.
+    entries.sort_unstable();
+    if has_long_keys {
+        for same_head in entries.chunk_by_mut(|one, other| one.0 == other.0) {
+            same_head.sort_by_key(|(_, batch, row)| keys[*batch as usize].value(*row as usize));
+        }
+    }
+    entries.into_iter().map(|(_, batch, row)| (batch as usize, row as usize)).collect()
+}
+
+/// The size of a data file with these rows.
+fn encoded_bytes(work: &Work<'_>, keyed: &RecordBatch) -> Result<u64, Failure> {
+    let target = &work.plan().target;
+    let mut rows = keyed.clone();
+    rows.remove_column(rows.num_columns() - 1);
+    let size =
+        |rows: &[RecordBatch]| encode_file(&writer_schema(target), rows, target.zstd_level).map(|file| file.len());
+    let bytes = size(&[rows]).and_then(|whole| Ok(whole.saturating_sub(size(&[])?)));
+    Ok(bytes.map_err(|error| internal("estimating the size of data files", error.to_string()))? as u64)
+}

@@ -1,0 +1,155 @@
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use arrow::array::{AsArray, Float64Array, Int64Array, ListArray, RecordBatch, StringArray};
+use arrow::datatypes::{Int32Type, Int64Type};
+use parquet::bloom_filter::Sbbf;
+use parquet::file::metadata::ParquetMetaDataReader;
+use skein_model::data_plane::StagedFile;
+use skein_model::ids::{BatchId, BatchNo, StageNo};
+use skein_model::plan::pack::{Pack, PackMode};
+use skein_model::plan::{Batch, BatchInput, Plan, Stage, StageKind};
+use skein_model::problem::Code;
+use skein_protocol::{packing, planner};
+
+use crate::batch::fixture::{Ran, Warehouse, hashes, rows_of, table};
+
+const FILES: i64 = 4;
+const ROWS: i64 = 3_000;
+
+/// Nine of ten rows have the kind 0.
+fn rows(file: i64) -> RecordBatch {
+    let ids = || (0..ROWS).map(move |row| (row * FILES + file) * 7_919 % (ROWS * FILES));
+    let name = |id: i64| (id % 50 != 0).then(|| format!("a name that is longer than sixteen bytes {:03}", id % 700));
+    let list = |id: i64| (id % 3 != 0).then(|| vec![Some(1); usize::try_from(id % 4).unwrap()]);
+    table(vec![
+        ("id", Arc::new(Int64Array::from_iter_values(ids()))),
+        ("kind", Arc::new(Int64Array::from_iter_values(ids().map(|id| if id % 10 == 0 { id % 13 } else { 0 })))),
+        ("name", Arc::new(ids().map(name).collect::<StringArray>())),
+        (
+            "score",
+            Arc::new(Float64Array::from_iter_values(ids().map(|id| if id % 1_000 == 1 { f64::NAN } else { 0.5 }))),
+        ),
+        ("list", Arc::new(ListArray::from_iter_primitive::<Int32Type, _, _>(ids().map(list)))),
+    ])
+}
+
+fn warehouse() -> Warehouse {
+    let warehouse = Warehouse { batch_rows: 200, memory_bytes: 400_000, ..Warehouse::new() };
+    for file in 0..FILES {
+        warehouse.add(&format!("f{file}"), &rows(file));
+    }
+    warehouse
+}
+
+/// The plan with a writing batch for each file, all in one unit.
+fn packed(mut plan: Plan, mode: PackMode, parts: u32) -> Plan {
+    let count = u32::try_from(FILES).unwrap();
+    let batch = |file| Batch { inputs: vec![BatchInput { file, row_groups: None }], ..Batch::default() };
+    let part = |part| Batch { pack: Some(Pack { mode, first: 0, count, part, parts }), ..Batch::default() };
+    plan.stages = vec![
+        Stage { kind: StageKind::Write, batches: (0..count).map(batch).collect() },
+        Stage { kind: StageKind::Pack, batches: (0..parts).map(part).collect() },
+    ];
+    plan
+}
+
+/// Runs a packed plan, which must give the rows of the plain one, and evidence that holds.
+fn run(warehouse: &Warehouse, plain: &Plan, mode: PackMode, parts: u32) -> Ran {
+    let wanted = hashes(&rows_of(&warehouse.run(plain.clone()).files).unwrap());
+    let plan = packed(plain.clone(), mode, parts);
+    let ran = warehouse.run(plan.clone());
+    assert_eq!(hashes(&rows_of(&ran.files).unwrap()), wanted);
+    let joined = packing::joined(&plan, ran.results.clone());
+    assert_eq!((joined.len(), joined[0].evidence.found.rows), (1, wanted.len() as u64));
+    assert_eq!(packing::differences(&plan, &joined), [""; 0]);
+    ran
+}
+
+fn by_partition(files: &[StagedFile]) -> BTreeMap<String, Vec<StagedFile>> {
+    let mut partitions: BTreeMap<String, Vec<StagedFile>> = BTreeMap::new();
+    files.iter().for_each(|file| partitions.entry(format!("{:?}", file.partition)).or_default().push(file.clone()));
+    partitions
+}
+
+#[test]
+fn regrouped_rows_make_one_file_for_each_partition_whatever_the_number_of_parts_and_the_checks() {
+    let warehouse = warehouse();
+    let checks = ["", "  validate: { final: [count, minmax] }", "  validate: { eachBatch: [count], final: [count] }"];
+    for (parts, checks) in [1, 3, 20].into_iter().zip(checks) {
+        let plan = warehouse.plan(&format!("#target, partitioning: [{{ column: kind }}]\n{checks}"));
+        let ran = run(&warehouse, &plan, PackMode::Regroup, parts);
+        assert_eq!((ran.files.len(), by_partition(&ran.files).len()), (13, 13));
+    }
+}
+
+#[test]
+fn a_sorted_partition_is_in_order_across_its_files() {
+    let warehouse = warehouse();
+    let order = "sortBy: [{ column: name }, { column: id, direction: desc }]";
+    let mut plan = warehouse.plan(&format!("#target, partitioning: [{{ column: kind }}], {order}"));
+    plan.target.file_bytes = 12_000;
+    let nulls_first = plan.target.sort[0].nulls_first;
+    let partitions = by_partition(&run(&warehouse, &plan, PackMode::Regroup, 3).files);
+    assert!(partitions.values().any(|files| files.len() > 2));
+    for files in partitions.values() {
+        let rows = rows_of(files).unwrap();
+        let keys = rows.column(2).as_string::<i32>().iter().zip(rows.column(0).as_primitive::<Int64Type>().values());
+        assert!(keys.map(|(name, id)| (name.is_some() == nulls_first, name, -id)).is_sorted());
+    }
+}
+
+#[test]
+fn concatenated_files_keep_their_row_groups_and_add_up_their_counts_of_nan() {
+    let warehouse = warehouse();
+    let ran = run(&warehouse, &warehouse.plan(""), PackMode::Concatenate, 2);
+    let [file] = ran.files.as_slice() else { panic!("{:?}", ran.files) };
+    let footer = ParquetMetaDataReader::new().parse_and_finish(&std::fs::File::open(&file.location).unwrap()).unwrap();
+    assert_eq!(footer.num_row_groups(), 4);
+    assert_eq!(crate::encode::nan_value_counts(footer.file_metadata()), [(4, 12)].into());
+}
+
+#[test]
+fn a_column_with_a_dot_and_a_bloom_filter_is_stored_as_icebergs_writers_store_it() {
+    let warehouse = Warehouse::new();
+    warehouse.add("f", &table(vec![("geo.city", Arc::new(StringArray::from(vec!["Oslo", "Rome"])))]));
+    let bloom = "write.parquet.bloom-filter-enabled.column.geo.city";
+    let mut plan = warehouse.plan(&format!("#target, tableProperties: {{ {bloom}: \"true\" }}"));
+    planner::layout::arrange(&mut plan);
+    let ran = warehouse.run(plan);
+    let file = std::fs::File::open(&ran.files[0].location).unwrap();
+    let footer = ParquetMetaDataReader::new().parse_and_finish(&file).unwrap();
+    let chunk = footer.row_group(0).column(0);
+    assert_eq!(chunk.column_descr().name(), "geo_x2Ecity");
+    let filter = Sbbf::read_from_column_chunk(chunk, &file).unwrap().unwrap();
+    assert!(filter.check("Oslo") && !filter.check("Bern"));
+}
+
+#[test]
+fn a_part_that_is_missing_or_doubled_is_a_difference() {
+    let warehouse = warehouse();
+    let mut plain = warehouse.plan("#target, sortBy: [{ column: id }]");
+    plain.target.file_bytes = 12_000;
+    let results = run(&warehouse, &plain, PackMode::Regroup, 3).results;
+    let plan = packed(plain, PackMode::Regroup, 3);
+    for parts in [&[0, 1][..], &[0, 1, 1]] {
+        let joined = packing::joined(&plan, parts.iter().map(|part| results[*part].clone()).collect());
+        assert_eq!(packing::differences(&plan, &joined).len(), 1);
+    }
+}
+
+#[test]
+fn a_scratch_file_with_any_byte_changed_fails_the_batch_that_reads_it() {
+    let warehouse = warehouse();
+    let plan = Arc::new(packed(warehouse.plan("#target, sortBy: [{ column: id }]"), PackMode::Regroup, 1));
+    let scratch = warehouse.batch(&plan, crate::batch::fixture::FIRST, &Arc::default()).unwrap().files;
+    let bytes = std::fs::read(&scratch[0].location).unwrap();
+    for position in (0..bytes.len()).step_by(997).chain(bytes.len() - 20..bytes.len()) {
+        let mut damaged = bytes.clone();
+        damaged[position] ^= 0x40;
+        std::fs::write(&scratch[0].location, damaged).unwrap();
+        let id = BatchId { stage: StageNo(1), batch: BatchNo(0) };
+        let failure = warehouse.batch(&plan, id, &Arc::new(scratch.clone())).unwrap_err();
+        assert_eq!(failure.code(), Code::StagedFileChanged, "byte {position}");
+    }
+}

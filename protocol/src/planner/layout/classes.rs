@@ -1,0 +1,83 @@
+//! Finds the source files whose rows may share target partitions.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::united;
+use crate::partitioning::{PartitionField, Transform};
+use crate::plan::{Batch, BatchInput, Origin, Plan, Rule};
+use crate::planner::stages::batch_of;
+
+/// The inputs of a plan, class by class.
+pub(super) struct Classes {
+    /// The pieces of each class. A piece is never cut.
+    pub(super) classes: Vec<Vec<Batch>>,
+    /// Whether rows must change places: to be sorted, or because a source file has rows of several target partitions.
+    pub(super) must_regroup: bool,
+}
+
+impl Classes {
+    pub(super) fn of(plan: &Plan, batches: &[&Batch]) -> Self {
+        let shared_keys = shared_keys(plan);
+        // Each data file of a followed table has the rows of one source partition.
+        let class_keys = if plan.follow.is_some() { usize::MAX } else { shared_keys.unwrap_or(0) };
+        let is_aligned = shared_keys.is_some() || plan.follow.is_some() && is_partitioned_by_keys(plan);
+        let must_regroup = !is_aligned || !plan.target.sort.is_empty();
+        // One batch finds the duplicates of a whole partition.
+        let drops_duplicates =
+            plan.stages.len() == 1 && plan.rules.iter().any(|one| one.rule == Rule::DropExactDuplicates);
+        if drops_duplicates && plan.source.has_labels() {
+            return Self { classes: batches.iter().map(|batch| vec![(*batch).clone()]).collect(), must_regroup: false };
+        }
+
+        let mut partitions: BTreeMap<&[Option<String>], Vec<BatchInput>> = BTreeMap::new();
+        for input in batches.iter().flat_map(|batch| &batch.inputs) {
+            partitions.entry(&plan.source.files[input.file as usize].partition).or_default().push(*input);
+        }
+        let mut classes: BTreeMap<&[Option<String>], Vec<Batch>> = BTreeMap::new();
+        for (partition, mut inputs) in partitions {
+            inputs.sort_by_key(|input| (input.file, input.row_groups));
+            let piece = |input: BatchInput| batch_of(input, &plan.source.files[input.file as usize]);
+            let pieces: Vec<Batch> = inputs.into_iter().map(piece).collect();
+            let class = classes.entry(&partition[..class_keys.min(partition.len())]).or_default();
+            if drops_duplicates {
+                class.push(united(&pieces));
+            } else {
+                class.extend(pieces);
+            }
+        }
+        Self { classes: classes.into_values().collect(), must_regroup }
+    }
+}
+
+fn source_column<'a>(plan: &'a Plan, field: &PartitionField) -> Option<&'a String> {
+    match &plan.target.columns.iter().find(|column| column.name == field.column)?.origin {
+        Origin::Source { column } => Some(column),
+        _ => None,
+    }
+}
+
+/// How many of a source partition's first values tell its rows' target partition, if the target is partitioned by just these.
+fn shared_keys(plan: &Plan) -> Option<usize> {
+    let fields = &plan.target.partitioning;
+    if fields.is_empty() {
+        return Some(0);
+    }
+    if plan.source.has_labels() {
+        let is_same = |labels: &[Option<String>]| {
+            let names = labels.iter().map(|label| Some(label.as_ref()?.split_once('=')?.0));
+            names.eq(fields.iter().map(|field| Some(field.name.as_str())))
+        };
+        return plan.source.files.iter().all(|file| is_same(&file.partition)).then_some(fields.len());
+    }
+    let identity =
+        |field: &PartitionField| source_column(plan, field).filter(|_| field.transform == Transform::Identity);
+    let used: BTreeSet<&String> = fields.iter().map(identity).collect::<Option<_>>()?;
+    let keys = plan.source.columns.iter().filter(|column| column.partition).map(|column| &column.name);
+    (keys.take(used.len()).collect::<BTreeSet<_>>() == used).then_some(used.len())
+}
+
+/// Whether each source partition has one target partition.
+fn is_partitioned_by_keys(plan: &Plan) -> bool {
+    let is_key = |name: &String| plan.source.columns.iter().any(|column| column.partition && column.name == *name);
+    plan.target.partitioning.iter().all(|field| source_column(plan, field).is_some_and(is_key))
+}

@@ -1,0 +1,200 @@
+//! Cuts the writing stage by the files that come out, and adds a [packing stage](crate::plan::pack) where that is not enough.
+//!
+//! A *class* is a set of source files whose rows may share target partitions. One batch writes a class directly if that leaves
+//! enough batches for all cores. Otherwise several batches stage its rows, and the packing stage makes the files.
+
+mod classes;
+#[cfg(test)]
+mod tests;
+
+use super::stages::batch_bytes;
+use crate::inspection::SourceFormat;
+use crate::plan::pack::{Pack, PackMode};
+use crate::plan::write_properties::WriteProperties;
+use crate::plan::{Batch, ESCAPED_DOTS_FORMAT, Plan, Stage, StageKind};
+use crate::shown;
+use classes::Classes;
+
+/// A class up to this size is regrouped in the memory of one batch.
+const IN_MEMORY_BYTES: u64 = 4 << 20;
+/// The same in values, for sources that compress well.
+const IN_MEMORY_VALUES: u64 = 2 << 20;
+/// Most bytes of source that are regrouped together: a packing batch holds a block of each of their runs in memory.
+const MAX_REGROUPED_BYTES: u64 = 8 << 30;
+/// A batch that writes directly has at most this share of the table, or the size of two ordinary batches.
+const LEAST_DIRECT_BATCHES: u64 = 16;
+/// The beginning of the plan's note.
+const NOTE: &str = "a last stage packs the rows into few files for each partition";
+
+/// Writing batches, and what happens to their files.
+struct Unit {
+    batches: Vec<Batch>,
+    mode: PackMode,
+    parts: u64,
+}
+
+impl Unit {
+    fn direct(batch: Batch) -> Self {
+        Self { batches: vec![batch], mode: PackMode::Keep, parts: 1 }
+    }
+}
+
+/// Arranges the stages and files of a plan for a fleet of format 8. Doing it twice changes nothing.
+pub fn arrange(plan: &mut Plan) {
+    if plan.target.columns.iter().any(|column| column.name.contains('.')) {
+        plan.format = plan.format.max(ESCAPED_DOTS_FORMAT);
+    }
+    plan.notes.retain(|note| !note.starts_with(NOTE));
+    let is_written = plan.stages.last().is_some_and(|stage| stage.kind == StageKind::Write);
+    if is_written && plan.verification().is_none() && plan.strategy.adopting_batches == 0 {
+        let units = units(plan);
+        set_stages(plan, units);
+    }
+    if plan.packs() {
+        let scratch =
+            plan.stages.last().into_iter().flat_map(|stage| &stage.batches).map(|batch| scratch_bytes(plan, batch));
+        plan.notes
+            .push(format!("{NOTE}; it needs about {} of scratch space beside the table", shown::bytes(scratch.sum())));
+    }
+}
+
+fn units(plan: &Plan) -> Vec<Unit> {
+    let (rewrites, copies): (Vec<&Batch>, Vec<&Batch>) =
+        plan.writing_batches().iter().partition(|batch| plan.reads_target(batch));
+    let Classes { classes, must_regroup } = Classes::of(plan, &copies);
+    let most = batch_bytes(&plan.source.files);
+    let most_direct = (2 * most).max(plan.source_bytes() / LEAST_DIRECT_BATCHES);
+    // Bloom filters are not copied with row groups.
+    let may_concatenate = WriteProperties(&plan.target.properties).bloom_filters().next().is_none();
+    let mut units = Vec::new();
+    let mut small = Vec::new();
+    for pieces in classes {
+        let bytes = bytes_of(&pieces);
+        let files = (written_bytes(plan, bytes) + plan.target.file_bytes / 2) / plan.target.file_bytes.max(1);
+        let direct_batches = files.clamp(1, bytes.div_ceil(most).max(1));
+        let is_direct = pieces.len() == 1 || bytes / direct_batches <= most_direct;
+        if must_regroup && !fits_in_memory(plan, &pieces) || !is_direct && !may_concatenate {
+            units.extend(regrouped(plan, pieces, most));
+        } else if bytes <= most {
+            small.push(united(&pieces));
+        } else if is_direct {
+            units.extend(in_shares(&pieces, direct_batches).into_iter().map(Unit::direct));
+        } else {
+            let parts = bytes.div_ceil(plan.target.file_bytes.max(most));
+            units.push(Unit { batches: up_to(pieces, most), mode: PackMode::Concatenate, parts });
+        }
+    }
+    units.extend(up_to(small, most).into_iter().chain(rewrites.into_iter().cloned()).map(Unit::direct));
+    units
+}
+
+fn regrouped(plan: &Plan, pieces: Vec<Batch>, most: u64) -> Vec<Unit> {
+    let unit = |batches: Vec<Batch>| {
+        let files = bytes_of(&batches).div_ceil(plan.target.file_bytes.max(1));
+        let most_parts = if plan.target.partitioning.is_empty() { files } else { u64::MAX };
+        Unit { parts: most_parts.clamp(1, batches.len() as u64), batches, mode: PackMode::Regroup }
+    };
+    let batches = up_to(pieces, most);
+    let count = bytes_of(&batches).div_ceil(MAX_REGROUPED_BYTES);
+    shares(&batches, count).into_iter().map(<[Batch]>::to_vec).map(unit).collect()
+}
+
+fn set_stages(plan: &mut Plan, units: Vec<Unit>) {
+    let number = |count: u64| u32::try_from(count).expect("plans count in 32 bits");
+    let packs = units.iter().any(|unit| unit.mode != PackMode::Keep);
+    let (mut writing, mut packing) = (Vec::new(), Vec::new());
+    for Unit { batches, mode, parts } in units {
+        let whole = united(&batches);
+        // The bytes of a batch estimate its time.
+        let bytes = match mode {
+            PackMode::Keep => 0,
+            PackMode::Concatenate => whole.bytes / parts / 4,
+            PackMode::Regroup => whole.bytes / parts,
+        };
+        let (first, count) = (number(writing.len() as u64), number(batches.len() as u64));
+        let pack = |part| Some(Pack { mode, first, count, part, parts: number(parts) });
+        packing.push(Batch { bytes, pack: pack(0), ..whole });
+        packing.extend((1..number(parts)).map(|part| Batch { bytes, pack: pack(part), ..Batch::default() }));
+        writing.extend(batches);
+    }
+    plan.stages.pop();
+    plan.stages.push(Stage { kind: StageKind::Write, batches: writing });
+    if packs {
+        plan.stages.push(Stage { kind: StageKind::Pack, batches: packing });
+    }
+}
+
+/// The bytes of data files that so many bytes of the source become, roughly.
+fn written_bytes(plan: &Plan, source_bytes: u64) -> u64 {
+    match plan.source.format {
+        SourceFormat::Parquet(_) | SourceFormat::Orc(_) | SourceFormat::Iceberg(_) => source_bytes / 5 * 4,
+        _ => source_bytes / 4,
+    }
+}
+
+fn scratch_bytes(plan: &Plan, batch: &Batch) -> u64 {
+    let Some(pack) = batch.pack.filter(|pack| pack.part == 0) else { return 0 };
+    let read = pack.written_by().filter_map(|number| plan.writing_batches().get(number as usize));
+    let written = written_bytes(plan, read.map(|batch| batch.bytes).sum());
+    match pack.mode {
+        PackMode::Keep => 0,
+        PackMode::Concatenate => written,
+        PackMode::Regroup => 3 * written,
+    }
+}
+
+fn fits_in_memory(plan: &Plan, pieces: &[Batch]) -> bool {
+    let rows: u64 = pieces.iter().filter_map(|piece| piece.rows).sum();
+    bytes_of(pieces) <= IN_MEMORY_BYTES && rows.saturating_mul(plan.target.columns.len() as u64) <= IN_MEMORY_VALUES
+}
+
+fn bytes_of(batches: &[Batch]) -> u64 {
+    batches.iter().map(|batch| batch.bytes).sum()
+}
+
+fn united(pieces: &[Batch]) -> Batch {
+    Batch {
+        inputs: pieces.iter().flat_map(|piece| &piece.inputs).copied().collect(),
+        rows: pieces.iter().map(|piece| piece.rows).sum(),
+        bytes: bytes_of(pieces),
+        ..Batch::default()
+    }
+}
+
+/// Unites consecutive pieces up to `most` bytes.
+fn up_to(pieces: Vec<Batch>, most: u64) -> Vec<Batch> {
+    let mut batches = Vec::new();
+    let (mut open, mut bytes) = (Vec::new(), 0);
+    for piece in pieces {
+        if bytes > 0 && bytes + piece.bytes > most {
+            batches.push(united(&std::mem::take(&mut open)));
+            bytes = 0;
+        }
+        bytes += piece.bytes;
+        open.push(piece);
+    }
+    batches.extend((!open.is_empty()).then(|| united(&open)));
+    batches
+}
+
+/// At most `count` runs of consecutive pieces, of about equal size.
+fn shares(pieces: &[Batch], count: u64) -> Vec<&[Batch]> {
+    let share_bytes = bytes_of(pieces).div_ceil(count.max(1)).max(1);
+    let mut runs = Vec::new();
+    let (mut start, mut before, mut share) = (0, 0, 0);
+    for (position, piece) in pieces.iter().enumerate() {
+        let own = ((before + piece.bytes / 2) / share_bytes).min(count.saturating_sub(1));
+        if own != share && position > start {
+            runs.push(&pieces[start..position]);
+            start = position;
+        }
+        share = own;
+        before += piece.bytes;
+    }
+    runs.push(&pieces[start..]);
+    runs
+}
+
+fn in_shares(pieces: &[Batch], count: u64) -> Vec<Batch> {
+    shares(pieces, count).into_iter().map(united).collect()
+}

@@ -1,0 +1,100 @@
+use super::*;
+use crate::hash::Hash256;
+use crate::inspection::SourceFile;
+use crate::ledger::entry::BatchTotals;
+use crate::lifecycle::PlanFollow;
+use crate::partitioning::Transform;
+use crate::plan::{BatchInput, OrderBy};
+use crate::planner::{carry, stages};
+
+/// The sample plan over partitions with so many files of 16 MiB.
+fn plan_of(partitions: &[usize]) -> Plan {
+    let mut plan = crate::planner::sample("");
+    let model = plan.source.files[0].clone();
+    let file = |(partition, number): (usize, usize)| SourceFile {
+        path: format!("{partition:04}/{number:04}"),
+        bytes: 16 << 20,
+        rows: Some(1_000),
+        row_groups: vec![1_000],
+        partition: vec![Some(format!("{partition:04}"))],
+        ..model.clone()
+    };
+    let all =
+        partitions.iter().enumerate().flat_map(|(partition, files)| (0..*files).map(move |file| (partition, file)));
+    plan.source.files = all.map(file).collect();
+    plan.stages = stages::stages(&plan.source.files, &plan.source.columns, &plan.rules).0;
+    plan
+}
+
+fn inputs(batches: &[Batch]) -> Vec<BatchInput> {
+    let mut inputs: Vec<BatchInput> = batches.iter().flat_map(|batch| &batch.inputs).copied().collect();
+    inputs.sort_by_key(|input| input.file);
+    inputs
+}
+
+/// The mode of each unit with the number of its writing batches, or only the number of batches if nothing is packed.
+fn arranged(mut plan: Plan) -> Result<Vec<(PackMode, u32)>, usize> {
+    let before = inputs(plan.writing_batches());
+    arrange(&mut plan);
+    let once = plan.clone();
+    arrange(&mut plan);
+    assert_eq!(plan, once);
+    assert_eq!(inputs(plan.writing_batches()), before);
+    let last = &plan.stages.last().unwrap().batches;
+    assert_eq!(inputs(last), before);
+    let units = last.iter().filter(|batch| !batch.continues_unit()).filter_map(|batch| batch.pack);
+    if plan.packs() { Ok(units.map(|pack| (pack.mode, pack.count)).collect()) } else { Err(last.len()) }
+}
+
+fn followed(mut plan: Plan) -> Plan {
+    let (definition, policy) = (Hash256::default(), Hash256::default());
+    plan.follow = Some(PlanFollow { identity: String::new(), definition, policy, contexts: Vec::new(), round: None });
+    plan
+}
+
+fn in_buckets(mut plan: Plan) -> Plan {
+    plan.target.partitioning[0].column.clone_from(&plan.target.columns[0].name);
+    plan.target.partitioning[0].transform = Transform::Bucket(4);
+    plan
+}
+
+#[test]
+fn a_table_with_many_partitions_gets_a_batch_for_each_file_that_comes_out_and_no_further_stage() {
+    assert_eq!(arranged(plan_of(&[10; 20])), Err(20));
+    assert_eq!(arranged(plan_of(&[80; 20])), Err(40));
+    assert_eq!(arranged(plan_of(&[1; 20])), Err(10));
+}
+
+#[test]
+fn a_partition_that_is_most_of_its_table_is_written_side_by_side_and_concatenated() {
+    assert_eq!(arranged(plan_of(&[14, 1])), Ok(vec![(PackMode::Concatenate, 7), (PackMode::Keep, 1)]));
+}
+
+#[test]
+fn another_partitioning_regroups_the_whole_table_and_of_a_followed_one_each_partition() {
+    assert_eq!(arranged(in_buckets(plan_of(&[4, 4]))), Ok(vec![(PackMode::Regroup, 4)]));
+    assert_eq!(arranged(followed(in_buckets(plan_of(&[4, 4])))), Ok(vec![(PackMode::Regroup, 2); 2]));
+}
+
+#[test]
+fn a_sort_order_regroups_each_partition_by_itself() {
+    let mut plan = plan_of(&[4, 2]);
+    let column = plan.target.columns[0].name.clone();
+    plan.target.sort.push(OrderBy { column, descending: false, nulls_first: true });
+    assert_eq!(arranged(plan), Ok(vec![(PackMode::Regroup, 2), (PackMode::Regroup, 1)]));
+}
+
+#[test]
+fn a_new_plan_keeps_a_packed_unit_only_if_all_its_parts_are_done() {
+    let mut earlier = followed(in_buckets(plan_of(&[4, 4])));
+    arrange(&mut earlier);
+    let done = Some((Hash256::default(), BatchTotals::default()));
+    let mut plan = earlier.clone();
+    let kept = carry::keep_batches(&mut plan, &earlier, &[done, done, done, None], true);
+    assert_eq!(kept.iter().map(|(position, ..)| *position).collect::<Vec<_>>(), [2, 3]);
+    let last = &plan.stages.last().unwrap().batches;
+    assert_eq!(inputs(last), inputs(earlier.writing_batches()));
+    assert_eq!(inputs(plan.writing_batches()), inputs(&earlier.writing_batches()[2..]));
+    let packs: Vec<_> = last.iter().map(|batch| batch.pack.map(|pack| (pack.count, pack.part))).collect();
+    assert_eq!(packs, [(2, 0), (2, 1), (0, 0), (0, 1)].map(Some));
+}
