@@ -106,10 +106,11 @@ impl Goal for Buried {
         let (tombstone, context) = (&self.0, &worker.context);
         let found = worker.load_target().await?;
         let mut verdict = withdraw_verdict(context.intent.as_ref(), tombstone, &context.target, found.as_ref());
-        if let WithdrawVerdict::Modified(_) = verdict {
+        let was_published = context.committed_at.is_some();
+        // A ledger from a backup may have forgotten this table. Its equal rows would pass for a compaction of the run's own.
+        if was_published && matches!(verdict, WithdrawVerdict::Modified(_)) {
             verdict = worker.judge_later_commits().await?;
         }
-        let was_published = context.committed_at.is_some();
         if let Some(found) =
             found.filter(|found| verdict == WithdrawVerdict::NotOurs && may_be_ours(found, tombstone, was_published))
         {
