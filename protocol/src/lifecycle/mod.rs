@@ -4,7 +4,6 @@
 //! [round](RoundPlanner). Its [outcome](RoundOutcome) says which files come and go, and its [record](RoundRecord) changes the
 //! index. A first copy is round 0. [`others`] judges the commits of other writers, and [`commit`] Skein's own.
 
-mod checks;
 pub mod commit;
 pub(crate) mod coupling;
 pub mod cutover;
@@ -14,7 +13,6 @@ pub mod first;
 mod fixture;
 mod groups;
 pub mod guest;
-mod hidden_values;
 mod index;
 pub mod others;
 mod outcome;
@@ -31,8 +29,8 @@ pub mod staging;
 mod tests;
 pub mod verify;
 
-pub use hidden_values::HiddenValues;
 pub use index::TableIndex;
+pub use index::hidden_values::HiddenValues;
 pub use outcome::RoundOutcome;
 pub use poll::{Observation, Settled, TableWatch, next_slot};
 pub use record::{FirstRecord, RoundRecord};

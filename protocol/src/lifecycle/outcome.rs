@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::groups::{self, FIRST_OF_OTHERS, merged_sources};
-use super::hidden_values::extra_columns;
+use super::index::hidden_values::extra_columns;
 use super::{
     Aggregates, CheckPart, FileDelta, FileGroup, GroupChange, GroupKind, LocationKey, Output, Partition, PlannedRound,
     RoundRecord, StagedRound, TableIndex, TargetFile, TargetHead, rules,

@@ -18,10 +18,10 @@ use skein_protocol::problem::{Code, Problem};
 
 use super::data::cells::{self, Cell};
 use super::data::rows::{self, Made, Moved, Row, refuse};
-use super::existing;
 use super::faults::Strike;
 use super::faults::fault::Effect;
 use super::inner::Inner;
+use super::lifecycle::existing;
 use super::outside::Author;
 use super::plane::list;
 use super::source::{Source, SourceTable};
@@ -124,7 +124,8 @@ pub(super) fn read(inner: &mut Inner, request: &BatchRequest, strike: Option<&St
     if let Some(planned) = plan.verification() {
         let made: Vec<_> =
             moved.iter().map(|row| (cells::partition(row.part), std::slice::from_ref(&row.target))).collect();
-        running.result.verified = Some(Box::new(super::rounds::verified(inner, planned, batch.range, &made)));
+        running.result.verified =
+            Some(Box::new(super::lifecycle::rounds::verified(inner, planned, batch.range, &made)));
     } else if request.batch.batch.0 < plan.strategy.adopting_batches {
         for (file, object) in adopted(plan, &tables, &moved) {
             inner.store.put(&file.location, object);

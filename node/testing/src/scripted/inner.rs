@@ -11,9 +11,9 @@ use rand_chacha::rand_core::{RngCore, SeedableRng};
 use skein_protocol::ids::{ConnectionName, TableName};
 use tokio::time::Instant;
 
-use super::entries::{self, Entries};
 use super::faults::fault::Call;
 use super::faults::{Faults, Strike};
+use super::lifecycle::entries::{self, Entries};
 use super::outside::Author;
 use super::publication::{By, Naming, Record};
 use super::source::{Source, Sources};

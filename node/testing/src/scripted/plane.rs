@@ -32,9 +32,10 @@ use super::data::rows::refuse;
 use super::faults::Strike;
 use super::faults::fault::{Call, Effect};
 use super::inner::{Inner, NameChange};
+use super::lifecycle::{entries, existing, footprints, rounds};
 use super::source::{Change, Source};
 use super::world::World;
-use super::{batch, entries, existing, footprints, rounds, tables};
+use super::{batch, tables};
 
 /// A call in an ambush waits for so long, so that whoever laid it can stop the machine right there.
 const AMBUSHED: Duration = Duration::from_millis(10);

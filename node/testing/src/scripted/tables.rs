@@ -18,10 +18,10 @@ use skein_protocol::problem::Code;
 
 use super::data::cells;
 use super::data::rows::refuse;
-use super::existing;
 use super::faults::Strike;
 use super::faults::fault::Effect;
 use super::inner::{Inner, Name};
+use super::lifecycle::existing;
 use super::outside::Author;
 use super::plane::list;
 use super::source::Source;

@@ -15,9 +15,9 @@ use super::expectations::{Arrival, Expectation};
 use super::faults::fault::{Call, Effect, Fault, Hold};
 use super::faults::weather::Storm;
 use super::inner::{Ambush, Inner, Name};
+use super::lifecycle::owners::{self, ForeignCommit};
+use super::lifecycle::rounds;
 use super::outside::{Happening, Seen};
-use super::owners::{self, ForeignCommit};
-use super::rounds;
 use super::source::{Change, Source};
 use super::store::{Metadata, Object};
 

@@ -1,5 +1,8 @@
 //! The index of a published table: its approved rules, and which data files hold the rows of which source files.
 
+mod checks;
+pub(super) mod hidden_values;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};

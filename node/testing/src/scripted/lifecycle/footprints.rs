@@ -11,11 +11,11 @@ use skein_protocol::lifecycle::{
 };
 use skein_protocol::problem::Code;
 
-use super::data::rows::refuse;
-use super::inner::{Inner, Name};
-use super::plane::list;
+use crate::scripted::data::rows::refuse;
+use crate::scripted::inner::{Inner, Name};
+use crate::scripted::plane::list;
 
-pub(super) fn footprints(inner: &Inner, connection: &ConnectionName) -> Vec<TableFootprint> {
+pub(in crate::scripted) fn footprints(inner: &Inner, connection: &ConnectionName) -> Vec<TableFootprint> {
     let footprint = |name: &TableName, uuid, uses| TableFootprint {
         name: name.clone(),
         catalog: Some(connection.to_string()),
@@ -39,7 +39,7 @@ pub(super) fn footprints(inner: &Inner, connection: &ConnectionName) -> Vec<Tabl
     all
 }
 
-pub(super) fn contents(inner: &Inner, request: &ContentsRequest) -> Result<SourceContents, Failure> {
+pub(in crate::scripted) fn contents(inner: &Inner, request: &ContentsRequest) -> Result<SourceContents, Failure> {
     if inner.source(&request.dataset).is_none() {
         return Err(refuse(Code::SourceUnreadable, "the table", "there is none"));
     }
@@ -57,7 +57,7 @@ pub(super) fn contents(inner: &Inner, request: &ContentsRequest) -> Result<Sourc
     Ok(SourceContents { has_table: true, is_relocated: false, folders, files })
 }
 
-pub(super) fn live_table(inner: &Inner, name: &Name) -> Option<LiveTable> {
+pub(in crate::scripted) fn live_table(inner: &Inner, name: &Name) -> Option<LiveTable> {
     let table = inner.store.metadata(inner.catalog.get(name)?).filter(|table| !table.tombstone)?;
     let mut partitions = BTreeMap::new();
     for file in &table.files {

@@ -8,10 +8,10 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::ids::TableUuid;
 use skein_protocol::lifecycle::TargetVersion;
 
-use super::data::cells::{self, Cell};
-use super::inner::{Inner, Name};
 use super::rounds::snapshot_id;
-use super::store::{Commit, History, Metadata, Object, ROW_BYTES};
+use crate::scripted::data::cells::{self, Cell};
+use crate::scripted::inner::{Inner, Name};
+use crate::scripted::store::{Commit, History, Metadata, Object, ROW_BYTES};
 
 /// A commit of somebody else to a published table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,7 +52,13 @@ impl ForeignCommit {
 type NewFile = (Vec<Value>, Vec<Vec<Cell>>);
 
 /// Creates a table whose files have these numbers, and are in so many partitions in turn.
-pub(super) fn create(inner: &mut Inner, name: &Name, uuid: TableUuid, files: &[Vec<u64>], partitions: u32) {
+pub(in crate::scripted) fn create(
+    inner: &mut Inner,
+    name: &Name,
+    uuid: TableUuid,
+    files: &[Vec<u64>],
+    partitions: u32,
+) {
     let folder = format!("/owners/{}/first", name.1);
     let mut table = Metadata::foreign(uuid, &folder);
     table.columns = cells::columns(partitions > 0).into_iter().map(|column| column.name).collect();
@@ -69,7 +75,7 @@ fn own_file(values: &[u64], part: Option<u32>) -> NewFile {
 }
 
 /// `None` if the name has no table to which the commit applies.
-pub(super) fn commit(inner: &mut Inner, name: &Name, commit: ForeignCommit) -> Option<()> {
+pub(in crate::scripted) fn commit(inner: &mut Inner, name: &Name, commit: ForeignCommit) -> Option<()> {
     let before = inner.table(name).filter(|table| !table.tombstone)?.clone();
     let folder = format!("/owners/{}/{}", name.1, inner.store.locations().len());
     let folder = format!("{folder}-{}", Hash256::of(inner.catalog.get(name)?.as_bytes()).short());

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::{Aggregates, CheckPart, FileGroup, GroupKind, TableIndex};
 use crate::hash::Hash256;
+use crate::lifecycle::{Aggregates, CheckPart, FileGroup, GroupKind, TableIndex};
 
 impl TableIndex {
     /// The groups that have rows of the source, each with the key of its aggregates.
@@ -26,7 +26,7 @@ impl TableIndex {
     }
 
     /// The parts of the table by the keys of their aggregates.
-    pub(super) fn check_parts(&self) -> (Vec<String>, Vec<CheckPart>) {
+    pub(in crate::lifecycle) fn check_parts(&self) -> (Vec<String>, Vec<CheckPart>) {
         let part = |(key, group): (String, &FileGroup)| {
             let files = group.files.iter().map(|file| file.location.clone()).collect();
             let known = self.aggregates.get(&key).cloned();

@@ -8,32 +8,32 @@ use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::lifecycle::{EntryChange, EntryRequest, SourceEntry, backup_name};
 use skein_protocol::problem::{Code, Problem};
 
-use super::data::rows::refuse;
-use super::faults::Strike;
-use super::faults::fault::Effect;
-use super::inner::{Inner, Name};
-use super::world::LAKE;
+use crate::scripted::data::rows::refuse;
+use crate::scripted::faults::Strike;
+use crate::scripted::faults::fault::Effect;
+use crate::scripted::inner::{Inner, Name};
+use crate::scripted::world::LAKE;
 
 /// The tables that do not have their first names.
 #[derive(Debug, Default)]
-pub(super) struct Entries {
+pub(in crate::scripted) struct Entries {
     /// Sources that have their backup names.
     aside: BTreeSet<TableName>,
     /// The present names of targets, by their first.
-    pub(super) moved: BTreeMap<TableName, TableName>,
+    pub(in crate::scripted) moved: BTreeMap<TableName, TableName>,
     /// Requests whose next rename is still under way, with its time.
     late: Vec<(Duration, EntryRequest)>,
 }
 
 impl Entries {
     /// The first name of the source that has `name` now.
-    pub(super) fn first_name<'a>(&'a self, name: &'a TableName) -> Option<&'a TableName> {
+    pub(in crate::scripted) fn first_name<'a>(&'a self, name: &'a TableName) -> Option<&'a TableName> {
         let renamed = self.aside.iter().find(|first| backup_name(first) == *name);
         renamed.or((!self.aside.contains(name)).then_some(name))
     }
 
     /// The name that a source has now.
-    pub(super) fn present_name(&self, first: &TableName) -> TableName {
+    pub(in crate::scripted) fn present_name(&self, first: &TableName) -> TableName {
         if self.aside.contains(first) { backup_name(first) } else { first.clone() }
     }
 }
@@ -42,7 +42,7 @@ fn in_lake(name: &TableName) -> Name {
     (ConnectionName::from(LAKE), name.clone())
 }
 
-pub(super) fn change(
+pub(in crate::scripted) fn change(
     inner: &mut Inner,
     request: &EntryRequest,
     strike: Option<&Strike>,
@@ -79,7 +79,7 @@ pub(super) fn change(
 }
 
 /// Applies the late renames whose time has come.
-pub(super) fn settle(inner: &mut Inner, now: Duration) {
+pub(in crate::scripted) fn settle(inner: &mut Inner, now: Duration) {
     let (due, later) = std::mem::take(&mut inner.entries.late).into_iter().partition(|(due, _)| *due <= now);
     inner.entries.late = later;
     let due: Vec<_> = due;

@@ -12,17 +12,17 @@ use skein_protocol::lifecycle::{
 };
 use skein_protocol::problem::Code;
 
-use super::data::cells::{self, Cell};
-use super::data::rows::{checksum, refuse};
-use super::inner::{Inner, Name, NameChange};
-use super::plane::list;
-use super::store::{self, Commit, History, Metadata, Object, Purpose};
-use super::tables;
+use crate::scripted::data::cells::{self, Cell};
+use crate::scripted::data::rows::{checksum, refuse};
+use crate::scripted::inner::{Inner, Name, NameChange};
+use crate::scripted::plane::list;
+use crate::scripted::store::{self, Commit, History, Metadata, Object, Purpose};
+use crate::scripted::tables;
 
 /// A time at which no sign of a job is old, whatever a node's clock says.
 const ALWAYS_RECENT: u64 = u64::MAX / 2;
 
-pub(super) fn list_partitions(inner: &Inner, request: &ListRequest) -> Result<SourceListing, Failure> {
+pub(in crate::scripted) fn list_partitions(inner: &Inner, request: &ListRequest) -> Result<SourceListing, Failure> {
     let source =
         inner.source(&request.dataset).ok_or_else(|| refuse(Code::SourceUnreadable, "the table", "there is none"))?;
     let (skipped, files): (Vec<_>, _) =
@@ -33,7 +33,7 @@ pub(super) fn list_partitions(inner: &Inner, request: &ListRequest) -> Result<So
     Ok(SourceListing { files, skipped: skipped.into_iter().collect(), writers, ..SourceListing::default() })
 }
 
-pub(super) fn head(inner: &Inner, name: &Name) -> Option<TargetHead> {
+pub(in crate::scripted) fn head(inner: &Inner, name: &Name) -> Option<TargetHead> {
     let location = inner.catalog.get(name)?;
     let Metadata { uuid, history, columns, .. } = inner.store.metadata(location)?;
     Some(TargetHead {
@@ -55,7 +55,7 @@ fn table<'a>(inner: &'a Inner, location: &str) -> Result<&'a Metadata, Failure> 
     inner.store.metadata(location).ok_or_else(|| refuse(Code::StagedFileChanged, location, "it is missing"))
 }
 
-pub(super) fn survey(inner: &Inner, request: &SurveyRequest) -> Result<Survey, Failure> {
+pub(in crate::scripted) fn survey(inner: &Inner, request: &SurveyRequest) -> Result<Survey, Failure> {
     let table = table(inner, &request.metadata_location)?;
     let live: Vec<TargetFile> = table.files.iter().map(store::listed).collect();
     let known: BTreeSet<&String> = request.known.iter().chain(request.others.iter().flatten()).collect();
@@ -72,7 +72,7 @@ pub(super) fn survey(inner: &Inner, request: &SurveyRequest) -> Result<Survey, F
     })
 }
 
-pub(super) fn read_files(inner: &Inner, request: &ReadFilesRequest) -> FileReadings {
+pub(in crate::scripted) fn read_files(inner: &Inner, request: &ReadFilesRequest) -> FileReadings {
     let reading = |file: &TargetFile| match request.earlier.get(&file.location) {
         Some(earlier) if earlier.holds_for(file, &stamp(inner, file)) => earlier.clone(),
         _ => read_file(inner, file),
@@ -96,7 +96,7 @@ fn read_file(inner: &Inner, file: &TargetFile) -> FileReading {
 }
 
 /// Lets a live file that Skein wrote rot. `None` if the table has none.
-pub(super) fn rot(inner: &mut Inner, name: &Name) -> Option<()> {
+pub(in crate::scripted) fn rot(inner: &mut Inner, name: &Name) -> Option<()> {
     let table = inner.store.metadata(inner.catalog.get(name)?)?;
     let file = table.files.iter().find(|file| file.adopted.is_none() && !file.location.starts_with("/owners/"))?;
     inner.store.rotten.insert(file.location.clone());
@@ -104,7 +104,11 @@ pub(super) fn rot(inner: &mut Inner, name: &Name) -> Option<()> {
 }
 
 /// Writes the metadata file with a mark. Returns the change of the name, unless that points elsewhere by now.
-pub(super) fn prepare_mark(inner: &mut Inner, machine: Option<usize>, request: &TagRequest) -> Option<NameChange> {
+pub(in crate::scripted) fn prepare_mark(
+    inner: &mut Inner,
+    machine: Option<usize>,
+    request: &TagRequest,
+) -> Option<NameChange> {
     let name = (request.connection.clone(), request.name.clone());
     inner.catalog.get(&name).filter(|location| **location == request.base)?;
     let mut next = inner.table(&name)?.clone();
@@ -122,7 +126,7 @@ pub(super) fn prepare_mark(inner: &mut Inner, machine: Option<usize>, request: &
 }
 
 /// The sums of a verification's batch over some files of the target, or else over the rows that it made of the source.
-pub(super) fn verified(
+pub(in crate::scripted) fn verified(
     inner: &Inner,
     planned: &PlannedVerification,
     range: Option<u32>,
@@ -149,7 +153,11 @@ pub(super) fn verified(
 }
 
 /// A staged snapshot is a table of the added files. Its updates are the locations of the removed ones.
-pub(super) fn stage(inner: &mut Inner, machine: Option<usize>, request: &StageRoundRequest) -> StagedRound {
+pub(in crate::scripted) fn stage(
+    inner: &mut Inner,
+    machine: Option<usize>,
+    request: &StageRoundRequest,
+) -> StagedRound {
     // A snapshot's time is in its commit and in none of its files, so staging it again writes the same.
     let table = tables::stage(inner, machine, &StageRequest { at_millis: 0, ..request.added.clone() }, Some(request));
     let snapshot = snapshot_id(&table.metadata_location);
@@ -162,12 +170,12 @@ pub(super) fn stage(inner: &mut Inner, machine: Option<usize>, request: &StageRo
     }
 }
 
-pub(super) fn snapshot_id(location: &str) -> Option<i64> {
+pub(in crate::scripted) fn snapshot_id(location: &str) -> Option<i64> {
     Some(Hash256::of(location.as_bytes()).first_word().cast_signed())
 }
 
 /// Writes the next metadata file. Returns the change of the name, unless the table no longer accepts the commit.
-pub(super) fn prepare_commit(
+pub(in crate::scripted) fn prepare_commit(
     inner: &mut Inner,
     machine: Option<usize>,
     request: &CommitRequest,

@@ -12,17 +12,18 @@ use skein_protocol::plan::change::{ChangeMode, ExistingTable, TableDefinition, T
 use skein_protocol::plan::trial::Touched;
 use skein_protocol::problem::Code;
 
-use super::data::cells::{self, Cell};
-use super::data::rows::{self, Row, checksum, refuse};
-use super::inner::{Inner, Name};
-use super::store::{self, Metadata};
-use super::{batch, rounds, tables};
+use super::rounds;
+use crate::scripted::data::cells::{self, Cell};
+use crate::scripted::data::rows::{self, Row, checksum, refuse};
+use crate::scripted::inner::{Inner, Name};
+use crate::scripted::store::{self, Metadata};
+use crate::scripted::{batch, tables};
 
 fn columns_of(table: &Metadata) -> Vec<SourceColumn> {
     cells::columns(table.columns.iter().any(|column| column == "part"))
 }
 
-pub(super) fn table(inner: &Inner, name: &Name, lists_files: bool) -> Option<ExistingTable> {
+pub(in crate::scripted) fn table(inner: &Inner, name: &Name, lists_files: bool) -> Option<ExistingTable> {
     let table = inner.table(name).filter(|table| !table.tombstone)?;
     let columns = columns_of(table);
     let fields: Vec<Value> = (1..=columns.len()).map(|id| json!({ "id": id })).collect();
@@ -48,7 +49,7 @@ pub(super) fn table(inner: &Inner, name: &Name, lists_files: bool) -> Option<Exi
 }
 
 /// Gives an inspection the columns and the wanted files of an upsert's target.
-pub(super) fn inspect(table: &Metadata, scope: &PartitionScope, blank: Inspection) -> Inspection {
+pub(in crate::scripted) fn inspect(table: &Metadata, scope: &PartitionScope, blank: Inspection) -> Inspection {
     let is_wanted = |location: &str| match scope {
         PartitionScope::Files(names) => location.rsplit('/').next().is_some_and(|name| names.contains(name)),
         _ => true,
@@ -69,7 +70,7 @@ pub(super) fn inspect(table: &Metadata, scope: &PartitionScope, blank: Inspectio
 }
 
 /// The rows of a file of an upsert's target, which has the number `file` in its plan.
-pub(super) fn rows_of(inner: &Inner, file: u32, target: &TargetFile) -> Result<Vec<Row>, Failure> {
+pub(in crate::scripted) fn rows_of(inner: &Inner, file: u32, target: &TargetFile) -> Result<Vec<Row>, Failure> {
     if inner.store.get(&target.location).is_none() {
         return Err(refuse(Code::SourceChanged, &target.location, "it is gone"));
     }
@@ -84,7 +85,7 @@ pub(super) fn rows_of(inner: &Inner, file: u32, target: &TargetFile) -> Result<V
 }
 
 /// How much of its target a change touches.
-pub(super) fn touched(inner: &Inner, plan: &Plan) -> Result<Option<Touched>, Failure> {
+pub(in crate::scripted) fn touched(inner: &Inner, plan: &Plan) -> Result<Option<Touched>, Failure> {
     let Some(change) = &plan.change else { return Ok(None) };
     let mut source = Vec::new();
     for file in (0..).take(plan.source.files.len()) {
@@ -109,7 +110,7 @@ pub(super) fn touched(inner: &Inner, plan: &Plan) -> Result<Option<Touched>, Fai
     Ok(Some(touched))
 }
 
-pub(super) fn find_rows(inner: &Inner, request: &FindRowsRequest) -> FoundRows {
+pub(in crate::scripted) fn find_rows(inner: &Inner, request: &FindRowsRequest) -> FoundRows {
     let files = request.wanted.iter().chain(&request.candidates);
     if let Some(gone) = files.into_iter().find(|file| inner.store.get(&file.location).is_none()) {
         return Err(format!("{} is missing", gone.location));

@@ -26,7 +26,7 @@ impl HiddenValues {
         hidden
     }
 
-    pub(super) fn add(&mut self, extra_columns: &BTreeSet<String>, evidence: &TableEvidence) {
+    pub(in crate::lifecycle) fn add(&mut self, extra_columns: &BTreeSet<String>, evidence: &TableEvidence) {
         self.extra_columns.extend(extra_columns.iter().cloned());
         let misfits = evidence.columns.iter().filter(|column| column.reading.misfits().is_some());
         self.misfit_columns.extend(misfits.map(|column| column.column.clone()));
@@ -38,13 +38,13 @@ impl HiddenValues {
         self.misfit_columns.extend(other.misfit_columns);
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(in crate::lifecycle) fn is_empty(&self) -> bool {
         self.extra_columns.is_empty() && self.misfit_columns.is_empty()
     }
 }
 
 /// Stored plans have these columns only in the inspection's notes.
-pub(super) fn extra_columns(plan: &Plan) -> BTreeSet<String> {
+pub(in crate::lifecycle) fn extra_columns(plan: &Plan) -> BTreeSet<String> {
     let name = |note: &String| {
         let (subject, _) = note.split_once(" lacks: Hive does not show it")?;
         Some(subject.get(subject.find('"')?..=subject.rfind('"')?)?.to_owned())
