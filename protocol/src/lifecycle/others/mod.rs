@@ -209,7 +209,8 @@ impl<'a> Changes<'a> {
                 Some(found) => rewrite.mixed(found, next).map(|(group, rest)| (Some(group), rest)),
                 None => rewrite
                     .compacted_sum(readings)
-                    .map(|sum| (Some(rewrite.group(next, &rewrite.new, Some(sum))), Vec::new())),
+                    .map(|sum| rewrite.without_their_files(rewrite.group(next, &rewrite.new, Some(sum)), readings))
+                    .map(|(group, rest)| (Some(group), rest)),
             };
             match verdict {
                 Ok((group, rest)) => {
@@ -377,6 +378,30 @@ impl<'a> Rewrite<'a> {
             group.mixed_in.entry(partition.clone()).or_default().merge(rows);
         }
         group
+    }
+
+    /// Takes the new files out of a mixed group that have exactly the rows of others. That happens when a compaction is undone,
+    /// and the table returns to files that the index never had.
+    fn without_their_files(&self, mut group: FileGroup, readings: &FileReadings) -> (FileGroup, Vec<&'a TargetFile>) {
+        /// Every subset of so many files of a partition is tried.
+        const MAX_FILES: usize = 16;
+        let mut of_others = Vec::new();
+        for (partition, theirs) in group.mixed_in.clone() {
+            let new = self.new.iter().filter(|file| file.partition == partition);
+            let read: Vec<(&TargetFile, RowSum)> =
+                new.filter_map(|file| Some((*file, readings.get(&file.location)?.rows()?))).take(MAX_FILES).collect();
+            let subset =
+                |bits: u32| (0_u32..).zip(&read).filter(move |(bit, _)| bits >> bit & 1 == 1).map(|(_, one)| *one);
+            if let Some(bits) =
+                (1..1_u32 << read.len()).find(|bits| subset(*bits).map(|(_, rows)| rows).sum::<RowSum>() == theirs)
+            {
+                of_others.extend(subset(bits).map(|(file, _)| file));
+                group.mixed_in.remove(&partition);
+                group.sum = group.sum.map(|sum| Sum128(sum.0.wrapping_sub(theirs.sum.0)));
+            }
+        }
+        group.files.retain(|file| !of_others.contains(&file));
+        (group, of_others)
     }
 
     fn with_unmixed_files(&self, mut group: FileGroup) -> FileGroup {

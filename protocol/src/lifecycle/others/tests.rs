@@ -105,6 +105,23 @@ fn a_group_is_skeins_alone_again_when_the_compaction_that_mixed_it_is_undone() {
 }
 
 #[test]
+fn a_mixed_group_is_also_parted_by_files_that_the_index_never_had() {
+    let theirs = RowSum { rows: 10, sum: Sum128(3) };
+    let mut index = index(Some(ChangeMode::Append), &[(Copied, "a2")]);
+    index.groups[0].files[0].rows = 20;
+    index.groups[0].mixed_in.insert(files("a").remove(0).partition, theirs);
+    index.groups[0].unmixed = files("a1");
+    let survey = Survey { missing: vec![files("a2").remove(0).location], unknown: files("a0 a3"), ..Survey::default() };
+    let readings = [theirs, RowSum { sum: Sum128(4), ..theirs }]
+        .map(|rows| FileReading::Read { stamp: String::new(), rows: Some(rows) });
+    let readings = survey.unknown.iter().map(|file| file.location.clone()).zip(readings).collect();
+    let table = JudgedTable { index: &index, output: Output::Target, guests: &[] };
+    let added = Changes::of(table, &survey).conclude(&readings, Run(2)).change.added;
+    let groups: Vec<_> = added.into_iter().map(|one| (one.kind, one.is_mixed(), one.sum, one.files)).collect();
+    assert_eq!(groups, [(Copied, false, Some(Sum128(4)), files("a3")), (Others, false, None, files("a0"))]);
+}
+
+#[test]
 fn a_table_of_rejects_is_ahead_only_by_a_commit_of_its_own_migration() {
     let index = index(None, &[]);
     let own = Survey { last_writer: Some(index.rules.migration.to_string()), ..Survey::default() };
