@@ -17,23 +17,23 @@ COLUMNS = "playlist_id bigint, owner_id bigint, title string, genre string, trac
 SUMS = "SELECT count(*), sum(cast(xxhash64(*) AS decimal(38, 0))) FROM {}"
 
 
-def session(work: Work) -> SparkSession:
-    lake = {"": "org.apache.iceberg.spark.SparkCatalog", ".type": "jdbc", ".uri": f"jdbc:sqlite:{work.out}/catalog.sqlite",
-            ".warehouse": f"file://{work.out}/warehouse", ".jdbc.schema-version": "V1"}
+def session(out: Path, more: dict[str, str]) -> SparkSession:
+    lake = {"": "org.apache.iceberg.spark.SparkCatalog", ".type": "jdbc", ".uri": f"jdbc:sqlite:{out}/catalog.sqlite",
+            ".warehouse": f"file://{out}/warehouse", ".jdbc.schema-version": "V1"}
     options = {
         "spark.driver.extraClassPath": subprocess.check_output([JARS / "jars", JARS / "iceberg_jars.txt"], text=True).strip(),
         "spark.driver.host": "127.0.0.1", "spark.driver.bindAddress": "127.0.0.1", "spark.ui.enabled": "false", "spark.ui.showConsoleProgress": "false",
         "spark.sql.extensions": "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions", "spark.sql.shuffle.partitions": "2",
-        "spark.sql.warehouse.dir": str(work.out / "spark"), **{f"spark.sql.catalog.lake{key}": value for key, value in lake.items()},
+        "spark.sql.warehouse.dir": str(out / "spark"), **{f"spark.sql.catalog.lake{key}": value for key, value in lake.items()},
     }
-    spark = SparkSession.builder.master("local[2]").config(map=options).getOrCreate()
+    spark = SparkSession.builder.master("local[2]").config(map=options | more).getOrCreate()
     spark.sparkContext.setLogLevel("ERROR")
     return spark
 
 
 def write(work: Work, snapshot: bool) -> Written:
     work.catalog()
-    spark, properties = session(work), ", ".join(f"'{key}' = '{value}'" for key, value in PROPERTIES.items())
+    spark, properties = session(work.out, {}), ", ".join(f"'{key}' = '{value}'" for key, value in PROPERTIES.items())
     rows = f"SELECT DISTINCT *, '' AS {ADDED_COLUMN[0]} FROM source" if work.clean else "SELECT * FROM source"
     expected = {}
     for name, folder in work.tables():

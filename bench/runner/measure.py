@@ -115,6 +115,12 @@ def read_proc(name: str) -> bytes:
         os.close(descriptor)
 
 
+def family(pid: int) -> list[int]:
+    """A process and its descendants."""
+    children = b" ".join(read_proc(f"{pid}/task/{thread}/children") for thread in os.listdir(f"/proc/{pid}/task"))
+    return [pid, *(one for child in children.split() for one in family(int(child)))]
+
+
 class Sampler:
     """Looks at a process and its children while they run: their memory together, and their CPU time after the first second."""
 
@@ -136,9 +142,8 @@ class Sampler:
                 continue
 
     def look(self) -> None:
-        children = b" ".join(read_proc(f"{self.pid}/task/{thread}/children") for thread in os.listdir(f"/proc/{self.pid}/task"))
         ticks = private = shared = 0
-        for pid in [self.pid, *map(int, children.split())]:
+        for pid in family(self.pid):
             ticks += sum(map(int, read_proc(f"{pid}/stat").rpartition(b")")[2].split()[11:15]))
             resident, of_files = map(int, read_proc(f"{pid}/statm").split()[1:3])
             # All run the same program, whose pages are in memory once.
