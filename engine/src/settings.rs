@@ -1,8 +1,10 @@
 //! How an engine and its workers are tuned.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
+use skein_model::ids::ConnectionName;
 
 use crate::batch::BATCH_ROWS;
 
@@ -15,13 +17,20 @@ pub struct EngineSettings {
     pub shared_folder: Option<PathBuf>,
     /// The keys of keyed hashes, by name.
     pub masking_keys: MaskingKeys,
+    /// The bytes a second that one batch may read from a source.
+    pub batch_read_rates: BTreeMap<ConnectionName, u64>,
 }
 
 impl Default for EngineSettings {
     fn default() -> Self {
-        Self { batch_rows: BATCH_ROWS, shared_folder: None, masking_keys: MaskingKeys::new() }
+        Self {
+            batch_rows: BATCH_ROWS,
+            shared_folder: None,
+            masking_keys: MaskingKeys::new(),
+            batch_read_rates: BTreeMap::new(),
+        }
     }
 }
 
 /// Keys by name.
-pub type MaskingKeys = std::collections::BTreeMap<String, skein_model::secret::Secret>;
+pub type MaskingKeys = BTreeMap<String, skein_model::secret::Secret>;

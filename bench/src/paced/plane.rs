@@ -183,6 +183,7 @@ impl Parts {
             content: rows::content(text.as_bytes()),
             partition: Vec::new(),
             adopted: None,
+            layout: None,
         };
         Ok(BatchResult { files: vec![file], evidence, ..BatchResult::default() })
     }

@@ -169,6 +169,7 @@ impl Warehouse {
         let progress = &ReadProgress::default();
         let (files, counters, batch_rows) = (&self.files, &self.counters, self.batch_rows);
         work(&Work {
+            throttle: None,
             request,
             files,
             cancel,

@@ -62,7 +62,8 @@ impl<'a> Sources<'a> {
             let (table, own) = work.plan().table_of(input.file)?;
             Some(crate::source::location_of(table, table.files.get(own as usize)?))
         };
-        let (files, readings) = (work.files.reading(inputs.iter().filter_map(location)), Readings::new());
+        let throttle = if work.plan().is_rewrite() { None } else { work.throttle.cloned() };
+        let files = work.files.reading(inputs.iter().filter_map(location)).throttled(throttle);
         Self {
             work,
             files,
@@ -70,7 +71,7 @@ impl<'a> Sources<'a> {
             inputs: inputs.into_iter(),
             reader: None,
             footer_rows: Some(0),
-            readings,
+            readings: Readings::new(),
             counts: BTreeMap::new(),
             audits: BTreeMap::new(),
         }

@@ -16,6 +16,7 @@ mod failures;
 pub(crate) mod fixture;
 mod input;
 mod pack;
+mod partition_count;
 #[cfg(test)]
 mod tests;
 mod trial;
@@ -46,5 +47,6 @@ pub fn run_batch(work: &Work<'_>) -> Result<BatchResult, Failure> {
         StageKind::Match { ranges } => matching::identify_matches(work, ranges),
         StageKind::Resolve => resolve::resolve(work),
         StageKind::Pack => pack::pack(work),
+        StageKind::Compact => pack::compact::compact(work),
     })
 }

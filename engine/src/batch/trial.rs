@@ -39,6 +39,10 @@ pub(crate) fn try_plan(work: &Work<'_>, trial: &Trial) -> Result<TrialResult, Fa
         Trial::Sample { shown } => sample(work, &mut transform, &Scan { shown: *shown, ..Scan::default() }),
         Trial::Scan(scan) => sample(work, &mut transform, scan),
         Trial::Touched => Ok(TrialResult { touched: touched(work, &mut transform)?, ..TrialResult::default() }),
+        Trial::Partitions => {
+            let partitions = super::partition_count::estimate(work, &mut transform)?;
+            Ok(TrialResult { partitions, ..TrialResult::default() })
+        }
         Trial::Measure => Ok(TrialResult { measured: Some(measure(work)?), ..TrialResult::default() }),
         Trial::Examples(examples) => {
             let examples =
@@ -77,15 +81,15 @@ fn read(
 }
 
 /// A batch after the rules.
-struct Tried {
+pub(super) struct Tried {
     /// Which rows the filter keeps.
     kept: BooleanArray,
-    target: RecordBatch,
+    pub(super) target: RecordBatch,
     /// By position among the kept rows.
     broken: BrokenRows,
 }
 
-fn apply(transform: &mut Transform, batch: &RecordBatch) -> Result<Tried, TransformError> {
+pub(super) fn apply(transform: &mut Transform, batch: &RecordBatch) -> Result<Tried, TransformError> {
     let all = || Ok(BooleanArray::from(vec![true; batch.num_rows()]));
     let kept = transform.filter().map_or_else(all, |(_, filter)| filter.mask(batch))?;
     let rows = filter_record_batch(batch, &kept).map_err(|error| TransformError::Plan { why: error.to_string() })?;

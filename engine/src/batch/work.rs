@@ -1,5 +1,6 @@
 //! One hand-out of a batch with all that it needs: what to do, where files go, how to stop.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use skein_model::connection::LegacyEngine;
@@ -8,7 +9,7 @@ use skein_model::plan::{Batch, Plan, Stage};
 
 use super::cancel::Cancel;
 use crate::failure::internal;
-use crate::files::Files;
+use crate::files::{Files, Throttle};
 use crate::iceberg::names::{Handout, staged_path};
 use crate::metrics::EngineMetrics;
 use crate::progress::ReadProgress;
@@ -95,6 +96,8 @@ pub struct Work<'a> {
     pub legacy_engine: Option<LegacyEngine>,
     /// The keys of keyed hashes.
     pub keys: &'a crate::settings::MaskingKeys,
+    /// The rate at which the source is read.
+    pub throttle: Option<&'a Arc<Throttle>>,
 }
 
 impl<'a> Work<'a> {

@@ -12,7 +12,8 @@ use parquet::basic::{Encoding, PageType};
 use parquet::column::page::{CompressedPage, Page, PageWriter};
 use parquet::column::writer::ColumnCloseResult;
 use parquet::errors::{ParquetError, Result};
-use parquet::file::metadata::{ColumnChunkMetaData, PageEncodingStats};
+use parquet::file::metadata::{ColumnChunkMetaData, OffsetIndexBuilder, PageEncodingStats};
+use parquet::file::page_index::offset_index::OffsetIndexMetaData;
 use parquet::file::reader::{ChunkReader, Length};
 use parquet::file::writer::{SerializedPageWriter, TrackedWrite};
 use parquet::schema::types::ColumnDescPtr;
@@ -53,12 +54,22 @@ pub(super) struct Chunk {
     nulls: usize,
     /// Rows that the chunk is expected to have.
     expected: usize,
+    /// Rows at which a page is closed.
+    page_rows: usize,
+    /// The rows and the length of each data page.
+    page_sizes: Vec<(usize, usize)>,
 }
 
 impl Chunk {
     /// A chunk of `column`, whose arrays have type `arrow`, of about `expected` rows. Nothing for types that are not
     /// encoded here.
-    pub(super) fn new(column: &ColumnDescPtr, arrow: &ArrowType, dictionary: bool, expected: usize) -> Option<Self> {
+    pub(super) fn new(
+        column: &ColumnDescPtr,
+        arrow: &ArrowType,
+        dictionary: bool,
+        expected: usize,
+        page_rows: usize,
+    ) -> Option<Self> {
         if column.max_rep_level() > 0 || column.max_def_level() > 1 {
             return None;
         }
@@ -79,6 +90,8 @@ impl Chunk {
             values: 0,
             nulls: 0,
             expected,
+            page_rows,
+            page_sizes: Vec::new(),
         })
     }
 
@@ -155,7 +168,9 @@ impl Chunk {
 
     fn page_is_full(&self) -> bool {
         let indexed = self.dictionary.is_some() || self.physical == Physical::Bool;
-        self.page.plain_bytes() >= PAGE_BYTES || (indexed && self.page.rows >= PAGE_VALUES)
+        self.page.plain_bytes() >= PAGE_BYTES
+            || self.page.rows >= self.page_rows
+            || (indexed && self.page.rows >= PAGE_VALUES)
     }
 
     /// Looks once, after `least` values, whether the dictionary will pay. If not, the page is made plain as if there had been none.
@@ -211,6 +226,7 @@ impl Chunk {
         };
         let spec = SerializedPageWriter::new(&mut self.pages).write_page(CompressedPage::new(page, size))?;
         self.uncompressed += spec.uncompressed_size;
+        self.page_sizes.push((rows, spec.compressed_size));
         if distinct.is_some() {
             self.dictionary_pages += 1
         } else {
@@ -246,9 +262,21 @@ impl Chunk {
             metadata,
             bloom_filter: None,
             column_index: None,
-            offset_index: None,
+            offset_index: (self.page_rows != usize::MAX).then(|| self.offset_index(head.len())).transpose()?,
         };
         Ok((ChunkBytes { head: Bytes::from(head), pages: Bytes::from(pages) }, close))
+    }
+
+    /// The places of the data pages, which follow `head` bytes.
+    fn offset_index(&self, head: usize) -> Result<OffsetIndexMetaData> {
+        let mut index = OffsetIndexBuilder::new();
+        let mut offset = head;
+        for (rows, bytes) in self.page_sizes.iter().copied() {
+            index.append_row_count(rows.try_into()?);
+            index.append_offset_and_size(offset.try_into()?, bytes.try_into()?);
+            offset += bytes;
+        }
+        Ok(index.build())
     }
 
     fn metadata(&self, head: usize, bytes: usize, codec: &Codec) -> Result<ColumnChunkMetaData> {

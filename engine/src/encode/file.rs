@@ -26,6 +26,8 @@ use crate::dictionaries;
 const GROUP_ROWS: usize = 1024 * 1024;
 /// The same in a sorted table, where the bounds of a group let readers skip it.
 const SORTED_GROUP_ROWS: usize = 512 * 1024;
+/// Rows of a page in a sorted table, which has page indexes.
+const SORTED_PAGE_ROWS: usize = 32 * 1024;
 /// A Bloom filter has room for at least so many values.
 const LEAST_BLOOM_VALUES: usize = 1024;
 /// Encoded bytes of a row group, which wait in memory until it is complete.
@@ -43,6 +45,7 @@ pub(crate) struct FileFormat {
     expected_rows: usize,
     group_rows: usize,
     group_bytes: usize,
+    page_rows: usize,
 }
 
 impl FileFormat {
@@ -67,6 +70,7 @@ impl FileFormat {
             expected_rows: usize::try_from(expected_rows).unwrap_or(GROUP_ROWS).min(GROUP_ROWS),
             group_rows: GROUP_ROWS,
             group_bytes: GROUP_BYTES,
+            page_rows: usize::MAX,
         })
     }
 
@@ -80,10 +84,19 @@ impl FileFormat {
         }
         self.expected_rows = self.expected_rows.min(self.group_rows);
         let mut properties = WriterProperties::clone(&self.properties).into_builder();
+        let path_of = |column: &str| {
+            let position = target.columns.iter().position(|planned| planned.name == column)?;
+            Some(ColumnPath::new(vec![self.arrow.field(position).name().clone()]))
+        };
+        // Readers find pages by the bounds of the sort columns, and the same rows in the others by their offsets.
+        for path in target.sort.iter().filter_map(|term| path_of(&term.column)) {
+            properties = properties
+                .set_offset_index_disabled(false)
+                .set_column_statistics_enabled(path, EnabledStatistics::Page);
+            self.page_rows = SORTED_PAGE_ROWS;
+        }
         for (column, probability) in wanted.bloom_filters() {
-            let mut fields = target.columns.iter().zip(self.arrow.fields());
-            let Some((_, stored)) = fields.find(|(planned, _)| planned.name == column) else { continue };
-            let path = ColumnPath::new(vec![stored.name().clone()]);
+            let Some(path) = path_of(column) else { continue };
             properties = properties
                 .set_column_bloom_filter_fpp(path.clone(), probability)
                 .set_column_bloom_filter_ndv(path, self.expected_rows.max(LEAST_BLOOM_VALUES) as u64);
@@ -216,10 +229,12 @@ impl<W: Write + Send> FileEncoder<W> {
                 .take_while(|leaf| format.schema.get_column_root_idx(*leaf) == at)
                 .count();
             let column = format.schema.column(leaf);
-            let here = if nested(at) || format.properties.bloom_filter_properties(column.path()).is_some() {
+            let is_indexed = format.properties.bloom_filter_properties(column.path()).is_some()
+                || format.properties.statistics_enabled(column.path()) == EnabledStatistics::Page;
+            let here = if nested(at) || is_indexed {
                 None
             } else {
-                Chunk::new(&column, field.data_type(), format.dictionaries[at], format.expected_rows)
+                Chunk::new(&column, field.data_type(), format.dictionaries[at], format.expected_rows, format.page_rows)
             };
             columns.push(match here {
                 Some(chunk) => Column::Here(Box::new(chunk)),

@@ -411,12 +411,24 @@ impl BatchRunner for Engine {
         let progress = self.progress.clone();
         let witness = request.plan.checks.witness.as_ref();
         let legacy = witness.and_then(|witness| self.legacy.get(&witness.connection)).cloned();
+        let rate = self.settings.batch_read_rates.get(&request.plan.source.connection);
+        let throttle = rate.map(|rate| Arc::new(crate::files::Throttle::new(*rate)));
         let result = blocking("running a batch", move |cancel| {
             let rejects = request.plan.rejects.iter().map(|rejects| &rejects.target);
             rejects.chain([&request.plan.target]).try_for_each(|table| target.catalog.prepare(&table.name))?;
             let (request, files, counters, progress) = (&request, &files, &counters, &progress);
             let legacy_engine = legacy.and_then(|legacy| legacy.engine());
-            let work = Work { request, files, cancel, counters, progress, batch_rows, legacy_engine, keys: &keys };
+            let work = Work {
+                request,
+                files,
+                cancel,
+                counters,
+                progress,
+                batch_rows,
+                legacy_engine,
+                keys: &keys,
+                throttle: throttle.as_ref(),
+            };
             batch::run_batch(&work)
         })
         .await;
@@ -439,7 +451,17 @@ impl BatchRunner for Engine {
             let (request, files, counters, progress) = (&request, &files, &Counters::default(), &progress);
             let (batch_rows, keys) = (settings.batch_rows, &settings.masking_keys);
             batch::try_plan(
-                &Work { request, files, cancel, counters, progress, batch_rows, legacy_engine: None, keys },
+                &Work {
+                    request,
+                    files,
+                    cancel,
+                    counters,
+                    progress,
+                    batch_rows,
+                    legacy_engine: None,
+                    keys,
+                    throttle: None,
+                },
                 &trial,
             )
         })

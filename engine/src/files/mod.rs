@@ -32,6 +32,7 @@ mod opened;
 mod stat;
 #[cfg(test)]
 mod tests;
+mod throttle;
 mod unsynced;
 mod vended;
 mod writer;
@@ -44,6 +45,7 @@ pub use objects::ObjectStores;
 pub(crate) use objects::{ARCHIVED, google_tokens};
 pub use opened::{Cursor, Opened};
 pub use stat::Stat;
+pub use throttle::Throttle;
 pub use unsynced::Unsynced;
 pub(crate) use vended::{Vended, Vendor};
 pub use writer::StagedWriter;
@@ -68,6 +70,7 @@ pub struct Files {
     recent: Option<Arc<memory::RecentObjects>>,
     remembers_uploads: bool,
     reads_whole_files: bool,
+    throttle: Option<Arc<Throttle>>,
 }
 
 /// What lies in a folder of staged files.
@@ -109,6 +112,7 @@ impl Files {
             recent: None,
             remembers_uploads: false,
             reads_whole_files: false,
+            throttle: None,
         }
     }
 
@@ -116,6 +120,12 @@ impl Files {
     #[must_use]
     pub(crate) fn with_hdfs(self, hdfs: Hdfs) -> Self {
         Self { hdfs: Arc::new(hdfs), ..self }
+    }
+
+    /// The same files, of which those that are opened are read at this rate.
+    #[must_use]
+    pub(crate) fn throttled(self, throttle: Option<Arc<Throttle>>) -> Self {
+        Self { throttle, ..self }
     }
 
     /// The same files, except that those of [`Files::create_new`] exist only in memory, as long as the result does.
@@ -186,10 +196,13 @@ impl Files {
             return opened;
         }
         if is_hdfs(location) {
-            return Ok(Opened::remote(self.hdfs.open(location)?));
+            return Ok(Opened::remote(self.hdfs.open(location)?).throttled(self.throttle.as_ref()));
         }
         if is_object(location) {
-            let fetch = || Opened::object(Arc::clone(&self.objects), self.objects.object(location)?);
+            let fetch = || {
+                let opened = Opened::object(Arc::clone(&self.objects), self.objects.object(location)?);
+                opened.map(|opened| opened.throttled(self.throttle.as_ref()))
+            };
             return self.recall(location).map_or_else(|| fetch().inspect(|opened| self.remember(location, opened)), Ok);
         }
         self.open_local(&local(location)?)
@@ -197,7 +210,8 @@ impl Files {
 
     pub(crate) fn open_local(&self, path: &Path) -> io::Result<Opened> {
         let opened = Opened::local(File::open(path)?)?;
-        if self.reads_whole_files { opened.loaded_if_small() } else { Ok(opened) }
+        let opened = if self.reads_whole_files { opened.loaded_if_small()? } else { opened };
+        Ok(opened.throttled(self.throttle.as_ref()))
     }
 
     /// All bytes at `location`.

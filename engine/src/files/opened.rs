@@ -5,14 +5,14 @@
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, BufReader, Read};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use bytes::Bytes;
 use parquet::errors::{ParquetError, Result as ParquetResult};
 use parquet::file::reader::{ChunkReader, Length};
 
-use super::Stat;
 use super::objects::{Object, ObjectStores};
+use super::{Stat, Throttle};
 
 /// Bytes that are fetched at once: a request costs some ten milliseconds, the time in which about this much is sent.
 const BLOCK_BYTES: u64 = 2 * 1024 * 1024;
@@ -38,7 +38,7 @@ pub struct Opened {
 
 #[derive(Debug, Clone)]
 enum Kind {
-    Local(Arc<File>),
+    Local(Arc<File>, Option<Arc<Throttle>>),
     /// A small local file that was read at once.
     Loaded(Bytes),
     Object(Arc<Remote>),
@@ -78,6 +78,7 @@ struct Remote {
     tail: Bytes,
     /// Latest last.
     blocks: Mutex<VecDeque<(u64, Arc<Block>)>>,
+    throttle: OnceLock<Arc<Throttle>>,
 }
 
 /// It is locked while it is fetched, and empty after a failure.
@@ -90,21 +91,32 @@ impl Opened {
     /// When its length cannot be told.
     pub fn local(file: File) -> io::Result<Self> {
         let length = file.metadata()?.len();
-        Ok(Self { kind: Kind::Local(Arc::new(file)), length, reads_ahead: false })
+        Ok(Self { kind: Kind::Local(Arc::new(file), None), length, reads_ahead: false })
     }
 
     /// The same for a caller that reads all of it. Parquet's decoder would make two system calls for each page of a small file.
     pub(super) fn loaded_if_small(self) -> io::Result<Self> {
-        let (Kind::Local(file), ..=TAIL_BYTES) = (&self.kind, self.length) else { return Ok(self) };
+        let (Kind::Local(file, _), ..=TAIL_BYTES) = (&self.kind, self.length) else { return Ok(self) };
         let mut bytes = Vec::with_capacity(usize::try_from(self.length).expect("the file is small"));
         file.as_ref().take(self.length).read_to_end(&mut bytes)?;
         Ok(Self { kind: Kind::Loaded(bytes.into()), ..self })
     }
 
+    /// The same at a rate. The bytes that came with the opening count now.
+    pub(super) fn throttled(mut self, throttle: Option<&Arc<Throttle>>) -> Self {
+        let Some(throttle) = throttle else { return self };
+        match &mut self.kind {
+            Kind::Local(_, own) => *own = Some(Arc::clone(throttle)),
+            Kind::Loaded(bytes) => throttle.take(bytes.len() as u64),
+            Kind::Object(remote) => remote.throttle.get_or_init(|| Arc::clone(throttle)).take(remote.tail.len() as u64),
+        }
+        self
+    }
+
     /// These bytes without a copy, if they are in memory.
     pub(crate) fn in_memory(&self, start: u64, length: usize) -> Option<Bytes> {
         let (held, from) = match &self.kind {
-            Kind::Local(_) => return None,
+            Kind::Local(..) => return None,
             Kind::Loaded(bytes) => (bytes, start),
             Kind::Object(remote) => (&remote.tail, start.checked_sub(remote.tail_start())?),
         };
@@ -123,7 +135,7 @@ impl Opened {
 
     pub(super) fn with_tail(file: impl Ranges, tail: Bytes) -> Self {
         let length = file.stat().bytes;
-        let remote = Remote { file: Box::new(file), tail, blocks: Mutex::default() };
+        let remote = Remote { file: Box::new(file), tail, blocks: Mutex::default(), throttle: OnceLock::new() };
         Self { kind: Kind::Object(Arc::new(remote)), length, reads_ahead: false }
     }
 
@@ -148,7 +160,7 @@ impl Opened {
     #[must_use]
     pub fn stat(&self) -> Option<&Stat> {
         match &self.kind {
-            Kind::Local(_) | Kind::Loaded(_) => None,
+            Kind::Local(..) | Kind::Loaded(_) => None,
             Kind::Object(remote) => Some(remote.file.stat()),
         }
     }
@@ -159,7 +171,13 @@ impl Opened {
     /// When they cannot be read, or the object is another one now.
     pub fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
         match &self.kind {
-            Kind::Local(file) => std::os::unix::fs::FileExt::read_at(file.as_ref(), buffer, at),
+            Kind::Local(file, throttle) => {
+                let read = std::os::unix::fs::FileExt::read_at(file.as_ref(), buffer, at)?;
+                if let Some(throttle) = throttle {
+                    throttle.take(read as u64);
+                }
+                Ok(read)
+            }
             Kind::Loaded(bytes) => {
                 usize::try_from(at).ok().and_then(|at| bytes.get(at..)).unwrap_or_default().read(buffer)
             }
@@ -224,6 +242,9 @@ impl Opened {
 
 impl Remote {
     fn fetch(&self, start: u64, end: u64) -> io::Result<Bytes> {
+        if let Some(throttle) = self.throttle.get() {
+            throttle.take(end - start);
+        }
         let bytes = self.file.range(start, end)?;
         if bytes.len() as u64 == end - start {
             return Ok(bytes);

@@ -1,7 +1,7 @@
 //! Files that a table has adopted. They have no field ids and no partition columns: readers take those from the table's name
 //! mapping and from the manifests.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use arrow::array::{
@@ -13,15 +13,17 @@ use arrow::datatypes::DataType as ArrowType;
 use iceberg::spec::{NestedFieldRef, PrimitiveLiteral, PrimitiveType, Schema, TableMetadata, Transform, Type};
 use serde_json::{Value, json};
 use skein_model::data_plane::Failure;
-use skein_model::inspection::AdoptedColumn;
+use skein_model::inspection::{AdoptedColumn, AdoptedLayout};
 use skein_model::plan::PlanTarget;
 
 use super::lifecycle::{entries_of, manifests_of, partition_of, spelt};
-use super::schema::TableShape;
+use super::schema::{TableShape, plan_type};
 use super::statistics::FileStatistics;
 use super::{bounds, value};
+use crate::extremes::ValueSummary;
 use crate::failure::internal;
 use crate::files::Files;
+use crate::types::arrow_type;
 
 const NAME_MAPPING: &str = "schema.name-mapping.default";
 
@@ -55,32 +57,86 @@ pub(super) fn extended_mapping(metadata: &TableMetadata, schema: &Schema) -> Opt
     Some((NAME_MAPPING, Value::from(mapping).to_string()))
 }
 
-/// The facts of a file's flat columns, from the nulls, NaN, and least and greatest value of each column.
-pub(crate) fn column_facts(
-    target: &PlanTarget,
-    columns: impl Iterator<Item = (u64, u64, Option<(ArrayRef, ArrayRef)>)>,
-) -> Result<Vec<AdoptedColumn>, Failure> {
-    let (shape, mut facts) = (TableShape::of(target)?, Vec::new());
-    for (field, (nulls, nans, extremes)) in shape.schema.as_struct().fields().iter().zip(columns) {
-        let Some(kind) = field.field_type.as_primitive_type() else { continue };
-        let bound = |array: &ArrayRef, round: fn(PrimitiveLiteral) -> Option<PrimitiveLiteral>| {
-            value::to_bytes(kind, &round(value::from_arrow(kind, array, 0).ok()??)?).ok()
-        };
-        // NaN hides the true extreme, and a file without bounds is only never skipped.
-        let (lower, upper) = match extremes.filter(|_| nans == 0) {
-            Some((least, greatest)) => {
-                (bound(&least, |value| Some(bounds::lower(value))), bound(&greatest, bounds::upper))
-            }
-            None => (None, None),
-        };
-        let nans = matches!(kind, PrimitiveType::Float | PrimitiveType::Double).then_some(nans);
-        facts.push(AdoptedColumn { id: field.id, nulls, nans, lower, upper });
-    }
-    Ok(facts)
+/// A primitive field of a table, at any depth.
+pub(crate) struct Leaf {
+    pub(crate) id: i32,
+    /// Its path in Parquet. Writers name the levels of lists and maps differently, so these are absent.
+    path: Vec<Option<String>>,
+    kind: PrimitiveType,
 }
 
-pub(super) fn statistics(rows: u64, columns: &[AdoptedColumn]) -> FileStatistics {
+impl Leaf {
+    pub(crate) fn all_of(target: &PlanTarget) -> Result<Vec<Self>, Failure> {
+        let mut all = Vec::new();
+        for field in TableShape::of(target)?.schema.as_struct().fields() {
+            Self::gather(field, vec![Some(field.name.clone())], &mut all);
+        }
+        Ok(all)
+    }
+
+    fn gather(field: &NestedFieldRef, path: Vec<Option<String>>, all: &mut Vec<Self>) {
+        let below = |steps: &[Option<String>]| [&path[..], steps].concat();
+        match &*field.field_type {
+            Type::Struct(inner) => {
+                inner.fields().iter().for_each(|field| Self::gather(field, below(&[Some(field.name.clone())]), all));
+            }
+            Type::List(list) => Self::gather(&list.element_field, below(&[None, None]), all),
+            Type::Map(map) => {
+                for field in [&map.key_field, &map.value_field] {
+                    Self::gather(field, below(&[None, Some(field.name.clone())]), all);
+                }
+            }
+            other => all.extend(other.as_primitive_type().map(|kind| Self { id: field.id, path, kind: kind.clone() })),
+        }
+    }
+
+    /// Its name, if it is a column of the table.
+    pub(crate) fn column(&self) -> Option<&str> {
+        if let [name] = self.path.as_slice() { name.as_deref() } else { None }
+    }
+
+    /// Its entry among those of a file.
+    pub(crate) fn find<'a, T>(&self, stored: &'a BTreeMap<Vec<String>, T>) -> Option<&'a T> {
+        let start: Vec<String> = self.path.iter().map_while(Clone::clone).collect();
+        let mut below = stored.range(start.clone()..).take_while(|(path, _)| path.starts_with(&start));
+        let is_own = |path: &[String]| {
+            let mut steps = self.path.iter().zip(path);
+            path.len() == self.path.len() && steps.all(|(own, step)| own.as_ref().is_none_or(|own| own == step))
+        };
+        below.find(|(path, _)| is_own(path)).map(|(_, entry)| entry)
+    }
+
+    /// What a manifest says of these values. Those within lists and maps say nothing about a row.
+    pub(crate) fn facts(&self, values: &ValueSummary) -> Option<AdoptedColumn> {
+        if self.path.contains(&None) {
+            return None;
+        }
+        let kind = &self.kind;
+        let wanted = arrow_type(&plan_type(&Type::Primitive(kind.clone()))?);
+        // NaN hides the true extreme, and a file without bounds is only never skipped.
+        let bound = |array: Option<ArrayRef>, round: fn(PrimitiveLiteral) -> Option<PrimitiveLiteral>| {
+            if values.nans > 0 {
+                return None;
+            }
+            let widened = cast(&array?, &wanted).ok()?;
+            value::to_bytes(kind, &round(value::from_arrow(kind, &widened, 0).ok()??)?).ok()
+        };
+        Some(AdoptedColumn {
+            id: self.id,
+            nulls: values.nulls,
+            nans: matches!(kind, PrimitiveType::Float | PrimitiveType::Double).then_some(values.nans),
+            lower: bound(values.extremes.least(), |value| Some(bounds::lower(value))),
+            upper: bound(values.extremes.greatest(), bounds::upper),
+        })
+    }
+}
+
+pub(super) fn statistics(rows: u64, columns: &[AdoptedColumn], layout: Option<&AdoptedLayout>) -> FileStatistics {
     let mut found = FileStatistics { rows, ..FileStatistics::default() };
+    if let Some(layout) = layout {
+        found.column_sizes.extend(layout.column_sizes.iter().copied());
+        found.split_offsets.clone_from(&layout.split_offsets);
+    }
     for AdoptedColumn { id, nulls, nans, lower, upper } in columns.iter().cloned() {
         found.value_counts.insert(id, rows);
         found.null_counts.insert(id, nulls);

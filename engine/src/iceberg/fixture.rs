@@ -50,6 +50,7 @@ pub(crate) fn target(columns: &[(&str, &str)]) -> PlanTarget {
         partitioning: Vec::new(),
         sort: Vec::new(),
         zstd_level: 3,
+        distinct_counts: false,
         file_bytes: 1 << 27,
         properties: Default::default(),
         evolved_ids: Vec::new(),
@@ -243,7 +244,16 @@ pub(crate) fn write(files: &Files, plan: &Plan, batch_no: u32, batch: &RecordBat
         }
         let (bytes, content) = writer.into_inner().unwrap().finish().unwrap();
         let rows = rows.num_rows() as u64;
-        StagedFile { location: path, kind: StagedKind::Data, rows, bytes, content, partition, adopted: None }
+        StagedFile {
+            location: path,
+            kind: StagedKind::Data,
+            rows,
+            bytes,
+            content,
+            partition,
+            adopted: None,
+            layout: None,
+        }
     });
     written.collect()
 }

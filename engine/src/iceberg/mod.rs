@@ -24,6 +24,7 @@ pub mod value;
 mod avro;
 mod bounds;
 mod calendar;
+mod distinct;
 mod head;
 mod manifest;
 mod statistics;

@@ -152,6 +152,12 @@ impl MetadataNames {
         self.in_metadata(&format!("snap-{}-0-{}.avro", self.snapshot_id(), self.uuid))
     }
 
+    /// The snapshot's Puffin file.
+    #[must_use]
+    pub fn statistics(&self) -> String {
+        self.in_metadata(&format!("{}-{}.stats", self.snapshot_id(), self.uuid))
+    }
+
     /// The manifest with this number.
     #[must_use]
     pub fn manifest(&self, number: usize) -> String {

@@ -228,7 +228,14 @@ impl DispatcherState {
             let fences: Vec<Fence> =
                 whole.iter().filter_map(|id| state.migration(*id)).map(|migration| migration.fence()).collect();
             let lent = match fences.is_empty() {
-                true => fleet::stealing::lend(state, &me, &self.running, thief.free, now),
+                true => fleet::stealing::lend(
+                    state,
+                    &me,
+                    &self.running,
+                    &self.core.config.connection_limits,
+                    thief.free,
+                    now,
+                ),
                 false => Vec::new(),
             };
             (fences, lent)

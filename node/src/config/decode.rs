@@ -65,10 +65,12 @@ struct NodeSection {
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
 struct LimitsSection {
     #[serde(default)]
     connections: BTreeMap<ConnectionName, u32>,
+    #[serde(default)]
+    bytes_per_second: BTreeMap<ConnectionName, Bytes>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -166,7 +168,7 @@ fn decode(
     let node: NodeSection = section(sections.node, "node", &mut errors).unwrap_or_default();
     let (connections, connection_rules) = connections(sections.connections, lookup, &mut errors);
     let tokens = tokens(sections.tokens, &mut errors);
-    let connection_limits = limits(sections.limits, &connections, &mut errors);
+    let limits = limits(sections.limits, &connections, &mut errors);
     let fleet = fleet(sections.fleet, &mut errors);
     let alerts = alerts(sections.alerts, &mut errors);
     let checks = checks(sections.checks, &mut errors);
@@ -196,7 +198,8 @@ fn decode(
         masking_keys: super::masking::masking_keys(sections.masking_keys, &mut errors),
         sign_in: sign_in(sections.sign_in, public_url.as_deref(), lookup, &mut errors),
         messages: messages(sections.messages, public_url.as_deref(), lookup, &mut errors),
-        connection_limits,
+        connection_limits: limits.batches,
+        batch_read_rates: limits.batch_read_rates,
         fleet,
         scaling: None,
         alerts,
@@ -272,13 +275,19 @@ impl Sections {
     }
 }
 
-/// `limits: {connections: {legacy: 8}}`: most batches at once over the whole fleet.
-fn limits(
-    value: Option<Value>,
-    connections: &Connections,
-    errors: &mut Vec<ConfigError>,
-) -> BTreeMap<ConnectionName, u32> {
-    let LimitsSection { connections: limits } = section(value, "limits", errors).unwrap_or_default();
+/// The limits of each connection.
+struct ConnectionLimits {
+    batches: BTreeMap<ConnectionName, u32>,
+    batch_read_rates: BTreeMap<ConnectionName, u64>,
+}
+
+/// A rate is divided among the batches that the whole fleet may run at once, so nodes need not agree on anything else.
+fn limits(value: Option<Value>, connections: &Connections, errors: &mut Vec<ConfigError>) -> ConnectionLimits {
+    /// A batch decodes faster than this, so it uses up such a share.
+    const USUAL_SHARE: u64 = 16 << 20;
+    const LEAST_RATE: u64 = 64 << 10;
+    let LimitsSection { connections: mut limits, bytes_per_second } =
+        section(value, "limits", errors).unwrap_or_default();
     for (name, most) in &limits {
         let at = format!("limits.connections.{name}");
         if !connections.contains_key(name) {
@@ -288,7 +297,21 @@ fn limits(
             errors.push(ConfigError::new(&at, "nothing could ever be read or written", "write 1 or more"));
         }
     }
-    limits
+    let mut batch_read_rates = BTreeMap::new();
+    for (name, rate) in bytes_per_second {
+        let at = format!("limits.bytesPerSecond.{name}");
+        if !connections.contains_key(&name) {
+            errors.push(ConfigError::new(&at, "there is no such connection", "name one of the section connections"));
+        }
+        let Some(rate) = rate.value().filter(|rate| *rate >= LEAST_RATE) else {
+            errors.push(ConfigError::new(&at, "it is not a size of at least 64KiB", "write, for example, 200MiB"));
+            continue;
+        };
+        let batches =
+            limits.entry(name.clone()).or_insert(u32::try_from(rate.div_ceil(USUAL_SHARE)).unwrap_or(u32::MAX));
+        batch_read_rates.insert(name, rate.div_ceil(u64::from(*batches).max(1)));
+    }
+    ConnectionLimits { batches: limits, batch_read_rates }
 }
 
 /// `checks: {invariants: full}`.
@@ -371,13 +394,17 @@ fn slots_within(given: Option<usize>, default: usize, errors: &mut Vec<ConfigErr
     slots
 }
 
+impl Bytes {
+    fn value(&self) -> Option<u64> {
+        match self {
+            Self::Number(bytes) => Some(*bytes),
+            Self::Text(text) => size(text),
+        }
+    }
+}
+
 fn batch_memory(given: Option<&Bytes>, errors: &mut Vec<ConfigError>) -> u64 {
-    let bytes = match given {
-        None => Some(DEFAULT_BATCH_MEMORY_BYTES),
-        Some(Bytes::Number(bytes)) => Some(*bytes),
-        Some(Bytes::Text(text)) => size(text),
-    };
-    match bytes {
+    match given.map_or(Some(DEFAULT_BATCH_MEMORY_BYTES), Bytes::value) {
         Some(bytes) if bytes >= MIN_BATCH_MEMORY_BYTES => bytes,
         found => {
             let why = found.map_or("it is not a size".to_owned(), |bytes| format!("{bytes} bytes are too few"));

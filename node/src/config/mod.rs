@@ -102,6 +102,8 @@ pub struct Config {
     pub messages: Option<MessagesConfig>,
     /// Most batches at once over the whole fleet that read from, or write to, a connection.
     pub connection_limits: BTreeMap<ConnectionName, u32>,
+    /// The bytes a second that one batch may read from a source.
+    pub batch_read_rates: BTreeMap<ConnectionName, u64>,
     /// How it takes part in a fleet; none: it is alone.
     pub fleet: Option<FleetConfig>,
     /// How the fleet grows and shrinks; none: it keeps its size.
@@ -179,6 +181,7 @@ impl Config {
             sign_in: None,
             messages: None,
             connection_limits: BTreeMap::new(),
+            batch_read_rates: BTreeMap::new(),
             fleet: None,
             scaling: None,
             alerts: None,

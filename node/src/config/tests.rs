@@ -285,3 +285,18 @@ fn a_reference_can_stand_for_a_number_and_stays_a_string_elsewhere() {
         parse("node: { dataDir: /d, slots: '${env:N}', name: 'n${env:N}' }", 2, &|_| Ok("7".to_owned())).unwrap();
     assert_eq!((config.slots, config.name.as_deref()), (7, Some("n7")));
 }
+
+#[test]
+fn a_read_rate_is_divided_among_the_batches_that_the_fleet_may_run() {
+    let shares = |limits: &str| {
+        let config = parse(&format!("{WHOLE}limits: {{ {limits} }}"), 2, &lookup).unwrap();
+        (config.connection_limits[&"legacy".into()], config.batch_read_rates[&"legacy".into()] >> 20)
+    };
+    assert_eq!(shares("bytesPerSecond: { legacy: 5MiB }"), (1, 5));
+    assert_eq!(shares("bytesPerSecond: { legacy: 160MiB }"), (10, 16));
+    assert_eq!(shares("bytesPerSecond: { legacy: 160MiB }, connections: { legacy: 4 }"), (4, 40));
+    assert_eq!(
+        errors(&format!("{WHOLE}limits: {{ bytesPerSecond: {{ legacy: fast, lake: 0, other: 1GiB }} }}")).len(),
+        3
+    );
+}

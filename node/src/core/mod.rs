@@ -66,6 +66,8 @@ pub struct Core {
     pub(crate) fleet: Fleet,
     /// The last polls of followed tables.
     pub poll_times: poll_times::PollTimes,
+    /// The last plan of very many files that was made here, until its run begins.
+    large_plan: Mutex<Option<(Hash256, Box<Plan>)>>,
     /// How tables compare with their policies.
     pub(crate) drifts: drifts::DriftCache,
     pub(crate) inventory: inventory_cache::InventoryCache,
@@ -145,6 +147,7 @@ impl Core {
             fleet,
             waiting: Waiting::default(),
             poll_times: Default::default(),
+            large_plan: Mutex::default(),
             drifts: Default::default(),
             inventory: Default::default(),
             identity,
@@ -329,7 +332,21 @@ impl Core {
 
     /// Reads a plan to work by it. Unlike [`Self::document`], it refuses what this build does not know.
     pub(crate) async fn executable_plan(&self, hash: Hash256) -> Result<Plan, DocumentError> {
-        self.parsed("the plan", hash, |bytes| planner::format::read(bytes).map_err(DocumentError::Bad)).await
+        let kept = self.large_plan.lock().unwrap_or_else(PoisonError::into_inner).take_if(|(own, _)| *own == hash);
+        match kept {
+            Some((_, plan)) => Ok(*plan),
+            None => {
+                self.parsed("the plan", hash, |bytes| planner::format::read(bytes).map_err(DocumentError::Bad)).await
+            }
+        }
+    }
+
+    /// Keeps a large plan for its run. The allocator would hold on to its memory anyway, and parse it again into more.
+    pub(crate) fn keep_if_large(&self, hash: Hash256, plan: Box<Plan>) {
+        const LARGE_PLAN_FILES: usize = 50_000;
+        if plan.source.files.len() >= LARGE_PLAN_FILES {
+            *self.large_plan.lock().unwrap_or_else(PoisonError::into_inner) = Some((hash, plan));
+        }
     }
 
     /// Refuses a plan that some node of the fleet would not understand.

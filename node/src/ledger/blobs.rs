@@ -91,6 +91,11 @@ impl Blobs {
             tokio::spawn(async move { futures::join!(later.put_here(putting.clone()), later.copy(&putting)) });
             return Ok(self.hash(blobs).await?.into_iter().map(|(hash, _)| hash).collect());
         }
+        // A plan may have 200 MB, so a node that is alone makes no copy of it.
+        let Holders { voters, helpers } = (self.holders)();
+        if helpers.is_empty() && voters == [self.node] {
+            return self.put_here(blobs).await;
+        }
         let (ours, theirs) = futures::join!(self.put_here(blobs.clone()), self.copy(&blobs));
         theirs?;
         ours

@@ -42,10 +42,11 @@ pub(crate) async fn plan(
         },
     };
     let Some(Ok((follow, (sources, listing)))) = listed else {
-        let (inspection, of) = (subject.inspect(core, &policy, false).await?, policy.clone());
+        let mut inspection = subject.inspect(core, &policy, false).await?;
+        let of = policy.clone();
         let deletes = deletes_of(&inspection);
         let plan = move || {
-            let planned = planner::plan(&of, id, generation, &target, &inspection);
+            let planned = planner::plan_taking_files(&of, id, generation, &target, &mut inspection);
             let adoptable =
                 if let Planned::Ready(plan) = &planned { planner::adoption::saving(plan, &inspection) } else { 0 };
             (planned, adoptable)

@@ -11,7 +11,9 @@ use skein_protocol::ledger::{Migration, State};
 use skein_protocol::lifecycle::{ListRequest, PartitionScope, TargetFile, staging};
 use skein_protocol::plan::change::{ChangeMode, ExistingRequest, ExistingTable};
 use skein_protocol::plan::rejects::PlannedRejects;
+use skein_protocol::plan::trial::Trial;
 use skein_protocol::plan::{Plan, PlanSource, Planned};
+use skein_protocol::planner::layout::prediction;
 use skein_protocol::planner::{self, merge, trial};
 use skein_protocol::policy::Policy;
 use skein_protocol::problem::{Code, Problem};
@@ -273,6 +275,9 @@ pub(super) async fn tried(
         );
         plan.notes.insert(0, warning);
     }
+    if core.may_pack() {
+        plan = with_prediction(core, &policy, plan).await?;
+    }
     let trials = trial::trials(&policy, &plan);
     if trials.is_empty() && policy.spec.examples.is_empty() {
         return Ok(Planned::Ready(plan));
@@ -288,4 +293,25 @@ pub(super) async fn tried(
         }
     }
     Ok(core.compute(move || trial::conclude(&policy, plan, answers, &deletes)).await?)
+}
+
+/// The plan with the notes on its data files.
+async fn with_prediction(core: &Core, policy: &Policy, plan: Box<Plan>) -> Result<Box<Plan>, Failure> {
+    let plan = Arc::new(*plan);
+    let partitions = match prediction::known_partitions(&plan) {
+        Some(partitions) => Ok(partitions),
+        None => {
+            let sampled = core.act(|plane| plane.try_plan(plan.clone(), Trial::Partitions, memory_bytes(core, policy)));
+            sampled.await.map(|result| result.partitions)
+        }
+    };
+    let notes = match partitions {
+        Ok(partitions) => prediction::notes(&plan, partitions),
+        Err(failure) if failure.class != Class::Permanent => return Err(failure),
+        // The batch that meets it reports it in full.
+        Err(failure) => vec![format!("its data files are not predicted: a sample failed with {}", failure.code())],
+    };
+    let mut plan = Box::new(Arc::unwrap_or_clone(plan));
+    plan.notes.extend(notes);
+    Ok(plan)
 }

@@ -10,6 +10,7 @@ use skein_protocol::ids::{Generation, MigrationId, TableName, TableUuid};
 use skein_protocol::ledger::entry::Fence;
 use skein_protocol::ledger::following::Lag;
 use skein_protocol::ledger::{Entry, Migration, Phase, State};
+use skein_protocol::lifecycle::compaction::{self, Occasion};
 use skein_protocol::lifecycle::{Observation, Settled, SourceTables, TableWatch, next_slot};
 use skein_protocol::policy::{Follow, Policy, Revision};
 use skein_protocol::problem::{Code, Problem};
@@ -48,6 +49,8 @@ struct Memory {
     /// The policy's generation by which `next_at` was set.
     generation: Generation,
     failures: u32,
+    /// Whether settled partitions wait for a compaction, so that the next poll follows it at once.
+    awaits_compaction: bool,
     /// When this node began to poll it. A lag from before may be no more than a poll that was not recorded.
     since: u64,
 }
@@ -96,6 +99,7 @@ impl Poll {
         let mut lag = Lag { as_of: known, ..self.lag.clone() };
         let (mut settled, mut again_at, mut waiting) = (None, None, None);
         if !self.is_busy {
+            memory.awaits_compaction = false;
             match self.observe(core, &mut memory, (known.max(self.committed_at), began)).await {
                 Ok(found) => {
                     memory.failures = 0;
@@ -124,6 +128,9 @@ impl Poll {
             });
         }
         let now = core.now();
+        if memory.awaits_compaction {
+            again_at = Some(now + 1_000);
+        }
         self.judge_age(&mut lag, memory.since, waiting, now);
         memory.next_at = next_slot(id, self.follow.every.millis(), now).min(again_at.unwrap_or(u64::MAX));
         if let Err(error) = self.record(core, settled, lag, began).await {
@@ -139,11 +146,13 @@ impl Poll {
         memory: &mut Memory,
         (in_step_at, began): (u64, u64),
     ) -> Result<Observation, FollowError> {
+        let mut has_piles = false;
         let sources = match memory.learned.as_ref().filter(|(state, _)| *state == self.state) {
             Some((_, sources)) => sources.clone(),
             None => {
                 let index = self.published.index(core).await?;
                 memory.watch.learn(&index);
+                has_piles = core.may_pack() && !compaction::bins(&index, &self.policy, Occasion::Following).is_empty();
                 let known = self.published.sources(core, &index);
                 let migration = core.ledger.read(|state| state.migration(self.fence.migration).cloned());
                 match migration.filter(|_| !known.joining().is_empty()) {
@@ -163,6 +172,10 @@ impl Poll {
         });
         let rules = (&self.follow, Revision::key(&self.policy, &self.dataset));
         let mut found = memory.watch.observe(&listing, rules, in_step_at, (began, core.now()));
+        if has_piles {
+            memory.awaits_compaction = found.settled.is_some();
+            found.settled.get_or_insert_default();
+        }
         if !is_target_known {
             found.settled.get_or_insert_default();
             found.as_of = found.as_of.min(in_step_at);

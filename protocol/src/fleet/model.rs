@@ -246,7 +246,9 @@ impl Model {
             let state = &self.scenario.state;
             let given = consent(state, &load, &self.nodes[&victim].running, &me);
             if given.is_empty() {
-                for (id, batch) in lend(state, &load, &self.nodes[&victim].running, me.free, self.now) {
+                for (id, batch) in
+                    lend(state, &load, &self.nodes[&victim].running, &Default::default(), me.free, self.now)
+                {
                     self.loans += 1;
                     self.nodes.get_mut(&victim).unwrap().running.lent.push((id, batch));
                     self.nodes.get_mut(&thief).unwrap().running.borrowed.push((id, batch));

@@ -183,5 +183,6 @@ pub(super) fn merged_sources<'a>(groups: impl Iterator<Item = &'a FileGroup>) ->
 pub(super) fn tainted(group: &FileGroup) -> FileGroup {
     let mut group = group.clone();
     group.sources.iter_mut().for_each(|source| source.context = source.context.wrapping_add(1));
+    group.parts = group.parts.iter().map(tainted).collect();
     group
 }

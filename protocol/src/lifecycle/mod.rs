@@ -5,6 +5,7 @@
 //! index. A first copy is round 0. [`others`] judges the commits of other writers, and [`commit`] Skein's own.
 
 pub mod commit;
+pub mod compaction;
 pub(crate) mod coupling;
 pub mod cutover;
 pub mod drift;

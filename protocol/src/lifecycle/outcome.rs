@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::compaction::Compacted;
 use super::groups::{self, FIRST_OF_OTHERS, merged_sources};
 use super::index::hidden_values::extra_columns;
 use super::{
@@ -39,6 +40,8 @@ pub struct RoundOutcome {
     pub batches: Vec<BatchEvidence>,
     /// The rows that the batches wrote to the table of rejects.
     pub rejected_rows: u64,
+    /// A published file that a compaction has found damaged.
+    pub damage: Option<String>,
     change: GroupChange,
     undo: Option<Vec<GroupChange>>,
     lost_in_packing: Vec<String>,
@@ -58,20 +61,29 @@ impl RoundOutcome {
     #[must_use]
     pub fn of(mut index: TableIndex, plan: &Plan, run: Run, results: Vec<BatchResult>) -> Self {
         let mut results = packing::joined(plan, results);
-        let lost_in_packing = packing::differences(plan, &results);
+        let damage = results.iter().find_map(|result| result.damage.clone());
+        let mut lost_in_packing = packing::differences(plan, &results);
         let first = PlannedRound::empty(0, TargetHead::of_table(TableUuid(uuid::Uuid::nil())));
         let round = plan.round().unwrap_or(&first);
         let changed_profiles = history::after_round(&index, round, anomaly::take_profiles(&mut results));
         let taken = index.copied_files().map(|file| file.partition.clone()).collect();
         let ungrouped = index.change_undoably(&round.regrouped);
-        let mut change = match &round.restored {
-            Some(groups) => GroupChange { removed: Vec::new(), added: groups.clone() },
-            None => groups::change_by_batches(&index, &taken, plan, run, &results),
+        let mut displaced = Vec::new();
+        let mut change = if let Some(groups) = &round.restored {
+            GroupChange { removed: Vec::new(), added: groups.clone() }
+        } else if let Some(work) = &round.compaction {
+            let Compacted { change, differences } = Compacted::of(&index, work, &results);
+            lost_in_packing.extend(differences);
+            change
+        } else {
+            let change = groups::change_by_batches(&index, &taken, plan, run, &results);
+            displaced.extend(index.groups_of(&change.removed).flat_map(|group| &group.files).cloned());
+            change
         };
-        let displaced = index.groups_of(&change.removed).flat_map(|group| &group.files).cloned().collect();
         change.removed.extend(&round.replaced);
 
-        let mut rules = if round.restored.is_some() { (*index.rules).clone() } else { rules::of(plan) };
+        let keeps_rules = round.restored.is_some() || round.compaction.is_some();
+        let mut rules = if keeps_rules { (*index.rules).clone() } else { rules::of(plan) };
         let has_same_ids = index.is_guest() || rules.target.field_ids() == index.rules.target.field_ids();
         let is_same_schema = !round.changes_schema && has_same_ids;
         let leaving: Vec<&FileGroup> = index.groups_of(&change.removed).collect();
@@ -79,6 +91,7 @@ impl RoundOutcome {
         // An adopted file is a source file. Once that has changed it cannot stay, even if its partition has the same rows.
         let has_adopted = leaving.iter().flat_map(|group| &group.files).any(|file| index.is_shared(file));
         if plan.round().is_some()
+            && round.compaction.is_none()
             && is_same_schema
             && !has_adopted
             && let Some(groups) = with_published_files(&leaving, &change.added)
@@ -130,6 +143,7 @@ impl RoundOutcome {
             properties,
             batches: copies.into_iter().map(|result| result.evidence).collect(),
             rejected_rows,
+            damage,
             change,
             undo: has_same_rows.then_some(undo),
             lost_in_packing,
@@ -257,6 +271,7 @@ impl RoundOutcome {
             undo: self.undo,
             held: round.held.clone(),
             is_rollback: round.restored.is_some(),
+            compacted_files: round.compaction.as_ref().map(|_| self.target.removed.len() as u64),
             profiles: self.changed_profiles,
             extra_columns: extra_columns(plan),
             aggregates: self.aggregates,

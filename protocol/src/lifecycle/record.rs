@@ -54,6 +54,9 @@ pub struct RoundRecord {
     /// Whether it was a rollback.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_rollback: bool,
+    /// If it was a compaction: how many files it rewrote.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compacted_files: Option<u64>,
     /// The profiles of the partitions that it changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub profiles: Vec<PartitionProfile>,
@@ -73,6 +76,10 @@ impl RoundRecord {
     pub fn apply(&self, index: &mut TableIndex) {
         self.changes.iter().for_each(|change| index.change(change));
         index.held = self.held.iter().cloned().collect();
+        let PartitionChanges { added, changed, .. } = &self.partitions;
+        if !added.is_empty() || !changed.is_empty() {
+            index.last_changed = changed.iter().chain(added.last()).cloned().collect();
+        }
         index.aggregates.extend(self.aggregates.clone());
         index.hidden_values.add(&self.extra_columns, &self.evidence);
         if !self.profiles.is_empty() {

@@ -37,7 +37,7 @@ pub fn summary(plan: &Plan, hash: Hash256) -> PlanSummary {
         hash,
         strategy: plan.strategy.kind.as_str().to_owned(),
         batches: plan.stages.iter().map(|stage| number(stage.batches.len())).collect(),
-        rows: plan.source_rows(),
+        rows: if plan.compaction().is_some() { None } else { plan.source_rows() },
         bytes,
         seconds: estimated_seconds(plan),
         files: plan.source.files.len() as u64,
@@ -108,7 +108,12 @@ pub fn batch_ended(
         let problem = judge::problem(&difference, plan);
         return Entry::Differs { fence, batch: Some((batch, attempt)), problem, evidence: Some(document) };
     }
-    Entry::BatchDone { fence, batch, attempt, result: document, totals: totals(result) }
+    let mut totals = totals(result);
+    if plan.compaction().is_some() {
+        // It reads no source. Its validation compares these rows with the index.
+        totals.rows_in = totals.rows_out;
+    }
+    Entry::BatchDone { fence, batch, attempt, result: document, totals }
 }
 
 /// The totals that the ledger keeps of a batch.

@@ -45,9 +45,9 @@ fn obstacle(plan: &Plan, inspection: &Inspection) -> Option<&'static str> {
 }
 
 /// The partitions that are copied, by the reason.
-fn copied(inspection: &Inspection) -> BTreeMap<String, BTreeSet<&Partition>> {
+fn copied<'a>(all: &'a [SourceFile], inspection: &'a Inspection) -> BTreeMap<String, BTreeSet<&'a Partition>> {
     let mut copied: BTreeMap<String, BTreeSet<&Partition>> = BTreeMap::new();
-    let (all, others) = (&inspection.files, &inspection.other_formats);
+    let others = &inspection.other_formats;
     let own = inspection.format.iter().filter(|format| !matches!(format, SourceFormat::Parquet(_)));
     let other = others
         .iter()
@@ -87,8 +87,8 @@ pub fn saving(plan: &Plan, inspection: &Inspection) -> u64 {
     if obstacle(plan, inspection).is_some() {
         return 0;
     }
-    let copied: BTreeSet<&Partition> = copied(inspection).into_values().flatten().collect();
-    inspection.files.iter().filter(|file| !copied.contains(&file.partition)).map(|file| file.bytes).sum()
+    let copied: BTreeSet<&Partition> = copied(&plan.source.files, inspection).into_values().flatten().collect();
+    plan.source.files.iter().filter(|file| !copied.contains(&file.partition)).map(|file| file.bytes).sum()
 }
 
 /// Makes a plan that copies into one that adopts.
@@ -97,7 +97,7 @@ pub(super) fn adopt(plan: &mut Plan, inspection: &Inspection) -> Result<(), Prob
         let next = "choose the strategy auto for it, which copies; a managed table can be made external first";
         return Err(Problem::new(Code::RuleInapplicable, "strategy adopt", why, next));
     }
-    let (saved, reasons) = (saving(plan, inspection), copied(inspection));
+    let (saved, reasons) = (saving(plan, inspection), copied(&plan.source.files, inspection));
     for (why, partitions) in &reasons {
         let mut names: Vec<String> =
             partitions.iter().take(NAMED).map(|one| partition_name(&inspection.columns, one)).collect();
@@ -112,9 +112,9 @@ pub(super) fn adopt(plan: &mut Plan, inspection: &Inspection) -> Result<(), Prob
     }
     let copied: BTreeSet<&Partition> = reasons.into_values().flatten().collect();
     let is_copied = |file: &SourceFile| copied.contains(&file.partition);
-    let mut batches = stages::cut_some(&inspection.files, |file| !is_copied(file), false);
+    let mut batches = stages::cut_some(&plan.source.files, |file| !is_copied(file), false);
     let adopting_batches = u32::try_from(batches.len()).expect("a table has fewer than 2^32 files");
-    batches.extend(stages::cut_some(&inspection.files, is_copied, true));
+    batches.extend(stages::cut_some(&plan.source.files, is_copied, true));
     plan.stages = vec![Stage { kind: StageKind::Write, batches }];
     let reason = format!(
         "{} of {} stay where they are, and are read to prove them",

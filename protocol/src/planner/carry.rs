@@ -87,6 +87,7 @@ fn does_the_same(plan: &Plan, earlier: &Plan) -> bool {
         && (&plan.rejects, plan.change_mode()) == (&earlier.rejects, earlier.change_mode())
         && plan.change_mode() != Some(ChangeMode::Upsert)
         && plan.merged.iter().map(how_read).eq(earlier.merged.iter().map(how_read))
+        && plan.compaction().is_none()
         && plan.masking == earlier.masking
         && ![plan.strategy.kind, earlier.strategy.kind].contains(&StrategyKind::Adopt)
         && (plan.anomalies.is_none_or(|planned| !planned.pauses) || earlier.anomalies.is_some())

@@ -28,7 +28,7 @@ use std::collections::BTreeMap;
 use crate::expr::Expression;
 use crate::expr::typed::NotPlanned;
 use crate::ids::{Generation, MigrationId, TableName};
-use crate::inspection::{DescribedBy, Documentation, Inspection};
+use crate::inspection::{DescribedBy, Documentation, Inspection, SourceFile};
 use crate::plan::change::ChangeMode;
 use crate::plan::write_properties::WriteProperties;
 use crate::plan::{
@@ -114,6 +114,31 @@ pub fn plan(
     target: &TableName,
     inspection: &Inspection,
 ) -> Planned {
+    let draft = draft(policy, migration, generation, target, inspection);
+    finish(draft, inspection.files.clone(), policy, inspection)
+}
+
+/// The same without a copy of the inspection's files, of which there may be a million.
+#[must_use]
+pub fn plan_taking_files(
+    policy: &Policy,
+    migration: MigrationId,
+    generation: Generation,
+    target: &TableName,
+    inspection: &mut Inspection,
+) -> Planned {
+    let draft = draft(policy, migration, generation, target, inspection);
+    finish(draft, std::mem::take(&mut inspection.files), policy, inspection)
+}
+
+/// The plan as far as it needs no list of files of its own.
+fn draft(
+    policy: &Policy,
+    migration: MigrationId,
+    generation: Generation,
+    target: &TableName,
+    inspection: &Inspection,
+) -> Planned {
     let dataset = &inspection.dataset;
     let columns = Columns::of(policy, inspection);
     let rules = rules::rules(policy, inspection, &columns);
@@ -167,7 +192,8 @@ pub fn plan(
     }
     notes.extend(staged_note);
     let strategy = strategy(policy, inspection, &columns, !rules.rules.is_empty());
-    let (Some(source), true, Ok(strategy)) = (inspection.as_source(), problems.is_empty(), &strategy) else {
+    let (Some(source), true, Ok(strategy)) = (inspection.as_source_without_files(), problems.is_empty(), &strategy)
+    else {
         problems.extend(strategy.err());
         if problems.is_empty() {
             problems.push(Problem::new(
@@ -189,6 +215,7 @@ pub fn plan(
         target: PlanTarget {
             partitioning: columns.partitioning,
             sort: columns.sort,
+            distinct_counts: policy.spec.target.distinct_counts && existing.is_none(),
             properties: properties(&inspection.documentation, &own_properties, &policy.spec.target.table_properties),
             ..new_table(policy, target, &inspection.target.location, columns.target)
         },
@@ -219,11 +246,18 @@ pub fn plan(
         plan.undo =
             format!("skein rollback {dataset} commits the reverse of this change to {target}; other commits stay");
     }
+    Planned::Ready(Box::new(plan))
+}
+
+fn finish(draft: Planned, files: Vec<SourceFile>, policy: &Policy, inspection: &Inspection) -> Planned {
+    let Planned::Ready(mut plan) = draft else { return draft };
+    let dataset = &inspection.dataset;
+    plan.source.files = files;
     if policy.spec.strategy == policy::Strategy::Adopt
         && let Err(problem) = adoption::adopt(&mut plan, inspection)
     {
         let (problems, notes) = (vec![problem.of(dataset)], plan.notes);
-        return Planned::Refused(Refusal { dataset: dataset.clone(), target: Some(target.clone()), problems, notes });
+        return Planned::Refused(Refusal { dataset: dataset.clone(), target: Some(plan.target.name), problems, notes });
     }
     plan.anomalies = crate::anomaly::planned(policy, &plan, false);
     note_kind(&mut plan, policy);
@@ -234,7 +268,7 @@ pub fn plan(
         plan.dialect = Dialect::Hive;
     }
     plan.script = script::render(&plan);
-    Planned::Ready(Box::new(plan))
+    Planned::Ready(plan)
 }
 
 /// A warning for each column of the target that an exception keeps from its mask.
@@ -265,6 +299,7 @@ fn new_table(policy: &Policy, name: &TableName, location: &str, columns: Vec<Tar
         partitioning: Vec::new(),
         sort: Vec::new(),
         zstd_level: wanted.zstd_level.unwrap_or(ZSTD_LEVEL),
+        distinct_counts: false,
         file_bytes: wanted.file_size.map_or(FILE_BYTES, policy::FileSize::bytes),
         properties: BTreeMap::new(),
         existing: None,
@@ -307,6 +342,10 @@ fn note_kind(plan: &mut Plan, policy: &Policy) {
             "these properties are set for the table's later writers, and Skein's own files do not follow them: {}",
             passed_on.join(", ")
         ));
+    }
+    if policy.spec.target.distinct_counts && plan.change.is_some() {
+        plan.notes
+            .push("it gets no distinct counts: the statistics of an existing table are left to its owners".to_owned());
     }
     if plan.rejects.is_some() && plan.can_shift_masked_values() {
         plan.notes.push(

@@ -81,7 +81,7 @@ pub fn conclude(
     let mut notes = Vec::new();
     for (trial, answer) in answers {
         match (trial, answer) {
-            (Trial::Measure | Trial::Scan(_), _) => {}
+            (Trial::Measure | Trial::Partitions | Trial::Scan(_), _) => {}
             (Trial::Sample { .. }, Ok(TrialResult { problem: Some(problem), problem_form, read, broken, .. })) => {
                 let removes = plan.rules.iter().any(|planned| matches!(planned.rule, Rule::KeepOne { .. }));
                 let harm = match (&plan.rejects, removes) {

@@ -81,6 +81,12 @@ impl Policy {
         if format < Format::ROUNDS_FOR_ALL && spec.follow.is_some() && spec.strategy == super::Strategy::Adopt {
             return Some("follow with the strategy adopt".to_owned());
         }
+        if format < Format::ROUNDS_FOR_ALL && spec.target.distinct_counts {
+            return Some("policy key target.distinctCounts".to_owned());
+        }
+        if format < Format::ROUNDS_FOR_ALL && spec.follow.is_some_and(|follow| follow.compact_at.is_some()) {
+            return Some("policy key follow.compactAt".to_owned());
+        }
         if format < Format::AGED_TABLES && self.spec.validate.tolerances.invalid_utf8_percent.is_some() {
             return Some("policy key validate.tolerances.invalidUtf8Percent".to_owned());
         }

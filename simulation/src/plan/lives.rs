@@ -26,7 +26,8 @@ pub(crate) const FAULTS: [&str; 11] = [
     "operator: revert",
 ];
 /// The situations that must come up in it.
-pub(crate) const SITUATIONS: [&str; 16] = [
+pub(crate) const SITUATIONS: [&str; 17] = [
+    "files compacted",
     "files packed",
     "existing table changed",
     "change of an existing table undone",
@@ -95,6 +96,7 @@ fn choose_kind(policy: &mut PolicyPlan, draw: &mut Draw) {
     policy.arrival = draw.one_of(&ARRIVALS);
     policy.renames = matches!(policy.arrival, Arrival::Alone | Arrival::Adopted) && draw.chance(70);
     policy.has_check = true;
+    policy.compact_at = (!policy.priority.is_multiple_of(3)).then_some(3);
     let recipe = &mut policy.recipe;
     match policy.arrival {
         Arrival::Alone => {}

@@ -62,6 +62,7 @@ pub(crate) struct PolicyPlan {
     pub(crate) renames: bool,
     /// Whether it has an SQL check.
     pub(crate) has_check: bool,
+    pub(crate) compact_at: Option<u8>,
     pub(crate) priority: u64,
     /// The policy that goes before it.
     pub(crate) after: Option<u64>,
@@ -125,7 +126,8 @@ impl PolicyPlan {
             text.push_str("  strategy: merge\n");
         }
         if self.follows {
-            text.push_str("  follow: { every: 1s, settle: 1s }\n");
+            let compact_at = self.compact_at.map(|files| format!(", compactAt: {files}")).unwrap_or_default();
+            let _ = writeln!(text, "  follow: {{ every: 1s, settle: 1s{compact_at} }}");
             let rename = if self.renames { ", rename: true" } else { "" };
             let _ = writeln!(text, "  cutover: {{ quiet: 1s, timeout: 8s, probation: 1s{rename} }}");
         }
@@ -188,6 +190,7 @@ fn policy(draw: &mut Draw, number: u64, (least, most): (u64, u64), machines: usi
         arrival: Arrival::Alone,
         renames: false,
         has_check: false,
+        compact_at: None,
         priority: draw.below(101),
         after: (number > 0 && draw.chance(20)).then(|| draw.below(number.max(1))),
         attempts: draw.between(2, 5),

@@ -239,6 +239,7 @@ impl Warehouse {
             0 => Vec::new(),
             rows => vec![StagedFile {
                 adopted: None,
+                layout: None,
                 location: String::new(),
                 kind: StagedKind::Data,
                 rows,

@@ -110,6 +110,9 @@ class Life:
         require(len(items) == 1, f"there are {len(items)} migrations")
         return items[0]
 
+    def rounds(self) -> dict[int, str]:
+        return {row["number"]: row["summary"] for row in self.node.run("rounds", SOURCE, "-o", "json").expect(0).json()}
+
     def settle(self, may_ask: bool = False) -> Json:
         """Waits until the migration is idle or stopped, approves where it `may_ask`, and returns its status."""
         status: Json = {}
@@ -214,7 +217,8 @@ class Life:
         self.last_round = None
         has_new_rows = difference(before.rows(), after.rows())
         if changed and has_new_rows and not (resume or is_policy_changed or has_new_columns):
-            self.last_round = LastRound(self.status()["follow"]["rounds"], before, changed)
+            number = max(number for number, summary in self.rounds().items() if not summary.startswith("compacted"))
+            self.last_round = LastRound(number, before, changed)
 
     def sync_must_stop(self, code: str) -> None:
         answer = self.run_disturbed("sync", SOURCE, "--wait")

@@ -85,6 +85,15 @@ def sync_changes(life: Life) -> None:
     life.sync()
 
 
+def pile_up(life: Life) -> None:
+    """Small rounds leave enough files in one partition for the compaction before a hand-over."""
+    file = life.random.choice(life.source.files)
+    for _ in range(4):
+        life.source.write(file.table, file.dt, life.source.draw_rows(life.random))
+        life.sync()
+    life.note("small rounds", file.dt)
+
+
 def verify_changes(life: Life) -> None:
     add_partition(life)
     life.verify(*(["equal"] if verification_syncs(life) else ["behind"]), options=life.random.choice([(), ("--quick",)]))
@@ -552,11 +561,15 @@ def end(life: Life) -> None:
         life.note("revert")
         sync_changes(life)
         cut_over(life)
+    for summary in life.rounds().values():
+        if summary.startswith("compacted"):
+            life.note("compaction by Skein", summary)
     retire(life)
 
 
 MOVES: dict[Move, int] = {
     sync_changes: 5,
+    pile_up: 2,
     verify_changes: 1,
     verify_unchanged: 1,
     touch_file: 1,

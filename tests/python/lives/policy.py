@@ -99,6 +99,8 @@ class Policy:
     needs_approval: bool
     has_large_files: bool
     is_sorted: bool
+    compacts_early: bool
+    counts_distinct: bool
 
     @staticmethod
     def draw(random: Random) -> "Policy":
@@ -126,6 +128,8 @@ class Policy:
             needs_approval=random.random() < 0.3,
             has_large_files=random.random() < 0.4,
             is_sorted=random.random() < 0.3 and strategy != "adopt" and not if_exists,
+            compacts_early=random.random() < 0.6,
+            counts_distinct=random.random() < 0.3,
         )
         return replace(policy, rules=frozenset(filter(policy.allows, rules)))
 
@@ -163,6 +167,8 @@ class Policy:
             "approval": self.needs_approval,
             "large files": self.has_large_files and not self.is_from_iceberg,
             "sorted": self.is_sorted,
+            "early compaction": self.compacts_early and self.follow_every,
+            "distinct counts": self.counts_distinct,
         }
         return [self.strategy, self.if_exists or "new table", *(name for name, is_set in flags.items() if is_set)]
 
@@ -179,6 +185,8 @@ class Policy:
             target["upsert"] = NEWEST
         if self.is_sorted:
             target["sortBy"] = [{"column": "seq", "direction": "desc"}]
+        if self.counts_distinct:
+            target["distinctCounts"] = True
         if self.has_origin:
             target["originColumn"] = "origin"
         spec: Json = {
@@ -190,6 +198,8 @@ class Policy:
         }
         if self.follow_every:
             spec["follow"] = {"every": self.follow_every, "settle": "1s", "newColumns": "add" if self.adds_new_columns else "ask"}
+            if self.compacts_early:
+                spec["follow"]["compactAt"] = 2
         for rule in self.ordered_rules():
             spec = combined(spec, rule.spec)
         return {"apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": {"name": NAME, "owner": "team"}, "spec": spec}

@@ -7,6 +7,7 @@ mod consumers;
 mod cutover;
 mod expressions;
 mod following;
+mod layout;
 mod merging;
 mod migrating;
 mod moving;

@@ -76,6 +76,7 @@ impl ScratchWriter {
             content,
             partition: Vec::new(),
             adopted: None,
+            layout: None,
         })
     }
 }

@@ -48,7 +48,7 @@ fn pieces_by_file<'a>(staged: &[&'a StagedFile], file_bytes: u64) -> Vec<Vec<&'a
     let mut all = Vec::new();
     for pieces in partitions.into_values() {
         let bytes: u64 = pieces.iter().map(|piece| piece.bytes).sum();
-        let count = ((bytes + file_bytes / 2) / file_bytes.max(1)).max(1);
+        let count = ((bytes + file_bytes / 4) / file_bytes.max(1)).max(1);
         let mut files: BTreeMap<u64, Vec<&StagedFile>> = BTreeMap::new();
         let mut before = 0;
         for piece in pieces {

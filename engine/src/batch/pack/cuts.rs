@@ -66,7 +66,7 @@ fn boundaries(runs: &[&[Block]], file_rows: u64) -> Vec<Boundary> {
         // A block with several partitions may have few rows of this one.
         let certain = |block: &Block| if block.is_one_partition { block.rows } else { 0 };
         let rows: u64 = blocks.iter().map(|(block, ..)| certain(block)).sum();
-        let rows_each = rows.div_ceil(((rows + file_rows / 2) / file_rows).max(1)).max(1);
+        let rows_each = rows.div_ceil(((rows + file_rows / 4) / file_rows).max(1)).max(1);
         let (mut passed, mut file) = (0, 0);
         for (block, run, position) in blocks {
             if passed / rows_each > file && passed < rows {

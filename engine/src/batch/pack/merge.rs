@@ -38,23 +38,39 @@ pub(super) fn merge(
     let file_rows = (target.file_bytes.saturating_mul(sample_rows) / sample_bytes.max(1)).max(1);
     let blocks: Vec<&[Block]> = runs.iter().map(|(_, blocks)| *blocks).collect();
     let rows: u64 = staged.iter().map(|file| file.rows).sum();
-    let mut sink = Sink::of_ordered_rows(work, rows / partitions_about(&blocks))?;
-    let Some(Share { start, file_ends, end }) = share(&blocks, file_rows, pack.part, pack.parts) else {
-        return sink.finish();
-    };
-
-    let fetch_bytes = (work.request.memory_bytes / FETCHED_SHARE / runs.len() as u64).min(MAX_FETCH_BYTES);
-    let mut merger =
-        Merger { decoder: BlockDecoder::new(target)?, cursors: BinaryHeap::new(), output: Output::default() };
-    for (run, (file, blocks)) in runs.into_iter().enumerate() {
-        let reader = RunReader { file, blocks, position: 0, fetched: Bytes::new(), fetch_bytes };
-        merger.cursors.extend(Cursor::at(reader, run, &start, &mut merger.decoder)?.map(Box::new));
-    }
-    for file_end in file_ends.iter().map(Some).chain([end.as_ref()]) {
-        merger.write_until(file_end, work.batch_rows, &mut sink)?;
-        sink.close_all()?;
+    // The size of rows is known only from a sample.
+    let mut sink = Sink::of_ordered_rows(work, rows / partitions_about(&blocks), target.file_bytes / 4 * 7)?;
+    if let Some(share) = share(&blocks, file_rows, pack.part, pack.parts) {
+        merge_share(work, runs, &share, &mut sink)?;
     }
     sink.finish()
+}
+
+/// Writes all rows of one scratch file in their order.
+pub(super) fn merge_all(work: &Work<'_>, scratch: &StagedFile, sink: &mut Sink<'_>) -> Result<(), Failure> {
+    let file = RunFile::open(work, scratch)?;
+    let runs = file.index.runs.iter().map(|run| (&file, run.as_slice())).collect();
+    merge_share(work, runs, &Share { start: Cut::default(), file_ends: Vec::new(), end: None }, sink)
+}
+
+fn merge_share(
+    work: &Work<'_>,
+    runs: Vec<(&RunFile<'_>, &[Block])>,
+    share: &Share,
+    sink: &mut Sink<'_>,
+) -> Result<(), Failure> {
+    let fetch_bytes = (work.request.memory_bytes / FETCHED_SHARE / runs.len() as u64).min(MAX_FETCH_BYTES);
+    let decoder = BlockDecoder::new(&work.plan().target)?;
+    let mut merger = Merger { decoder, cursors: BinaryHeap::new(), output: Output::default() };
+    for (run, (file, blocks)) in runs.into_iter().enumerate() {
+        let reader = RunReader { file, blocks, position: 0, fetched: Bytes::new(), fetch_bytes };
+        merger.cursors.extend(Cursor::at(reader, run, &share.start, &mut merger.decoder)?.map(Box::new));
+    }
+    for file_end in share.file_ends.iter().map(Some).chain([share.end.as_ref()]) {
+        merger.write_until(file_end, work.batch_rows, sink)?;
+        sink.close_all()?;
+    }
+    Ok(())
 }
 
 /// How many partitions a block begins in. Where they are small, there are more.

@@ -1,5 +1,6 @@
 //! The packing stage: makes few large data files of those that a unit's writing batches have staged, and reads them back.
 
+pub(super) mod compact;
 mod concatenate;
 mod cuts;
 mod merge;

@@ -80,8 +80,8 @@ pub(super) struct RunFileWriter {
 }
 
 impl RunFileWriter {
-    pub(super) fn new(work: &Work<'_>, schema: &Schema) -> Result<Self, Failure> {
-        let place = work.path(0)?;
+    pub(super) fn new(work: &Work<'_>, number: u32, schema: &Schema) -> Result<Self, Failure> {
+        let place = work.path(number)?;
         let sink = work.files.create_new(&place).map_err(|error| of_io("writing a scratch file", &place, &error))?;
         Ok(Self {
             index: Index::default(),
@@ -124,7 +124,7 @@ impl RunFileWriter {
         Counters::add(&work.counters.bytes_written, bytes);
         let rows = self.index.runs.iter().flatten().map(|block| block.rows).sum();
         let (kind, partition) = (StagedKind::Runs, Vec::new());
-        Ok(StagedFile { location: self.place, kind, rows, bytes, content, partition, adopted: None })
+        Ok(StagedFile { location: self.place, kind, rows, bytes, content, partition, adopted: None, layout: None })
     }
 }
 

@@ -46,6 +46,7 @@ pub(in crate::batch) struct RunWriter<'a> {
     sorter: Option<Sorter>,
     waiting: Vec<Waiting>,
     waiting_bytes: usize,
+    file_number: u32,
     file: Option<RunFileWriter>,
 }
 
@@ -54,7 +55,7 @@ fn unsorted(error: ArrowError) -> Failure {
 }
 
 impl<'a> RunWriter<'a> {
-    pub(in crate::batch) fn new(work: &'a Work<'a>) -> Result<Self, Failure> {
+    pub(in crate::batch) fn new(work: &'a Work<'a>, file_number: u32) -> Result<Self, Failure> {
         let target = &work.plan().target;
         Ok(Self {
             work,
@@ -63,6 +64,7 @@ impl<'a> RunWriter<'a> {
             sorter: Sorter::of(target),
             waiting: Vec::new(),
             waiting_bytes: 0,
+            file_number,
             file: None,
         })
     }
@@ -109,7 +111,7 @@ impl<'a> RunWriter<'a> {
         let block_rows = (BLOCK_BYTES.max(self.schema.fields().len() * BLOCK_BYTES_PER_COLUMN) / row_bytes).max(1);
         let file = match &mut self.file {
             Some(file) => file,
-            None => self.file.insert(RunFileWriter::new(self.work, &self.schema)?),
+            None => self.file.insert(RunFileWriter::new(self.work, self.file_number, &self.schema)?),
         };
         let batches: Vec<&RecordBatch> = waiting.iter().map(|one| &one.rows).collect();
         let partition = |(batch, row): (usize, usize)| {

@@ -3,8 +3,10 @@ use std::sync::Arc;
 
 use arrow::array::{AsArray, Float64Array, Int64Array, ListArray, RecordBatch, StringArray};
 use arrow::datatypes::{Int32Type, Int64Type};
+use parquet::arrow::arrow_reader::{ArrowReaderOptions, ParquetRecordBatchReaderBuilder, RowSelector};
 use parquet::bloom_filter::Sbbf;
-use parquet::file::metadata::ParquetMetaDataReader;
+use parquet::file::metadata::{PageIndexPolicy, ParquetMetaDataReader};
+use parquet::file::page_index::column_index::ColumnIndexMetaData;
 use skein_model::data_plane::StagedFile;
 use skein_model::ids::{BatchId, BatchNo, StageNo};
 use skein_model::plan::pack::{Pack, PackMode};
@@ -152,4 +154,25 @@ fn a_scratch_file_with_any_byte_changed_fails_the_batch_that_reads_it() {
         let failure = warehouse.batch(&plan, id, &Arc::new(scratch.clone())).unwrap_err();
         assert_eq!(failure.code(), Code::StagedFileChanged, "byte {position}");
     }
+}
+
+#[test]
+fn the_page_indexes_of_a_sorted_file_lead_to_the_rows_of_a_key_in_every_column() {
+    let warehouse = Warehouse { batch_rows: 10_000, ..Warehouse::new() };
+    let ids = || (0..100_000).rev();
+    let names = StringArray::from_iter_values(ids().map(|id| format!("n{}", id % 1_000)));
+    warehouse.add("f", &table(vec![("id", Arc::new(Int64Array::from_iter_values(ids()))), ("name", Arc::new(names))]));
+    let ran = warehouse.run(warehouse.plan("#target, sortBy: [{ column: id }]"));
+    let options = ArrowReaderOptions::new().with_page_index_policy(PageIndexPolicy::Required);
+    let file = std::fs::File::open(&ran.files[0].location).unwrap();
+    let reader = ParquetRecordBatchReaderBuilder::try_new_with_options(file, options).unwrap();
+    let offsets = &reader.metadata().offset_index().unwrap()[0];
+    assert!(offsets.iter().all(|column| column.page_locations.len() > 2));
+    let ColumnIndexMetaData::INT64(bounds) = &reader.metadata().column_index().unwrap()[0][0] else {
+        panic!("no bounds")
+    };
+    assert!(offsets[0].page_locations.iter().map(|page| &page.first_row_index).eq(bounds.min_values()));
+    let selection = vec![RowSelector::skip(87_654), RowSelector::select(1)];
+    let row = reader.with_row_selection(selection.into()).build().unwrap().next().unwrap().unwrap();
+    assert_eq!(row.column(1).as_string::<i32>().value(0), "n654");
 }

@@ -7,11 +7,11 @@
 use std::collections::BTreeMap;
 
 use arrow::array::{ArrayRef, RecordBatch, UInt32Array};
-use arrow::compute::{cast, take_record_batch};
+use arrow::compute::take_record_batch;
 use arrow::error::ArrowError;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
 use skein_model::evidence::{RuleCheck, Sum128};
-use skein_model::inspection::ADOPTION_RULE;
+use skein_model::inspection::{ADOPTION_RULE, AdoptedLayout};
 use skein_model::lifecycle::FileShare;
 use skein_model::plan::Plan;
 
@@ -25,9 +25,9 @@ use crate::batch::work::Work;
 use crate::dictionaries;
 use crate::extremes::ValueSummary;
 use crate::failure::internal;
-use crate::iceberg::adopted::column_facts;
+use crate::iceberg::adopted::Leaf;
 use crate::iceberg::partition::Partitioner;
-use crate::source::location_of;
+use crate::source::{AuditedFile, location_of};
 
 fn broken(error: ArrowError) -> Failure {
     internal("adopting a file", error.to_string())
@@ -46,18 +46,18 @@ impl ReadFile {
         &self,
         plan: &Plan,
         partitioner: Option<&Partitioner>,
-        stored: &BTreeMap<String, ValueSummary>,
+        leaves: &[Leaf],
+        stored: &AuditedFile,
     ) -> Result<StagedFile, Failure> {
         let mut columns = Vec::new();
-        for (column, first) in plan.target.columns.iter().zip(self.first_row.columns()) {
-            let summary = match stored.get(&column.name) {
-                Some(summary) => summary.clone(),
-                None => self.constant(first).map_err(broken)?,
-            };
-            let widened = |value: Option<ArrayRef>| value.map(|one| cast(&one, first.data_type())).transpose();
-            let least = widened(summary.extremes.least()).map_err(broken)?;
-            let greatest = widened(summary.extremes.greatest()).map_err(broken)?;
-            columns.push((summary.nulls, summary.nans, least.zip(greatest)));
+        let mut layout = AdoptedLayout { column_sizes: Vec::new(), split_offsets: stored.split_offsets.clone() };
+        for leaf in leaves {
+            if let Some(found) = leaf.find(&stored.leaves) {
+                columns.extend(leaf.facts(&found.values));
+                layout.column_sizes.push((leaf.id, found.compressed_bytes));
+            } else if let Some(value) = leaf.column().and_then(|name| self.first_row.column_by_name(name)) {
+                columns.extend(leaf.facts(&self.constant(value).map_err(broken)?));
+            }
         }
         let source = &plan.source.files[self.position as usize];
         let parts = partitioner.map(|partitioner| partitioner.split(&self.first_row)).transpose()?;
@@ -68,7 +68,8 @@ impl ReadFile {
             bytes: source.bytes,
             content: Sum128::default(),
             partition: parts.and_then(|mut parts| parts.pop()).map(|part| part.partition).unwrap_or_default(),
-            adopted: Some(column_facts(&plan.target, columns.into_iter())?),
+            adopted: Some(columns),
+            layout: Some(Box::new(layout)),
         })
     }
 
@@ -115,6 +116,7 @@ pub(super) fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, F
         Ok(())
     })?;
     let partitioner = Partitioner::of(&plan.target)?;
+    let leaves = Leaf::all_of(&plan.target)?;
     let mut files = Vec::new();
     for file in &read {
         let copied = |why: &str| {
@@ -122,7 +124,7 @@ pub(super) fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, F
             check("a batch is copied, because readers would misread a file of it", format!("{path}: {why}"))
         };
         match passed.audits.get(&file.position) {
-            Some(Ok(stored)) => files.push(file.staged(plan, partitioner.as_ref(), stored)?),
+            Some(Ok(stored)) => files.push(file.staged(plan, partitioner.as_ref(), &leaves, stored)?),
             Some(Err(why)) => return Ok(Err(copied(why))),
             None => return Ok(Err(copied("it is not read as plain Parquet"))),
         }

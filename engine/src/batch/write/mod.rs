@@ -129,7 +129,7 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
     let layout = Layout::of(plan);
     let mut sink = match plan.pack_mode(work.request.batch) {
         PackMode::Keep | PackMode::Concatenate => Destination::Files(Box::new(Sink::new(work, &plan.target)?)),
-        PackMode::Regroup => Destination::Runs(Box::new(RunWriter::new(work)?)),
+        PackMode::Regroup => Destination::Runs(Box::new(RunWriter::new(work, 0)?)),
     };
     let mut rejects = rejects::RejectsWriter::of(work)?;
     let mut expecting = Expecting::new(work, &layout, summed)?;

@@ -89,11 +89,10 @@ impl<'a> Sink<'a> {
         Self::for_files_of(work, target, expected_rows(work)?)
     }
 
-    /// A sink for rows that come in the order of their partitions and of the plan's sort order. The caller ends their files.
-    pub(crate) fn of_ordered_rows(work: &'a Work<'a>, partition_rows: u64) -> Result<Self, Failure> {
+    /// A sink for rows that come in the order of their partitions and of the plan's sort order. The caller ends their files,
+    /// unless they reach `file_bytes`.
+    pub(crate) fn of_ordered_rows(work: &'a Work<'a>, partition_rows: u64, file_bytes: u64) -> Result<Self, Failure> {
         let target = &work.plan().target;
-        // The caller knows the size of rows only from a sample.
-        let file_bytes = target.file_bytes / 2 * 3;
         let sink = Self::for_files_of(work, target, partition_rows)?;
         Ok(Self { sorter: None, uniform: false, is_ordered: true, file_bytes, rows_left: None, ..sink })
     }
@@ -290,7 +289,16 @@ impl<'a> Sink<'a> {
         Counters::add(&self.work.counters.bytes_written, bytes);
         self.done.push((
             number,
-            StagedFile { location: place, kind: StagedKind::Data, rows, bytes, content, partition, adopted: None },
+            StagedFile {
+                location: place,
+                kind: StagedKind::Data,
+                rows,
+                bytes,
+                content,
+                partition,
+                adopted: None,
+                layout: None,
+            },
         ));
         Ok(())
     }

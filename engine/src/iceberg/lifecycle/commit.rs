@@ -85,6 +85,8 @@ pub fn commit(files: &Files, catalog: &dyn Catalog, request: &CommitRequest) -> 
         }
     }
     let history = request.expiry.map(|expiry| History::of(&metadata, &head, expiry)).unwrap_or_default();
+    let with_statistics = history.expired.iter().filter(|id| metadata.statistics_for_snapshot(**id).is_some());
+    updates.extend(with_statistics.map(|id| json!({"action": "remove-statistics", "snapshot-id": id})));
     // One update for each: Java's catalogs take no more.
     updates.extend(history.expired.iter().map(|id| json!({"action": "remove-snapshots", "snapshot-ids": [id]})));
     let next = updated(&metadata, &base, &updates).map_err(|failure| unsendable(failure.problem.why))?;
@@ -193,6 +195,11 @@ impl History {
             unused.extend(metadata.snapshot_by_id(*id).map(|snapshot| snapshot.manifest_list().to_owned()));
             unused.extend(manifests_of(files, metadata, Some(*id))?.into_iter().map(|manifest| manifest.manifest_path));
         }
+        // Other writers may list one file for several snapshots.
+        let (old, kept): (Vec<_>, Vec<_>) =
+            metadata.statistics_iter().partition(|one| self.expired.contains(&one.snapshot_id));
+        let old = old.into_iter().filter(|one| kept.iter().all(|other| other.statistics_path != one.statistics_path));
+        unused.extend(old.map(|file| file.statistics_path.clone()));
         for id in self.guards.iter().filter(|_| !self.expired.is_empty()) {
             for manifest in manifests_of(files, metadata, Some(*id))? {
                 unused.remove(&manifest.manifest_path);

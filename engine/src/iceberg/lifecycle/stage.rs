@@ -18,7 +18,7 @@ use crate::iceberg::read::may_contain;
 use crate::iceberg::schema::TableShape;
 use crate::iceberg::stage::{self, Pending};
 use crate::iceberg::statistics::FileStatistics;
-use crate::iceberg::{adopted, value};
+use crate::iceberg::{adopted, distinct, value};
 
 /// Manifests with fewer than half of the files that they may hold are merged when there are so many.
 const MERGED_FROM: usize = 50;
@@ -129,6 +129,11 @@ pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<StagedR
         json!({"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": header.snapshot_id}),
     );
     updates.push(json!({"action": "set-properties", "updates": properties}));
+    if plan.target.distinct_counts {
+        let next = updated(&metadata, &base.metadata_location, &updates)?.metadata;
+        let entry = distinct::publish(files, &next, names.statistics())?;
+        updates.push(json!({"action": "set-statistics", "snapshot-id": header.snapshot_id, "statistics": entry}));
+    }
     let version = TargetVersion { snapshot: Some(header.snapshot_id), schema, ..base.version };
     Ok(StagedRound { table, base: base.clone(), version, marker, updates })
 }
@@ -270,6 +275,7 @@ fn summary(
     let total_bytes = bytes.map(|bytes| ("total-files-size", (bytes + added.bytes).saturating_sub(removed_bytes)));
     let operation = match (removed.is_empty(), added.files) {
         (true, _) => "append",
+        _ if request.added.plan.compaction().is_some() && added.rows == removed_rows => "replace",
         (false, 0) => "delete",
         (false, _) => "overwrite",
     };

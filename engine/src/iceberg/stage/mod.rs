@@ -78,7 +78,7 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedTable, Failu
     let totals = Totals::of(&request.files);
     let at_millis =
         i64::try_from(request.at_millis).map_err(|_| failure::internal("staging", "a time is beyond 63 bits"))?;
-    let metadata = document(&MetadataPart {
+    let mut metadata = document(&MetadataPart {
         plan,
         run: request.run,
         location: names.place(),
@@ -93,6 +93,10 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedTable, Failu
         }),
         tombstone: false,
     });
+    if target.distinct_counts {
+        pending.write()?;
+        metadata = with_distinct_counts(files, &metadata, names.statistics())?;
+    }
     let metadata_hash = Hash256::of(&metadata);
     pending.add(names.metadata(), metadata)?;
     pending.write()?;
@@ -105,6 +109,14 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedTable, Failu
         rows: totals.rows,
         bytes: totals.bytes,
     })
+}
+
+fn with_distinct_counts(files: &Files, metadata: &[u8], location: String) -> Result<Vec<u8>, Failure> {
+    let unreadable = |error: serde_json::Error| failure::internal("counting distinct values", error.to_string());
+    let entry = super::distinct::publish(files, &serde_json::from_slice(metadata).map_err(unreadable)?, location)?;
+    let mut document: serde_json::Value = serde_json::from_slice(metadata).map_err(unreadable)?;
+    document["statistics"] = vec![entry].into();
+    Ok(document.to_string().into_bytes())
 }
 
 pub(super) fn entries_per_manifest(plan: &Plan) -> usize {
@@ -184,7 +196,7 @@ fn entry(files: &Files, shape: &TableShape, file: &StagedFile) -> Result<Entry, 
     }
     let place = table_place(&file.location)?;
     let statistics = match &file.adopted {
-        Some(columns) => super::adopted::statistics(file.rows, columns),
+        Some(columns) => super::adopted::statistics(file.rows, columns, file.layout.as_deref()),
         None => of_footer(files, shape, file, &place)?,
     };
     let (location, partition) = (files.published(&place), partition_of(shape, file)?);

@@ -62,7 +62,16 @@ impl Site {
             let location = path.display().to_string();
             let (bytes, content) = self.files.hash(&location).unwrap();
             let rows = batch.num_rows() as u64;
-            StagedFile { location, kind: StagedKind::Data, rows, bytes, content, partition, adopted: None }
+            StagedFile {
+                location,
+                kind: StagedKind::Data,
+                rows,
+                bytes,
+                content,
+                partition,
+                adopted: None,
+                layout: None,
+            }
         });
         let request = fixture::stage_request(&plan, staged.collect());
         let location = stage::stage(&self.files, &request).unwrap().metadata_location;

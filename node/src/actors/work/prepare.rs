@@ -64,6 +64,10 @@ impl Worker {
                 (hash, Planned::Ready(plan))
             }
         };
-        Ok(outcome::prepared(self.context.fence, (&planned, document), approval, kept))
+        let entry = outcome::prepared(self.context.fence, (&planned, document), approval, kept);
+        if let Planned::Ready(plan) = planned {
+            core.keep_if_large(document, plan);
+        }
+        Ok(entry)
     }
 }

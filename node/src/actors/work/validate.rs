@@ -32,7 +32,11 @@ use crate::lifecycle::published::read_files;
 impl Worker {
     pub(super) async fn validate(&self) -> Result<End, JobError> {
         let outcome = match &self.context.kind {
-            RunKind::Task(Task::Verify { .. }) => Box::pin(self.judge_verification()).await,
+            RunKind::Task(Task::Verify { .. }) => match self.load_plan().await {
+                Ok(plan) if plan.compaction().is_some() => self.validate_commit().await,
+                Ok(_) => Box::pin(self.judge_verification()).await,
+                Err(error) => Err(error.into()),
+            },
             RunKind::Task(Task::Restore(_)) => match self.validate_commit().await {
                 Err(WorkError::Failed(failure)) if failure.code() == Code::StagedFileChanged => {
                     Ok(self.files_are_gone(&failure.problem.why))
@@ -60,6 +64,9 @@ impl Worker {
             Ok(base) => base,
             Err(entry) => return Ok(entry),
         };
+        if let Some(why) = outcome.damage.take() {
+            return self.damaged("a data file that a compaction must read", why);
+        }
         let Some(rejects) = self.stage_rejects(&plan, &outcome).await? else {
             return self.overtaken("somebody else committed to the table of rejects");
         };
@@ -206,15 +213,18 @@ impl Worker {
             FileReading::Damaged(why) => Some(format!("{location}: {why}")),
             FileReading::Read { .. } => None,
         });
-        let Some(why) = damaged else { return Ok(None) };
+        damaged.map(|why| self.damaged("a data file that the policy's checks must read", why)).transpose()
+    }
+
+    fn damaged(&self, what: &str, why: String) -> Result<Entry, WorkError> {
         let next = "`skein verify --repair` copies its rows again";
-        let problem = Problem::new(Code::Difference, "a data file that the policy's checks must read", why, next);
-        Ok(Some(match self.context.kind {
+        let problem = Problem::new(Code::Difference, what, why, next);
+        Ok(match self.context.kind {
             RunKind::Task(Task::Restore(_)) => self.task_refused(problem),
             // A verification that waits for this round reports the damage in full.
             RunKind::Sync if self.migration()?.task().is_some() => self.given_up(),
             _ => self.paused(problem),
-        }))
+        })
     }
 
     /// The intent of a first copy, unless a source that must stand still has changed.

@@ -10,7 +10,7 @@ use skein_protocol::data_plane::{BatchRequest, BatchResult, Failure, StagedFile,
 use skein_protocol::evidence::ColumnEvidence;
 use skein_protocol::ids::TableName;
 use skein_protocol::inspection::SourceFile;
-use skein_protocol::lifecycle::{FileShare, Partition};
+use skein_protocol::lifecycle::{FileBin, FileShare, Partition};
 use skein_protocol::plan::pack::Pack;
 use skein_protocol::plan::source_changes;
 use skein_protocol::plan::{Batch, Plan, StageKind, TargetColumn};
@@ -76,6 +76,9 @@ pub(super) fn read(inner: &mut Inner, request: &BatchRequest, strike: Option<&St
     let batch = plan.batch(request.batch).ok_or_else(|| refuse(Code::Internal, "the batch", "the plan has none"))?;
     if let Some(pack) = batch.pack {
         return pack_files(inner, request, pack, strike);
+    }
+    if let Some(work) = plan.compaction() {
+        return Ok(compact_files(inner, request, &work[request.batch.batch.0 as usize], strike));
     }
     let prior = prior(inner, request, batch)?;
     let kind = plan.stage(request.batch.stage).map(|stage| stage.kind);
@@ -179,6 +182,31 @@ fn pack_files(
     Ok(running)
 }
 
+/// One file for each bin, unless a published file is damaged.
+fn compact_files(inner: &mut Inner, request: &BatchRequest, bins: &[FileBin], strike: Option<&Strike>) -> Running {
+    let mut running = Running::default();
+    let mut files = Vec::new();
+    for bin in bins {
+        let mut all = Vec::new();
+        for file in bin {
+            if inner.store.get(&file.location).map(Object::content) != file.content {
+                running.result.damage = Some(format!("{}: its bytes are not those that were written", file.location));
+                return running;
+            }
+            all.extend_from_slice(inner.store.rows(&file.location));
+        }
+        running.result.evidence.expected.merge(&rows::checksum(&all));
+        if let Some(name) = strikes(strike, |effect| matches!(effect, Effect::LoseRow)) {
+            all.pop();
+            inner.faults.count(name);
+        }
+        let partition = bin[0].to_staged().partition;
+        files.push(Unwritten { kind: StagedKind::Data, object: Object::Data(all), partition, rejected_of: None });
+    }
+    inner.record.mark("files compacted");
+    Running { left: named(request, files), ..running }
+}
+
 /// A file of rejects for each source partition. It has the source's cells.
 fn rejects(rejected: &[Row]) -> impl Iterator<Item = Unwritten> {
     let mut partitions: BTreeMap<Partition, Vec<Vec<Cell>>> = BTreeMap::new();
@@ -206,6 +234,7 @@ fn adopted(plan: &Plan, tables: &[SourceTable], moved: &[Moved]) -> Vec<(StagedF
             content: object.content(),
             partition: table.part.map(|part| Value::String(cells::part_name(part))).into_iter().collect(),
             adopted: Some(Vec::new()),
+            layout: None,
         };
         (file, object)
     };
@@ -306,6 +335,7 @@ pub(super) fn write_one(
         content: object.content(),
         partition,
         adopted: None,
+        layout: None,
     };
     let BatchRequest { plan, run, epoch, attempt, .. } = request;
     let author = Author { migration: plan.migration, run: *run, epoch: *epoch, attempt: *attempt };

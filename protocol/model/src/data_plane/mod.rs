@@ -156,6 +156,9 @@ pub struct StagedFile {
     /// Present if it is a file of the source. Its `content` is 0 then: its identity in the plan vouches for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub adopted: Option<Vec<crate::inspection::AdoptedColumn>>,
+    /// Present if it was adopted by a node of format 8.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub layout: Option<Box<crate::inspection::AdoptedLayout>>,
 }
 
 /// A finished batch.
@@ -189,6 +192,9 @@ pub struct BatchResult {
     /// Whether its files were packed from those of other batches. Its evidence is then whole only with that of its unit's other parts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_packed: bool,
+    /// The file that kept a compacting batch from its work, and its damage.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub damage: Option<String>,
     /// Present if the plan has its partitions scored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profiles: Option<Vec<crate::anomaly::PartitionProfile>>,

@@ -37,3 +37,12 @@ pub struct AdoptedColumn {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upper: Option<Vec<u8>>,
 }
+
+/// Where an adopted file stores its values.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AdoptedLayout {
+    /// The compressed bytes of each primitive field, by its id.
+    pub column_sizes: Vec<(i32, u64)>,
+    /// Where its row groups begin, ascending.
+    pub split_offsets: Vec<i64>,
+}

@@ -3,7 +3,7 @@
 //! In: nothing (plain types). Out: [`Inspection`], the input of `planner`. Not here: how it is found (the engine).
 
 mod adoption;
-pub use adoption::{ADOPTION_RULE, Adoptability, AdoptedColumn};
+pub use adoption::{ADOPTION_RULE, Adoptability, AdoptedColumn, AdoptedLayout};
 
 mod lines;
 mod reading;
@@ -337,11 +337,21 @@ pub struct SourceFile {
     /// A further identity of the file: on a local disk its inode and change time.
     pub version: String,
     /// Values of the partition columns, decoded once, in the columns' order; `null` for Hive's null folder.
+    #[serde(deserialize_with = "without_spare_room")]
     pub partition: Vec<Option<String>>,
     /// Rows by the file's footer, less those that a transactional table hides; absent where the format has none.
     pub rows: Option<u64>,
     /// Rows of each row group, where the format has them.
+    #[serde(deserialize_with = "without_spare_room")]
     pub row_groups: Vec<u64>,
+}
+
+/// A plan may have a million of these lists, mostly with one item. Shrinking one in place would leave a hole beside it.
+fn without_spare_room<'de, D: serde::Deserializer<'de>, T: Deserialize<'de>>(from: D) -> Result<Vec<T>, D::Error> {
+    let mut grown = Vec::<T>::deserialize(from)?;
+    let mut exact = Vec::with_capacity(grown.len());
+    exact.append(&mut grown);
+    Ok(exact)
 }
 
 /// The current state of the target's name.
@@ -471,6 +481,12 @@ impl Inspection {
     /// The table as a plan has it, if its format is known.
     #[must_use]
     pub fn as_source(&self) -> Option<crate::plan::PlanSource> {
+        Some(crate::plan::PlanSource { files: self.files.clone(), ..self.as_source_without_files()? })
+    }
+
+    /// The same for a caller that moves the files there.
+    #[must_use]
+    pub fn as_source_without_files(&self) -> Option<crate::plan::PlanSource> {
         Some(crate::plan::PlanSource {
             connection: self.connection.clone(),
             dataset: self.dataset.clone(),
@@ -478,7 +494,7 @@ impl Inspection {
             format: self.format.clone()?,
             described_by: self.described_by.clone(),
             columns: self.columns.clone(),
-            files: self.files.clone(),
+            files: Vec::new(),
             other_formats: self.other_formats.clone(),
             reading: self.inputs.reading.clone(),
         })

@@ -84,13 +84,25 @@ pub struct FileGroup {
     /// While it has such rows: its files before that, which return if the compaction is undone.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmixed: Vec<TargetFile>,
+    /// If Skein has compacted several source partitions into its files: the groups before that. A rollback of one returns the others.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parts: Vec<FileGroup>,
 }
 
 impl FileGroup {
     /// A group without source files and checksum.
     #[must_use]
     pub fn new(id: GroupId, kind: GroupKind, files: Vec<TargetFile>) -> Self {
-        Self { id, kind, sources: Vec::new(), files, sum: None, mixed_in: BTreeMap::new(), unmixed: Vec::new() }
+        Self {
+            id,
+            kind,
+            sources: Vec::new(),
+            files,
+            sum: None,
+            mixed_in: BTreeMap::new(),
+            unmixed: Vec::new(),
+            parts: Vec::new(),
+        }
     }
 
     /// The same files as another kind.
@@ -109,6 +121,12 @@ impl FileGroup {
     #[must_use]
     pub fn files_in(&self, output: Output) -> &[TargetFile] {
         if self.kind.output() == Some(output) { &self.files } else { &[] }
+    }
+
+    /// Its [parts](Self::parts), or the group itself if it has none.
+    #[must_use]
+    pub fn uncompacted(&self) -> &[Self] {
+        if self.parts.is_empty() { std::slice::from_ref(self) } else { &self.parts }
     }
 
     /// The rows of its files.
@@ -176,6 +194,7 @@ impl TargetFile {
             content: self.content.unwrap_or_default(),
             partition: serde_json::from_str(&self.partition).expect("a partition is recorded as a JSON array"),
             adopted: None,
+            layout: None,
         }
     }
 

@@ -89,7 +89,13 @@ pub struct PlannedRound {
     /// Present if it only compares the table with its source.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verification: Option<PlannedVerification>,
+    /// If it is a compaction: the work of each batch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compaction: Option<Vec<Vec<FileBin>>>,
 }
+
+/// Data files of one partition that a compaction rewrites into one.
+pub type FileBin = Vec<TargetFile>;
 
 impl PlannedRound {
     /// A round that changes nothing.
@@ -106,6 +112,7 @@ impl PlannedRound {
             held: Vec::new(),
             restored: None,
             verification: None,
+            compaction: None,
         }
     }
 }

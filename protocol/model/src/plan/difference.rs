@@ -230,6 +230,7 @@ fn settings(plan: &Plan) -> Parts {
         ("order of rows", list(&target.sort, order)),
         ("compression", format!("zstd {}", target.zstd_level)),
         ("size of files", format!("{} bytes", target.file_bytes)),
+        ("distinct counts", target.distinct_counts.to_string()),
         ("undo", plan.undo.clone()),
     ];
     let properties = target.properties.iter().map(|(name, value)| (format!("property {name}"), value.clone()));

@@ -26,6 +26,8 @@ pub enum Trial {
     Measure,
     /// Like `Sample`, on more rows.
     Scan(Scan),
+    /// How many partitions does the target get, by a sample?
+    Partitions,
 }
 
 /// The rows that a trial reads, besides the first of a few files.
@@ -72,6 +74,9 @@ pub struct TrialResult {
     pub touched: Option<Touched>,
     /// The cost of a batch.
     pub measured: Option<MeasuredBatch>,
+    /// The estimated number of the target's partitions.
+    #[serde(default)]
+    pub partitions: u64,
 }
 
 /// The cost of a batch, read-back included.

@@ -208,6 +208,8 @@ impl RoundRow {
         }
         said.extend(record.changes_schema.then(|| "changed the schema".to_owned()));
         said.extend(record.has_compaction.then(|| "accepted a compaction".to_owned()));
+        let compacted = record.compacted_files.zip(record.staged.as_ref());
+        said.extend(compacted.map(|(files, staged)| format!("compacted {files} files into {}", staged.table.files)));
         said.extend(record.staged.is_none().then(|| "no row changed".to_owned()));
         Self {
             number: record.number,

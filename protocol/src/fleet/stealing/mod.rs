@@ -11,7 +11,7 @@ use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use super::load::{PeerLoad, UNPLANNED_SECONDS, seconds, unstarted};
-use crate::ids::{BatchId, MigrationId, NodeId};
+use crate::ids::{BatchId, ConnectionName, MigrationId, NodeId};
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::placement::by_time;
 use crate::ledger::state::State;
@@ -135,9 +135,16 @@ fn divide(victim: &Side, thief: &Side, items: &[(MigrationId, u64)]) -> Vec<Migr
 /// Its own free slots are fed first; of the rest those of the longest migration go first, until it has none left, as its owner
 /// takes them. (If those went first of which most is left, all of an owner's large migrations would come to their ends together,
 /// and their validations, which only the owner does, would stand in line while the rest of the fleet has nothing to do.)
-/// Limits of policies hold, batches that were handed out already are left out.
+/// Limits of policies and the `limits` of connections hold, batches that were handed out already are left out.
 #[must_use]
-pub fn lend(state: &State, owner: &PeerLoad, running: &Running, free: u32, now: u64) -> Vec<(MigrationId, BatchId)> {
+pub fn lend(
+    state: &State,
+    owner: &PeerLoad,
+    running: &Running,
+    limits: &BTreeMap<ConnectionName, u32>,
+    free: u32,
+    now: u64,
+) -> Vec<(MigrationId, BatchId)> {
     let keeps = if owner.draining { 0 } else { owner.free as usize };
     let most = keeps.saturating_add(free as usize);
     let mut pools = pools(state, owner.node, running, now, most);
@@ -152,7 +159,10 @@ pub fn lend(state: &State, owner: &PeerLoad, running: &Running, free: u32, now: 
         let Some((_, Reverse(id))) = heap.pop() else { break };
         let Some(pool) = pools.get_mut(&id) else { continue };
         let record = state.policies().get(&pool.migration.policy);
-        if record.is_some_and(|record| usage.is_full(record)) {
+        let is_at_limit = |name: &ConnectionName| limits.get(name).is_some_and(|most| usage.is_at(name, *most));
+        if is_at_limit(&pool.migration.target_connection)
+            || record.is_some_and(|record| usage.is_full(record) || is_at_limit(&record.policy.source_connection))
+        {
             continue;
         }
         // The owner takes its own from the front.

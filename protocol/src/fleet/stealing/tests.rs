@@ -161,14 +161,14 @@ fn batches_are_lent_from_the_end_of_the_longest_and_own_slots_are_fed_first() {
     let running = Running { batches: vec![(ids[0], batch_id(0))], ..Running::default() };
     let owner = load(&scenario.state, NODE, 1, &running, false);
     assert_eq!((owner.free, owner.open_seconds, owner.running_seconds, owner.backlog_seconds), (0, 500, 100, 30));
-    let lent = |owner: &PeerLoad, free| lend(&scenario.state, owner, &running, free, 0);
+    let lent = |owner: &PeerLoad, free| lend(&scenario.state, owner, &running, &BTreeMap::new(), free, 0);
     assert_eq!(lent(&owner, 2), [(ids[0], batch_id(5)), (ids[0], batch_id(4))]);
     assert_eq!(lent(&owner, 100).len(), 8, "all that nobody runs");
     assert_eq!(lent(&PeerLoad { free: 7, ..owner }, 100).len(), 1);
     assert_eq!(lent(&PeerLoad { free: 8, ..owner }, 100).len(), 0);
     assert_eq!(lent(&PeerLoad { free: 8, draining: true, ..owner }, 100).len(), 8);
     let lent_already = Running { lent: vec![(ids[0], batch_id(5))], ..running.clone() };
-    assert_eq!(lend(&scenario.state, &owner, &lent_already, 1, 0), [(ids[0], batch_id(4))]);
+    assert_eq!(lend(&scenario.state, &owner, &lent_already, &BTreeMap::new(), 1, 0), [(ids[0], batch_id(4))]);
 }
 
 #[test]
@@ -181,12 +181,12 @@ fn the_longest_is_brought_to_its_end_before_another_is_lent_from() {
         scenario.finish(ids[0], started);
     }
     let owner = load(&scenario.state, NODE, 1, &Running::default(), false);
-    let lent = lend(&scenario.state, &PeerLoad { free: 0, ..owner }, &Running::default(), 3, 0);
+    let lent = lend(&scenario.state, &PeerLoad { free: 0, ..owner }, &Running::default(), &BTreeMap::new(), 3, 0);
     assert_eq!(lent, [(ids[0], batch_id(5)), (ids[0], batch_id(4)), (ids[1], batch_id(2))]);
 }
 
 #[test]
-fn lending_keeps_to_the_limit_of_the_policy() {
+fn lending_keeps_to_the_limits_of_the_policy_and_its_connections() {
     let mut scenario = Scenario::default();
     scenario.fact(opened_by(NODE, 1, 1));
     let id = scenario.policy("narrow", &["a"], |policy| policy.max_parallel = 3)[0];
@@ -194,8 +194,12 @@ fn lending_keeps_to_the_limit_of_the_policy() {
     scenario.start(id, 0);
     let running = Running { batches: vec![(id, batch_id(0))], ..Running::default() };
     let owner = load(&scenario.state, NODE, 1, &running, false);
-    let lent = lend(&scenario.state, &owner, &running, 9, 0);
+    let lent = lend(&scenario.state, &owner, &running, &BTreeMap::new(), 9, 0);
     assert_eq!(lent.iter().map(|(_, batch)| batch.batch).collect::<Vec<_>>(), [BatchNo(8), BatchNo(7)]);
+    let policy = &scenario.state.policies().values().next().unwrap().policy;
+    for connection in [&policy.source_connection, &policy.target_connection] {
+        assert_eq!(lend(&scenario.state, &owner, &running, &[(connection.clone(), 2)].into(), 9, 0).len(), 1);
+    }
 }
 
 proptest! {

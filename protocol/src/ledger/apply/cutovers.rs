@@ -219,7 +219,11 @@ fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverS
                 S::HandOver => tasks::begin(migration, stamp, Task::HandOver),
                 S::LastRound => rounds::request_sync(migration, stamp),
                 _ if gives_up && matches!(from, S::Verify | S::Proof) => {
-                    if migration.open_task().is_some() && migration.phase == Phase::Committed {
+                    // The commit of a compaction may have been applied, so its round goes on.
+                    if migration.open_task().is_some()
+                        && migration.phase == Phase::Committed
+                        && migration.intent.is_none()
+                    {
                         rounds::discard(migration);
                     }
                     if migration.open_task().is_none() {

@@ -92,8 +92,10 @@ pub(super) fn closed(
         }
         (Some(_), _) => false,
     };
-    let changes_rows = migration.open_task().is_none_or(Task::changes_rows);
-    let Some(round) = migration.round().filter(|_| fits && changes_rows).cloned() else {
+    // Without `behind`, the task or the sync stays and gets another round.
+    let may_close =
+        migration.open_task().is_none_or(|task| task.changes_rows() || task.may_commit() && behind.is_none());
+    let Some(round) = migration.round().filter(|_| fits && may_close).cloned() else {
         return Err(wrong_phase(migration, "end of a round"));
     };
     let task = migration.open_task().filter(|_| behind.is_some()).cloned();

@@ -41,10 +41,16 @@ pub enum Task {
 }
 
 impl Task {
-    /// Whether its round may commit a snapshot.
+    /// Whether its round may add or remove rows.
     #[must_use]
     pub fn changes_rows(&self) -> bool {
         matches!(self, Self::Repair(_) | Self::Restore(_) | Self::Release | Self::Detach)
+    }
+
+    /// Whether a round of it may commit. The verification that begins a cut-over compacts the table first.
+    #[must_use]
+    pub fn may_commit(&self) -> bool {
+        self.changes_rows() || matches!(self, Self::Verify { depth: Depth::Full, .. })
     }
 
     /// Its name in messages.

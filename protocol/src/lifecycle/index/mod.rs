@@ -41,6 +41,9 @@ pub struct TableIndex {
     /// The aggregates of the checks over each group's files, by a hash of both.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub aggregates: BTreeMap<String, Aggregates>,
+    /// The names of the partitions that the last copying round changed, and of the last one that it added.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub last_changed: BTreeSet<String>,
 }
 
 /// What the index knows of a source partition.
@@ -64,6 +67,7 @@ impl TableIndex {
             replaced_columns: BTreeSet::new(),
             hidden_values: HiddenValues::default(),
             aggregates: BTreeMap::new(),
+            last_changed: BTreeSet::new(),
         }
     }
 
@@ -91,6 +95,13 @@ impl TableIndex {
         let added = self.groups_of(&change.removed).cloned().collect();
         self.change(change);
         GroupChange { removed: change.added.iter().map(|group| group.id).collect(), added }
+    }
+
+    /// Puts their parts in the place of the groups that have some, and returns these groups.
+    pub(super) fn take_apart(&mut self) -> Vec<FileGroup> {
+        let compacted: Vec<FileGroup> = self.groups.extract_if(.., |group| !group.parts.is_empty()).collect();
+        self.groups.extend(compacted.iter().flat_map(|group| &group.parts).cloned());
+        compacted
     }
 
     /// The partitions of a complete listing that differ from the table, each with its fingerprint.

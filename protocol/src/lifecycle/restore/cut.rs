@@ -71,7 +71,7 @@ fn keys_of(index: &TableIndex, group: &FileGroup) -> Option<Vec<Key>> {
 
 /// The source partition of each file of a group. `None` unless that is certain: the target must be partitioned by the source's
 /// partition columns as they are, and each file's values must be those of exactly one partition.
-pub(super) fn owners<'a>(index: &TableIndex, group: &'a FileGroup) -> Option<Vec<&'a Partition>> {
+pub(in crate::lifecycle) fn owners<'a>(index: &TableIndex, group: &'a FileGroup) -> Option<Vec<&'a Partition>> {
     if let [only] = group.sources.as_slice() {
         return Some(vec![&only.partition; group.files.len()]);
     }

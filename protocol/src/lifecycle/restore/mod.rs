@@ -1,6 +1,6 @@
 //! Plans the rollback of some partitions: a round that puts the groups of their earlier state back, and holds them there.
 
-mod cut;
+pub(super) mod cut;
 mod history;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,8 +26,10 @@ const MIXED: &str = "others have rewritten its data files together with rows of 
 /// A rollback that can be done.
 #[derive(Debug)]
 pub struct Rollback {
-    /// The index, with the accepted changes of others.
+    /// The index, with the accepted changes of others, and with compacted groups taken apart.
     index: TableIndex,
+    /// The compacted groups that lose a part. They leave the table, and their other parts return.
+    compacted: Vec<FileGroup>,
     /// The partitions that are held afterwards.
     partitions: BTreeMap<Partition, RestoredPartition>,
     /// The groups that leave the table, and those that return.
@@ -47,10 +49,19 @@ impl Rollback {
         records: &[RoundRecord],
         wanted: &Restore,
     ) -> Result<Self, String> {
-        let states = earlier_states(recorded, records, wanted)?;
-        let mut rollback =
-            Self { index: recorded.clone(), partitions: BTreeMap::new(), present: Vec::new(), earlier: Vec::new() };
+        let mut states = earlier_states(recorded, records, wanted)?;
+        for state in &mut states {
+            state.index.take_apart();
+        }
+        let mut rollback = Self {
+            index: recorded.clone(),
+            compacted: Vec::new(),
+            partitions: BTreeMap::new(),
+            present: Vec::new(),
+            earlier: Vec::new(),
+        };
         rollback.index.change(accepted);
+        rollback.compacted = rollback.index.take_apart();
         let index = &rollback.index;
         let mut afterwards: BTreeMap<Partition, Option<Fingerprint>> =
             index.partitions().into_iter().map(|(partition, known)| (partition, Some(known.fingerprint))).collect();
@@ -91,8 +102,18 @@ impl Rollback {
         if rollback.present.iter().chain(&rollback.earlier).any(|cut| cut.part.is_mixed()) {
             return Err(MIXED.to_owned());
         }
+        let leaving = rollback.leaving();
+        rollback.compacted.retain(|group| group.parts.iter().any(|part| leaving.contains(&part.id)));
         states.iter().for_each(|state| rollback.describe(state));
         Ok(rollback)
+    }
+
+    fn leaving(&self) -> BTreeSet<GroupId> {
+        self.present.iter().map(|cut| cut.part.id).collect()
+    }
+
+    fn parts(&self) -> impl Iterator<Item = &FileGroup> {
+        self.compacted.iter().flat_map(|group| &group.parts)
     }
 
     /// Gives the rows of others the state that they had, where the rows that displaced them leave.
@@ -161,7 +182,10 @@ impl Rollback {
             }
             _ => cut.part.clone(),
         };
-        self.earlier.iter().filter(|cut| cut.part.kind.output() == Some(output)).map(group).collect()
+        let gone: BTreeSet<GroupId> =
+            self.present.iter().filter(|cut| cut.rest.is_none()).map(|cut| cut.part.id).collect();
+        let parts = self.parts().filter(|part| !gone.contains(&part.id)).cloned();
+        self.earlier.iter().map(group).chain(parts).filter(|group| group.kind.output() == Some(output)).collect()
     }
 
     /// The files that must be read before they return to an output.
@@ -212,9 +236,14 @@ impl Rollback {
             }
             (FileGroup { id: GroupId(run, numbers.next().unwrap_or(FIRST_RESTORED)), ..part }, rest)
         };
+        let leaving = self.leaving();
+        let parts: BTreeSet<GroupId> = self.parts().map(|part| part.id).collect();
+        let mut restored: Vec<FileGroup> = self.parts().filter(|part| !leaving.contains(&part.id)).cloned().collect();
+        round.replaced.extend(self.compacted.iter().map(|group| group.id));
         for cut in self.present {
             let id = cut.part.id;
             match parted(cut) {
+                (_, rest) if parts.contains(&id) => restored.extend(rest),
                 (_, None) => round.replaced.push(id),
                 (part, Some(rest)) => {
                     round.replaced.push(part.id);
@@ -222,7 +251,7 @@ impl Rollback {
                 }
             }
         }
-        let restored: Vec<FileGroup> = self.earlier.into_iter().map(|cut| parted(cut).0).collect();
+        restored.extend(self.earlier.into_iter().map(|cut| parted(cut).0));
         let mut plan = self.index.rules;
         // No row is read, and files that others wrote have no recorded hash.
         plan.checks.final_count = false;

@@ -9,6 +9,7 @@ mod verification;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::compaction::{self, Occasion};
 use super::groups::tainted;
 use super::index::Known;
 use super::rules::{self, Outdated, RulesChange};
@@ -99,6 +100,28 @@ impl RoundPlanner {
         change.added.iter_mut().for_each(|group| group.sum = None);
         self.regroup(change);
         !self.broken.is_empty()
+    }
+
+    /// The plan of a compaction, if one is due before anything else.
+    #[must_use]
+    pub fn compaction(&self, occasion: Occasion) -> Option<(Box<Plan>, RulesApproval)> {
+        let may_copy = self.settled.as_ref().is_none_or(|settled| !settled.is_empty());
+        let may_replace_all = may_copy && self.coupling().is_some_and(|coupling| coupling.is_whole_table());
+        if occasion == Occasion::Following && may_replace_all
+            || self.has_columns_of_owners()
+            || self.index.rules.outdated().is_some()
+        {
+            return None;
+        }
+        let bins = compaction::bins(&self.index, &self.policy, occasion);
+        if bins.is_empty() {
+            return None;
+        }
+        let round =
+            PlannedRound { regrouped: self.regrouped.clone(), ..PlannedRound::empty(self.number, self.base.clone()) };
+        let plan = compaction::plan(&self.index, round, bins);
+        let approval = rules::approval(&plan, false, None);
+        Some((plan, approval))
     }
 
     /// The partitions that are listed first.

@@ -46,6 +46,8 @@ pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
             Format::ROUNDS_FOR_ALL,
             "a stage that packs files",
         ),
+        (plan.compaction().is_some(), Format::ROUNDS_FOR_ALL, "a compaction"),
+        (plan.target.distinct_counts, Format::ROUNDS_FOR_ALL, "distinct counts"),
         (source.has_labels(), Format::ROUNDS_FOR_ALL, "the partitions of an Iceberg source"),
         (plan.anomalies.is_some_and(|planned| planned.pauses), Format::ANOMALIES, "a pause at anomalies"),
     ];

@@ -57,7 +57,7 @@ fn source_column<'a>(plan: &'a Plan, field: &PartitionField) -> Option<&'a Strin
 }
 
 /// How many of a source partition's first values tell its rows' target partition, if the target is partitioned by just these.
-fn shared_keys(plan: &Plan) -> Option<usize> {
+pub(super) fn shared_keys(plan: &Plan) -> Option<usize> {
     let fields = &plan.target.partitioning;
     if fields.is_empty() {
         return Some(0);

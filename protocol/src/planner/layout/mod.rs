@@ -4,6 +4,7 @@
 //! enough batches for all cores. Otherwise several batches stage its rows, and the packing stage makes the files.
 
 mod classes;
+pub mod prediction;
 #[cfg(test)]
 mod tests;
 
@@ -70,7 +71,9 @@ fn units(plan: &Plan) -> Vec<Unit> {
     let mut small = Vec::new();
     for pieces in classes {
         let bytes = bytes_of(&pieces);
-        let files = (written_bytes(plan, bytes) + plan.target.file_bytes / 2) / plan.target.file_bytes.max(1);
+        // A file may be a half larger than wanted, and only a quarter smaller, so the aim is above its size.
+        let aim = plan.target.file_bytes / 4 * 5;
+        let files = (written_bytes(plan, bytes) + aim / 2) / aim.max(1);
         let direct_batches = files.clamp(1, bytes.div_ceil(most).max(1));
         let is_direct = pieces.len() == 1 || bytes / direct_batches <= most_direct;
         if must_regroup && !fits_in_memory(plan, &pieces) || !is_direct && !may_concatenate {

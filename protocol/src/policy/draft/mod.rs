@@ -50,9 +50,9 @@ enum Part {
 const ORDER: &str = "\
 apiVersion kind metadata spec datasets extends without connection name owner labels description source target strategy filter clean schema \
 exceptions validate rejects examples follow verify cutover agent approval run include exclude read partitioning sortBy formatVersion fileSize \
-zstdLevel tableProperties add rename drop cast describe compute types in out from to rule column transform direction nulls type format \
+zstdLevel distinctCounts tableProperties add rename drop cast describe compute types in out from to rule column transform direction nulls type format \
 default doc key orderBy eachBatch final checks rows sql tolerances onDifference ifExists upsert ifMissing required by count \
-notBySubmitter priority after maxParallel attempts memory every settle rescan maxLag keep newColumns maxDropPercent";
+notBySubmitter priority after maxParallel attempts memory every settle rescan maxLag keep newColumns maxDropPercent compactAt";
 
 impl Default for Draft {
     /// A document that says nothing.

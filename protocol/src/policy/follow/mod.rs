@@ -31,6 +31,9 @@ pub struct Follow {
     pub new_columns: NewColumns,
     /// A round that drops several partitions, and more than this share of all, needs an approval.
     pub max_drop_percent: Percent,
+    /// So many small data files in a partition are compacted; by default 16. With 0 none are, not even before a hand-over.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub compact_at: Option<u8>,
 }
 
 choice! {
@@ -53,6 +56,7 @@ impl Default for Follow {
             keep: TimeLimit::of_seconds(7 * 24 * 3_600),
             new_columns: NewColumns::Ask,
             max_drop_percent: Percent::try_from(10.0).expect("it is a percentage"),
+            compact_at: None,
         }
     }
 }
@@ -77,6 +81,7 @@ impl Decode for Follow {
             keep: fields.or("keep", usual.keep),
             new_columns: fields.or("newColumns", usual.new_columns),
             max_drop_percent: fields.or("maxDropPercent", usual.max_drop_percent),
+            compact_at: fields.small("compactAt", 0..=u8::MAX),
         })
     }
 

@@ -62,6 +62,9 @@ pub struct Target {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = MIN_ZSTD_LEVEL, max = MAX_ZSTD_LEVEL))]
     pub zstd_level: Option<u8>,
+    /// Whether to publish the number of distinct values of each column, as Puffin statistics for query planners.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub distinct_counts: bool,
     /// Properties of the tables beside those that every table gets.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = properties::MAX_PROPERTIES))]
@@ -238,6 +241,7 @@ impl Decode for Target {
             format_version: fields.small("formatVersion", MIN_FORMAT_VERSION..=MAX_FORMAT_VERSION),
             file_size: fields.optional("fileSize"),
             zstd_level: fields.small("zstdLevel", MIN_ZSTD_LEVEL..=MAX_ZSTD_LEVEL),
+            distinct_counts: fields.or("distinctCounts", false),
             table_properties: fields.or("tableProperties", Properties::default()).0,
             if_exists: fields.optional("ifExists").filter(|mode| *mode != IfTableExists::Refuse),
             upsert: fields.optional("upsert"),
@@ -254,6 +258,7 @@ impl Decode for Target {
             format_version: None,
             file_size: None,
             zstd_level: None,
+            distinct_counts: false,
             table_properties: BTreeMap::new(),
             if_exists: None,
             upsert: None,

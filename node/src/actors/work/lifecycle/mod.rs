@@ -1,5 +1,6 @@
 //! The preparation of a round: its plan, or the whole of a task that makes no snapshot.
 
+mod compact;
 mod handover;
 mod inspect;
 mod others;
@@ -59,7 +60,8 @@ impl Worker {
         }
         let recorded =
             RecordedRound { record: blob, index, table: record.table, is_committed: record.staged.is_some() };
-        Ok(Entry::RoundClosed { fence: self.context.fence, recorded: Some(recorded), behind: Some(record.postponed) })
+        let behind = if self.needs_next_round(&migration, record).await? { None } else { Some(record.postponed) };
+        Ok(Entry::RoundClosed { fence: self.context.fence, recorded: Some(recorded), behind })
     }
 
     fn task_ended(&self, end: TaskEnd) -> Entry {

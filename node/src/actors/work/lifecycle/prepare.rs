@@ -24,6 +24,13 @@ impl Worker {
             return Ok(if task.is_some() { self.task_refused(problem) } else { self.paused(problem) });
         }
         let others = self.accept_others(published, &mut planner, None).await?;
+        let planner = Arc::new(planner);
+        if migration.task().is_none()
+            && let Some(entry) = self.plan_compaction(migration, &planner, &others).await?
+        {
+            return Ok(entry);
+        }
+        let mut planner = Arc::unwrap_or_clone(planner);
         // A cut-over takes each recorded round for a write to the source.
         if others.target.accepted.is_open && self.is_cutting_over(migration) {
             planner.is_always_recorded = false;

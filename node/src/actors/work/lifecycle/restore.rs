@@ -59,8 +59,7 @@ impl Worker {
 
     /// The entry for a rollback whose earlier files are not as they were.
     pub(in crate::actors::work) fn files_are_gone(&self, why: &str) -> Entry {
-        let next =
-            "the table stays as it is. Owners who remove orphan files take the earlier ones; --remove needs none";
+        let next = "the table stays as it is. Owners who remove orphan files take the earlier ones; --remove needs them only where a compaction has mixed partitions";
         self.task_refused(Problem::new(Code::StagedFileChanged, "the rollback", why, next))
     }
 }

@@ -7,6 +7,7 @@ use skein_protocol::data_plane::{Class, Failure};
 use skein_protocol::evidence::RuleCheck;
 use skein_protocol::ledger::tasks::{Comparison, Depth, TaskEnd, Verified};
 use skein_protocol::ledger::{Entry, Migration};
+use skein_protocol::lifecycle::compaction::Occasion;
 use skein_protocol::lifecycle::verify::{self, Findings, Verification};
 use skein_protocol::lifecycle::{
     CheckRequest, EntryChange, FileReadings, Output, PartitionScope, RoundPlanner, SourceListing, SourceTables, Survey,
@@ -37,6 +38,13 @@ impl Worker {
         };
         let others = self.accept_others(published, &mut planner, Some(depth)).await?;
         let planner = Arc::new(planner);
+        if self.occasion(migration) == Some(Occasion::Cutover)
+            && depth == Depth::Full
+            && published.forgotten_handover(core, &planner.base).is_none()
+            && let Some(entry) = self.plan_compaction(migration, &planner, &others).await?
+        {
+            return Ok(entry);
+        }
         let (index, Judgement { survey, accepted }) = (&planner.index, &others.target);
         let mut findings = Findings::new(index.clone(), planner.base.version);
         if let Some(objection) = &survey.objection {

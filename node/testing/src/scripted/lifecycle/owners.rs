@@ -136,6 +136,7 @@ fn write(inner: &mut Inner, name: &Name, folder: &str, mut table: Metadata, writ
             content: object.content(),
             partition,
             adopted: None,
+            layout: None,
         });
         inner.store.put(&location, object);
     }

@@ -23,8 +23,24 @@ use crate::source::schema::file_schema::FileSchema;
 use bound::Bound;
 use claims::ChunkClaims;
 
-/// The summaries of a file's flat columns by name, or why it cannot be adopted.
-pub(crate) type Audited = Result<BTreeMap<String, ValueSummary>, String>;
+/// What a file holds, or why it cannot be adopted.
+pub(crate) type Audited = Result<AuditedFile, String>;
+
+/// A file whose statistics hold.
+#[derive(Debug, Default)]
+pub(crate) struct AuditedFile {
+    /// Its primitive columns, by their paths in Parquet.
+    pub(crate) leaves: BTreeMap<Vec<String>, AuditedLeaf>,
+    /// Where its row groups begin.
+    pub(crate) split_offsets: Vec<i64>,
+}
+
+/// A primitive column over all row groups.
+#[derive(Debug, Default)]
+pub(crate) struct AuditedLeaf {
+    pub(crate) values: ValueSummary,
+    pub(crate) compressed_bytes: u64,
+}
 
 /// The audit of one file, which must get all its rows and columns in order.
 pub(super) struct Audit {
@@ -56,18 +72,24 @@ impl Audit {
     }
 
     pub(super) fn finish(self, file: &Watched) -> Audited {
-        let mut summaries = BTreeMap::new();
-        for leaf in &self.leaves {
+        let groups = self.metadata.row_groups();
+        let mut audited = AuditedFile::default();
+        for (position, leaf) in self.leaves.iter().enumerate() {
             if leaf.chunks.len() != leaf.claims.len() {
                 return Err("it has fewer rows than its footer says".to_owned());
             }
-            if let [name] = leaf.column.path().parts() {
-                let whole: &mut ValueSummary = summaries.entry(name.clone()).or_default();
-                leaf.chunks.iter().try_for_each(|chunk| whole.merge(chunk)).map_err(unchecked)?;
-            }
+            let whole = audited.leaves.entry(leaf.column.path().parts().to_vec()).or_default();
+            leaf.chunks.iter().try_for_each(|chunk| whole.values.merge(chunk)).map_err(unchecked)?;
+            whole.compressed_bytes = groups.iter().map(|group| group.column(position).byte_range().1).sum();
         }
         self.probe_bloom_filters(file)?;
-        Ok(summaries)
+        // Every chunk was decoded from its range. Engines read no byte before the first offset, so odd ones are left out.
+        let starts = groups.iter().filter_map(|group| group.columns().iter().map(|chunk| chunk.byte_range().0).min());
+        let starts: Vec<i64> = starts.map(u64::cast_signed).collect();
+        if starts.first() == Some(&4) && starts.is_sorted_by(|one, next| one < next) {
+            audited.split_offsets = starts;
+        }
+        Ok(audited)
     }
 
     /// Looks up the extremes of each chunk. That finds a filter that is empty or hashed otherwise, without a hash for every row.

@@ -1,0 +1,78 @@
+//! A batch of a compaction: rewrites each bin of published files into one, and reads it back.
+
+use arrow::array::RecordBatch;
+use skein_model::data_plane::{BatchResult, Failure};
+use skein_model::evidence::{BatchEvidence, RowSum};
+use skein_model::lifecycle::{FileBin, FileReading, FileShare};
+
+use super::merge::merge_all;
+use super::runs::RunWriter;
+use crate::batch::failures::refused;
+use crate::batch::work::Work;
+use crate::batch::write::{Sink, evidence_of_files};
+use crate::checksum::RowHasher;
+use crate::failure::{internal, of_io};
+use crate::iceberg::lifecycle::{DataFileReader, metadata_at, spelt};
+use crate::iceberg::read::Scan;
+
+pub(in crate::batch) fn compact(work: &Work<'_>) -> Result<BatchResult, Failure> {
+    let plan = work.plan();
+    let bins = plan.compaction().and_then(|all| all.get(work.request.batch.batch.0 as usize));
+    let (bins, round) =
+        bins.zip(plan.round()).ok_or_else(|| internal("compacting", "the plan lacks the batch's files"))?;
+    let metadata = metadata_at(work.files, &round.base.metadata_location)?;
+    let reader = DataFileReader { files: work.files, metadata: &metadata, target: &plan.target, cancel: work.cancel };
+    let rows: u64 = bins.iter().flatten().map(|file| file.rows).sum();
+    let mut sink = Sink::of_ordered_rows(work, rows / bins.len().max(1) as u64, u64::MAX)?;
+    let mut expected = RowSum::default();
+    // Scratch files are numbered after the data files.
+    for (scratch_number, bin) in (0..).skip(bins.len()).zip(bins) {
+        for file in bin {
+            if let FileReading::Damaged(why) = reader.read(file)? {
+                let damage = Some(format!("{}: {why}", file.location));
+                return Ok(BatchResult { damage, follow: Some(Vec::new()), ..BatchResult::default() });
+            }
+        }
+        if plan.target.sort.is_empty() {
+            expected.merge(&read(work, &reader, bin, |rows| sink.write(rows))?);
+        } else {
+            let mut runs = RunWriter::new(work, scratch_number)?;
+            expected.merge(&read(work, &reader, bin, |rows| runs.write(rows))?);
+            for scratch in runs.finish()?.0 {
+                merge_all(work, &scratch, &mut sink)?;
+                let removed = work.files.remove(&scratch.location);
+                removed.map_err(|error| of_io("removing a scratch file", &scratch.location, &error))?;
+            }
+        }
+        sink.close_all()?;
+    }
+    let (files, unsynced) = sink.finish()?;
+    let (found, synced) = unsynced.sync_during(|| evidence_of_files(work, &files));
+    synced.map_err(|error| of_io("writing data files", &plan.target.location, &error))?;
+    let (found, sums) = found?;
+    let shares = files.iter().map(|file| FileShare { partition: Vec::new(), sum: sums[&file.location] }).collect();
+    let evidence = BatchEvidence { expected, found: found.found, summed: true, ..BatchEvidence::default() };
+    Ok(BatchResult { files, evidence, follow: Some(shares), ..BatchResult::default() })
+}
+
+/// Gives the rows of a bin to `take`, and returns their sum.
+fn read(
+    work: &Work<'_>,
+    reader: &DataFileReader<'_>,
+    bin: &FileBin,
+    mut take: impl FnMut(&RecordBatch) -> Result<(), Failure>,
+) -> Result<RowSum, Failure> {
+    let locations: Vec<String> = bin.iter().map(|file| spelt(work.files, &file.location)).collect();
+    let names: Vec<&str> = reader.target.columns.iter().map(|column| column.name.as_str()).collect();
+    let scan = Scan::of_files(&work.files.reading(locations.clone()), reader.metadata, locations, Some(&names))?;
+    let all: Vec<usize> = (0..names.len()).collect();
+    let mut hasher = RowHasher::new(&scan.schema(), &all).map_err(|error| refused(work, error))?;
+    let mut sum = RowSum::default();
+    for rows in scan {
+        work.cancel.check()?;
+        let rows = rows?;
+        hasher.add(&rows, &mut sum).map_err(|error| refused(work, error))?;
+        take(&rows)?;
+    }
+    Ok(sum)
+}

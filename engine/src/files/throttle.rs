@@ -1,0 +1,46 @@
+//! Keeps the reads of a batch to a rate.
+
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+/// A reader that has paused, to decode or to write, catches up on at most so much time.
+const MAX_CREDIT: Duration = Duration::from_secs(1);
+
+/// A rate that the threads of one batch share.
+#[derive(Debug)]
+pub struct Throttle {
+    bytes_per_second: u64,
+    /// When the bytes so far are paid for.
+    paid_at: Mutex<Instant>,
+}
+
+impl Throttle {
+    pub(crate) fn new(bytes_per_second: u64) -> Self {
+        Self { bytes_per_second: bytes_per_second.max(1), paid_at: Mutex::new(Instant::now()) }
+    }
+
+    /// Waits until the rate allows so many further bytes.
+    pub(super) fn take(&self, bytes: u64) {
+        std::thread::sleep(self.wait_for(bytes, Instant::now()));
+    }
+
+    fn wait_for(&self, bytes: u64, now: Instant) -> Duration {
+        let mut paid_at = self.paid_at.lock().unwrap_or_else(PoisonError::into_inner);
+        let forfeited = now.saturating_duration_since(*paid_at).saturating_sub(MAX_CREDIT);
+        *paid_at += forfeited + Duration::from_nanos(bytes.saturating_mul(1_000_000_000) / self.bytes_per_second);
+        paid_at.saturating_duration_since(now)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reads_wait_for_their_bytes_and_a_long_pause_earns_one_second() {
+        let throttle = Throttle::new(100);
+        let start = *throttle.paid_at.lock().unwrap();
+        let wait = |bytes, at| throttle.wait_for(bytes, start + Duration::from_secs(at)).as_secs();
+        assert_eq!([wait(200, 0), wait(100, 0), wait(100, 4), wait(300, 60)], [2, 3, 0, 2]);
+    }
+}

@@ -1,0 +1,55 @@
+//! Lets a round compact the table. The sync or verification that it was opened for gets the next one.
+
+use std::sync::Arc;
+
+use skein_protocol::ledger::{Entry, Migration};
+use skein_protocol::lifecycle::compaction::{self, Occasion};
+use skein_protocol::lifecycle::{RoundPlanner, RoundRecord};
+use skein_protocol::plan::Planned;
+
+use super::others::Others;
+use crate::actors::work::{WorkError, Worker};
+
+impl Worker {
+    /// `None` if the table must not be compacted now.
+    pub(super) fn occasion(&self, migration: &Migration) -> Option<Occasion> {
+        if self.core.may_pack() { Occasion::at(self.cutover(migration).map(|cutover| cutover.step)) } else { None }
+    }
+
+    /// The entry with the plan of a compaction, if one is due.
+    pub(super) async fn plan_compaction(
+        &self,
+        migration: &Migration,
+        planner: &Arc<RoundPlanner>,
+        others: &Others,
+    ) -> Result<Option<Entry>, WorkError> {
+        let Some(occasion) = self.occasion(migration) else { return Ok(None) };
+        // The record of a compaction would accept the rows of others, and no upsert would be compared with them.
+        let has_new_rivals = planner.is_upsert() && others.target.accepted.has_other_rows;
+        if has_new_rivals || others.problem(planner).is_some() || others.target.survey.has_deletes {
+            return Ok(None);
+        }
+        match self.with(planner, move |planner| planner.compaction(occasion)).await? {
+            Some((plan, approval)) => self.planned(migration, Planned::Ready(plan), Some(approval)).await.map(Some),
+            None => Ok(None),
+        }
+    }
+
+    /// Whether a round leaves its sync open: a compaction has not listed the source, and a cut-over's last round may need one.
+    pub(super) async fn needs_next_round(
+        &self,
+        migration: &Migration,
+        record: &RoundRecord,
+    ) -> Result<bool, WorkError> {
+        if record.compacted_files.is_some() {
+            return Ok(true);
+        }
+        if record.staged.is_none() || self.occasion(migration) != Some(Occasion::LastRound) {
+            return Ok(false);
+        }
+        let mut index = Self::published(migration)?.index(&self.core).await?;
+        record.apply(&mut index);
+        let policy = self.core.ledger.read(|state| self.core.policy_of(migration, state));
+        Ok(policy.is_some_and(|policy| !compaction::bins(&index, &policy, Occasion::LastRound).is_empty()))
+    }
+}

@@ -1,0 +1,68 @@
+//! The stages and batches of a plan.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::pack;
+
+/// One stage of a plan.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Stage {
+    /// The kind of its batches.
+    pub kind: StageKind,
+    /// Its batches.
+    pub batches: Vec<Batch>,
+}
+
+/// The kind of a stage's batches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", tag = "kind")]
+pub enum StageKind {
+    /// Reads source files and writes staged data files. Rules are applied within the batch; rows that an
+    /// earlier stage found to lose are left out.
+    Write,
+    /// Reads source files and writes each row's identity (key, order, row128, file, row) into files by range of the key's hash.
+    Identify {
+        /// Number of ranges.
+        ranges: u32,
+    },
+    /// Reads the identities of one range and writes which rows lose.
+    Resolve,
+    /// Reads the keys of the existing target's files, and writes the identities of rows whose key the source has too.
+    Match {
+        /// Number of ranges.
+        ranges: u32,
+    },
+    /// Makes few large files of those that the writing stage has staged. See [`pack`].
+    Pack,
+    /// Rewrites small data files of the published table.
+    Compact,
+}
+
+/// The unit of work and of validation.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Batch {
+    /// The files and row groups to read; empty for `Resolve`.
+    pub inputs: Vec<BatchInput>,
+    /// The range of the key's hash (for `Resolve`).
+    pub range: Option<u32>,
+    /// Rows by the footers, where they tell.
+    pub rows: Option<u64>,
+    /// Bytes of the inputs.
+    pub bytes: u64,
+    /// Present in a batch that packs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pack: Option<pack::Pack>,
+}
+
+/// A source file, or some of its row groups.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct BatchInput {
+    /// Position in the source's list of files. Those of an upsert's target follow the source's.
+    pub file: u32,
+    /// First row group and number of row groups; absent for the whole file.
+    pub row_groups: Option<(u32, u32)>,
+}

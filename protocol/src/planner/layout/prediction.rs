@@ -1,0 +1,92 @@
+//! Tells in a first plan which data files it will make, and warns of a partitioning that makes them tiny.
+
+use std::collections::BTreeSet;
+
+use super::classes::shared_keys;
+use super::{MAX_REGROUPED_BYTES, written_bytes};
+use crate::partitioning::{PartitionField, Transform};
+use crate::plan::Plan;
+use crate::shown;
+use crate::types::DataType;
+
+/// So many partitions of less than this size get a warning.
+const MANY_PARTITIONS: u64 = 50;
+const TINY_BYTES: u64 = 1 << 20;
+
+/// The number of the target's partitions, if the source's tell it.
+#[must_use]
+pub fn known_partitions(plan: &Plan) -> Option<u64> {
+    let keys = shared_keys(plan)?;
+    let partitions = plan.source.files.iter().map(|file| &file.partition[..keys.min(file.partition.len())]);
+    Some(partitions.collect::<BTreeSet<_>>().len() as u64)
+}
+
+/// The notes of a plan whose target gets so many partitions. A tiny table that keeps its few partitions needs none.
+#[must_use]
+pub fn notes(plan: &Plan, partitions: u64) -> Vec<String> {
+    let bytes = written_bytes(plan, plan.source_bytes());
+    let is_sampled = shared_keys(plan).is_none();
+    let is_obvious = !is_sampled && bytes < TINY_BYTES && partitions < MANY_PARTITIONS;
+    if partitions == 0 || is_obvious || plan.strategy.adopting_batches > 0 {
+        return Vec::new();
+    }
+    let partition_bytes = bytes / partitions;
+    let file_bytes = plan.target.file_bytes.max(1);
+    let files = partitions * ((partition_bytes + file_bytes / 4) / file_bytes).max(1);
+    let mut note = format!(
+        "expect about {} of {} in {}",
+        if files == 1 { "1 data file".to_owned() } else { format!("{} data files", shown::number(files)) },
+        shown::bytes(bytes / files),
+        crate::api::partitions(partitions)
+    );
+    if is_sampled {
+        note += ", by a sample";
+    }
+    if !plan.rules.is_empty() {
+        note += ", before rules remove rows";
+    }
+    let is_coarser = plan.source.files.iter().any(|file| file.partition.len() > shared_keys(plan).unwrap_or(0));
+    if plan.follow.is_some() && is_coarser {
+        note += "; each source partition has files of its own until they are compacted";
+    } else if is_sampled && plan.source_bytes() > MAX_REGROUPED_BYTES {
+        note += &format!("; each {} of the source gets files of its own", shown::bytes(MAX_REGROUPED_BYTES));
+    }
+    let mut notes = vec![note];
+    if partitions >= MANY_PARTITIONS && partition_bytes < TINY_BYTES && plan.change.is_none() {
+        notes.push(format!(
+            "warning: partitions of about {} make tiny files and slow queries; a coarser choice is `partitioning: {}`",
+            shown::bytes(partition_bytes),
+            coarser(plan, TINY_BYTES.div_ceil(partition_bytes.max(1)))
+        ));
+    }
+    notes
+}
+
+/// A partitioning, as a policy writes it, whose partitions are `factor` times as large if one field can do that.
+fn coarser(plan: &Plan, factor: u64) -> String {
+    let mut fields = plan.target.partitioning.clone();
+    match fields.iter_mut().rev().find_map(|field| Some((coarser_transform(plan, field, factor)?, field))) {
+        Some((transform, field)) => field.transform = transform,
+        None => drop(fields.pop()),
+    }
+    let written =
+        |field: &PartitionField| format!("{{ column: {:?}, transform: \"{}\" }}", field.column, field.transform);
+    let fields: Vec<String> = fields.iter().map(written).collect();
+    if fields.is_empty() { "none".to_owned() } else { format!("[{}]", fields.join(", ")) }
+}
+
+fn coarser_transform(plan: &Plan, field: &PartitionField, factor: u64) -> Option<Transform> {
+    const HOURS: [(Transform, u64); 3] = [(Transform::Day, 24), (Transform::Month, 730), (Transform::Year, 8_766)];
+    let column = plan.target.columns.iter().find(|column| column.name == field.column)?;
+    let hours = match (field.transform, &column.data_type) {
+        (Transform::Bucket(count), _) => {
+            return u32::try_from(u64::from(count) / factor).ok().filter(|count| *count > 1).map(Transform::Bucket);
+        }
+        (Transform::Hour, _) | (Transform::Identity, DataType::Timestamp | DataType::TimestampTz) => 1,
+        (Transform::Day, _) | (Transform::Identity, DataType::Date) => 24,
+        (Transform::Month, _) => 730,
+        _ => return None,
+    };
+    let fitting = HOURS.into_iter().find(|(_, length)| *length >= hours * factor);
+    Some(fitting.map_or(Transform::Year, |(transform, _)| transform))
+}
