@@ -11,6 +11,9 @@ const WORK = 40;
 export function failover(site) {
   test('when its node is killed, a browser goes on at another one, signed in, with every event', async () => {
     const [first, dying, third] = site.nodes;
+    // Work that the store holds could take every slot of the node that inherits it.
+    const held = (await site.migrations('masters')).filter(({ phase }) => phase === 'execution' || phase === 'validation');
+    if (held.length > 0) await site.act('cancel', held, 'their store does not answer');
     const adam = await Person.signedIn(site, 'adam', { node: dying });
     const { events: [{ index: start }] } = await site.call('GET', '/v1/events?limit=1');
     await adam.page.exposeFunction('told', (events) => told.push(...events));
@@ -18,7 +21,8 @@ export function failover(site) {
     await follow(adam, site.tokens.adam, start);
 
     const ads = (await site.migrations('ads', 'approval')).slice(0, WORK);
-    await site.approve(ads);
+    // The others may be published before the node is dead, so the last one waits for that.
+    await site.approve(ads.slice(0, -1));
     await until('the browser hears of it', () => told.length > ads.length);
     await dying.kill();
     const heard = told.length;
@@ -27,6 +31,8 @@ export function failover(site) {
     await adam.page.goto(`${third.address}/console/migrations/${ads[0].id}`);
     await adam.page.getByRole('button', { name: 'Sign out' }).waitFor();
     await follow(adam, site.tokens.adam, told.at(-1));
+    await site.reach('ads', 'committed', ads.length - 1);
+    await site.approve(ads.slice(-1));
     await site.reach('ads', 'committed', ads.length);
     const { index: end } = (await site.call('GET', '/v1/events?limit=1')).events.at(-1);
     await until('the browser has caught up', () => told.at(-1) >= end);
