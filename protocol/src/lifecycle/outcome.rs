@@ -106,10 +106,7 @@ impl RoundOutcome {
         }
         let rejected: Vec<_> = results.iter_mut().flat_map(|result| std::mem::take(&mut result.rejects)).collect();
         let rejected_rows = rejected.iter().map(|file| file.rows).sum();
-        let mut rejects = delta(Output::Rejects, &leaving, &change.added, rejected);
-        if defects::is(Defect::RejectsKept) {
-            rejects.removed.clear();
-        }
+        let rejects = delta(Output::Rejects, &leaving, &change.added, rejected);
         let changes_table = plan.round().is_none() || !target.is_empty() || !is_same_schema;
 
         let approved = &index.rules;

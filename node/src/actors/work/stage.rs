@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use skein_protocol::data_plane::{Failure, ReadRequest, StageRequest, StagedFile, StagedTable, TableReading};
+use skein_protocol::defects::{self, Defect};
 use skein_protocol::ids::TableUuid;
 use skein_protocol::lifecycle::others::JudgedTable;
 use skein_protocol::lifecycle::{
@@ -149,7 +150,8 @@ impl Worker {
         let missing: BTreeSet<&String> = survey.missing.iter().collect();
         let added =
             wanted.into_iter().filter(|file| missing.contains(&file.location)).map(TargetFile::to_staged).collect();
-        let delta = FileDelta { added, removed: survey.unknown };
+        let removed = if defects::is(Defect::RejectsKept) { Vec::new() } else { survey.unknown };
+        let delta = FileDelta { added, removed };
         let changes_schema = survey.objection.is_some();
         if delta.is_empty() && !changes_schema {
             return Ok(Some(Staged::default()));
