@@ -1,5 +1,6 @@
 //! The size of record batches that are read from Parquet.
 
+use arrow::array::{Array, ArrayRef, RecordBatch};
 use parquet::file::metadata::ParquetMetaData;
 
 /// Most bytes of a record batch that is read from Parquet, as far as the footer tells.
@@ -17,4 +18,11 @@ pub(crate) fn rows_at_once(file: &ParquetMetaData, most: usize) -> usize {
         usize::try_from(BATCH_BYTES.checked_div(row_bytes)?).ok()
     });
     fitting.fold(most, usize::min).max(1)
+}
+
+/// The bytes of a batch's values, without the rest of the buffers that it shares.
+pub(crate) fn value_bytes(rows: &RecordBatch) -> usize {
+    let of_column =
+        |column: &ArrayRef| column.to_data().get_slice_memory_size().unwrap_or_else(|_| column.get_array_memory_size());
+    rows.columns().iter().map(of_column).sum()
 }

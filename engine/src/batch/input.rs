@@ -151,7 +151,7 @@ impl<'a> Sources<'a> {
             let united = plan
                 .merged
                 .first()
-                .and_then(|_| plan.source.columns.iter().find(|one| super::union::is_same(&one.name, &column)));
+                .and_then(|_| plan.source.columns.iter().find(|one| crate::types::is_same_name(&one.name, &column)));
             let column = united.map_or(column, |one| one.name.clone());
             if plan.checks.invalid_utf8_percent.is_some() {
                 for target in plan.target.columns.iter().filter(|one| one.origin.source_column() == Some(&column)) {

@@ -12,11 +12,7 @@ use skein_model::problem::Code;
 
 use crate::dictionaries;
 use crate::failure::of_error;
-use crate::types::source_schema;
-
-pub(super) fn is_same(one: &str, other: &str) -> bool {
-    one == other || one.to_lowercase() == other.to_lowercase()
-}
+use crate::types::{is_same_name, source_schema};
 
 pub(super) fn united(batch: &RecordBatch, plan: &Plan) -> Result<RecordBatch, Failure> {
     let schema = source_schema(&plan.source.columns);
@@ -33,11 +29,13 @@ pub(super) fn united(batch: &RecordBatch, plan: &Plan) -> Result<RecordBatch, Fa
 }
 
 fn by_name(fields: &Fields, columns: &[ArrayRef], wanted: &Fields, rows: usize) -> Result<Vec<ArrayRef>, ArrowError> {
-    let one =
-        |field: &Arc<arrow::datatypes::Field>| match fields.iter().position(|own| is_same(own.name(), field.name())) {
-            Some(position) => widened(&columns[position], field.data_type()),
-            None => Ok(new_null_array(field.data_type(), rows)),
-        };
+    let one = |field: &Arc<arrow::datatypes::Field>| match fields
+        .iter()
+        .position(|own| is_same_name(own.name(), field.name()))
+    {
+        Some(position) => widened(&columns[position], field.data_type()),
+        None => Ok(new_null_array(field.data_type(), rows)),
+    };
     wanted.iter().map(one).collect()
 }
 

@@ -26,7 +26,7 @@ const DATE: u8 = 8;
 const TIMESTAMP: u8 = 9;
 const LIST: u8 = 10;
 const MAP: u8 = 11;
-const STRUCT: u8 = 12;
+pub(super) const STRUCT: u8 = 12;
 
 /// The one NaN that stands for all: its payload is no part of a value.
 const NAN: u64 = 0x7FF8_0000_0000_0000;
@@ -223,24 +223,19 @@ impl Values {
 /// have a key twice.
 fn encode_map(entries: Range<usize>, keys: &Values, values: &Values, out: &mut [u8], at: usize) -> usize {
     let start = put_head(MAP, entries.len(), out, at);
-    let mut ends = Vec::with_capacity(entries.len());
-    let mut at = start;
+    let mut codes = Vec::with_capacity(entries.len());
+    let mut end = start;
     for entry in entries {
-        at = keys.encode(entry, out, at);
-        at = values.encode(entry, out, at);
-        ends.push(at - start);
+        let from = end;
+        end = keys.encode(entry, out, end);
+        end = values.encode(entry, out, end);
+        codes.push(from..end);
     }
-    let written = &mut out[start..at];
-    let mut from = 0;
-    let mut codes: Vec<&[u8]> = Vec::with_capacity(ends.len());
-    for end in ends {
-        codes.push(&written[from..end]);
-        from = end;
-    }
-    if !codes.is_sorted() {
+    if !codes.is_sorted_by_key(|code| &out[code.clone()]) {
+        let mut codes: Vec<&[u8]> = codes.into_iter().map(|code| &out[code]).collect();
         codes.sort_unstable();
         let sorted = codes.concat();
-        written.copy_from_slice(&sorted);
+        out[start..end].copy_from_slice(&sorted);
     }
-    at
+    end
 }

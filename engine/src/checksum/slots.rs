@@ -7,14 +7,18 @@
 
 use std::hint::select_unpredictable;
 use std::iter::repeat;
+use std::ops::Range;
 
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::row_bytes::{self, CODE_SLACK, Code, DAY, FLAG, NULL, NUMBER, WORD, write_array};
+use super::row_bytes::{self, CODE_SLACK, Code, DAY, FLAG, NULL, NUMBER, STRUCT, WORD, write_array};
 use super::values::{Bytes, Data, Store, Values, spans};
 
 /// Rows that are encoded together: one word holds their validity.
 const ROWS_AT_ONCE: usize = u64::BITS as usize;
+/// A row with more columns is encoded in pieces of [`COLUMNS_AT_ONCE`].
+const MAX_NARROW_COLUMNS: usize = 128;
+const COLUMNS_AT_ONCE: usize = 32;
 /// Texts up to this long are copied in one write of this size, whatever their length: a branch on the length
 /// would be mispredicted for every second value. Most keys, names and codes are this short.
 const QUICK: usize = 32;
@@ -29,6 +33,8 @@ type Buffer = [u8; BUFFER_BYTES];
 
 /// Takes the hashes of some rows, with the number of the part that they end with.
 type Found<'a> = dyn FnMut(usize, &[u128]) + 'a;
+/// The same for their codes.
+type Encoded<'a> = dyn FnMut(usize, &[&[u8]]) + 'a;
 
 /// Room for encoded rows.
 #[derive(Debug, Clone, Default)]
@@ -44,22 +50,54 @@ impl SlotBuffer {
 
     /// Hashes each of `rows` rows after each of `parts`: the columns of that part and of all before it.
     pub(super) fn hash_parts(&mut self, parts: &[&[Values]], rows: usize, found: &mut Found<'_>) {
+        if parts.iter().map(|columns| columns.len()).sum::<usize>() > MAX_NARROW_COLUMNS {
+            return self.hash_wide(parts, rows, found);
+        }
+        parts.iter().copied().flatten().filter(|column| !column.is_fixed()).for_each(Values::prefetch);
+        let mut hashes = Vec::with_capacity(ROWS_AT_ONCE);
+        self.encode(parts, 0..rows, &mut |part, codes| {
+            hashes.clear();
+            hashes.extend(codes.iter().map(|code| xxh3_128(code)));
+            found(part, &hashes);
+        });
+    }
+
+    /// The same where few whole rows fit into the buffer: some columns at a time are encoded, and appended to their rows.
+    fn hash_wide(&mut self, parts: &[&[Values]], rows: usize, found: &mut Found<'_>) {
+        let mut whole: Vec<Vec<u8>> = vec![Vec::new(); ROWS_AT_ONCE];
+        for first in (0..rows).step_by(ROWS_AT_ONCE) {
+            whole.truncate(rows - first);
+            whole.iter_mut().for_each(Vec::clear);
+            let range = first..first + whole.len();
+            for (part, columns) in parts.iter().enumerate() {
+                for columns in columns.chunks(COLUMNS_AT_ONCE) {
+                    let mut unfilled = whole.iter_mut();
+                    self.encode(&[columns], range.clone(), &mut |_, codes| {
+                        codes.iter().zip(&mut unfilled).for_each(|(code, row)| row.extend_from_slice(code));
+                    });
+                }
+                found(part, &Vec::from_iter(whole.iter().map(|code| xxh3_128(code))));
+            }
+        }
+    }
+
+    /// Gives the codes of `rows` to `take`, some rows at a time, after each of `parts`.
+    fn encode(&mut self, parts: &[&[Values]], rows: Range<usize>, take: &mut Encoded<'_>) {
         self.bytes.resize(BUFFER_BYTES, 0);
         let out: &mut Buffer = self.bytes.first_chunk_mut().expect("the buffer was resized");
         let columns = || parts.iter().copied().flatten();
         let fixed = SLACK + columns().map(Values::fixed_bound).sum::<usize>();
         let varying: Vec<&Values> = columns().filter(|column| !column.is_fixed()).collect();
-        varying.iter().for_each(|column| column.prefetch());
-        let (mut starts, mut hashes) = ([0; ROWS_AT_ONCE + 1], [0; ROWS_AT_ONCE]);
-        let (mut first, mut most) = (0, ROWS_AT_ONCE);
-        while first < rows {
-            let lengths = &mut [fixed; ROWS_AT_ONCE][..most.min(rows - first)];
+        let mut starts = [0; ROWS_AT_ONCE + 1];
+        let (mut first, mut most) = (rows.start, ROWS_AT_ONCE);
+        while first < rows.end {
+            let lengths = &mut [fixed; ROWS_AT_ONCE][..most.min(rows.end - first)];
             varying.iter().for_each(|column| column.add_lengths(first, lengths));
             let count = lay_out(lengths, &mut starts);
             // Where few rows fit, few are measured next time.
             most = (2 * count).clamp(1, ROWS_AT_ONCE);
             if count == 0 {
-                hash_long_row(parts, first, lengths[0], found);
+                encode_long_row(parts, first, lengths[0], take);
                 first += 1;
                 continue;
             }
@@ -67,11 +105,12 @@ impl SlotBuffer {
             let ends = &mut ends[..count];
             for (part, columns) in parts.iter().enumerate() {
                 columns.iter().for_each(|column| column.fill(first, out, ends));
-                for ((hash, end), slot) in hashes.iter_mut().zip(&*ends).zip(starts.windows(2)) {
+                let mut codes: [&[u8]; ROWS_AT_ONCE] = [&[]; ROWS_AT_ONCE];
+                for ((code, end), slot) in codes.iter_mut().zip(&*ends).zip(starts.windows(2)) {
                     assert!(usize::from(*end) + SLACK <= slot[1].into(), "a row's code lies within its slot");
-                    *hash = xxh3_128(&out[slot[0].into()..usize::from(*end)]);
+                    *code = &out[slot[0].into()..usize::from(*end)];
                 }
-                found(part, &hashes[..count]);
+                take(part, &codes[..count]);
             }
             first += count;
         }
@@ -89,12 +128,12 @@ fn lay_out(lengths: &[usize], starts: &mut [Position; ROWS_AT_ONCE + 1]) -> usiz
     lengths.len()
 }
 
-/// Hashes a row that needs `length` bytes, more than the buffer has.
-fn hash_long_row(parts: &[&[Values]], row: usize, length: usize, found: &mut Found<'_>) {
+/// Encodes a row that needs `length` bytes, more than the buffer has.
+fn encode_long_row(parts: &[&[Values]], row: usize, length: usize, take: &mut Encoded<'_>) {
     let (mut out, mut end) = (vec![0; length], 0);
     for (part, columns) in parts.iter().enumerate() {
         end = columns.iter().fold(end, |at, column| column.encode(row, &mut out, at));
-        found(part, &[xxh3_128(&out[..end])]);
+        take(part, &[&out[..end]]);
     }
 }
 
@@ -110,6 +149,11 @@ impl Values {
                 Some(span) => lengths.iter_mut().zip(repeat(span)).for_each(add),
                 None => lengths.iter_mut().zip(keyed.spans(first)).for_each(add),
             },
+            Data::Struct(fields) => {
+                let fixed: usize = fields.iter().map(Self::fixed_bound).sum();
+                lengths.iter_mut().for_each(|length| *length += fixed);
+                fields.iter().filter(|field| !field.is_fixed()).for_each(|field| field.add_lengths(first, lengths));
+            }
             _ => {
                 for (row, length) in (first..).zip(lengths) {
                     *length += self.bound(row, row + 1) - self.fixed_bound();
@@ -143,6 +187,12 @@ impl Values {
                 Some(span) => slots.put_bytes(row_bytes::tag(*text), repeat(span), &keyed.data),
                 None => slots.put_bytes(row_bytes::tag(*text), keyed.spans(first), &keyed.data),
             },
+            Data::Struct(fields) if slots.validity == u64::MAX => {
+                for end in ends.iter_mut() {
+                    *end = row_bytes::put_head(STRUCT, fields.len(), out, (*end).into()) as Position;
+                }
+                fields.iter().for_each(|field| field.fill(first, out, ends));
+            }
             Data::Null | Data::Bytes(_) | Data::List { .. } | Data::Map { .. } | Data::Struct(_) => {
                 for (row, end) in (first..).zip(slots.ends) {
                     *end = self.encode(row, slots.out, (*end).into()) as Position;

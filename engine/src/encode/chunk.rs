@@ -211,7 +211,7 @@ impl Chunk {
         self.nulls += self.page.nulls;
         let distinct = self.dictionary.as_ref().map(Dictionary::len);
         let optional = self.column.max_def_level() > 0;
-        let has_words = distinct.is_none() && matches!(self.physical, Physical::Word64 | Physical::Decimal64);
+        let has_words = distinct.is_none() && self.physical == Physical::Word64;
         let compress = if has_words { Codec::compress_words } else { Codec::compress };
         let (compressed, size) = self.page.close(optional, distinct, |bytes| (compress(codec, bytes), bytes.len()));
         let encoding = if distinct.is_some() { Encoding::RLE_DICTIONARY } else { Encoding::PLAIN };

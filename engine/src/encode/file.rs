@@ -20,6 +20,7 @@ use skein_model::plan::write_properties::WriteProperties;
 use super::Codec;
 use super::chunk::Chunk;
 use super::nans::NanCounts;
+use crate::batch_size::value_bytes;
 use crate::dictionaries;
 
 /// Rows of a row group: what other engines' defaults are about, and what bounds the work that is lost on a reader's miss.
@@ -170,9 +171,20 @@ impl<W: Write + Send> FileEncoder<W> {
     /// # Errors
     /// The batch has another shape than the format, or the sink refuses.
     pub(crate) fn write(&mut self, batch: &RecordBatch, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
-        if batch.num_rows() == 0 {
-            return Ok(());
+        // A row group ends between two pieces, so a table that wants small groups needs small pieces.
+        let pieces = if format.group_bytes < GROUP_BYTES {
+            value_bytes(batch).div_ceil(format.group_bytes.div_ceil(4))
+        } else {
+            1
+        };
+        let piece_rows = batch.num_rows().div_ceil(pieces.max(1)).max(1);
+        for start in (0..batch.num_rows()).step_by(piece_rows) {
+            self.write_piece(&batch.slice(start, piece_rows.min(batch.num_rows() - start)), format, codec)?;
         }
+        Ok(())
+    }
+
+    fn write_piece(&mut self, batch: &RecordBatch, format: &mut FileFormat, codec: &mut Codec) -> Result<()> {
         if batch.num_columns() != format.arrow.fields().len() {
             return Err(ParquetError::General(format!("{} columns were given", batch.num_columns())));
         }

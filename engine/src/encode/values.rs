@@ -3,7 +3,7 @@
 //! In: arrays. Out: a page's values. Holds: what each type is in a file. Not here: pages and chunks.
 
 use arrow::array::{Array, ArrayRef, AsArray, StringArray};
-use arrow::datatypes::{ArrowNativeType, DataType as ArrowType};
+use arrow::datatypes::{ArrowNativeType, DataType as ArrowType, Decimal128Type, Int32Type, Int64Type};
 use parquet::basic::Type;
 use parquet::schema::types::ColumnDescriptor;
 
@@ -16,15 +16,11 @@ use crate::dictionaries;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Physical {
     Bool,
-    /// Four bytes as they are in Arrow.
+    /// Four bytes.
     Word32,
-    /// Eight bytes as they are in Arrow.
+    /// Eight bytes.
     Word64,
-    /// Arrow's sixteen bytes of a decimal, as four.
-    Decimal32,
-    /// … as eight.
-    Decimal64,
-    /// … as so many, the highest first.
+    /// A decimal in so many bytes, the highest first.
     DecimalFixed(usize),
     /// Texts and binaries.
     Bytes,
@@ -42,8 +38,8 @@ impl Physical {
             }
             (ArrowType::Float32, Type::FLOAT) => (Self::Word32, Bounds::Float(Range::default())),
             (ArrowType::Float64, Type::DOUBLE) => (Self::Word64, Bounds::Double(Range::default())),
-            (ArrowType::Decimal128(..), Type::INT32) => (Self::Decimal32, Bounds::Int32(Range::default())),
-            (ArrowType::Decimal128(..), Type::INT64) => (Self::Decimal64, Bounds::Int64(Range::default())),
+            (ArrowType::Decimal128(..), Type::INT32) => (Self::Word32, Bounds::Int32(Range::default())),
+            (ArrowType::Decimal128(..), Type::INT64) => (Self::Word64, Bounds::Int64(Range::default())),
             (ArrowType::Decimal128(..), Type::FIXED_LEN_BYTE_ARRAY) if (1..=16).contains(&length) => {
                 (Self::DecimalFixed(length), Bounds::Wide(Range::default(), length))
             }
@@ -58,7 +54,7 @@ impl Physical {
         match self {
             Self::Word32 | Self::Word64 => Some(Dictionary::Words(Words::new())),
             Self::Bytes => Some(Dictionary::Texts(Texts::new())),
-            Self::Bool | Self::Decimal32 | Self::Decimal64 | Self::DecimalFixed(_) => None,
+            Self::Bool | Self::DecimalFixed(_) => None,
         }
     }
 }
@@ -147,7 +143,12 @@ pub(super) fn append(
         append_by_keys(&runs, keys.values(), texts, page, dictionary, range);
         return true;
     }
-    let data = array.to_data();
+    // A decimal's precision says that its values fit.
+    let data = match (array.as_primitive_opt::<Decimal128Type>(), physical) {
+        (Some(decimals), Physical::Word32) => decimals.unary::<_, Int32Type>(|value| value as i32).into_data(),
+        (Some(decimals), Physical::Word64) => decimals.unary::<_, Int64Type>(|value| value as i64).into_data(),
+        _ => array.to_data(),
+    };
     let bytes = |width: usize| &data.buffers()[0].as_slice()[data.offset() * width..];
     match (physical, bounds) {
         (Physical::Bool, Bounds::Bool(range)) => {
@@ -179,17 +180,6 @@ pub(super) fn append(
             let values = |word: &u64| f64::from_bits(*word);
             runs.each(|from, to| range.add(words[from..to].iter().map(values)));
             append_words(&runs, words, bytes(8), 8, page, dictionary);
-        }
-        (Physical::Decimal32, Bounds::Int32(range)) => {
-            let values = data.buffer::<i128>(0);
-            // The column's precision says that the values fit.
-            runs.each(|from, to| range.add(values[from..to].iter().map(|value| *value as i32)));
-            put_decimals(&runs, values, page.plain(), |value| (value as i32).to_le_bytes());
-        }
-        (Physical::Decimal64, Bounds::Int64(range)) => {
-            let values = data.buffer::<i128>(0);
-            runs.each(|from, to| range.add(values[from..to].iter().map(|value| *value as i64)));
-            put_decimals(&runs, values, page.plain(), |value| (value as i64).to_le_bytes());
         }
         (Physical::DecimalFixed(width), Bounds::Wide(range, _)) => {
             let values = data.buffer::<i128>(0);
@@ -225,10 +215,6 @@ fn append_words<W: Copy + Into<u64>>(
             runs.each(|from, to| plain.extend_from_slice(&bytes[from * width..to * width]));
         }
     }
-}
-
-fn put_decimals<const W: usize>(runs: &Runs<'_>, values: &[i128], plain: &mut Vec<u8>, code: impl Fn(i128) -> [u8; W]) {
-    runs.each(|from, to| values[from..to].iter().for_each(|value| plain.extend_from_slice(&code(*value))));
 }
 
 fn append_by_keys(

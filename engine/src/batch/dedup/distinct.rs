@@ -22,9 +22,12 @@ pub(crate) fn distinct(hashes: &[u128]) -> u64 {
             candidates.push(*hash);
         }
     }
+    let alone = hashes.len() - candidates.len();
+    // Rows of one key often follow each other, and fewer are then sorted.
+    candidates.dedup();
     candidates.sort_unstable();
-    let repeats = candidates.windows(2).filter(|pair| pair[0] == pair[1]).count();
-    (hashes.len() - repeats) as u64
+    candidates.dedup();
+    (alone + candidates.len()) as u64
 }
 
 #[cfg(test)]

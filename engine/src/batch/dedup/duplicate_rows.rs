@@ -79,7 +79,8 @@ impl DuplicateRows {
             })?;
         }
         for OfFile { duplicates, .. } in by_file.values_mut() {
-            duplicates.sort_unstable();
+            // Each range is in order already, which the stable sort makes use of.
+            duplicates.sort();
             if duplicates.windows(2).any(|pair| pair[0].row() == pair[1].row()) {
                 return Err(internal("reading duplicate rows", "a row loses twice"));
             }

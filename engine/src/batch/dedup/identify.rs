@@ -34,7 +34,9 @@ pub(crate) fn identify(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Fail
     let keyed = if is_upsert { transform.target_schema() } else { transform.source_schema() };
     let mut identifier = Identifier::new(work, keyed, ranges)?;
     let mut kept = 0;
-    let mut sources = Sources::new(work, TextForm::Plain)?;
+    // Only the checksums read strings that keep their dictionaries.
+    let texts = if is_upsert || transform.filter().is_some() { TextForm::Plain } else { TextForm::Dictionary };
+    let mut sources = Sources::new(work, texts)?;
     let split = |error: ArrowError| internal("filtering rows", error.to_string());
     while let Some((mut batch, place)) = sources.next()? {
         let mask = transform.filter().map(|(_, filter)| filter.mask(&batch)).transpose();
@@ -50,6 +52,10 @@ pub(crate) fn identify(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Fail
                 transformed(work, &mut transform, &batch, place, mask.as_ref().map(|mask| mask.values()))?;
             // A rejected row replaces nothing.
             let mask = unbroken(rows.len(), &broken);
+            if identifier.question.exact_first() && !broken.is_empty() {
+                identifier.add_rejected(&batch, place, broken.keys().map(|at| (*at, rows[*at])))?;
+                kept += broken.len() as u64;
+            }
             rows = mask.values().set_indices().map(|at| rows[at]).collect();
             (batch, target) = (filter_record_batch(&batch, &mask).map_err(split)?, Some(made));
         }
@@ -146,6 +152,29 @@ impl<'a> Identifier<'a> {
         self.waiting = self.ranges.iter().map(|(waiting, _)| waiting.bytes()).sum();
         if self.waiting > (self.work.memory() / WAITING_SHARE).min(MAX_WAITING_BYTES) {
             self.flush()?;
+        }
+        Ok(())
+    }
+
+    /// Adds rejected rows of an upsert, each by its position in `batch` and in the file's batch. Only their duplicates have their keys.
+    fn add_rejected(
+        &mut self,
+        batch: &RecordBatch,
+        place: Place,
+        rows: impl Iterator<Item = (usize, usize)>,
+    ) -> Result<(), Failure> {
+        self.rows.hash(batch, &mut self.row_hashes).map_err(|error| refused(self.work, error))?;
+        let ranges = u32::try_from(self.ranges.len()).expect("made from a u32");
+        for (at, row) in rows {
+            let row128 = self.row_hashes[at];
+            // The row's own hash would be that of a key of all columns.
+            let key = !row128;
+            self.ranges[range_of(key, ranges) as usize].0.push(
+                row128,
+                place.file,
+                place.row + row as u64,
+                Some((key, &[])),
+            );
         }
         Ok(())
     }

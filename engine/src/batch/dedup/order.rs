@@ -13,6 +13,9 @@ use skein_model::data_plane::Failure;
 use skein_model::plan::{OrderBy, Plan};
 use skein_model::problem::{Code, Problem};
 
+use crate::dictionaries::unpack;
+use crate::failure::internal;
+
 /// Before a value; nulls have the byte below or above it.
 const VALUE: u8 = 1;
 const NULL_FIRST: u8 = 0;
@@ -58,7 +61,10 @@ impl OrderEncoder {
         codes: &mut Vec<u8>,
         ends: &mut Vec<usize>,
     ) -> Result<(), Failure> {
-        let columns = self.terms.iter().map(|term| Ok((term, Values::of(batch.column(term.column))?)));
+        let arrays: Result<Vec<ArrayRef>, _> =
+            self.terms.iter().map(|term| unpack(batch.column(term.column))).collect();
+        let arrays = arrays.map_err(|error| internal("ordering rows", error.to_string()))?;
+        let columns = self.terms.iter().zip(&arrays).map(|(term, array)| Ok((term, Values::of(array)?)));
         let columns: Vec<(&Term, Values<'_>)> = columns.collect::<Result<_, Failure>>()?;
         for row in 0..batch.num_rows() {
             for (term, values) in &columns {
@@ -111,7 +117,7 @@ impl<'a> Values<'a> {
             ArrowType::Binary => |array, row, out| put_bytes(array.as_binary::<i32>().value(row), out),
             other => {
                 let why = format!("{other} has no order");
-                return Err(crate::failure::internal("ordering rows", why));
+                return Err(internal("ordering rows", why));
             }
         };
         Ok(Self { array, put })

@@ -9,7 +9,7 @@ use arrow::array::RecordBatch;
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
 use parquet::arrow::ArrowWriter;
 use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
-use parquet::basic::{Compression, ZstdLevel};
+use parquet::basic::{Compression, Encoding};
 use parquet::file::properties::{EnabledStatistics, WriterProperties};
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use skein_model::problem::Code;
@@ -42,14 +42,20 @@ impl ScratchWriter {
     pub(crate) fn new(work: &Work<'_>, number: u32, schema: &SchemaRef) -> Result<Self, Failure> {
         let place = work.path(number)?;
         let sink = work.files.create_new(&place).map_err(|error| of_io("writing a scratch file", &place, &error))?;
-        let properties = WriterProperties::builder()
-            // Level 1: hashes do not shrink, row numbers do at any level.
-            .set_compression(Compression::ZSTD(ZstdLevel::try_new(1).expect("level 1 exists")))
+        let mut properties = WriterProperties::builder()
             .set_dictionary_enabled(false)
             .set_statistics_enabled(EnabledStatistics::None)
-            .set_offset_index_disabled(true)
-            .build();
-        let writer = ArrowWriter::try_new(sink, Arc::clone(schema), Some(properties));
+            .set_offset_index_disabled(true);
+        for field in schema.fields() {
+            let column = field.name().as_str().into();
+            properties = match field.data_type() {
+                // Hashes do not shrink.
+                DataType::FixedSizeBinary(_) => properties,
+                DataType::Binary => properties.set_column_compression(column, Compression::SNAPPY),
+                _ => properties.set_column_encoding(column, Encoding::DELTA_BINARY_PACKED),
+            };
+        }
+        let writer = ArrowWriter::try_new(sink, Arc::clone(schema), Some(properties.build()));
         let writer = writer.map_err(|error| of_error("writing a scratch file", &place, &error, Code::Internal))?;
         Ok(Self { writer, place, rows: 0 })
     }

@@ -4,15 +4,17 @@ use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
 use arrow::array::{Array, AsArray, BinaryArray, RecordBatch};
-use arrow::compute::interleave_record_batch;
 use bytes::Bytes;
 use skein_model::data_plane::{Failure, StagedFile};
 use skein_model::plan::pack::Pack;
 
+use super::block::BlockDecoder;
 use super::cuts::{Cut, Share, share};
-use super::run_file::{Block, BlockDecoder, RunFile};
+use super::gather::gather;
+use super::run_file::{Block, RunFile, block_decoder};
 use crate::batch::work::Work;
 use crate::batch::write::Sink;
+use crate::batch_size::value_bytes;
 use crate::failure::internal;
 use crate::files::Unsynced;
 
@@ -60,7 +62,7 @@ fn merge_share(
     sink: &mut Sink<'_>,
 ) -> Result<(), Failure> {
     let fetch_bytes = (work.request.memory_bytes / FETCHED_SHARE / runs.len() as u64).min(MAX_FETCH_BYTES);
-    let decoder = BlockDecoder::new(&work.plan().target)?;
+    let decoder = block_decoder(&work.plan().target)?;
     let mut merger = Merger { decoder, cursors: BinaryHeap::new(), output: Output::default() };
     for (run, (file, blocks)) in runs.into_iter().enumerate() {
         let reader = RunReader { file, blocks, position: 0, fetched: Bytes::new(), fetch_bytes };
@@ -224,9 +226,7 @@ impl Output {
         let block = match cursor.in_output {
             Some((number, block)) if number == self.number => block,
             _ => {
-                // All columns of a block share one buffer.
-                let buffer = cursor.keys.values().capacity();
-                self.blocks.push((cursor.rows.clone(), buffer / cursor.keys.len()));
+                self.blocks.push((cursor.rows.clone(), value_bytes(&cursor.rows) / cursor.keys.len()));
                 self.blocks.len() - 1
             }
         };
@@ -240,10 +240,13 @@ impl Output {
         if places.is_empty() {
             return Ok(());
         }
-        let blocks: Vec<&RecordBatch> = blocks.iter().map(|(rows, _)| rows).collect();
-        sink.write(
-            &interleave_record_batch(&blocks, &places).map_err(|error| internal("merging rows", error.to_string()))?,
-        )
+        let schema = blocks[0].0.schema();
+        let column = |column: usize| {
+            gather(&Vec::from_iter(blocks.iter().map(|(rows, _)| rows.column(column).as_ref())), &places)
+        };
+        let columns: Result<Vec<_>, _> = (0..schema.fields().len()).map(column).collect();
+        let rows = columns.and_then(|columns| RecordBatch::try_new(schema, columns));
+        sink.write(&rows.map_err(|error| internal("merging rows", error.to_string()))?)
     }
 }
 

@@ -1,8 +1,11 @@
 //! The packing stage: makes few large data files of those that a unit's writing batches have staged, and reads them back.
 
+mod block;
 pub(super) mod compact;
 mod concatenate;
 mod cuts;
+mod flat;
+mod gather;
 mod merge;
 pub(super) mod run_file;
 pub(super) mod runs;

@@ -1,4 +1,4 @@
-//! A scratch file of sorted runs: blocks of Arrow's stream format, compressed with LZ4, and an index of their first keys.
+//! A scratch file of sorted runs: [blocks](super::block) of rows, and an index of their first keys.
 //!
 //! ```text
 //! block … | index (JSON) | length of the index (8 bytes) | XXH3-64 of the index (8 bytes)
@@ -10,17 +10,15 @@ use std::io::Write;
 use std::ops::Range;
 
 use arrow::array::RecordBatch;
-use arrow::buffer::Buffer;
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
 use arrow::error::ArrowError;
-use arrow_ipc::reader::StreamDecoder;
-use arrow_ipc::writer::StreamWriter;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use skein_model::plan::{PlanTarget, TargetColumn};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::block::{BlockDecoder, BlockEncoder};
 use crate::batch::failures::changed;
 use crate::batch::work::{Counters, Work};
 use crate::failure::{internal, of_io};
@@ -63,17 +61,13 @@ fn unencoded(error: ArrowError) -> Failure {
     internal("encoding scratch rows", error.to_string())
 }
 
-/// A stream that has written its schema, and these bytes. All blocks of a plan share them, so no file has them.
-fn stream(schema: &Schema) -> Result<(StreamWriter<Vec<u8>>, Vec<u8>), Failure> {
-    let mut stream = StreamWriter::try_new(Vec::new(), schema).map_err(unencoded)?;
-    let head = std::mem::take(stream.get_mut());
-    Ok((stream, head))
+pub(super) fn block_decoder(target: &PlanTarget) -> Result<BlockDecoder, Failure> {
+    BlockDecoder::new(keyed_schema(target)).map_err(unencoded)
 }
 
 pub(super) struct RunFileWriter {
     pub(super) index: Index,
-    stream: StreamWriter<Vec<u8>>,
-    compressed: Vec<u8>,
+    encoder: BlockEncoder,
     sink: StagedWriter,
     place: String,
     position: u64,
@@ -85,34 +79,23 @@ impl RunFileWriter {
         let sink = work.files.create_new(&place).map_err(|error| of_io("writing a scratch file", &place, &error))?;
         Ok(Self {
             index: Index::default(),
-            stream: stream(schema)?.0,
-            compressed: Vec::new(),
+            encoder: BlockEncoder::new(schema).map_err(unencoded)?,
             sink,
             place,
             position: 0,
         })
     }
 
-    /// Writes a block. The caller adds its keys, and puts it into the index.
-    pub(super) fn write(&mut self, rows: &RecordBatch) -> Result<Block, Failure> {
-        self.stream.get_mut().clear();
-        self.stream.write(rows).map_err(unencoded)?;
-        let plain = self.stream.get_ref();
-        let room = 8 + lz4_flex::block::get_maximum_output_size(plain.len());
-        self.compressed.resize(room.max(self.compressed.len()), 0);
-        self.compressed[..8].copy_from_slice(&(plain.len() as u64).to_le_bytes());
-        let length = lz4_flex::block::compress_into(plain, &mut self.compressed[8..]);
-        let bytes =
-            &self.compressed[..8 + length.map_err(|error| internal("compressing scratch rows", error.to_string()))?];
+    /// Writes the rows of `block`, and notes their place in it. The caller puts it into the index.
+    pub(super) fn write(&mut self, rows: &RecordBatch, block: &mut Block) -> Result<(), Failure> {
+        let bytes = self.encoder.encode(rows).map_err(unencoded)?;
         self.sink.write_all(bytes).map_err(|error| of_io("writing a scratch file", &self.place, &error))?;
         let start = self.position;
         self.position += bytes.len() as u64;
-        Ok(Block {
-            bytes: start..self.position,
-            hash: xxh3_64(bytes),
-            rows: rows.num_rows() as u64,
-            ..Block::default()
-        })
+        block.bytes = start..self.position;
+        block.hash = xxh3_64(bytes);
+        block.rows = rows.num_rows() as u64;
+        Ok(())
     }
 
     pub(super) fn finish(mut self, work: &Work<'_>, unsynced: &mut Unsynced) -> Result<StagedFile, Failure> {
@@ -164,20 +147,18 @@ impl<'a> RunFile<'a> {
         block: &Block,
         bytes: &[u8],
     ) -> Result<RecordBatch, Failure> {
-        let intact = bytes.split_first_chunk().filter(|_| xxh3_64(bytes) == block.hash);
-        let (length, compressed) = intact.ok_or_else(|| self.damaged("a block has other bytes than were written"))?;
-        let length = usize::try_from(u64::from_le_bytes(*length)).expect("it was in memory when it was written");
-        let plain =
-            lz4_flex::block::decompress(compressed, length).map_err(|error| self.damaged(&error.to_string()))?;
-        let rows = decoder.0.decode(&mut Buffer::from_vec(plain)).map_err(|error| self.damaged(&error.to_string()))?;
-        rows.filter(|rows| rows.num_rows() as u64 == block.rows).ok_or_else(|| self.damaged("a block has other rows"))
+        if xxh3_64(bytes) != block.hash {
+            return Err(self.damaged("a block has other bytes than were written"));
+        }
+        let rows = usize::try_from(block.rows).expect("they were in memory when it was written");
+        decoder.decode(bytes, rows).map_err(|error| self.damaged(&error.to_string()))
     }
 
     /// All rows, in the target's columns.
     pub(in crate::batch) fn into_rows(
         self,
     ) -> Result<impl Iterator<Item = Result<RecordBatch, Failure>> + 'a, Failure> {
-        let mut decoder = BlockDecoder::new(&self.work.plan().target)?;
+        let mut decoder = block_decoder(&self.work.plan().target)?;
         let blocks: Vec<Block> = self.index.runs.iter().flatten().cloned().collect();
         Ok(blocks.into_iter().map(move |block| {
             let mut rows = self.decode(&mut decoder, &block, &self.fetch(block.bytes.clone())?)?;
@@ -188,16 +169,5 @@ impl<'a> RunFile<'a> {
 
     fn damaged(&self, why: &str) -> Failure {
         changed(self.work.plan(), self.place, why)
-    }
-}
-
-/// Decodes the blocks of a plan, in any order.
-pub(super) struct BlockDecoder(StreamDecoder);
-
-impl BlockDecoder {
-    pub(super) fn new(target: &PlanTarget) -> Result<Self, Failure> {
-        let mut decoder = StreamDecoder::new();
-        decoder.decode(&mut Buffer::from_vec(stream(&keyed_schema(target))?.1)).map_err(unencoded)?;
-        Ok(Self(decoder))
     }
 }

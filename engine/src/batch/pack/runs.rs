@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, BinaryBuilder, RecordBatch};
-use arrow::compute::interleave_record_batch;
 use arrow::datatypes::SchemaRef;
 use arrow::error::ArrowError;
 use arrow::row::{RowConverter, Rows, SortField};
 use skein_model::data_plane::{Failure, StagedFile};
 
+use super::gather::gather;
 use super::run_file::{Block, RunFileWriter, keyed_schema};
 use crate::batch::work::Work;
 use crate::batch::write::Sorter;
@@ -27,8 +27,8 @@ const MAX_RUN_BYTES: usize = 1 << 30;
 const BLOCK_BYTES: usize = 128 << 10;
 /// A block has at least so many bytes for each column, which needs some for its description.
 const BLOCK_BYTES_PER_COLUMN: usize = 1 << 10;
-/// Blocks that are put in order at once.
-const BLOCKS_AT_ONCE: usize = 16;
+/// Blocks that are encoded to estimate the size of data files.
+const SAMPLE_BLOCKS: usize = 32;
 
 /// Rows that wait for their run.
 struct Waiting {
@@ -113,31 +113,40 @@ impl<'a> RunWriter<'a> {
             Some(file) => file,
             None => self.file.insert(RunFileWriter::new(self.work, self.file_number, &self.schema)?),
         };
-        let batches: Vec<&RecordBatch> = waiting.iter().map(|one| &one.rows).collect();
         let partition = |(batch, row): (usize, usize)| {
-            &key_of(batches[batch], row)[..waiting[batch].partition_lengths[row] as usize]
+            &key_of(&waiting[batch].rows, row)[..waiting[batch].partition_lengths[row] as usize]
         };
-        let mut run = Vec::new();
-        for places in order.chunks(block_rows * BLOCKS_AT_ONCE) {
+        let describe = |places: &[(usize, usize)]| Block {
+            first_key: key_of(&waiting[places[0].0].rows, places[0].1).to_vec(),
+            partition_length: partition(places[0]).len(),
+            is_one_partition: partition(places[0]) == partition(places[places.len() - 1]),
+            ..Block::default()
+        };
+        let mut run: Vec<Block> = order.chunks(block_rows).map(describe).collect();
+        let rows = reordered(&self.schema, waiting, &order).map_err(unsorted)?;
+        if file.index.sample_rows == 0 {
+            let sample = rows.slice(0, order.len().min(SAMPLE_BLOCKS * block_rows));
+            file.index.sample_rows = sample.num_rows() as u64;
+            file.index.sample_bytes = encoded_bytes(self.work, &sample)?;
+        }
+        for (start, block) in (0..).step_by(block_rows).zip(&mut run) {
             self.work.cancel.check()?;
-            let rows = interleave_record_batch(&batches, places).map_err(unsorted)?;
-            if file.index.sample_rows == 0 {
-                (file.index.sample_rows, file.index.sample_bytes) =
-                    (places.len() as u64, encoded_bytes(self.work, &rows)?);
-            }
-            for (start, places) in (0..).step_by(block_rows).zip(places.chunks(block_rows)) {
-                let (first, last) = (partition(places[0]), partition(places[places.len() - 1]));
-                run.push(Block {
-                    first_key: key_of(&rows, start).to_vec(),
-                    partition_length: first.len(),
-                    is_one_partition: first == last,
-                    ..file.write(&rows.slice(start, places.len()))?
-                });
-            }
+            file.write(&rows.slice(start, block_rows.min(order.len() - start)), block)?;
         }
         file.index.runs.push(run);
         Ok(())
     }
+}
+
+/// The waiting rows in `order`. One column at a time stays in the processor's cache, and is freed when it is done.
+fn reordered(schema: &SchemaRef, waiting: Vec<Waiting>, order: &[(usize, usize)]) -> Result<RecordBatch, ArrowError> {
+    let mut batches: Vec<_> = waiting.into_iter().map(|one| one.rows.into_parts().1.into_iter()).collect();
+    let mut columns = Vec::new();
+    for _ in schema.fields() {
+        let arrays: Vec<ArrayRef> = batches.iter_mut().filter_map(Iterator::next).collect();
+        columns.push(gather(&Vec::from_iter(arrays.iter().map(AsRef::as_ref)), order)?);
+    }
+    RecordBatch::try_new(Arc::clone(schema), columns)
 }
 
 /// Bytes that compare as the rows of `columns` do.

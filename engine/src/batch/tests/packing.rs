@@ -176,3 +176,14 @@ fn the_page_indexes_of_a_sorted_file_lead_to_the_rows_of_a_key_in_every_column()
     let row = reader.with_row_selection(selection.into()).build().unwrap().next().unwrap().unwrap();
     assert_eq!(row.column(1).as_string::<i32>().value(0), "n654");
 }
+
+#[test]
+fn row_groups_keep_their_size_where_one_record_batch_is_larger() {
+    let warehouse = Warehouse { batch_rows: 20_000, ..Warehouse::new() };
+    let ids = (0..20_000).map(|id| skein_model::random::mix(id).cast_signed());
+    warehouse.add("f", &table(vec![("id", Arc::new(Int64Array::from_iter_values(ids)))]));
+    let ran =
+        warehouse.run(warehouse.plan("#target, tableProperties: { write.parquet.row-group-size-bytes: '65536' }"));
+    let footer = ParquetMetaDataReader::new().parse_and_finish(&std::fs::File::open(&ran.files[0].location).unwrap());
+    assert!(footer.unwrap().row_groups().iter().all(|group| group.compressed_size() < 65_536 / 4 * 5));
+}

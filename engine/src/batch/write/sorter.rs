@@ -1,13 +1,13 @@
 //! The order of rows within a data file.
 //!
-//! In: batches of one partition in the target's schema. Out: the same rows in the plan's order. Holds: nothing.
-//! Not here: how many rows are sorted at once (`sink`).
-//!
 //! Values compare as Iceberg has it (table specification, "Sort orders"): texts and binaries by their bytes, -0.0 before 0.0, NaN
 //! behind all numbers.
 
-use arrow::array::{RecordBatch, UInt32Array};
+use std::sync::Arc;
+
+use arrow::array::{ArrayRef, AsArray, RecordBatch, UInt32Array};
 use arrow::compute::{SortColumn, SortOptions, concat_batches, lexsort_to_indices, take_record_batch};
+use arrow::datatypes::{DataType, Float32Type, Float64Type};
 use arrow::error::ArrowError;
 use arrow::row::{RowConverter, Rows, SortField};
 use skein_model::plan::PlanTarget;
@@ -52,7 +52,7 @@ impl Sorter {
 
     /// For each row, bytes that compare in the plan's order.
     pub(crate) fn keys(&self, rows: &RecordBatch) -> Result<Rows, ArrowError> {
-        let columns: Vec<_> = self.terms.iter().map(|(position, _)| rows.column(*position).clone()).collect();
+        let columns: Vec<_> = self.terms.iter().map(|(position, _)| comparable(rows.column(*position))).collect();
         let fields = columns.iter().zip(&self.terms);
         let fields =
             fields.map(|(column, (_, options))| SortField::new_with_options(column.data_type().clone(), *options));
@@ -63,8 +63,43 @@ impl Sorter {
         let columns: Vec<SortColumn> = self
             .terms
             .iter()
-            .map(|(position, options)| SortColumn { values: rows.column(*position).clone(), options: Some(*options) })
+            .map(|(position, options)| SortColumn {
+                values: comparable(rows.column(*position)),
+                options: Some(*options),
+            })
             .collect();
         lexsort_to_indices(&columns, None)
+    }
+}
+
+/// The column with one NaN for all. Arrow sorts a NaN with its sign bit set before all numbers.
+fn comparable(column: &ArrayRef) -> ArrayRef {
+    match column.data_type() {
+        DataType::Float32 => {
+            let values = column.as_primitive::<Float32Type>();
+            Arc::new(values.unary::<_, Float32Type>(|value| if value.is_nan() { f32::NAN } else { value }))
+        }
+        DataType::Float64 => {
+            let values = column.as_primitive::<Float64Type>();
+            Arc::new(values.unary::<_, Float64Type>(|value| if value.is_nan() { f64::NAN } else { value }))
+        }
+        _ => Arc::clone(column),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use arrow::array::Float64Array;
+
+    use super::*;
+
+    #[test]
+    fn a_negative_nan_follows_all_numbers() {
+        let values: ArrayRef = Arc::new(Float64Array::from(vec![-f64::NAN, f64::INFINITY, -1.0]));
+        let rows = RecordBatch::try_from_iter([("value", values)]).unwrap();
+        let sorter = Sorter { terms: vec![(0, SortOptions::default())] };
+        assert_eq!(sorter.order(&rows).unwrap().values(), &[2, 1, 0]);
+        let keys = sorter.keys(&rows).unwrap();
+        assert!(keys.row(0) > keys.row(1));
     }
 }

@@ -39,3 +39,23 @@ fn batches_add_up_to_their_table() {
     }
     assert_eq!(parts, whole);
 }
+
+#[test]
+fn a_wide_row_has_the_hash_of_its_values_codes_one_after_the_other() {
+    let sample = parquet("spark64/sample.parquet");
+    let columns: Vec<usize> = all(&sample).into_iter().cycle().take(300).collect();
+    let selection = crate::checksum::selection::Selection::new(sample.schema_ref(), &columns).unwrap();
+    let values = selection.values(&selection.arrays(&sample).unwrap(), sample.num_rows()).unwrap();
+    let hash = |row: usize, count: usize| {
+        let mut code = vec![0; 16 + values.iter().map(|column| column.bound(row, row + 1)).sum::<usize>()];
+        let end = values[..count].iter().fold(0, |at, column| column.encode(row, &mut code, at));
+        xxhash_rust::xxh3::xxh3_128(&code[..end])
+    };
+    let (mut sum, mut firsts) = (RowSum::default(), Vec::new());
+    RowHasher::new(sample.schema_ref(), &columns)
+        .unwrap()
+        .add_and_hash_first(&sample, &mut sum, 70, &mut firsts)
+        .unwrap();
+    assert_eq!(firsts, Vec::from_iter((0..sample.num_rows()).map(|row| hash(row, 70))));
+    assert_eq!(sum.sum.0, (0..sample.num_rows()).map(|row| hash(row, 300)).fold(0, u128::wrapping_add));
+}

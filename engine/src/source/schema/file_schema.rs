@@ -74,9 +74,7 @@ impl FileSchema {
 
     /// Positions of the columns called `name` when case does not count.
     pub(crate) fn positions(&self, name: &str) -> Vec<usize> {
-        let equal = |field: &FieldRef| {
-            field.name().eq_ignore_ascii_case(name) || field.name().to_lowercase() == name.to_lowercase()
-        };
+        let equal = |field: &FieldRef| crate::types::is_same_name(field.name(), name);
         (0..self.fields.len()).filter(|position| equal(&self.fields[*position])).collect()
     }
 }

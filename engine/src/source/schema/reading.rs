@@ -111,7 +111,7 @@ impl<'a> Reading<'a> {
 
     /// Whether a file's field is the one that is called `name`.
     pub(crate) fn is_called(self, field: &str, name: &str) -> bool {
-        let any_case = || field.eq_ignore_ascii_case(name) || field.to_lowercase() == name.to_lowercase();
+        let any_case = || crate::types::is_same_name(field, name);
         field == name || (!self.case_sensitive && any_case())
     }
 }

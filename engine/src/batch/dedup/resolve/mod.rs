@@ -221,35 +221,51 @@ impl Gathered {
         &self.orders[from..self.order_ends[at]]
     }
 
-    /// Positions in the order of keys, then of the rule, then of `row128`, file and row.
+    /// Positions key by key, in the order of the rule, then of `row128`, file and row.
     fn sorted(&self) -> Vec<u32> {
-        let mut sorted: Vec<u32> = (0..self.file.len() as u32).collect();
-        sorted.sort_unstable_by(|one, other| {
-            let place = |at: u32| (self.row128[at as usize], self.file[at as usize], self.row[at as usize]);
-            let by_key = self.key[*one as usize].cmp(&self.key[*other as usize]);
-            by_key.then_with(|| self.order(*one).cmp(self.order(*other))).then_with(|| place(*one).cmp(&place(*other)))
-        });
+        // Plain numbers sort fastest: 32 bits of the key that neither ranges nor parts are cut by, then the position.
+        let mut entries: Vec<u64> = (0..).zip(&self.key).map(|(at, key)| (*key as u64 >> 32 << 32) | at).collect();
+        entries.sort_unstable();
+        let mut sorted = Vec::with_capacity(entries.len());
+        for alike in entries.chunk_by(|one, other| one >> 32 == other >> 32) {
+            let start = sorted.len();
+            sorted.extend(alike.iter().map(|entry| *entry as u32));
+            sorted[start..].sort_unstable_by(|one, other| {
+                let place = |at: u32| (self.row128[at as usize], self.file[at as usize], self.row[at as usize]);
+                let by_key = self.key[*one as usize].cmp(&self.key[*other as usize]);
+                by_key
+                    .then_with(|| self.order(*one).cmp(self.order(*other)))
+                    .then_with(|| place(*one).cmp(&place(*other)))
+            });
+        }
         sorted
     }
 
     /// Finds the duplicate rows.
     fn judge(&self, question: &KeyColumns<'_>, sorted: &[u32], losing: &mut FoundDuplicates) -> Keys {
         let mut winners = Vec::new();
+        let mut reasons: Vec<Option<u32>> = vec![None; sorted.len()];
         let mut before: Option<usize> = None;
         for at in sorted.iter().map(|at| *at as usize) {
             let same_key = before.is_some_and(|before| self.key[before] == self.key[at]);
             // Rows that are equal have the same order, so they stand side by side.
-            let same_row = before.is_some_and(|before| self.row128[before] == self.row128[at]);
+            let is_same_row = || before.is_some_and(|before| self.row128[before] == self.row128[at]);
             let reason = match (question.keyed, question.exact) {
-                (_, Some(exact)) if same_key && same_row && question.exact_first() => Some(exact),
+                (_, Some(exact)) if same_key && question.exact_first() && is_same_row() => Some(exact),
                 (Some(keyed), _) if same_key => Some(keyed),
                 _ => None,
             };
             match reason {
-                Some(rule) => losing.push(self.file[at], self.row[at], rule),
+                Some(rule) => reasons[at] = Some(u32::try_from(rule).expect("a plan has few rules")),
                 None => winners.push(self.key[at]),
             }
             before = Some(at);
+        }
+        // Identities come nearly in the order of files and rows, in which the duplicates are written.
+        for (at, reason) in reasons.into_iter().enumerate() {
+            if let Some(rule) = reason {
+                losing.push(self.file[at], self.row[at], rule as usize);
+            }
         }
         Keys {
             rows: self.file.len(),
@@ -334,7 +350,7 @@ impl DuplicatesFile {
             return Ok(());
         }
         let mut sorted: Vec<u32> = (0..losing.file.len() as u32).collect();
-        sorted.sort_unstable_by_key(|at| (losing.file[*at as usize], losing.row[*at as usize]));
+        sorted.sort_by_key(|at| (losing.file[*at as usize], losing.row[*at as usize]));
         let schema = scratch::duplicates_schema();
         let columns: Vec<ArrayRef> = vec![
             Arc::new(UInt32Array::from_iter_values(sorted.iter().map(|at| losing.file[*at as usize]))),

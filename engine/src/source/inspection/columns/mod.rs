@@ -280,7 +280,7 @@ fn join<'a>(
     file: &'a str,
     findings: &mut Findings,
 ) {
-    match columns.iter().find(|(known, _, _)| known.to_lowercase() == name.to_lowercase()) {
+    match columns.iter().find(|(known, _, _)| crate::types::is_same_name(known, name)) {
         None => columns.push((name.to_owned(), data_type, file)),
         Some((_, known, _)) if *known == data_type => {}
         Some((_, known, other)) => findings.problem(
