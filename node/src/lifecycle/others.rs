@@ -121,7 +121,7 @@ impl Published {
     ) -> Result<Judgement, Failure> {
         let target = table.index.rules.table(table.output).expect("it was surveyed");
         let mut changes = Changes::of(table, &survey);
-        let readings = read_files(core, target, head, changes.files_to_sum(), FileReadings::new()).await?;
+        let mut readings = read_files(core, target, head, changes.files_to_sum(), FileReadings::new()).await?;
         for RowSearch { number, wanted, candidates } in changes.searches(&readings) {
             let request = FindRowsRequest {
                 target: target.clone(),
@@ -132,6 +132,7 @@ impl Published {
             };
             changes.found(number, core.act(|plane| plane.find_rows(request)).await?);
         }
+        readings.extend(read_files(core, target, head, changes.files_of_failed_searches(), readings.clone()).await?);
         let accepted = changes.conclude(&readings, self.run);
         Ok(Judgement { survey, accepted })
     }

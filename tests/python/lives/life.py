@@ -166,6 +166,9 @@ class Life:
         # The approval of a followed table is of its rules, so it may outlast a rollback.
         if self.policy.needs_approval and not (self.policy.follow_every and approvals):
             require(self.effects["approval"] > approvals, "it is published without an approval")
+        if self.policy.follow_every and self.policy.compacts_early:
+            # The first poll compacts, and would replace the files that the next move has chosen.
+            self.run("sync", SOURCE, "--wait").expect(0)
         self.adopted = list(self.source.files) if self.policy.strategy == "adopt" else []
         self.last_round = None
         self.judge([after])

@@ -29,11 +29,11 @@ def add_partition(life: Life, rows: Rows | None = None) -> str:
 
 
 def add_late_file(life: Life) -> None:
-    """Repeats a row of the partition, or has only a row that the filters remove: 100 % of this round, but not of the table."""
+    """Repeats rows of the partition, or has only a row that the filters remove: 100 % of this round, but not of the table."""
     file = life.random.choice(life.source.files)
     filtered = life.source.plain_row() | {"plays": 0, "country": "us"}
-    repeated = dict.fromkeys(life.source.new_columns) | file.rows[0]
-    life.source.write(file.table, file.dt, life.random.choice([[filtered], [*life.source.draw_rows(life.random), repeated]]))
+    repeated = [dict.fromkeys(life.source.new_columns) | row for row in file.rows]
+    life.source.write(file.table, file.dt, life.random.choice([[filtered], [*life.source.draw_rows(life.random), *repeated]]))
     life.note("late file", file.dt)
 
 
@@ -446,6 +446,19 @@ def others_write(life: Life) -> None:
         life.sync()
 
 
+def repeat_our_key(life: Life) -> None:
+    """Others add an older row with a key of the upsert. Skein's rows are still right, but the table is not."""
+    if life.policy.if_exists != "upsert":
+        return
+    resume(life)
+    row = life.their_row(id=life.random.choice(life.model.ours)["id"])
+    life.lake.commit([], life.lake.write([row]))
+    life.note("others repeat our key", row["id"])
+    life.judge([replace(life.model, theirs=[*life.model.theirs, row])])
+    life.verify("behind")
+    life.sync()
+
+
 def compact(life: Life) -> None:
     """The owners rewrite Skein's files, and leave those with their own rows alone."""
     files = [file for file in life.lake.files() if not any(map(is_theirs, file.rows))]
@@ -516,11 +529,29 @@ def cutover_step(life: Life) -> str:
     return step
 
 
-def cut_over(life: Life) -> None:
+def begin_cutover(life: Life) -> None:
     life.run("cutover", SOURCE, "--yes").expect(3)
     if life.policy.needs_approval:
         life.run("cutover", SOURCE, "--approve").expect(0)
     wait_until(lambda: cutover_step(life) == "stop", "the cut-over's verification")
+
+
+def join_during_cutover(life: Life) -> None:
+    """No table joins a merge then, so the cut-over must be given up instead of keeping its writers waiting."""
+    if life.policy.strategy != "merge" or life.policy.if_exists:
+        return
+    resume(life)
+    begin_cutover(life)
+    life.source.add_table(life.random)
+    life.policy = replace(life.policy, tables=life.policy.tables + 1)
+    answer = life.run("cutover", SOURCE, "--confirm").expect(1, 3)
+    require("not merged yet" in str(answer), f"the cut-over does not name the table: {answer}")
+    life.note("cut-over given up: a table joins")
+    life.sync()
+
+
+def cut_over(life: Life) -> None:
+    begin_cutover(life)
     change_source(life)
     life.disturbance = Disturbance.KILL if life.random.random() < 0.2 else None
     answer: Answer | None = life.run_disturbed("cutover", SOURCE, "--confirm")
@@ -577,6 +608,7 @@ MOVES: dict[Move, int] = {
     add_column: 2,
     add_rule: 3,
     join_table: 3,
+    join_during_cutover: 1,
     load_bad_rows: 3,
     roll_back_change: 4,
     remove_partition: 2,
@@ -586,6 +618,7 @@ MOVES: dict[Move, int] = {
     update_our_row: 1,
     delete_our_row: 2,
     others_write: 4,
+    repeat_our_key: 2,
     compact: 3,
     compact_together: 2,
     detach: 1,

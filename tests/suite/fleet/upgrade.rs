@@ -123,7 +123,8 @@ fn rounds_and_a_cutover_go_on_through_an_upgrade_and_every_released_table_gets_i
     for name in ["merged", "upserted", "rejecting"] {
         run("verify", name, &[]).ended_with(0);
         write_late(name, "late");
-        run("verify", name, &[]).ended_with(3);
+        // The late file repeats rows, and an upsert keeps one for each key.
+        run("verify", name, &[]).ended_with(if name == "upserted" { 0 } else { 3 });
         run("sync", name, &["--wait"]).ended_with(0);
         run("verify", name, &[]).ended_with(0);
     }

@@ -75,6 +75,8 @@ pub fn survey(files: &Files, request: &SurveyRequest) -> Result<Survey, Failure>
             let removed = history.removed_with(snapshot)?;
             if !removed.is_empty() && removed.iter().all(|file| known.contains_key(file)) {
                 survey.written_over.extend(added);
+            } else if metadata.snapshot_by_id(snapshot).is_none() {
+                survey.without_history.extend(added);
             }
         }
     }
@@ -93,7 +95,9 @@ fn other_layout(metadata: &TableMetadata, shape: &TableShape, may_have_more_colu
     }
     let is_same = metadata.default_partition_spec_id() == shape.spec.spec_id()
         && metadata.format_version() as u8 == shape.format_version;
-    (!is_same).then(|| "it has another partitioning or format version than when Skein last wrote it".to_owned())
+    (!is_same).then(|| {
+        "it has another partitioning or format version than when Skein last wrote it; neither a repair nor a return to an earlier \
+         snapshot undoes that, so restore the partitioning with ALTER TABLE".to_owned()})
 }
 
 /// The facts by which Iceberg's readers decide whether a delete file applies to a data file.

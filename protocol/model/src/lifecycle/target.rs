@@ -124,6 +124,8 @@ pub struct Survey {
     pub unknown: Vec<TargetFile>,
     /// In a table that others may write: unknown files whose commit removed files of Skein, and no others.
     pub written_over: std::collections::BTreeSet<String>,
+    /// Unknown files that may be such, because their snapshot has expired.
+    pub without_history: std::collections::BTreeSet<String>,
     /// Live files that are not in the store, or have another length there.
     pub damaged: Vec<super::DamagedFile>,
     /// A change that no compaction makes, such as delete files or another schema.

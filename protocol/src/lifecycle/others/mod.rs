@@ -3,18 +3,20 @@
 //! Files that hold exactly the rows of those that they replace are a compaction. Any other change pauses a table that is Skein's
 //! alone. In an *open* table, further rows become groups of others, and only the loss of Skein's rows pauses it.
 
+mod rewrite;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::coupling::Sets;
-use super::groups::{self, FIRST_OF_OTHERS, FIRST_OF_OTHERS_IN_REJECTS, merged_sources};
+use super::groups::{self, FIRST_OF_OTHERS, FIRST_OF_OTHERS_IN_REJECTS};
 use super::{
-    FileGroup, FileMatch, FileReading, FileReadings, FoundRows, GroupChange, GroupId, GroupKind, LocationKey, Output,
-    Survey, SurveyRequest, TableIndex, TargetFile,
+    FileGroup, FileReadings, FoundRows, GroupChange, GroupId, GroupKind, LocationKey, Output, Survey, SurveyRequest,
+    TableIndex, TargetFile,
 };
-use crate::defects::{self, Defect};
-use crate::evidence::{RowSum, Sum128};
+use crate::evidence::Sum128;
 use crate::ids::{MigrationId, Run, TableName};
 use crate::problem::{Code, Problem};
+use rewrite::Rewrite;
 
 /// An output of a migration, and who else may write it.
 #[derive(Debug, Clone, Copy)]
@@ -52,25 +54,14 @@ impl JudgedTable<'_> {
     }
 }
 
-/// Groups of Skein that lost files, and the files that must hold their rows now.
-#[derive(Debug, Default)]
-struct Rewrite<'a> {
-    groups: Vec<&'a FileGroup>,
-    lost: Vec<&'a TargetFile>,
-    kept: Vec<&'a TargetFile>,
-    new: Vec<&'a TargetFile>,
-    /// The result of a search for the lost rows in the new files.
-    found: Option<FoundRows>,
-}
-
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Key<'a> {
     Group(GroupId),
     Partition(&'a str),
 }
 
-/// The changes of others while they are judged. Read [`Self::files_to_sum`], make the [searches](Self::searches), then
-/// [conclude](Self::conclude).
+/// The changes of others while they are judged. Read [`Self::files_to_sum`], make the [searches](Self::searches), read
+/// [`Self::files_of_failed_searches`], then [conclude](Self::conclude).
 #[derive(Debug)]
 pub struct Changes<'a> {
     table: JudgedTable<'a>,
@@ -190,6 +181,13 @@ impl<'a> Changes<'a> {
         self.rewrites[number].found = Some(found);
     }
 
+    /// The files whose sums must tell where Skein's rows are, because the replaced files are gone.
+    #[must_use]
+    pub fn files_of_failed_searches(&self) -> Vec<TargetFile> {
+        let failed = self.rewrites.iter().filter(|rewrite| matches!(rewrite.found, Some(Err(_))));
+        failed.flat_map(Rewrite::files).map(TargetFile::to_be_summed).collect()
+    }
+
     /// Judges each rewrite.
     #[must_use]
     pub fn conclude(&self, readings: &FileReadings, run: Run) -> Accepted {
@@ -206,7 +204,11 @@ impl<'a> Changes<'a> {
         for rewrite in &self.rewrites {
             let verdict = match &rewrite.found {
                 _ if is_open && rewrite.groups.is_empty() => Ok((None, rewrite.new.clone())),
-                Some(found) => rewrite.mixed(found, next).map(|(group, rest)| (Some(group), rest)),
+                Some(Err(why)) => match rewrite.compacted_apart(readings, next) {
+                    Some((group, rest)) => Ok((Some(group), rest)),
+                    None => Err(format!("{} was rewritten, and cannot be compared: {why}", rewrite.place())),
+                },
+                Some(Ok(matches)) => rewrite.mixed(matches, next).map(|(group, rest)| (Some(group), rest)),
                 None => rewrite
                     .compacted_sum(readings)
                     .map(|sum| rewrite.without_their_files(rewrite.group(next, &rewrite.new, Some(sum)), readings))
@@ -237,6 +239,12 @@ impl<'a> Changes<'a> {
                         let place = rewrite.place();
                         let why = format!("the files of {place} may have rows of other writers, which it would remove");
                         accepted.against_repair.get_or_insert(why);
+                    } else if let Some(file) = kept.iter().find(|file| self.is_of_unknown_origin(file)) {
+                        accepted.against_repair.get_or_insert(format!(
+                            "{} may have updated rows of Skein, and the snapshot that would tell has expired. Delete such rows, \
+                             or rewrite that file to keep all of its rows",
+                            file.location
+                        ));
                     } else {
                         kept.iter()
                             .for_each(|file| *balance.entry(&file.partition).or_default() += i128::from(file.rows));
@@ -268,6 +276,14 @@ impl<'a> Changes<'a> {
         accepted
     }
 
+    fn is_of_unknown_origin(&self, file: &TargetFile) -> bool {
+        self.survey.without_history.contains(&file.location) && !self.is_of_guest(file)
+    }
+
+    fn is_of_guest(&self, file: &TargetFile) -> bool {
+        self.table.guests.iter().any(|guest| file.is_written_by(*guest))
+    }
+
     /// Sorts the new files of a refused rewrite in an open table. A repair may remove a file that has only Skein's rows, or
     /// that was written over Skein's files. One that has none of their rows belongs to its writer.
     fn sort_for_repair(&self, rewrite: &Rewrite<'a>) -> RepairEffect<'a> {
@@ -281,10 +297,9 @@ impl<'a> Changes<'a> {
         let mut effect = RepairEffect { kept: Vec::new(), is_harmful: rewrite.groups.iter().any(|one| one.is_mixed()) };
         for (position, file) in rewrite.new.iter().copied().enumerate() {
             let own_rows = matches.and_then(|matches| matches.get(position)).map(|one| one.found.rows);
-            let is_of_guest = self.table.guests.iter().any(|guest| file.is_written_by(*guest));
             let is_written_over =
                 self.survey.written_over.contains(&file.location) && !carried.contains(&file.partition);
-            if !is_of_guest && (is_written_over || own_rows == Some(file.rows)) {
+            if !self.is_of_guest(file) && (is_written_over || own_rows == Some(file.rows)) {
                 *spare_rows.entry(&file.partition).or_default() -= i128::from(file.rows);
             } else if own_rows == Some(0) && !effect.is_harmful {
                 effect.kept.push(file);
@@ -303,121 +318,6 @@ struct RepairEffect<'a> {
     kept: Vec<&'a TargetFile>,
     /// Whether the other files may have rows of others too.
     is_harmful: bool,
-}
-
-fn rows(files: &[&TargetFile]) -> u64 {
-    files.iter().map(|file| file.rows).sum()
-}
-
-impl<'a> Rewrite<'a> {
-    fn files(&self) -> impl Iterator<Item = &'a TargetFile> {
-        self.kept.iter().chain(&self.new).copied()
-    }
-
-    fn has_same_count(&self) -> bool {
-        rows(&self.lost) == rows(&self.new) || defects::is(Defect::ForeignCommitOverwritten)
-    }
-
-    fn recorded_sum(&self) -> Option<Sum128> {
-        self.groups.iter().try_fold(0_u128, |total, group| Some(total.wrapping_add(group.sum?.0))).map(Sum128)
-    }
-
-    /// The sum of its rows, if it is a compaction.
-    fn compacted_sum(&self, readings: &FileReadings) -> Result<Sum128, String> {
-        let place = self.place();
-        let expected = rows(&self.kept) + rows(&self.lost);
-        if !self.has_same_count() {
-            let found = rows(&self.kept) + rows(&self.new);
-            return Err(format!("{place} has {found} rows in place of {expected} that Skein wrote"));
-        }
-        let mut found = RowSum::default();
-        for file in self.files() {
-            let reading = readings.get(&file.location);
-            if let Some(FileReading::Damaged(why)) = reading {
-                return Err(format!(
-                    "{place} was rewritten, and needs `skein verify --repair`: {}: {why}",
-                    file.location
-                ));
-            }
-            found.merge(&reading.and_then(FileReading::rows).unwrap_or_default());
-        }
-        let Some(sum) = self.recorded_sum() else {
-            return Err(format!("{place} was rewritten, and the policy computed no checksums to compare with"));
-        };
-        if found != (RowSum { rows: expected, sum }) && !defects::is(Defect::ForeignCommitOverwritten) {
-            return Err(format!("{place} has other rows than Skein wrote"));
-        }
-        Ok(sum)
-    }
-
-    /// Its group if the new files have all lost rows, and the new files that have none of them.
-    fn mixed(&self, found: &FoundRows, id: GroupId) -> Result<(FileGroup, Vec<&'a TargetFile>), String> {
-        let place = self.place();
-        let matches = found.as_ref().map_err(|why| format!("{place} was rewritten, and cannot be compared: {why}"))?;
-        let lacking = rows(&self.lost).saturating_sub(matches.iter().map(|one| one.found.rows).sum());
-        if lacking > 0 {
-            return Err(format!("{place} lacks {lacking} of the rows that Skein's files had"));
-        }
-        let files = self.new.iter().copied().zip(matches);
-        let (with, without): (Vec<_>, Vec<_>) = files.partition(|(_, one)| one.found.rows > 0);
-        let mut group = self.group(id, &Vec::from_iter(with.iter().map(|(file, _)| *file)), self.recorded_sum());
-        for (file, FileMatch { all, found }) in with.into_iter().filter(|(_, one)| one.all != one.found) {
-            let theirs = all.without(*found);
-            group.mixed_in.entry(file.partition.clone()).or_default().merge(&theirs);
-            group.sum = group.sum.map(|sum| Sum128(sum.0.wrapping_add(theirs.sum.0)));
-        }
-        Ok((group, without.into_iter().map(|(file, _)| file).collect()))
-    }
-
-    fn group(&self, id: GroupId, new: &[&TargetFile], sum: Option<Sum128>) -> FileGroup {
-        let kind = self.groups.first().map_or(GroupKind::Copied, |group| group.kind);
-        let mut group = FileGroup::new(id, kind, self.kept.iter().chain(new).copied().cloned().collect());
-        group.sources = merged_sources(self.groups.iter().copied());
-        group.sum = sum;
-        for (partition, rows) in self.groups.iter().flat_map(|group| &group.mixed_in) {
-            group.mixed_in.entry(partition.clone()).or_default().merge(rows);
-        }
-        group
-    }
-
-    /// Takes the new files out of a mixed group that have exactly the rows of others. That happens when a compaction is undone,
-    /// and the table returns to files that the index never had.
-    fn without_their_files(&self, mut group: FileGroup, readings: &FileReadings) -> (FileGroup, Vec<&'a TargetFile>) {
-        /// Every subset of so many files of a partition is tried.
-        const MAX_FILES: usize = 16;
-        let mut of_others = Vec::new();
-        for (partition, theirs) in group.mixed_in.clone() {
-            let new = self.new.iter().filter(|file| file.partition == partition);
-            let read: Vec<(&TargetFile, RowSum)> =
-                new.filter_map(|file| Some((*file, readings.get(&file.location)?.rows()?))).take(MAX_FILES).collect();
-            let subset =
-                |bits: u32| (0_u32..).zip(&read).filter(move |(bit, _)| bits >> bit & 1 == 1).map(|(_, one)| *one);
-            if let Some(bits) =
-                (1..1_u32 << read.len()).find(|bits| subset(*bits).map(|(_, rows)| rows).sum::<RowSum>() == theirs)
-            {
-                of_others.extend(subset(bits).map(|(file, _)| file));
-                group.mixed_in.remove(&partition);
-                group.sum = group.sum.map(|sum| Sum128(sum.0.wrapping_sub(theirs.sum.0)));
-            }
-        }
-        group.files.retain(|file| !of_others.contains(&file));
-        (group, of_others)
-    }
-
-    fn with_unmixed_files(&self, mut group: FileGroup) -> FileGroup {
-        if group.is_mixed() {
-            let earlier = self.groups.iter().flat_map(|one| if one.is_mixed() { &one.unmixed } else { &one.files });
-            group.unmixed = earlier.cloned().collect();
-        }
-        group
-    }
-
-    fn place(&self) -> String {
-        match self.new.last().or(self.lost.first()).map(|file| file.partition.as_str()) {
-            None | Some("[]") => "the table".to_owned(),
-            Some(partition) => format!("partition {partition}"),
-        }
-    }
 }
 
 /// The problem of a table that another writer has changed.

@@ -1,7 +1,9 @@
 use GroupKind::{Copied, Others};
 
 use super::*;
+use crate::evidence::RowSum;
 use crate::lifecycle::fixture::{files, index};
+use crate::lifecycle::{FileMatch, FileReading};
 use crate::plan::change::ChangeMode;
 
 /// What others have done to a table with Skein's `a1` and `b1`. An open one also has their `a0`.
@@ -88,6 +90,36 @@ fn a_repair_keeps_rows_that_others_have_inserted_in_another_commit_than_their_de
 
     let rewritten_later = Commit { removed: "a1", added: "a2", sum: 8, found: &[9], apart: "a2" };
     assert_eq!(verdict(true, &rewritten_later), (None, false));
+}
+
+#[test]
+fn a_repair_is_refused_where_an_expired_snapshot_may_have_updated_skeins_rows() {
+    let index = index(Some(ChangeMode::Append), &[(Copied, "a1")]);
+    let mut survey =
+        Survey { missing: vec![files("a1").remove(0).location], unknown: files("a2"), ..Survey::default() };
+    survey.without_history.insert(files("a2").remove(0).location);
+    let mut changes = Changes::of(JudgedTable { index: &index, output: Output::Target, guests: &[] }, &survey);
+    changes.found(0, Ok(vec![FileMatch { all: RowSum { rows: 10, sum: Sum128(8) }, found: RowSum::default() }]));
+    let accepted = changes.conclude(&FileReadings::new(), Run(2));
+    assert!(accepted.against_repair.unwrap().contains("has expired"));
+    assert_eq!(accepted.change.added, []);
+}
+
+#[test]
+fn checksums_tell_a_compaction_from_an_insert_when_the_replaced_files_are_gone() {
+    let index = index(Some(ChangeMode::Append), &[(Copied, "a1")]);
+    let survey = Survey { missing: vec![files("a1").remove(0).location], unknown: files("a2 a3"), ..Survey::default() };
+    let mut changes = Changes::of(JudgedTable { index: &index, output: Output::Target, guests: &[] }, &survey);
+    changes.found(0, Err("it is missing".to_owned()));
+    let judged = |sums: [u128; 2]| {
+        let reading =
+            |sum| FileReading::Read { stamp: String::new(), rows: Some(RowSum { rows: 10, sum: Sum128(sum) }) };
+        let locations = changes.files_of_failed_searches().into_iter().map(|file| file.location);
+        changes.conclude(&locations.zip(sums.map(reading)).collect(), Run(2))
+    };
+    let groups: Vec<_> = judged([3, 7]).change.added.into_iter().map(|group| (group.kind, group.files)).collect();
+    assert_eq!(groups, [(Copied, files("a3")), (Others, files("a2"))]);
+    assert!(judged([3, 8]).refusal.is_some());
 }
 
 #[test]

@@ -17,11 +17,13 @@ use super::{
     SourceListing, Survey, TableIndex, TargetFile, TargetVersion, VerifiedBatch,
 };
 use crate::api::{Finding, SampleRow, VerificationReport, partitions};
+use crate::data_plane::BatchResult;
 use crate::defects::{self, Defect};
 use crate::evidence::{RowSum, RuleCheck};
 use crate::ids::TableName;
 use crate::ledger::tasks::{Comparison, Depth};
 use crate::partitioning::PartitionField;
+use crate::plan::Rule;
 use crate::policy::Follow;
 use crate::problem::{Code, Problem};
 use crate::witness::Testimony;
@@ -282,6 +284,28 @@ impl Findings {
             self.changed(&self.adopted_without_checksum(&planned.changed));
         } else {
             self.changed(&planned.changed);
+        }
+    }
+
+    /// Notes rows of others that an upsert would displace now: the table then has their keys twice. `resolved` are the results of
+    /// the resolving stage, which finds the losing rows of both sides, and `read` those of the last one, which leaves out the source's.
+    pub fn compare_keys(&mut self, planned: &PlannedVerification, resolved: &[BatchResult], read: &[BatchResult]) {
+        let rules = self.index.rules.rules.iter().filter(|one| !matches!(one.rule, Rule::Filter { .. }));
+        let rules: BTreeSet<&String> = rules.map(|one| &one.id).collect();
+        let removed = read.iter().flat_map(|result| &result.evidence.removed);
+        let of_source: u64 = removed.filter(|one| rules.contains(&one.rule)).map(|one| one.rows.rows).sum();
+        let losing: u64 = resolved.iter().flat_map(|result| &result.files).map(|file| file.rows).sum();
+        if losing <= of_source {
+            return;
+        }
+        let what =
+            format!("the source has the keys of {} of the rows that others wrote", shown::number(losing - of_source));
+        if planned.has_new_rivals || !planned.changed.is_empty() {
+            self.add(Comparison::Behind, what);
+        } else {
+            // Others have updated rows in place. No round is due for that, so a repair must upsert again.
+            self.suspects.sources.extend(self.index.partitions().into_keys());
+            self.add(Comparison::Differs, what);
         }
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use skein_protocol::api::RulesEffect;
 use skein_protocol::data_plane::{Class, Failure};
 use skein_protocol::evidence::RuleCheck;
+use skein_protocol::ids::StageNo;
 use skein_protocol::ledger::tasks::{Comparison, Depth, TaskEnd, Verified};
 use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::lifecycle::compaction::Occasion;
@@ -13,7 +14,8 @@ use skein_protocol::lifecycle::{
     CheckRequest, EntryChange, FileReadings, Output, PartitionScope, RoundPlanner, SourceListing, SourceTables, Survey,
     TableIndex, TargetHead, TargetVersion,
 };
-use skein_protocol::plan::{Plan, Planned};
+use skein_protocol::plan::change::ChangeMode;
+use skein_protocol::plan::{Plan, Planned, StageKind};
 use skein_protocol::problem::Code;
 
 use crate::actors::work::witness::Heard;
@@ -105,6 +107,15 @@ impl Worker {
         findings.joining(sources.joining());
         match discovery::missing_from_merge(&self.core, migration).await {
             Ok(None) => {}
+            // No round of a cut-over brings them in, so its writers would wait in vain.
+            Ok(Some((_, tables))) if self.is_cutting_over(migration) => {
+                for table in tables {
+                    findings.add(
+                        Comparison::Unknown,
+                        format!("{table} is not merged yet, and needs a sync outside of a cut-over"),
+                    );
+                }
+            }
             Ok(Some((_, tables))) => findings.joining(&tables),
             Err(failure) => findings.add(Comparison::Unknown, unreadable_source(migration, failure)?),
         }
@@ -320,6 +331,12 @@ impl Worker {
         self.compare_rejects(&index, &rejects, Some(FileReadings::new()), &mut findings).await?;
         self.compare_tables(migration, &published.sources(core, &index), &mut findings).await?;
         findings.compare_with_source(planned, &survey, &batches);
+        let resolving = (0..).zip(&plan.stages).find(|(_, stage)| stage.kind == StageKind::Resolve);
+        if let Some((stage, _)) = resolving
+            && plan.change_mode() == Some(ChangeMode::Upsert)
+        {
+            findings.compare_keys(planned, &self.load_results(StageNo(stage)).await?, &results);
+        }
         let mut testimony = None;
         match if plan.source.files.is_empty() { None } else { self.ask_witness(&plan).await? } {
             None => {}

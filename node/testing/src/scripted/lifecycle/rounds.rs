@@ -66,6 +66,7 @@ pub(in crate::scripted) fn survey(inner: &Inner, request: &SurveyRequest) -> Res
         damaged: damaged.map(|file| DamagedFile::of(file, "it is missing")).collect(),
         unknown: live.iter().filter(|file| !known.contains(&file.location)).cloned().collect(),
         written_over: BTreeSet::new(),
+        without_history: BTreeSet::new(),
         objection: None,
         has_deletes: false,
         last_writer: table.history.last_writer.clone(),
