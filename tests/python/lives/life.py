@@ -42,6 +42,7 @@ class Life:
         self.disturbance: Disturbance | None = None  # for the next command that can take one
         self.last_round: LastRound | None = None  # while the model knows what rolling it back means
         self.adopted = list(self.source.files)
+        self.first_files = list(self.source.files)  # those of the first copy
         self.annotation: str | None = None
         self.has_rewritten_their_file = False  # which an upsert cannot undo
         self.judged_snapshots: set[int] = set()
@@ -169,6 +170,7 @@ class Life:
         if self.policy.follow_every and self.policy.compacts_early:
             # The first poll compacts, and would replace the files that the next move has chosen.
             self.run("sync", SOURCE, "--wait").expect(0)
+        self.first_files = list(self.source.files)
         self.adopted = list(self.source.files) if self.policy.strategy == "adopt" else []
         self.last_round = None
         self.judge([after])

@@ -235,6 +235,10 @@ def rollback_obstacle(life: Life, partitions: frozenset[str], earlier: Model) ->
         return "an adopted file is overwritten"
     if life.policy.ties_partitions() and life.policy.has_partitions():
         return "a rule ties partitions"
+    if life.has_rewritten_their_file:
+        return "deleted rows would come back"
+    if not life.policy.follow_every and life.policy.target_partition != "dt" and set(restored) & set(life.first_files):
+        return "a file of the first copy has other partitions"
     for file in life.lake.files() + life.lake.files(REJECTS):
         inside = {life.model.partition(row["dt"]) in partitions for row in file.rows if not is_theirs(row)}
         if len(inside) == 2:
@@ -438,6 +442,8 @@ def others_write(life: Life) -> None:
         file = life.random.choice(own)
         gone = {row["seq"] for row in file.rows}
         life.lake.commit([file.entry], [])
+        # An upsert has rewritten this file, so a rollback would bring the deleted rows back.
+        life.has_rewritten_their_file |= life.status()["id"] in file.path.parts
         life.note("others delete their rows", sorted(gone))
         life.judge([replace(life.model, theirs=[row for row in life.model.theirs if row["seq"] not in gone])])
     else:

@@ -6,6 +6,7 @@ A seed fixes the policy, the data and the moves. The moment at which a kill or a
 import argparse
 import json
 import logging
+import os
 import shutil
 import sys
 import tempfile
@@ -47,6 +48,8 @@ def play(life: Life, seed: int) -> None:
 
 
 def live(options: argparse.Namespace, seed: int) -> Outcome:
+    # pyiceberg's threads share one evaluator of manifests, and then miss files that a commit removes.
+    os.environ["PYICEBERG_MAX_WORKERS"] = "1"
     warnings.filterwarnings("ignore", module="pyiceberg")
     logging.getLogger("pyiceberg").setLevel(logging.ERROR)
     folder = Path(tempfile.mkdtemp(prefix=f"skein-life-{seed}-")).resolve()
