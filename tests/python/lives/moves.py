@@ -96,14 +96,14 @@ def pile_up(life: Life) -> None:
 
 def verify_changes(life: Life) -> None:
     add_partition(life)
-    life.verify(*(["equal"] if verification_syncs(life) else ["behind"]), options=life.random.choice([(), ("--quick",)]))
+    life.verify(*(["equal"] if verification_syncs(life) and not life.model.held else ["behind"]), options=life.random.choice([(), ("--quick",)]))
     life.sync()
     life.last_round = None
 
 
 def verification_syncs(life: Life) -> bool:
     is_adopted = life.policy.strategy == "adopt" and not life.policy.is_from_iceberg
-    return bool(is_adopted and life.policy.follow_every and not life.model.held)
+    return bool(is_adopted and life.policy.follow_every)
 
 
 def verify_unchanged(life: Life) -> None:
@@ -362,7 +362,8 @@ def damage_file(life: Life) -> None:
     if life.random.random() < 0.5:
         change_source(life)
         life.note("damage with a changed source")
-    if life.verify("differs", *(["equal"] if verification_syncs(life) else [])) == "equal":
+    healthy = ["equal", "behind"] if life.model.held else ["equal"]
+    if life.verify("differs", *(healthy if verification_syncs(life) else [])) in healthy:
         life.judge([life.model.after_round(life.policy, life.source.files)], with_history=False)
         life.last_round = None
     else:

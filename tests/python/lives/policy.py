@@ -151,8 +151,8 @@ class Policy:
         return self.is_source_partitioned and not (self.is_from_iceberg and self.strategy == "merge")
 
     def may_tie_partitions(self) -> bool:
-        """Data files tie partitions too, once they have rows of several."""
-        return self.ties_partitions() or self.target_partition != "dt"
+        """Data files tie partitions too, once they have rows of several, and so do the batches of a copy without `follow`."""
+        return self.ties_partitions() or self.target_partition != "dt" or not self.follow_every
 
     def target_columns(self) -> list[str]:
         added = [column for rule in self.ordered_rules() for column in rule.adds]

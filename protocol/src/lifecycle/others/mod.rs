@@ -127,6 +127,8 @@ impl<'a> Changes<'a> {
         for file in undone.iter().flat_map(|group| &group.unmixed) {
             unknown.remove(&file.key());
         }
+        // These return when others undo only the last of several compactions. Their sums then judge them.
+        let unmixed: BTreeSet<LocationKey> = own.iter().flat_map(|group| &group.unmixed).map(TargetFile::key).collect();
         let mut sets = Sets::new();
         for group in &own {
             for file in group.files.iter().filter(is_lost) {
@@ -143,7 +145,7 @@ impl<'a> Changes<'a> {
         }
         let is_open = table.is_open();
         for file in unknown.into_values() {
-            if is_open && file.is_written_by(table.index.rules.migration) {
+            if is_open && file.is_written_by(table.index.rules.migration) && !unmixed.contains(&file.key()) {
                 changes.returned.push(file);
             } else {
                 rewrites.entry(sets.find(Key::Partition(&file.partition))).or_default().new.push(file);

@@ -154,6 +154,22 @@ fn a_mixed_group_is_also_parted_by_files_that_the_index_never_had() {
 }
 
 #[test]
+fn a_file_of_skein_may_return_only_out_of_a_mixed_group_that_had_it() {
+    let mut index = index(Some(ChangeMode::Append), &[(Copied, "a2")]);
+    let location = format!("/t/data/{}/1/1-0.0-1-0.parquet", index.rules.migration);
+    let own = TargetFile { location, ..files("a1").remove(0) };
+    let survey =
+        Survey { missing: vec![files("a2").remove(0).location], unknown: vec![own.clone()], ..Survey::default() };
+    let returned = |index: &TableIndex| {
+        Changes::of(JudgedTable { index, output: Output::Target, guests: &[] }, &survey).returned.len()
+    };
+    assert_eq!(returned(&index), 1);
+    index.groups[0].mixed_in.insert(own.partition.clone(), RowSum { rows: 1, sum: Sum128(3) });
+    index.groups[0].unmixed = [vec![own], files("b1")].concat();
+    assert_eq!(returned(&index), 0);
+}
+
+#[test]
 fn a_table_of_rejects_is_ahead_only_by_a_commit_of_its_own_migration() {
     let index = index(None, &[]);
     let own = Survey { last_writer: Some(index.rules.migration.to_string()), ..Survey::default() };
