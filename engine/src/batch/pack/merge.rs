@@ -2,6 +2,8 @@
 
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
+use std::collections::binary_heap::PeekMut;
+use std::rc::Rc;
 
 use arrow::array::{Array, AsArray, BinaryArray, RecordBatch};
 use bytes::Bytes;
@@ -12,6 +14,7 @@ use super::block::BlockDecoder;
 use super::cuts::{Cut, Share, share};
 use super::gather::gather;
 use super::run_file::{Block, RunFile, block_decoder};
+use super::runs::{HEAD_BYTES, head_of};
 use crate::batch::work::Work;
 use crate::batch::write::Sink;
 use crate::batch_size::value_bytes;
@@ -66,7 +69,7 @@ fn merge_share(
     let mut merger = Merger { decoder, cursors: BinaryHeap::new(), output: Output::default() };
     for (run, (file, blocks)) in runs.into_iter().enumerate() {
         let reader = RunReader { file, blocks, position: 0, fetched: Bytes::new(), fetch_bytes };
-        merger.cursors.extend(Cursor::at(reader, run, &share.start, &mut merger.decoder)?.map(Box::new));
+        merger.cursors.extend(Cursor::at(reader, run, &share.start, &mut merger.decoder)?.map(HeapEntry::of));
     }
     for file_end in share.file_ends.iter().map(Some).chain([share.end.as_ref()]) {
         merger.write_until(file_end, work.batch_rows, sink)?;
@@ -117,7 +120,8 @@ struct Cursor<'a> {
     reader: RunReader<'a>,
     run: usize,
     /// The block without its keys, and the position of its first row in the run.
-    rows: RecordBatch,
+    rows: Rc<RecordBatch>,
+    row_bytes: usize,
     keys: BinaryArray,
     position: u64,
     row: usize,
@@ -141,7 +145,8 @@ impl<'a> Cursor<'a> {
         }
         let Some((position, mut rows)) = reader.next(decoder)? else { return Ok(None) };
         let keys = take_keys(&mut rows);
-        let mut cursor = Self { reader, run, rows, keys, position, row: 0, in_output: None };
+        let row_bytes = value_bytes(&rows) / keys.len();
+        let mut cursor = Self { reader, run, rows: Rc::new(rows), row_bytes, keys, position, row: 0, in_output: None };
         let skipped = cursor.rows_before(place_of(start));
         Ok(cursor.advance(skipped, decoder)?.then_some(cursor))
     }
@@ -172,9 +177,11 @@ impl<'a> Cursor<'a> {
         if self.row < self.keys.len() {
             return Ok(true);
         }
-        let Some(block) = self.reader.next(decoder)? else { return Ok(false) };
-        (self.position, self.rows) = block;
-        self.keys = take_keys(&mut self.rows);
+        let Some((position, mut rows)) = self.reader.next(decoder)? else { return Ok(false) };
+        self.position = position;
+        self.keys = take_keys(&mut rows);
+        self.row_bytes = value_bytes(&rows) / self.keys.len();
+        self.rows = Rc::new(rows);
         self.row = 0;
         self.in_output = None;
         Ok(true)
@@ -189,33 +196,62 @@ fn take_keys(rows: &mut RecordBatch) -> BinaryArray {
     rows.remove_column(rows.num_columns() - 1).as_binary::<i32>().clone()
 }
 
-/// The heap gives the greatest first, so the least row is the greatest cursor.
-impl Ord for Cursor<'_> {
-    fn cmp(&self, other: &Self) -> Ordering {
-        other.place(other.row).cmp(&self.place(self.row))
+/// A cursor with all that most comparisons need, so that they do not leave the heap's own memory.
+struct HeapEntry<'a> {
+    head: u128,
+    is_key_long: bool,
+    run: usize,
+    cursor: Box<Cursor<'a>>,
+}
+
+impl<'a> HeapEntry<'a> {
+    fn of(cursor: Cursor<'a>) -> Self {
+        let mut entry = Self { head: 0, is_key_long: false, run: cursor.run, cursor: Box::new(cursor) };
+        entry.read_key();
+        entry
+    }
+
+    fn key(&self) -> &[u8] {
+        self.cursor.keys.value(self.cursor.row)
+    }
+
+    fn read_key(&mut self) {
+        self.head = head_of(self.key());
+        self.is_key_long = self.key().len() > HEAD_BYTES;
     }
 }
 
-impl PartialOrd for Cursor<'_> {
+/// The heap gives the greatest first, so the least row is the greatest entry.
+impl Ord for HeapEntry<'_> {
+    #[inline]
+    fn cmp(&self, other: &Self) -> Ordering {
+        if self.is_key_long && self.head == other.head {
+            return (other.key(), other.run).cmp(&(self.key(), self.run));
+        }
+        other.head.cmp(&self.head).then(other.run.cmp(&self.run))
+    }
+}
+
+impl PartialOrd for HeapEntry<'_> {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl PartialEq for Cursor<'_> {
+impl PartialEq for HeapEntry<'_> {
     fn eq(&self, other: &Self) -> bool {
         self.cmp(other).is_eq()
     }
 }
 
-impl Eq for Cursor<'_> {}
+impl Eq for HeapEntry<'_> {}
 
 /// Merged rows that are not encoded yet.
 #[derive(Default)]
 struct Output {
     number: u64,
-    /// The blocks that have them, each with its bytes for a row.
-    blocks: Vec<(RecordBatch, usize)>,
+    /// The blocks that have them.
+    blocks: Vec<Rc<RecordBatch>>,
     /// The block and row of each.
     places: Vec<(usize, usize)>,
     bytes: usize,
@@ -226,13 +262,13 @@ impl Output {
         let block = match cursor.in_output {
             Some((number, block)) if number == self.number => block,
             _ => {
-                self.blocks.push((cursor.rows.clone(), value_bytes(&cursor.rows) / cursor.keys.len()));
+                self.blocks.push(Rc::clone(&cursor.rows));
                 self.blocks.len() - 1
             }
         };
         cursor.in_output = Some((self.number, block));
         self.places.extend((cursor.row..cursor.row + rows).map(|row| (block, row)));
-        self.bytes += rows * self.blocks[block].1;
+        self.bytes += rows * cursor.row_bytes;
     }
 
     fn write(&mut self, sink: &mut Sink<'_>) -> Result<(), Failure> {
@@ -240,10 +276,9 @@ impl Output {
         if places.is_empty() {
             return Ok(());
         }
-        let schema = blocks[0].0.schema();
-        let column = |column: usize| {
-            gather(&Vec::from_iter(blocks.iter().map(|(rows, _)| rows.column(column).as_ref())), &places)
-        };
+        let schema = blocks[0].schema();
+        let column =
+            |column: usize| gather(&Vec::from_iter(blocks.iter().map(|rows| rows.column(column).as_ref())), &places);
         let columns: Result<Vec<_>, _> = (0..schema.fields().len()).map(column).collect();
         let rows = columns.and_then(|columns| RecordBatch::try_new(schema, columns));
         sink.write(&rows.map_err(|error| internal("merging rows", error.to_string()))?)
@@ -252,24 +287,25 @@ impl Output {
 
 struct Merger<'a> {
     decoder: BlockDecoder,
-    cursors: BinaryHeap<Box<Cursor<'a>>>,
+    cursors: BinaryHeap<HeapEntry<'a>>,
     output: Output,
 }
 
 impl Merger<'_> {
     /// Writes the rows before `end`, or all that are left.
     fn write_until(&mut self, end: Option<&Cut>, batch_rows: usize, sink: &mut Sink<'_>) -> Result<(), Failure> {
-        while let Some(mut least) = self.cursors.pop() {
-            let next = self.cursors.peek().map(|next| next.place(next.row));
-            let limit = next.into_iter().chain(end.map(place_of)).min();
-            let rows = limit.map_or(least.keys.len() - least.row, |limit| least.rows_before(limit));
+        while let Some(mut least) = self.cursors.peek_mut() {
+            // A run's rows with one key follow each other in the result.
+            let after_key = (least.key(), least.run, u64::MAX);
+            let rows = least.cursor.rows_before(end.map_or(after_key, |end| after_key.min(place_of(end))));
             if rows == 0 {
-                self.cursors.push(least);
                 break;
             }
-            self.output.take(&mut least, rows);
-            if least.advance(rows, &mut self.decoder)? {
-                self.cursors.push(least);
+            self.output.take(&mut least.cursor, rows);
+            if least.cursor.advance(rows, &mut self.decoder)? {
+                least.read_key();
+            } else {
+                PeekMut::pop(least);
             }
             if self.output.places.len() >= batch_rows || self.output.bytes >= OUTPUT_BYTES {
                 self.output.write(sink)?;

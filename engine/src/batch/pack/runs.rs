@@ -159,25 +159,31 @@ fn key_of(rows: &RecordBatch, row: usize) -> &[u8] {
     rows.column(rows.num_columns() - 1).as_binary::<i32>().value(row)
 }
 
+pub(super) const HEAD_BYTES: usize = size_of::<u128>();
+
+/// The first bytes of a key as a number. No key is the beginning of another, so the padding of short ones decides nothing.
+pub(super) fn head_of(key: &[u8]) -> u128 {
+    let length = key.len().min(HEAD_BYTES);
+    let mut head = [0; HEAD_BYTES];
+    head[..length].copy_from_slice(&key[..length]);
+    u128::from_be_bytes(head)
+}
+
 /// The first bytes of a key, and its row. Most comparisons need no more.
 type SortEntry = (u128, u32, u32);
 
 /// The batch and row of each waiting row, by key. Equal keys keep their order.
 fn sorted(waiting: &[Waiting]) -> Vec<(usize, usize)> {
-    const HEAD: usize = size_of::<u128>();
     let keys: Vec<_> =
         waiting.iter().map(|one| one.rows.column(one.rows.num_columns() - 1).as_binary::<i32>()).collect();
     let mut entries: Vec<SortEntry> = Vec::with_capacity(keys.iter().map(|keys| keys.len()).sum());
     let mut has_long_keys = false;
     for (batch, keys) in (0..).zip(&keys) {
         for (row, key) in (0..).zip(keys.iter().flatten()) {
-            let mut head = [0; HEAD];
-            head[..key.len().min(HEAD)].copy_from_slice(&key[..key.len().min(HEAD)]);
-            has_long_keys |= key.len() > HEAD;
-            entries.push((u128::from_be_bytes(head), batch, row));
+            has_long_keys |= key.len() > HEAD_BYTES;
+            entries.push((head_of(key), batch, row));
         }
     }
-    // No key is the beginning of another, so the padding of short ones decides nothing.
     entries.sort_unstable();
     if has_long_keys {
         for same_head in entries.chunk_by_mut(|one, other| one.0 == other.0) {
