@@ -61,3 +61,15 @@ fn merges_rejects_renames_and_changes_of_existing_tables_lose_no_row_from_the_fi
     let output = simulate(&[&["run", "--from=4000000000", "--twice=2"], size].concat());
     assert!(output.status.success(), "{}", said(&output));
 }
+
+#[test]
+fn a_table_that_is_selected_during_a_merges_cut_over_joins_it_later() {
+    let output = simulate(&["replay", "4000010511"]);
+    assert!(output.status.success(), "{}", said(&output));
+}
+
+#[test]
+fn an_upsert_is_planned_again_when_both_its_source_and_its_target_change() {
+    let output = simulate(&["replay", "4000010572"]);
+    assert!(output.status.success(), "{}", said(&output));
+}

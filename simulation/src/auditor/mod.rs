@@ -91,7 +91,7 @@ impl Auditor {
                 self.complaints.push(format!("{KEPT}: {at:?}: two documents were taken under the key {key}"));
                 return;
             }
-            if first != body {
+            if recorded_part(first) != recorded_part(body) {
                 self.complaints.push(format!("{KEPT}: {at:?}: key {key} was answered {first}, and then {body}"));
                 return;
             }
@@ -134,4 +134,12 @@ impl Auditor {
         }
         complaints
     }
+}
+
+/// The answer to a submission without its warnings, which are about the policy and its tables at the time of each answer.
+fn recorded_part(body: &str) -> String {
+    let Ok(serde_json::Value::Object(mut answer)) = serde_json::from_str(body) else { return body.to_owned() };
+    answer.remove("published");
+    answer.remove("warnings");
+    serde_json::Value::Object(answer).to_string()
 }

@@ -11,6 +11,7 @@ use serde_json::json;
 use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::entry::Request;
 use skein_protocol::ledger::{Migration, Phase, State};
+use skein_protocol::problem::Code;
 
 use super::lifecycle;
 use super::outside::{Outside, Question};
@@ -227,7 +228,8 @@ impl People {
             let question = match migration.phase {
                 // A published table is never given up. Its round goes on if it has an intent, and begins again if not.
                 Phase::Paused | Phase::Quarantined if migration.is_published() && state.follows(migration) => {
-                    let may_retry = state.allows(migration, Request::Retry).is_ok();
+                    let lags = migration.problem.as_ref().is_some_and(|problem| problem.code == Code::Lagging);
+                    let may_retry = !lags && state.allows(migration, Request::Retry).is_ok();
                     Question::act(if may_retry { "retry" } else { "resume" }, migration)
                 }
                 Phase::Paused => {

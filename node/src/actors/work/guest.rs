@@ -70,7 +70,7 @@ impl Worker {
                     harmless.extend(new.iter().map(TargetFile::key));
                     return Ok(Ok(table.head));
                 }
-                "somebody else has written rows with the source's keys".to_owned()
+                "somebody else has written rows that may have the source's keys".to_owned()
             }
         };
         Ok(Err(self.overtaken(&why)?))
@@ -104,7 +104,11 @@ impl Worker {
             return Ok(true);
         };
         let plan = Arc::new(Plan { change: Some(Box::new(change)), ..plan.clone() });
-        let result = self.core.act(|plane| plane.try_plan(plan, Trial::Touched, self.memory_bytes())).await?;
-        Ok(result.touched.is_none_or(|touched| touched.matched > 0))
+        match self.core.act(|plane| plane.try_plan(plan, Trial::Touched, self.memory_bytes())).await {
+            Ok(result) => Ok(result.touched.is_none_or(|touched| touched.matched > 0)),
+            // The planned keys can no longer be read, so only a new plan can tell.
+            Err(failure) if failure.problem.code == Code::SourceChanged => Ok(true),
+            Err(failure) => Err(failure),
+        }
     }
 }

@@ -92,7 +92,12 @@ impl Planning {
             let mut kept: BTreeMap<TableName, Kept> = kept.collect();
             // A table that joins a published merge is planned by that one's next round.
             for (_, target, merged) in applied.migrations(|_| true) {
-                if let Some(Joining::Now(_)) = state.joining(&applied, target) {
+                let joins = match state.joining(&applied, target) {
+                    Some(Joining::Now(_)) => true,
+                    Some(Joining::Later(_)) => applied.follows && merged.iter().any(|table| kept.contains_key(table)),
+                    Some(Joining::Never(_)) | None => false,
+                };
+                if joins {
                     kept.extend(merged.into_iter().map(|dataset| (dataset, Kept::Settled)));
                 }
             }

@@ -87,6 +87,8 @@ fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: Nod
     for (dataset, target, merged) in policy.migrations(|dataset| !kept_datasets.contains(dataset)) {
         match state.joining(policy, target) {
             Some(Joining::Now(merge)) => joins::join(state, stamp, merge, merged, policy.follows),
+            // The search for new tables finds them again.
+            Some(Joining::Later(_)) if policy.follows => {}
             _ => created.push(create(state, stamp, policy, generation, owner, (dataset, merged), target)),
         }
     }
