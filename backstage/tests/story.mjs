@@ -141,7 +141,7 @@ step('an approver is notified, approves on the entity page, rejects one, and app
   await paul.press('Approve');
   await paul.type('Reason', 'read it');
   await paul.press('Approve 1');
-  await paul.seesPhase('Published');
+  await paul.seesPhase('Copied');
 
   await paul.press('Migrations', 'link');
   await paul.press(/podcasts.chapters/, 'row');
@@ -160,6 +160,9 @@ step('an approver is notified, approves on the entity page, rejects one, and app
   await paul.press('Approve 2');
   await paul.sees('Published 2');
   await paul.sees('SOURCE_CHANGED');
+  await paul.inspect('programme', () => paul.sees('2 copied'));
+  await paul.press('Inbox', 'link');
+  await paul.inspect('inbox', () => paul.sees('1 migration is paused'));
   assert.match(JSON.stringify(await site.call('GET', '/v1/audit?actor=user:default/paul')), /plans_approved.*read it/);
 });
 

@@ -6,7 +6,7 @@ use skein_protocol::api::Action;
 use crate::args::{Arguments, Command, Format};
 use crate::client::{Client, sessions};
 use crate::commands::fleet::{messages, node};
-use crate::commands::migrations::lifecycle::{cutover, detach, retire, rollback, verify};
+use crate::commands::migrations::lifecycle::{cutover, detach, inbox, retire, rollback, verify};
 use crate::commands::migrations::{
     act, anomalies, approvals, decide, lineage, list, logs, quarantine, rounds, show, view,
 };
@@ -56,6 +56,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
             let options = decide::Options { approve: false, plan: None, reason: &reason, yes };
             decide::run(&client()?, &choice, &options, format)
         }
+        Command::Inbox { all } => inbox::run(&client()?, all, format),
         Command::Status { policy, watch: true } => watch::run(&client()?, policy.as_deref(), format),
         Command::Status { policy, watch: false } => status::run(&client()?, policy.as_deref(), format),
         Command::Connections(arguments) => connections::run(client, arguments, format),

@@ -25,6 +25,7 @@ pub mod messages;
 pub mod packing;
 pub mod planner;
 pub mod policy;
+pub mod programme;
 pub mod report;
 pub mod rpc;
 pub mod scaling;

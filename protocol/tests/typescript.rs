@@ -52,6 +52,7 @@ fn the_plugins_types_are_the_generated_ones() {
         ActionAnswer ApplyAnswer ApprovalRow ConnectionRow CutoverView EventPage Facets MigrationDetail MigrationLog Milestones PlanTotals
         Anomalies PlannedDataset PolicyRow PortalRow Preview ProposalDetail Report Retirement RollbackPreview RoundRow RowsPreview SourceTable VerificationReport WhoAmI
     );
+    generator.subschema_for::<skein_protocol::programme::ProgrammeOverview>();
     generator.subschema_for::<skein_protocol::consumers::ScannedRepository>();
     generator.subschema_for::<skein_protocol::assess::AssessProgress>();
     generator.subschema_for::<skein_protocol::plan::difference::PlanDifference>();

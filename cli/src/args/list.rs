@@ -8,6 +8,9 @@ pub(crate) struct FilterArgs {
     /// active (nodes work on them or will), attention (they wait for a person), completed.
     #[arg(long)]
     pub(crate) state: Option<String>,
+    /// Stages: planned, copied, in-step, consumers-moved, handed-over, retired.
+    #[arg(long)]
+    pub(crate) stage: Option<String>,
     /// Phases: queued, preparation, approval, ready, execution, validation, commit, committed, paused, …
     #[arg(long)]
     pub(crate) phase: Option<String>,

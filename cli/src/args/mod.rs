@@ -7,6 +7,7 @@ mod consumers;
 mod data;
 mod events;
 mod fleet;
+mod help;
 mod lifecycle;
 mod list;
 mod local;
@@ -38,13 +39,13 @@ pub(crate) use token::{RoleArg, TokenCommand, TokenCreate};
 /// The heading in `--help` of the options that every command takes.
 const GLOBAL: &str = "Global options";
 
-/// Moves datasets from a legacy warehouse (Hive) to Apache Iceberg, and proves that nothing was lost.
+/// Moves tables from a legacy warehouse (Hive) to Apache Iceberg, and proves that nothing was lost.
 ///
 /// A policy says what is moved and how. `skein plan` shows what would be done, `skein apply` hands the policy to a node,
 /// `skein approve` lets its plans run, `skein status --watch` shows how it goes, `skein report` shows the evidence.
 /// To see all of it on this machine: `skein demo`. To migrate a table of your own: `skein copy FOLDER lake`.
 #[derive(Debug, Parser)]
-#[command(name = "skein", version, after_help = exit::HELP, max_term_width = 100)]
+#[command(name = "skein", version, after_help = exit::HELP, max_term_width = help::MAX_WIDTH)]
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) connection: Connection,
@@ -61,7 +62,7 @@ pub(crate) struct Arguments {
 impl Arguments {
     /// Reads the process's arguments.
     pub(crate) fn read() -> Result<Self, clap::Error> {
-        let matches = Self::command().try_get_matches()?;
+        let matches = help::grouped(Self::command()).try_get_matches()?;
         let mut arguments = Self::from_arg_matches(&matches)?;
         arguments.connection.names_nodes = matches.value_source("server") != Some(ValueSource::DefaultValue);
         for (id, option) in [("server", "--server"), ("token_file", "--token-file"), ("ca_file", "--ca-file")] {
@@ -142,7 +143,7 @@ pub(crate) enum Command {
         /// The document, YAML or JSON; `-` for standard input.
         file: PathBuf,
     },
-    /// Show what a policy would do, dataset by dataset. Records nothing and writes nothing to the target.
+    /// Show what a policy would do, table by table. Records nothing and writes nothing to the target.
     Plan {
         /// The document; `-` for standard input.
         file: PathBuf,
@@ -172,7 +173,7 @@ pub(crate) enum Command {
         #[arg(long)]
         allow_apply: bool,
     },
-    /// Submit a policy: create a migration for each dataset that it selects.
+    /// Submit a policy: create a migration for each table that it selects.
     Apply {
         /// The document; `-` for standard input.
         file: PathBuf,
@@ -210,6 +211,12 @@ pub(crate) enum Command {
         /// Do not ask for confirmation.
         #[arg(short, long)]
         yes: bool,
+    },
+    /// List everything that waits for you.
+    Inbox {
+        /// Also what waits for others.
+        #[arg(long)]
+        all: bool,
     },
     /// The node and its migrations at a glance; with --watch the whole fleet, live.
     Status {

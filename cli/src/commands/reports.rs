@@ -3,6 +3,7 @@
 use anyhow::Result;
 use skein_protocol::api::{Milestones, PolicyTotals, Programme, Summary, Totals};
 use skein_protocol::ledger::Phase;
+use skein_protocol::programme::TableStage;
 
 use crate::args::{Format, ReportArgs};
 use crate::client::Client;
@@ -89,10 +90,10 @@ fn text(summary: &Summary) -> String {
 
 /// Tables and bytes at each milestone: of all, by team, by wave, and at five points in time.
 fn programme(programme: &Programme) -> String {
-    let heads = Milestones::NAMES.map(|name| format!(">{}", name.to_uppercase()));
+    let heads = TableStage::ALL.map(|stage| format!(">{}", stage.name().to_uppercase()));
     let mut table = Table::new(&["~TABLES"].into_iter().chain(heads.iter().map(String::as_str)).collect::<Vec<_>>());
     let mut line =
-        |name: String, cells: [String; 5]| table.row([name].into_iter().chain(cells).map(Into::into).collect());
+        |name: String, cells: [String; 6]| table.row([name].into_iter().chain(cells).map(Into::into).collect());
     let tables = |sum: &Milestones| sum.each().map(|volume| output::number(volume.tables));
     let bytes = |sum: &Milestones| sum.each().map(|volume| output::bytes(volume.bytes));
     let groups =
@@ -106,8 +107,8 @@ fn programme(programme: &Programme) -> String {
         programme.over_time.iter().step_by(programme.over_time.len().div_ceil(5).max(1)).collect();
     earlier.dedup_by_key(|(_, sum)| *sum);
     for (at, sum) in earlier.into_iter().rev() {
-        let [planned, copied, _, handed_over, retired] = tables(sum);
-        line(output::time(*at), [planned, copied, String::new(), handed_over, retired]);
+        let [planned, copied, _, _, handed_over, retired] = tables(sum);
+        line(output::time(*at), [planned, copied, String::new(), String::new(), handed_over, retired]);
     }
     table.render()
 }

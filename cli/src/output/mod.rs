@@ -18,7 +18,7 @@ pub(crate) use next::{end_of_page, next, next_within, none, quoted, repeat_optio
 pub(crate) use reasons::{by_cause, explained, some_of};
 pub(crate) use skein_protocol::shown::{bytes, number, seconds, shortened, time};
 pub(crate) use table::{Cell, Table};
-pub(crate) use wrap::{field, fitted, hanging, width};
+pub(crate) use wrap::{field, fitted, hanging, hanging_within, width};
 
 /// As `eprintln!`, within the terminal's width.
 macro_rules! note {

@@ -69,7 +69,7 @@ pub(crate) fn hanging(prefix: &str, text: &str) -> String {
     hanging_within(prefix, text, width())
 }
 
-pub(super) fn hanging_within(prefix: &str, text: &str, width: usize) -> String {
+pub(crate) fn hanging_within(prefix: &str, text: &str, width: usize) -> String {
     let first = width.saturating_sub(columns(prefix));
     // Below a long prefix there would be no room for paths and hashes.
     let indent = if columns(prefix) <= width / 4 { columns(prefix) } else { 4 };

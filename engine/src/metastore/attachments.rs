@@ -24,11 +24,18 @@ const TABLE: i32 = 3;
 
 /// A request that names a table, in fields with these numbers.
 #[derive(Debug)]
-struct AboutTable<'a> {
+pub(super) struct AboutTable<'a> {
     names: [&'a str; 3],
     numbers: [i16; 3],
     /// Whether it is a `HiveObjectRef`, which also names the kind of object.
     is_object: bool,
+}
+
+impl<'a> AboutTable<'a> {
+    /// The `HiveObjectRef` of a catalog, a database and a table.
+    pub(super) fn object(names: [&'a str; 3]) -> Self {
+        Self { names, numbers: [6, 2, 3], is_object: true }
+    }
 }
 
 impl Written for AboutTable<'_> {
@@ -105,9 +112,9 @@ impl Session {
             };
             add(kind, self.call(call, &request, None, TType::Struct, read))?;
         }
-        let object = [Argument::Struct(3, &AboutTable { names, numbers: [6, 2, 3], is_object: true })];
+        let object = AboutTable::object(names);
         let mut grants = BTreeSet::new();
-        let listed = self.call("list_privileges", &object, None, TType::List, |input| {
+        let listed = self.call("list_privileges", &[Argument::Struct(3, &object)], None, TType::List, |input| {
             wire::list(input, TType::Struct, |input| grant(input).map(|grant| _ = grants.insert(grant)))
         });
         grants.retain(|grant| grant.kind != "USER" || Some(grant.principal.as_str()) != owner);

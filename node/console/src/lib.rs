@@ -68,6 +68,8 @@ pub(crate) struct Waiting {
     approvals: usize,
     /// Migrations that failed for good.
     quarantined: usize,
+    /// Cut-overs that need a decision.
+    cutovers: usize,
 }
 
 /// A page, or why there is none.

@@ -17,7 +17,8 @@ use super::pages::fleet::{self, node};
 use super::pages::lifecycle::{cutovers, tasks};
 use super::pages::migrations::{self, filters};
 use super::pages::{
-    act, activity, approvals, assessment, audit, bulk, errors, migration, new, policies, quarantine, reports, tokens,
+    act, activity, approvals, assessment, audit, bulk, errors, migration, new, policies, programme, quarantine,
+    reports, tokens,
 };
 use super::parts::page::ErrorPage;
 use super::place::{Needs, Place};
@@ -70,7 +71,9 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         open(Method::GET, "/console/errors/{code}", "a code of problems", get(errors::show)),
         open(Method::GET, "/console/assets/{name}", "a part of pages", get(assets::asset)),
         form("/console/sign-out", "the way out", &[], post(session::sign_out)),
-        page("/console", "the fleet", get(fleet::show)),
+        page("/console", "the programme", get(programme::show)),
+        page("/console/inbox", "the inbox", get(programme::inbox::show)),
+        page("/console/fleet", "the fleet", get(fleet::show)),
         page("/console/migrations", "the migrations", get(migrations::list)),
         page("/console/migrations/{id}", "a migration", get(migration::show)),
         page("/console/migrations/{id}/plan", "a migration's plan", get(migration::plan)),

@@ -9,6 +9,7 @@ use skein_protocol::ledger::fold::Fold;
 use skein_protocol::ledger::migration::BatchState;
 use skein_protocol::ledger::policies::PolicyRecord;
 use skein_protocol::ledger::{Migration, Phase, State};
+use skein_protocol::programme::PolicyScans;
 
 /// Most batches in one migration's detail.
 const MAX_BATCHES: usize = 1000;
@@ -30,6 +31,7 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
         owner: migration.owner,
         run,
         phase: migration.phase,
+        stage: PolicyScans::of(state, &migration.policy).stage(migration),
         from: migration.from,
         problem: migration.problem.as_ref().map(|problem| problem.code),
         strategy: plan.map(|plan| plan.strategy.clone()),
@@ -64,6 +66,7 @@ pub fn migration_detail(state: &State, migration: &Migration, now: u64) -> Migra
         epoch: migration.epoch,
         waits_for: course::waits_for(state, migration, now),
         allowed,
+        readiness: Vec::new(),
         pace: course::pace(migration, now),
         spans: course::spans(migration),
         problem: migration.problem.as_deref().cloned(),

@@ -20,6 +20,9 @@ pub const MAX_FACET_VALUES: usize = 200;
 pub struct Filter {
     /// `active` (nodes work on it or will), `attention` (it waits for a person), `completed`.
     pub state: Option<String>,
+    /// Stages: `planned`, `copied`, `in-step`, `consumers-moved`, `handed-over`, `retired`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stage: Option<String>,
     /// Phases.
     pub phase: Option<String>,
     /// Teams: owners of policies.
@@ -55,6 +58,7 @@ impl Filter {
     pub fn of(&self, facet: FacetName) -> Option<&str> {
         let field = match facet {
             FacetName::State => &self.state,
+            FacetName::Stage => &self.stage,
             FacetName::Phase => &self.phase,
             FacetName::Team => &self.team,
             FacetName::Policy => &self.policy,
@@ -71,6 +75,7 @@ impl Filter {
     pub fn of_mut(&mut self, facet: FacetName) -> &mut Option<String> {
         match facet {
             FacetName::State => &mut self.state,
+            FacetName::Stage => &mut self.stage,
             FacetName::Phase => &mut self.phase,
             FacetName::Team => &mut self.team,
             FacetName::Policy => &mut self.policy,
@@ -224,6 +229,7 @@ words! {
     /** Something that migrations are counted by, and its parameter in a filter. */
     FacetName {
         /** Active, waiting for a person, completed. */ State = "state",
+        /** Stage in the programme. */ Stage = "stage",
         /** Phase. */ Phase = "phase",
         /** Team. */ Team = "team",
         /** Policy. */ Policy = "policy",

@@ -69,7 +69,7 @@ pub struct Programme {
     pub teams: BTreeMap<String, Milestones>,
     /// By the policy's label `wave`, or its name if it has none.
     pub waves: BTreeMap<String, Milestones>,
-    /// At even distances, each with its time in milliseconds since 1970. The past of `inStep` is not known, and counts hand-overs.
+    /// At even distances, each with its time in milliseconds since 1970. The past of `inStep` and `consumersMoved` is not known, and counts hand-overs.
     pub over_time: Vec<(u64, Milestones)>,
 }
 
@@ -83,6 +83,9 @@ pub struct Milestones {
     pub copied: Volume,
     /// Equal to their sources at the last poll, sync or verification.
     pub in_step: Volume,
+    /// In step, and no scanned code still needs their sources.
+    #[serde(default)]
+    pub consumers_moved: Volume,
     /// Handed over to their writers.
     pub handed_over: Volume,
     /// Their sources are retired.
@@ -90,13 +93,10 @@ pub struct Milestones {
 }
 
 impl Milestones {
-    /// Their names, in order.
-    pub const NAMES: [&str; 5] = ["planned", "copied", "in step", "handed over", "retired"];
-
-    /// All of them, in order.
+    /// All of them, in the order of the stages.
     #[must_use]
-    pub fn each(&self) -> [Volume; 5] {
-        [self.planned, self.copied, self.in_step, self.handed_over, self.retired]
+    pub fn each(&self) -> [Volume; 6] {
+        [self.planned, self.copied, self.in_step, self.consumers_moved, self.handed_over, self.retired]
     }
 }
 

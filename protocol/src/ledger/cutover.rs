@@ -144,6 +144,18 @@ pub struct Cutover {
 }
 
 impl Cutover {
+    /// The decision without which it does not go on.
+    #[must_use]
+    pub fn waits_for(&self) -> Option<CutoverDecision> {
+        match self.step {
+            CutoverStep::Approval if self.approved_by.len() < self.settings.approvals.into() => {
+                Some(CutoverDecision::Approve)
+            }
+            CutoverStep::Stop if !self.settings.has_command => Some(CutoverDecision::Confirm),
+            _ => None,
+        }
+    }
+
     /// One that has not begun.
     #[must_use]
     pub fn new(

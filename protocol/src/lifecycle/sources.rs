@@ -159,10 +159,10 @@ impl SourceTables {
             union.writers.extend(own.writers.iter().map(|writer| {
                 // A job may show only the first values of its partitions.
                 let known = |own: &Vec<_>| positions.iter().map_while(|position| own.get(*position).cloned()).collect();
-                Writer { partition: writer.partition.as_ref().map(known), ..*writer }
+                Writer { partition: writer.partition.as_ref().map(known), ..writer.clone() }
             }));
             if own.acid.is_some_and(|acid| !acid.state.write_ids.open.is_empty()) {
-                union.writers.push(Writer { partition: None, modified_at: u64::MAX / 2 });
+                union.writers.push(Writer { partition: None, path: None, modified_at: u64::MAX / 2 });
             }
         }
         union.definition = Hash256::of(definitions.as_bytes());

@@ -38,7 +38,7 @@ fn a_partition_settles_when_two_listings_five_minutes_apart_agree() {
 
 #[test]
 fn a_staging_folder_holds_its_partition_until_it_is_older_than_max_lag() {
-    let writers = vec![Writer { partition: Some(day()), modified_at: 0 }];
+    let writers = vec![Writer { partition: Some(day()), path: None, modified_at: 0 }];
     let (mut watch, staged) = (TableWatch::default(), SourceListing { writers, ..listing(1) });
     assert_eq!([1, 100, 200].map(|minute| is_settled(&mut watch, &staged, minute)), [false, false, true]);
 }

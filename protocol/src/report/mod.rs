@@ -5,7 +5,6 @@
 
 pub mod later;
 pub mod period;
-mod programme;
 pub mod proofs;
 pub mod summary;
 mod witness;

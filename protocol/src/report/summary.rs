@@ -77,7 +77,7 @@ pub fn summary(state: &State, wanted: &Wanted, sees: impl Fn(&PolicyRecord) -> b
         proofs: None,
         datasets,
         left_out,
-        programme: super::programme::programme(state, state.policies().values().filter(is_wanted), wanted.to),
+        programme: crate::programme::programme(state, state.policies().values().filter(is_wanted), wanted.to),
     }
 }
 

@@ -66,7 +66,7 @@ export class Person {
     await person.page.goto('/');
     await person.page.getByLabel('Access token').fill(site.tokens[name]);
     await person.page.getByRole('button', { name: 'Sign in', exact: true }).click();
-    await person.page.getByRole('heading', { name: 'Fleet' }).waitFor();
+    await person.page.getByRole('heading', { name: 'Programme' }).waitFor();
     return person;
   }
 

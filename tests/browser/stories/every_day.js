@@ -68,10 +68,10 @@ export function everyDay(site) {
   test('an operator gets from the first page to the cause of a pause and its remedy in 2 actions', async () => {
     const adam = await Person.signedIn(site, 'adam');
     const [{ page }, does] = [adam, new Actions(adam)];
-    const paused = page.getByRole('region', { name: 'Needs a person' }).getByRole('listitem').filter({ hasText: 'are paused' });
-    await paused.getByText('after the award show').waitFor();
-    await does.click('link', /SOURCE_CHANGED$/, paused);
-    await does.click('link', 'charts.chart_0001');
+    await does.click('link', 'Inbox');
+    const items = page.getByRole('region', { name: 'Waits for you' }).getByRole('listitem');
+    await items.getByText('after the award show').waitFor();
+    await does.click('link', /^charts\.chart_/, items.filter({ hasText: 'SOURCE_CHANGED' }));
     const cause = page.getByRole('region', { name: 'Where it is' }).getByRole('alert');
     assert.match(await cause.innerText(), /SOURCE_CHANGED.*What to do: /s);
     assert.equal(does.count, 2);
@@ -93,7 +93,6 @@ export function everyDay(site) {
     await new Actions(erin).signIn(node.token);
     const first = page.getByRole('region', { name: 'Get started' });
     assert.match(await first.getByRole('listitem').first().innerText(), /Add a Hive source and an Iceberg target/);
-    await page.getByRole('region', { name: 'Nodes' }).getByRole('link', { name: 'skein-a' }).waitFor();
     await inspect(erin, 'welcome');
 
     await does.click('link', 'Make a token', first);

@@ -6,6 +6,21 @@ import { Person, SCREENS } from '../console/browser.js';
 import { look } from '../pages.js';
 
 export function glance(site) {
+  test('a viewer gets from a number of the programme to its tables, and from a blocker to its cause', async () => {
+    const vera = await Person.signedIn(site, 'vera', { scripts: false });
+    const { page } = vera;
+    await vera.picture('story-programme');
+    await page.getByRole('link', { name: /copied$/ }).first().click();
+    await page.getByRole('link', { name: 'Remove filter Stage: copied' }).waitFor();
+    assert.match(await page.locator('tbody').innerText(), /copied/);
+    await vera.go('Inbox');
+    await page.getByText('Nothing waits for you').waitFor();
+    await page.getByRole('link', { name: /failed permanently/ }).first().click();
+    assert.match(await page.locator('tbody tr').first().innerText(), /quarantined/);
+    assert.deepEqual(vera.faults, []);
+    await vera.leave();
+  });
+
   test('a laptop shows 20 migrations at once, even without scripts and with a filter', async () => {
     const adam = await Person.signedIn(site, 'adam', { scripts: false });
     for (const address of ['/console/migrations', '/console/migrations?text=_&sort=code']) {

@@ -25,7 +25,7 @@ export function roundTrip(site) {
       await confirmed(paul, 'Approve', 'Approve 1 plan?');
       await paul.page.getByText('Approved 1 plan.').waitFor();
 
-      await reaches(olga, 'committed', scripts);
+      await reaches(olga, 'copied', scripts);
       await olga.page.getByRole('listitem').filter({ hasText: 'the listeners wait for it' }).waitFor();
       await olga.page.getByRole('link', { name: 'Evidence' }).click();
       await olga.page.getByRole('heading', { name: 'The whole table' }).waitFor();

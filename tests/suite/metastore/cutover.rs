@@ -178,8 +178,16 @@ fn a_metastores_tables_survive_the_retirement_of_their_neighbours_and_of_the_sta
     let rules = "approval: { required: false }\ncutover: { quiet: 1s, probation: 1s, rename: true }";
     let policy = skein_tests::policy("ret", "ret.t_*", rules);
     node.cli.apply(&policy.replace("connection: lake", "connection: lake, name: 'ret_stage.{table}'"));
+    let grants = |table: &str, users: &[&str]| -> Value {
+        let (code, printed) = world.readers.run("spark/grants.py", &[&[spark.uri(), table], users].concat(), "");
+        assert_eq!(code, 0, "{printed}");
+        serde_json::from_str(&printed).unwrap()
+    };
+    let granted = grants("ret.t_sound", &["auditor", "analyst"]);
+    assert_ne!(grants("ret_stage.t_sound", &["analyst"])["grants"], granted["grants"]);
     node.cli.run(&["cutover", "--policy", "ret", "--yes"]).ended_with(3);
     node.cli.run(&["cutover", "--policy", "ret", "--yes", "--confirm"]).ended_with(0);
+    assert_eq!(grants("ret.t_sound", &[]), granted, "owner and grants go with the name");
     spark.run("DROP DATABASE ret_stage");
     spark.run("ALTER TABLE ret.t_renamed_skein_backup RENAME TO ret.kept");
 

@@ -18,7 +18,11 @@ const MAX_BODY = '4mb';
 
 /** The only routes of Skein that a browser reaches. */
 const FORWARDED: { method: 'get' | 'post'; path: RegExp; permission: BasicPermission; slow?: boolean }[] = [
-  { method: 'get', path: /^\/(whoami|approvals|migrations|migrations\/facets)$/, permission: skeinReadPermission },
+  {
+    method: 'get',
+    path: /^\/(whoami|programme|inbox|approvals|migrations|migrations\/facets)$/,
+    permission: skeinReadPermission,
+  },
   { method: 'get', path: /^\/migrations\/[\da-f-]+(\/approval|\/logs)?$/, permission: skeinReadPermission },
   {
     method: 'get',

@@ -3,12 +3,14 @@ import { ProposalPage, ProposalsPage } from './agent/Proposals';
 import { MigrationsPage } from './list/MigrationsPage';
 import { MigrationPage } from './migration/MigrationPage';
 import { NewPolicyPage } from './policy/NewPolicyPage';
+import { InboxPage } from './programme/Inbox';
 
 export function Router(): JSX.Element {
   return (
     <main data-skein>
       <Routes>
         <Route index element={<MigrationsPage />} />
+        <Route path="inbox" element={<InboxPage />} />
         <Route path="new" element={<NewPolicyPage />} />
         <Route path="proposals" element={<ProposalsPage />} />
         <Route path="proposals/:number" element={<ProposalPage />} />

@@ -2,6 +2,7 @@
 
 use anyhow::{Result, bail};
 use skein_protocol::api::{Facets, Filter, MigrationRow, Page, ViewRow};
+use skein_protocol::programme::TableStage;
 
 use crate::args::{FilterArgs, Format};
 use crate::client::Client;
@@ -66,13 +67,27 @@ pub(crate) fn only_policy(rows: &[MigrationRow]) -> Option<&str> {
 
 /// The filter as the node takes it.
 pub(crate) fn filter(client: &Client, arguments: &FilterArgs) -> Result<Filter> {
-    let FilterArgs { state, phase, team, policy, strategy, connection, label, code, owner, text, superseded, sort } =
-        arguments.clone();
+    let FilterArgs {
+        state,
+        stage,
+        phase,
+        team,
+        policy,
+        strategy,
+        connection,
+        label,
+        code,
+        owner,
+        text,
+        superseded,
+        sort,
+    } = arguments.clone();
     let superseded = superseded.then_some(true);
     let (limit, cursor) = (None, None);
     let owner = owner.map(|nodes| names::resolve_all(client, &nodes)).transpose()?;
     Ok(Filter {
         state,
+        stage,
         phase,
         team,
         policy,
@@ -109,6 +124,7 @@ pub(crate) fn table(rows: &[MigrationRow]) -> String {
         "?POLICY",
         "???>RUN",
         "PHASE",
+        "?STAGE",
         "?>BATCHES",
         "?>ROWS OUT",
         "PROBLEM",
@@ -122,6 +138,7 @@ pub(crate) fn table(rows: &[MigrationRow]) -> String {
             row.policy.0.clone().into(),
             row.run.to_string().into(),
             Cell::phase(row.phase),
+            row.stage.map(TableStage::name).unwrap_or_default().into(),
             format!("{}/{}", row.batches_done, row.batches).into(),
             output::number(row.follow.as_ref().map_or(row.rows_out, |follow| follow.rows)).into(),
             row.problem.map(|code| code.to_string()).unwrap_or_default().into(),

@@ -5,6 +5,7 @@ use skein_protocol::api::{Action, BatchRow, MigrationDetail, PlannedDataset};
 use skein_protocol::ledger::Phase;
 use skein_protocol::ledger::migration::HistoryItem;
 use skein_protocol::problem::Code;
+use skein_protocol::programme::TableStage;
 use skein_protocol::shown;
 
 use crate::args::Format;
@@ -38,6 +39,9 @@ pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool, fo
     if !output::document(format, &detail)? {
         output::print(&warnings::of_row(&detail.row))?;
         output::print(&text(&detail, &Names::get(client)))?;
+        if detail.row.stage > Some(TableStage::Planned) && !detail.readiness.is_empty() {
+            output::print(&format!("\n{}", super::lifecycle::cutover::readiness(&detail.readiness)))?;
+        }
         suggest(&detail, migration);
     }
     Ok(Exit::Success)
@@ -86,6 +90,7 @@ fn text(detail: &MigrationDetail, names: &Names) -> String {
         "phase",
         &format!("{}{from}, since {}", output::phase(row.phase, row.phase.as_str()), output::time(row.changed_at)),
     );
+    row.stage.iter().for_each(|stage| line("stage", &stage.name()));
     if let Some(waits_for) = &detail.waits_for {
         line("waits for", waits_for);
     }

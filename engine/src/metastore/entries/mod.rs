@@ -1,5 +1,6 @@
 //! Renames and drops the entries of source tables. Only external tables are touched, whose files Hive neither moves nor deletes.
 
+mod grants;
 mod tree;
 
 use skein_model::connection::HiveMetastore;
@@ -18,6 +19,8 @@ use tree::Tree;
 
 /// The catalog in which Iceberg tables are published.
 const DEFAULT_CATALOG: &str = "hive";
+/// The fields of a table with its owner, and the kind of that principal.
+const OWNER_FIELDS: [i16; 2] = [3, 18];
 
 /// Carries out a request.
 ///
@@ -68,8 +71,8 @@ pub(crate) fn change_entry(metastore: Option<&HiveMetastore>, request: &EntryReq
                 renames(request, [source, backup, session.table_of(catalog, &request.target)?])
             }
         };
-        for (from, to) in renames.iter().flatten() {
-            session.rename_table(from, to)?;
+        if let Ok(renames) = &renames {
+            session.rename_all(request, renames)?;
         }
         Ok(renames.map(|_| entry))
     };
@@ -116,7 +119,9 @@ fn renames(
         (Some(_), Some(_)) => return Err(format!("the name {aside} is taken")),
         (None, None) => return Err("its metastore no longer has it".to_owned()),
         (Some(table), None) if !is_external(table) => {
-            return Err("it is not an external table, so Hive would move its files".to_owned());
+            return Err("it is not an external table, so Hive would move its files. Unless it is transactional, \
+                `ALTER TABLE … SET TBLPROPERTIES ('EXTERNAL'='TRUE')` makes it one"
+                .to_owned());
         }
         (Some(_), None) => steps.push((dataset.clone(), aside)),
         (None, Some(_)) => {}
@@ -126,16 +131,40 @@ fn renames(
 }
 
 impl Session {
-    /// Sends the table back under another name, with every field that the metastore gave it.
-    fn rename_table(&mut self, from: &TableName, to: &TableName) -> Result<(), MetastoreError> {
-        let names = [Argument::Text(1, &from.database), Argument::Text(2, &from.table)];
-        let request = [Argument::Struct(1, &TableRequest(from, None))];
-        let mut table = match self.call("get_table_req", &request, None, TType::Struct, |input| {
+    /// In a swap, the Iceberg table gets the old table's grants before any name is free, and its owner with the name.
+    fn rename_all(&mut self, request: &EntryRequest, renames: &[(TableName, TableName)]) -> Result<(), MetastoreError> {
+        let mut old = None;
+        if let Some((first, _)) = renames.first()
+            && request.change == EntryChange::Swap
+        {
+            let name = if *first == request.dataset { first.clone() } else { backup_name(&request.dataset) };
+            self.copy_grants(&name, &request.target)?;
+            old = Some(self.whole_table(&name)?);
+        }
+        for (from, to) in renames {
+            let mut table = self.whole_table(from)?;
+            if let Some(old) = old.take_if(|_| *from == request.target) {
+                table.take_fields(old, &OWNER_FIELDS);
+            }
+            self.rename_table(table, from, to)?;
+        }
+        Ok(())
+    }
+
+    /// A table with every field that the metastore gives it.
+    fn whole_table(&mut self, name: &TableName) -> Result<Tree, MetastoreError> {
+        let names = [Argument::Text(1, &name.database), Argument::Text(2, &name.table)];
+        let request = [Argument::Struct(1, &TableRequest(name, None))];
+        match self.call("get_table_req", &request, None, TType::Struct, |input| {
             wire::one_field(input, (1, TType::Struct), Tree::read)
         }) {
             Err(MetastoreError::UnknownCall { .. }) => self.call("get_table", &names, None, TType::Struct, Tree::read),
             answer => answer,
-        }?;
+        }
+    }
+
+    fn rename_table(&mut self, mut table: Tree, from: &TableName, to: &TableName) -> Result<(), MetastoreError> {
+        let names = [Argument::Text(1, &from.database), Argument::Text(2, &from.table)];
         table.set_string(1, &to.table);
         table.set_string(2, &to.database);
         let context = [("DO_NOT_UPDATE_STATS".to_owned(), "true".to_owned())].into();

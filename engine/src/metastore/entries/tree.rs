@@ -12,7 +12,7 @@ use crate::metastore::write::field;
 pub(super) struct Tree(Vec<(i16, TType, Value)>);
 
 #[derive(Debug, Clone, PartialEq)]
-enum Value {
+pub(super) enum Value {
     Bool(bool),
     Byte(i8),
     Short(i16),
@@ -41,9 +41,39 @@ impl Tree {
         Ok(Self(fields))
     }
 
-    pub(super) fn set_string(&mut self, number: i16, string: &str) {
+    /// A struct whose only field is a list of one struct.
+    pub(super) fn of_list(number: i16, item: Self) -> Self {
+        Self(vec![(
+            number,
+            TType::List,
+            Value::List(TListIdentifier::new(TType::Struct, 1), vec![Value::Struct(item)]),
+        )])
+    }
+
+    /// The field that these numbers lead to, through nested structs.
+    pub(super) fn at(&self, path: &[i16]) -> Option<&Value> {
+        let (number, rest) = path.split_first()?;
+        match (&self.0.iter().find(|(known, ..)| known == number)?.2, rest) {
+            (value, []) => Some(value),
+            (Value::Struct(inner), _) => inner.at(rest),
+            _ => None,
+        }
+    }
+
+    pub(super) fn set(&mut self, number: i16, kind: TType, value: Value) {
         self.0.retain(|(known, ..)| *known != number);
-        self.0.push((number, TType::String, Value::Bytes(string.into())));
+        self.0.push((number, kind, value));
+    }
+
+    pub(super) fn set_string(&mut self, number: i16, string: &str) {
+        self.set(number, TType::String, Value::Bytes(string.into()));
+    }
+
+    /// Takes those of these fields that `other` has.
+    pub(super) fn take_fields(&mut self, other: Self, numbers: &[i16]) {
+        for (number, kind, value) in other.0.into_iter().filter(|(number, ..)| numbers.contains(number)) {
+            self.set(number, kind, value);
+        }
     }
 }
 

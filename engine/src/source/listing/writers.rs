@@ -25,8 +25,8 @@ pub(super) struct Signs {
     pub(super) folders: BTreeSet<Partition>,
     /// Those with the mark of a finished job.
     pub(super) finished: BTreeSet<Partition>,
-    /// The values of the folder that a sign is in or that it stages files for, and its time.
-    writers: Vec<(Partition, u64)>,
+    /// Each with the values of the folder that it is in or that it stages files for, which may be above the partitions.
+    writers: Vec<Writer>,
 }
 
 impl Signs {
@@ -36,10 +36,7 @@ impl Signs {
         let filled: BTreeSet<&Partition> = listing.files.iter().map(|file| &file.partition).collect();
         let is_emptied = |one: &Partition| one.len() == depth && !filled.contains(one) && !self.finished.contains(one);
         listing.emptied = self.folders.into_iter().filter(is_emptied).collect();
-        let writer = |(values, modified_at): (Partition, u64)| Writer {
-            partition: Some(values).filter(|all| all.len() == depth),
-            modified_at,
-        };
+        let writer = |sign: Writer| Writer { partition: sign.partition.filter(|all| all.len() == depth), ..sign };
         listing.writers = self.writers.into_iter().map(writer).collect();
     }
 }
@@ -76,6 +73,8 @@ impl Walk<'_> {
                 open.push((place.join(name), below));
             }
         }
-        signs.writers.extend(staged.into_iter().map(|values| (values, newest)));
+        let writer =
+            |values| Writer { partition: Some(values), path: Some(path.display().to_string()), modified_at: newest };
+        signs.writers.extend(staged.into_iter().map(writer));
     }
 }

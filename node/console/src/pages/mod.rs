@@ -13,6 +13,7 @@ pub(crate) mod migration;
 pub(crate) mod migrations;
 pub(crate) mod new;
 pub(crate) mod policies;
+pub(crate) mod programme;
 pub(crate) mod quarantine;
 pub(crate) mod reports;
 pub(crate) mod tokens;

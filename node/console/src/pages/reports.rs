@@ -13,7 +13,7 @@ use skein_protocol::api::{DatasetLine, Failures, OverTime, Proofs, ReportQuery, 
 use skein_protocol::ledger::Phase;
 use skein_protocol::shown;
 
-use super::lifecycle::programme;
+use super::programme;
 use crate::parts::chart::{self, Axes, Part};
 use crate::parts::page::{ErrorPage, badge, code, encoded, inside, local_time};
 use crate::{Page, Visitor};
@@ -138,7 +138,7 @@ pub(crate) fn whole(summary: &Summary, query: Option<&ReportQuery>) -> Markup {
                 }
                 @if !summary.failures.is_empty() { section.card { h2 { "Why some failed" } (failures(&summary.failures)) } }
             }
-            (programme::section(&summary.programme))
+            (programme::report::section(&summary.programme))
             (proofs(summary, query))
             (policies(summary, query.is_some()))
             (datasets(summary, query.is_some()))

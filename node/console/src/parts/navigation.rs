@@ -31,7 +31,8 @@ const GROUPS: [&[Section]; 3] = [
         ),
     ],
     &[
-        section("/console", "Fleet", Read, "M2 2h5v5H2zM9 2h5v5H9zM2 9h5v5H2zM9 9h5v5H9z"),
+        section("/console", "Programme", Read, "M2 2h5v5H2zM9 2h5v5H9zM2 9h5v5H2zM9 9h5v5H9z"),
+        section("/console/inbox", "Inbox", Read, "M2 9l2-6h8l2 6v4H2zM2 9h4l1 2h2l1-2h4"),
         section("/console/migrations", "Migrations", Read, "M2 4h12M2 8h12M2 12h12"),
         section(place::APPROVALS, "Approvals", Read, "M8 2a6 6 0 100 12A6 6 0 008 2zM5.5 8l2 2 3-4"),
         section(place::QUARANTINE, "Quarantine", Read, "M8 2l6.5 11.5h-13zM8 6.5v3M8 11.5v.1"),
@@ -45,6 +46,7 @@ const GROUPS: [&[Section]; 3] = [
         section("/console/policies", "Policies", Read, "M3.5 2h6l3 3v9h-9zM6 8h4M6 11h4"),
     ],
     &[
+        section("/console/fleet", "Fleet", Read, "M2 3h12v4H2zM2 9h12v4H2zM4.5 5h.1M4.5 11h.1"),
         section("/console/reports", "Reports", Read, "M3 14V8M8 14V2M13 14V6"),
         section("/console/activity", "Activity", Read, "M1.5 8h3l2-5 3 10 2-5h3"),
         section("/console/audit", "Audit", Read, "M8 2a6 6 0 100 12A6 6 0 008 2zM8 5v3l2 2"),
@@ -102,6 +104,7 @@ fn waits(visitor: &Visitor, place: &str) -> Markup {
     let (count, kind) = match place {
         place::APPROVALS => (visitor.waiting.approvals, "asks"),
         place::QUARANTINE => (visitor.waiting.quarantined, "bad"),
+        "/console/cutovers" => (visitor.waiting.cutovers, "asks"),
         _ => (0, ""),
     };
     let more = if count >= MOST_COUNTED { "+" } else { "" };

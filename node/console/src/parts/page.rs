@@ -2,9 +2,11 @@
 
 use axum::response::{IntoResponse, Response};
 use maud::{DOCTYPE, Markup, html};
+use skein_protocol::api::MigrationRow;
 pub(crate) use skein_protocol::api::encoded;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::programme::{ReadinessItem, ReadinessState};
 use skein_protocol::shown;
 
 use super::navigation;
@@ -118,6 +120,32 @@ pub(crate) fn look(phase: Phase) -> (&'static str, &'static str) {
 pub(crate) fn badge(phase: Phase) -> Markup {
     let (kind, sign) = look(phase);
     html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (phase.as_str().replace('_', " ")) } }
+}
+
+/// A table's main badge: its stage once it is published, and its phase while that says more.
+pub(crate) fn table_badge(row: &MigrationRow) -> Markup {
+    match (row.phase, row.stage) {
+        (Phase::Committed, Some(stage)) => {
+            html! { span.badge.(stage.as_str()) { span aria-hidden="true" { "✓ " } (stage.name()) } }
+        }
+        (phase, _) => badge(phase),
+    }
+}
+
+/// The list of what should hold before a cut-over.
+pub(crate) fn readiness(items: &[ReadinessItem]) -> Markup {
+    let tone = |state| match state {
+        ReadinessState::Met => "good",
+        ReadinessState::Unknown => "waits",
+        ReadinessState::Open => "asks",
+    };
+    html! { @if !items.is_empty() { section.card.needs aria-labelledby="readiness" {
+        h2 #readiness { "Ready to cut over?" }
+        ul { @for item in items { li {
+            span.badge.(tone(item.state)) { (item.state.name()) }
+            p { strong { (item.name) } @if !item.cure.is_empty() { ": " (item.cure) } }
+        } } }
+    } } }
 }
 
 /// How far something is.

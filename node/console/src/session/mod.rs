@@ -80,7 +80,10 @@ pub(super) fn visitor(api: &Api, headers: &HeaderMap) -> Option<Visitor> {
         let rights = &caller.rights;
         let quarantined = state.in_phase(Phase::Quarantined).filter(|migration| sees(state, rights, migration));
         let quarantined = quarantined.take(MOST_COUNTED).count();
-        let waiting = Waiting { approvals: approvals::count(state, &caller, MOST_COUNTED), quarantined };
+        let cutovers = state.cutovers().values().filter(|cutover| cutover.waits_for().is_some());
+        let cutovers =
+            cutovers.filter(|one| one.migrations(state).take(1).any(|table| sees(state, rights, table))).count();
+        let waiting = Waiting { approvals: approvals::count(state, &caller, MOST_COUNTED), quarantined, cutovers };
         Some((caller, waiting))
     })?;
     Some(Visitor { caller, csrf: csrf(secret), seen, waiting })

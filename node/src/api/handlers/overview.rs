@@ -122,12 +122,15 @@ fn add(status: &mut Status, outlook: &mut Outlook, failing: &mut Failing, state:
     outlook.add(migration);
     failing.add(migration);
     *status.phases.entry(migration.phase).or_default() += 1;
-    let ((done, batches), totals) = (migration.batch_counts(), migration.totals());
-    status.batches_done += u64::from(done);
+    // Rounds and verifications have batches of their own, by which the totals would shrink.
+    let totals = Migration::totals_of(migration.first_stages());
+    for batch in migration.first_stages().iter().flatten() {
+        status.batches += 1;
+        status.batches_done += u64::from(batch.done.is_some());
+    }
     let has_open_sync = migration.following.as_ref().is_some_and(|one| one.syncs_answered < one.syncs_requested);
     status.syncing += u32::from(has_open_sync && migration.phase == Phase::Committed && !migration.is_handed_over());
-    status.batches += u64::from(batches);
-    if let Some(plan) = &migration.plan {
+    if let Some(plan) = migration.first_plan() {
         status.rows_planned += plan.rows.unwrap_or_default();
         status.uncounted += u32::from(plan.rows.is_none());
         status.bytes_planned += plan.bytes;

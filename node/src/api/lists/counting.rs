@@ -8,12 +8,14 @@ use std::collections::BTreeMap;
 use skein_protocol::api::{Facet, FacetName, FacetValue, Facets, ListState, MAX_FACET_VALUES, split_values};
 use skein_protocol::ledger::{Phase, State};
 use skein_protocol::problem::Code;
+use skein_protocol::programme::TableStage;
 
 use super::matching::{Conditions, Fails, OUT, bit};
 use super::roster::{Family, Row, Rows};
 
 /// Conditions that a policy decides alone.
 const OF_FAMILY: Fails = !(bit(FacetName::State)
+    | bit(FacetName::Stage)
     | bit(FacetName::Phase)
     | bit(FacetName::Code)
     | bit(FacetName::Strategy)
@@ -31,6 +33,7 @@ pub(crate) struct Counts {
     fails: Vec<Fails>,
     states: [u64; ListState::ALL.len()],
     phases: [u64; Phase::ALL.len()],
+    stages: [u64; TableStage::ALL.len()],
     codes: Vec<u64>,
     nodes: Vec<u64>,
     strategies: Vec<u64>,
@@ -46,6 +49,7 @@ impl Conditions {
             fails: matcher.families.clone(),
             states: Default::default(),
             phases: Default::default(),
+            stages: Default::default(),
             codes: vec![0; Code::ALL.len()],
             nodes: vec![0; rows.nodes.len()],
             strategies: vec![0; rows.strategies.len()],
@@ -80,6 +84,11 @@ impl Counts {
         if but(FacetName::Phase) {
             self.phases[row.phase as usize] += 1;
         }
+        if but(FacetName::Stage)
+            && let Some(stage) = row.stage
+        {
+            self.stages[stage as usize] += 1;
+        }
         if but(FacetName::Code)
             && let Some(code) = row.code
         {
@@ -102,6 +111,7 @@ impl Counts {
         let name = |state: &ListState| state.as_str().to_owned();
         let states = ListState::ALL.iter().map(name).zip(self.states).collect();
         let phases = Phase::ALL.iter().map(|phase| phase.as_str().to_owned()).zip(self.phases).collect();
+        let stages = TableStage::ALL.iter().map(|stage| stage.as_str().to_owned()).zip(self.stages).collect();
         let codes = Code::ALL.iter().map(|code| code.as_str().to_owned()).zip(self.codes.iter().copied()).collect();
         let nodes = rows.nodes.iter().map(ToString::to_string).zip(self.nodes.iter().copied()).collect();
         let strategies = rows.strategies.iter().cloned().zip(self.strategies.iter().copied()).collect();
@@ -115,6 +125,7 @@ impl Counts {
         });
         let all = [
             (FacetName::State, states),
+            (FacetName::Stage, stages),
             (FacetName::Phase, phases),
             (FacetName::Team, teams),
             (FacetName::Policy, policies),
@@ -173,7 +184,7 @@ fn facet(name: FacetName, counts: Vec<(String, u64)>, conditions: &Conditions) -
     let all = counts.into_iter().chain(missing);
     let all = all.map(|(value, count)| FacetValue { chosen: chosen(&value), value, count });
     let mut values: Vec<FacetValue> = all.filter(|value| value.count > 0 || value.chosen).collect();
-    if !matches!(name, FacetName::State | FacetName::Phase) {
+    if !matches!(name, FacetName::State | FacetName::Stage | FacetName::Phase) {
         values.sort_by_key(|value| std::cmp::Reverse((value.chosen, value.count)));
     }
     let more = values.len().saturating_sub(MAX_FACET_VALUES) as u64;

@@ -6,7 +6,7 @@
 use std::sync::LazyLock;
 
 use skein_protocol::access::Rights;
-use skein_protocol::api::{Facets, Filter, Page, Sort, SortKey};
+use skein_protocol::api::{FacetName, Facets, Filter, Page, Sort, SortKey};
 use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::{Migration, State};
 use skein_protocol::problem::Code;
@@ -97,11 +97,13 @@ impl Wanted {
         })
     }
 
-    /// The counts alone.
+    /// The counts alone. Released clients cannot read those by stage, so they are there only for a caller that has the parameter.
     pub(crate) fn facets(&self, api: &Api) -> Facets {
         api.core.ledger.read_at(|index, state| {
             let rows = api.roster.at(index, state);
-            self.conditions.count(&rows, state, |_, _| ()).facets(&rows, &self.conditions)
+            let mut facets = self.conditions.count(&rows, state, |_, _| ()).facets(&rows, &self.conditions);
+            facets.facets.retain(|facet| facet.name != FacetName::Stage || self.conditions.asked.stage.is_some());
+            facets
         })
     }
 

@@ -10,6 +10,7 @@ use skein_protocol::api::{FacetName, Filter, ListState, MAX_WORDS, split_values}
 use skein_protocol::ids::{NodeId, PolicyName};
 use skein_protocol::ledger::{Phase, State};
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::programme::TableStage;
 
 use super::roster::{Family, Row, Rows};
 use crate::api::error::ApiError;
@@ -35,6 +36,7 @@ pub(crate) const OUT: Fails = 1 << 31;
 pub(crate) struct Conditions {
     pub(crate) asked: Filter,
     states: Vec<ListState>,
+    stages: Vec<TableStage>,
     phases: Vec<Phase>,
     codes: Vec<Code>,
     owners: Vec<NodeId>,
@@ -73,6 +75,7 @@ impl Conditions {
         Ok(Self {
             asked: filter.clone(),
             states: known("state", given(FacetName::State), &ListState::ALL, ListState::as_str)?,
+            stages: known("stage", given(FacetName::Stage), &TableStage::ALL, TableStage::as_str)?,
             phases: known("phase", given(FacetName::Phase), &Phase::ALL, Phase::as_str)?,
             codes: known("code", given(FacetName::Code), Code::ALL, Code::as_str)?,
             owners: given(FacetName::Owner).iter().map(|text| owner(text)).collect::<Result<_, _>>()?,
@@ -93,7 +96,7 @@ impl Conditions {
         let plain = self.rights.teams.is_none()
             && (states.is_empty() && phases.is_empty() && codes.is_empty() && owners.is_empty())
             && (teams.is_empty() && strategies.is_empty() && connections.is_empty())
-            && (self.labels.is_empty() && self.words.is_empty() && !self.superseded);
+            && (self.stages.is_empty() && self.labels.is_empty() && self.words.is_empty() && !self.superseded);
         match policies.as_slice() {
             [] if plain => Some(None),
             [policy] if plain => Some(Some(policy)),
@@ -186,6 +189,9 @@ impl Matcher<'_> {
         let absent = |facet, asked: bool| if asked { bit(facet) } else { 0 };
         let conditions = self.conditions;
         let mut fails = self.families[row.family as usize] | self.phases[row.phase as usize];
+        if row.stage.is_none_or(|stage| !conditions.stages.contains(&stage)) {
+            fails |= absent(FacetName::Stage, !conditions.stages.is_empty());
+        }
         fails |= match row.code {
             Some(code) => self.codes[code as usize],
             None => absent(FacetName::Code, !conditions.codes.is_empty()),

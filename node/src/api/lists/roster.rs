@@ -12,6 +12,7 @@ use skein_protocol::ids::{ConnectionName, Generation, MigrationId, NodeId, Polic
 use skein_protocol::ledger::policies::PolicyRecord;
 use skein_protocol::ledger::{Migration, Phase, State};
 use skein_protocol::problem::Code;
+use skein_protocol::programme::{PolicyScans, TableStage};
 
 use super::merging::key;
 
@@ -81,6 +82,7 @@ pub(crate) struct Row {
     /// Thousandths of the batches that are done; none before there are any.
     pub(crate) progress: Option<u16>,
     pub(crate) phase: Phase,
+    pub(crate) stage: Option<TableStage>,
     pub(crate) code: Option<Code>,
     /// Place in [`Rows::strategies`].
     pub(crate) strategy: Option<u8>,
@@ -99,8 +101,11 @@ impl Rows {
             self.nodes = state.members().keys().copied().collect();
         }
         let Self { families, nodes, strategies, rows, .. } = self;
+        let scans: Vec<PolicyScans<'_>> =
+            families.iter().map(|family| PolicyScans::of(state, &family.policy)).collect();
         for (row, migration) in rows.iter_mut().zip(state.migrations().values()) {
             row.update(migration, families, nodes, strategies);
+            row.stage = scans[row.family as usize].stage(migration);
         }
         self.index = index;
     }
@@ -199,6 +204,7 @@ impl Row {
             node: 0,
             progress: None,
             phase: Phase::Queued,
+            stage: None,
             code: None,
             strategy: None,
             superseded: false,

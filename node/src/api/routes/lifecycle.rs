@@ -6,13 +6,26 @@ use skein_protocol::api::{
     ActionAnswer, CutoverDecisionRequest, CutoverRequest, CutoverView, HandoverRequest, Retirement, RetirementQuery,
     RollbackPreview, RollbackRequest, VerificationReport, VerifyRequest,
 };
+use skein_protocol::programme::{InboxItem, ProgrammeOverview};
 
 use super::{Route, json, of};
-use crate::api::handlers::migrations::{cutovers, tasks};
+use crate::api::handlers::migrations::{cutovers, programme, tasks};
 
 pub(super) fn of_lifecycle() -> Vec<Route> {
     let of_handovers = || (json::<HandoverRequest>(), json::<ActionAnswer>());
     vec![
+        Route::get(
+            "/v1/programme",
+            "Tables by stage, wave, team and time, with the largest blockers",
+            json::<ProgrammeOverview>(),
+            get(programme::show),
+        ),
+        Route::get(
+            "/v1/inbox",
+            "Everything that waits for a person; isMine marks what waits for the caller",
+            json::<Vec<InboxItem>>(),
+            get(programme::show_inbox),
+        ),
         Route::post(
             "/v1/verify",
             "Compare published tables with their sources; each is done when its follow.task is null",

@@ -18,7 +18,7 @@ fn the_first_page_says_what_needs_a_person_and_when_the_rest_is_through() {
         site.until("both wait", |state| state.count(Phase::Approval) == 2).await;
         let page = browser.page("/console").await;
         assert!(page.contains("2 plans wait for an approval") && !page.contains("Nothing needs a person"), "{page}");
-        assert!(page.contains("nothing is running"), "{page}");
+        assert!(browser.page("/console/fleet").await.contains("nothing is running"));
         assert_eq!(site.get("/v1/status").await["endsInSeconds"], json!(null));
         site.approve("a").await;
         site.approve("b").await;
@@ -55,7 +55,8 @@ fn the_first_page_says_why_migrations_are_paused_and_only_of_those_that_one_sees
         browser.act("pause", "a").await;
         browser.act("pause", "b").await;
         let page = browser.page("/console").await;
-        for part in ["2 migrations are paused", "phase=paused&amp;code=BY_REQUEST\"><b>2</b>", "a person asked for it"]
+        for part in
+            ["2 migrations are paused", "phase=paused&amp;policy=p&amp;code=BY_REQUEST", "a person asked for it"]
         {
             assert!(page.contains(part), "{part}: {page}");
         }
@@ -87,8 +88,6 @@ fn a_policy_says_who_must_approve_its_plans() {
 fn what_nodes_were_busy_with_is_remembered_step_by_step() {
     simulate(async {
         let site = Site::with_tables(&["a"], 1, 1).await;
-        // Without a policy the first page has the first steps in the chart's place.
-        site.apply(&policy("  approval: { required: true }")).await;
         tokio::time::sleep(Duration::from_secs(62)).await;
         let past = site.get("/v1/fleet/history").await;
         let steps = past["at"].as_array().unwrap().len();
@@ -97,7 +96,7 @@ fn what_nodes_were_busy_with_is_remembered_step_by_step() {
         assert_eq!(past["fleet"]["slots"], json!(vec![2.0; steps]));
         assert_eq!(past["nodes"][0]["busy"], json!(vec![0.0; steps]));
         assert_eq!(site.get("/v1/fleet/history?span=hours").await["stepSeconds"], 60);
-        let page = Browser::signed_in(&site, &site.token).await.page("/console?span=minutes").await;
+        let page = Browser::signed_in(&site, &site.token).await.page("/console/fleet?span=minutes").await;
         assert!(page.contains("0 % of the slots were in use on average"), "{page}");
     });
 }
@@ -108,7 +107,7 @@ fn an_administrator_drains_a_node_with_a_button_and_nobody_else_does() {
         let site = Site::with_tables(&["a"], 1, 1).await;
         let admin = Browser::signed_in(&site, &site.token).await;
         let path = format!("/console/nodes/{}/drain", site.node.id());
-        assert!(admin.page("/console").await.contains(&path));
+        assert!(admin.page("/console/fleet").await.contains(&path));
         let press = async |browser: &Browser<'_>, cancel: &str| {
             let form = [("csrf", &*browser.csrf().await), ("cancel", cancel), ("reason", "a new disk")];
             browser.send(&path, &form, Some(HOST)).await.status
@@ -119,7 +118,7 @@ fn an_administrator_drains_a_node_with_a_button_and_nobody_else_does() {
         assert_eq!((press(&admin, "true").await, draining()), (StatusCode::SEE_OTHER, false));
         for (name, roles, team) in [("op", "operator", None), ("of-a-team", "admin", Some("team"))] {
             let other = Browser::signed_in(&site, &token(&site, name, &[roles], team).await).await;
-            assert!(!other.page("/console").await.contains("/drain"), "{name}");
+            assert!(!other.page("/console/fleet").await.contains("/drain"), "{name}");
             assert_eq!((press(&other, "false").await, draining()), (StatusCode::FORBIDDEN, false), "{name}");
         }
         assert_eq!(admin.get("/console/nodes/7").await.status, StatusCode::NOT_FOUND);

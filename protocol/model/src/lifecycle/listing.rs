@@ -89,6 +89,8 @@ impl ListRequest {
 pub struct Writer {
     /// The partition that it writes. Absent if that cannot be told.
     pub partition: Option<Partition>,
+    /// The path of the sign. Absent for an open transaction.
+    pub path: Option<String>,
     /// When the sign was last modified, milliseconds since 1970.
     pub modified_at: u64,
 }

@@ -8,6 +8,7 @@ use crate::ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverS
 use crate::ledger::{Migration, Phase, State};
 use crate::lifecycle::staging;
 use crate::problem::Problem;
+use crate::programme::ReadinessItem;
 use crate::shown;
 
 /// Asks to hand tables of one policy over together.
@@ -80,6 +81,9 @@ pub struct CutoverView {
     /// In a dry run: the code that still writes the sources, by the last scans.
     #[serde(default)]
     pub unmoved_writers: Vec<String>,
+    /// In a dry run: what should hold before it.
+    #[serde(default)]
+    pub readiness: Vec<ReadinessItem>,
 }
 
 /// One step of a cut-over.
@@ -140,11 +144,7 @@ impl CutoverView {
             what: what(step, &settings),
             began_at: cutover.began.get(&step).copied(),
         };
-        let waits_for = match step {
-            S::Approval if cutover.approved_by.len() < settings.approvals.into() => Some(CutoverDecision::Approve),
-            S::Stop if !settings.has_command => Some(CutoverDecision::Confirm),
-            _ => None,
-        };
+        let waits_for = cutover.waits_for();
         let waited_millis = cutover.waited_millis(now);
         let waited = waited_millis.map(|millis| {
             format!(
@@ -181,6 +181,7 @@ impl CutoverView {
             allowed: Vec::new(),
             problem: cutover.problem.clone(),
             unmoved_writers: Vec::new(),
+            readiness: Vec::new(),
         }
     }
 }

@@ -15,6 +15,7 @@ use crate::hash::Hash256;
 use crate::ids::{ConnectionName, Epoch, Generation, MigrationId, NodeId, PolicyName, Run, TableName};
 use crate::ledger::migration::{HistoryItem, Phase};
 use crate::problem::{Code, Problem};
+use crate::programme::{ReadinessItem, TableStage};
 
 /// A migration in a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -45,6 +46,9 @@ pub struct MigrationRow {
     pub run: Run,
     /// Its phase.
     pub phase: Phase,
+    /// Its stage in the programme; null if it was cancelled or superseded.
+    #[serde(default)]
+    pub stage: Option<TableStage>,
     /// Its phase before it was paused or quarantined.
     pub from: Option<Phase>,
     /// The code of its problem.
@@ -133,6 +137,9 @@ pub struct MigrationDetail {
     /// How fast its batches are done, once one is: an estimate.
     #[serde(default)]
     pub pace: Option<Pace>,
+    /// What should hold before its cut-over. Empty after that.
+    #[serde(default)]
+    pub readiness: Vec<ReadinessItem>,
     /// The phases of all its runs.
     #[serde(default)]
     pub spans: Vec<Span>,

@@ -374,8 +374,20 @@ impl Migration {
     /// Totals over the batches that are done and write data (the last stage), and over those that only read.
     #[must_use]
     pub fn totals(&self) -> BatchTotals {
+        Self::totals_of(&self.stages)
+    }
+
+    /// The batches of its first copy.
+    #[must_use]
+    pub fn first_stages(&self) -> &[Vec<BatchState>] {
+        self.first_publication().map_or(&self.stages, |first| &first.stages)
+    }
+
+    /// The [totals](Self::totals) of some run's batches.
+    #[must_use]
+    pub fn totals_of(stages: &[Vec<BatchState>]) -> BatchTotals {
         let mut totals = BatchTotals::default();
-        for (_, done) in self.stages.last().into_iter().flatten().filter_map(|batch| batch.done.as_ref()) {
+        for (_, done) in stages.last().into_iter().flatten().filter_map(|batch| batch.done.as_ref()) {
             totals.rows_in += done.rows_in;
             totals.rows_removed += done.rows_removed;
             totals.rows_out += done.rows_out;
@@ -385,7 +397,7 @@ impl Migration {
         // A packing stage repeats the counts of the stage before it, unit by unit.
         let read =
             |stage: &Vec<BatchState>| stage.iter().filter_map(|batch| batch.done).map(|(_, done)| done.rows_in).sum();
-        totals.rows_in = self.stages.iter().map(read).max().unwrap_or(0);
+        totals.rows_in = stages.iter().map(read).max().unwrap_or(0);
         totals
     }
 

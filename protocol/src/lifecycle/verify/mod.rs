@@ -204,7 +204,15 @@ impl Findings {
     pub fn writers(&mut self, listing: &SourceListing, follow: &Follow, now: u64) {
         for writer in listing.writers.iter().filter(|writer| now < writer.modified_at + follow.max_lag_millis()) {
             let place = writer.partition.as_ref().map_or_else(|| "the source".to_owned(), |one| self.index.name(one));
-            self.add(Comparison::Behind, format!("{place} has the staging folder of a running job"));
+            let age = shown::seconds(now.saturating_sub(writer.modified_at) / 1_000);
+            let sign = writer
+                .path
+                .as_ref()
+                .map(|path| format!(": {path}, last written {age} ago. Remove it if that job is dead"));
+            self.add(
+                Comparison::Behind,
+                format!("{place} has the staging folder of a running job{}", sign.unwrap_or_default()),
+            );
         }
         if listing.acid.as_ref().is_some_and(|acid| !acid.state.write_ids.open.is_empty()) {
             self.add(Comparison::Behind, "a transaction that writes the source is open");

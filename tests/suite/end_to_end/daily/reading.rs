@@ -17,7 +17,9 @@ fn every_help_fits_and_has_the_global_options_apart() {
             assert!(global.contains(option) && !own.contains(option), "{option}: {help}");
         }
         let commands = own.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
-        let names = commands.filter_map(|line| line[2..].split(' ').next()).filter(|name| !["", "help"].contains(name));
+        let names = commands
+            .filter_map(|line| line.strip_prefix("  ")?.split(' ').next())
+            .filter(|name| !["", "help"].contains(name));
         open.extend(names.map(|name| format!("{command} {name}")));
     }
 }

@@ -8,6 +8,7 @@ import { Code, Rows } from '../parts/layout';
 import { Await, ProblemAlert } from '../parts/problems';
 import styles from '../parts/styles.module.css';
 import { Ask, Confirm } from './Confirm';
+import { Readiness } from './Readiness';
 
 const DECISIONS: Record<CutoverDecision, [string, string]> = {
   approve: [
@@ -75,6 +76,7 @@ function Request({ id, onClose }: { id: string; onClose: () => void }): JSX.Elem
   const body = mayBegin ? { migrations: [id], ignoreWriters } : undefined;
   return (
     <Confirm verb="Cut over" path="/cutovers" body={body} onClose={onClose}>
+      <Readiness items={preview.value?.readiness} />
       <Await loaded={preview}>{cutover => <Steps cutover={cutover} />}</Await>
       {writers.length > 0 && (
         <>

@@ -2,7 +2,7 @@ import { Button, SearchField, Select, ToggleButton, ToggleButtonGroup } from '@b
 import type { Facets } from '@skein/backstage-plugin-common';
 import { useEffect, useState } from 'react';
 import { number } from '../parts/format';
-import { countOf, lookOf } from '../parts/phases';
+import { countOf, lookOf, STAGES } from '../parts/phases';
 import styles from '../parts/styles.module.css';
 import { FACETS, type Filter, joinValues, splitValues } from './address';
 
@@ -55,9 +55,12 @@ export function Filters({ filter, facets, onChange }: Props): JSX.Element {
         {Object.entries(FACETS).map(([name, label]) => {
           const chosen = splitValues(filter[name]);
           const found = facets?.facets.find(facet => facet.name === name)?.values.map(({ value }) => value) ?? [];
-          const options = [...new Set([...found, ...chosen])].map(id => ({
+          const options = [...new Set([...(name === 'stage' ? Object.keys(STAGES) : found), ...chosen])].map(id => ({
             id,
-            label: `${name === 'phase' ? lookOf(id).label : id} (${number(countOf(facets, name, id))})`,
+            label:
+              name === 'stage'
+                ? id.replace('-', ' ')
+                : `${name === 'phase' ? lookOf(id).label : id} (${number(countOf(facets, name, id))})`,
           }));
           return (
             <Select

@@ -17,6 +17,7 @@ import { Stack } from '../parts/layout';
 import { PhaseBar } from '../parts/phases';
 import { Await } from '../parts/problems';
 import styles from '../parts/styles.module.css';
+import { Programme } from '../programme/Programme';
 import { rootRouteRef } from '../routes';
 import { useFilter } from './address';
 import { columns } from './columns';
@@ -44,6 +45,8 @@ export function MigrationsPage(): JSX.Element {
   const facets = useRead<Facets>(withQuery('/migrations/facets', filter), { live: true, keep: true }).value;
   const columnConfig = useMemo(() => columns(root), [root]);
   const actions = (Object.keys(ACTIONS) as PortalAction[]).filter(action => rights.may(action));
+  // A search or an order keeps it, so that the field does not move under the cursor.
+  const showsProgramme = Object.keys(filter).every(key => key === 'text' || key === 'sort');
   const sort = filter.sort ?? 'dataset';
 
   return (
@@ -52,6 +55,9 @@ export function MigrationsPage(): JSX.Element {
         title="From Hive to Iceberg"
         customActions={
           <>
+            <ButtonLink variant="secondary" href={`${root}/inbox`}>
+              Inbox
+            </ButtonLink>
             <ButtonLink variant="secondary" href={`${root}/proposals`}>
               Proposals
             </ButtonLink>
@@ -61,6 +67,7 @@ export function MigrationsPage(): JSX.Element {
       />
       <Container>
         <Stack>
+          {showsProgramme && page.value && <Programme root={root} />}
           {page.problem?.status !== 403 && <Filters filter={filter} facets={facets} onChange={setFilter} />}
           <Await loaded={page}>
             {({ items, total, next }) => (

@@ -2,6 +2,7 @@
 import { useSearchParams } from 'react-router-dom';
 
 export const FACETS = {
+  stage: 'Stage',
   phase: 'Phase',
   team: 'Team',
   policy: 'Policy',

@@ -23,7 +23,7 @@ export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
     <>
       <Warnings warnings={row.warnings} />
       <div className={styles.wrap} role="status" aria-label="Phase">
-        <PhaseLabel phase={row.phase} />
+        <PhaseLabel phase={row.phase} stage={row.stage} />
         {waitsFor && <Text color="secondary">Waits for {waitsFor}</Text>}
       </div>
       <Steps detail={detail} />

@@ -16,7 +16,7 @@ import {
   RiUploadCloud2Line,
   RiUserFollowFill,
 } from '@remixicon/react';
-import { counted, type Facets, type MigrationRow, type Phase } from '@skein/backstage-plugin-common';
+import { counted, type Facets, type MigrationRow, type Phase, type TableStage } from '@skein/backstage-plugin-common';
 import { number } from './format';
 import styles from './styles.module.css';
 
@@ -39,13 +39,25 @@ export const PHASES: Record<Phase, Look> = {
   cancelled: { label: 'Cancelled', tone: styles.waiting, Icon: RiCloseCircleLine },
 };
 
+export const STAGES: Record<TableStage, Omit<Look, 'Icon'>> = {
+  planned: { label: 'Planned', tone: styles.planned },
+  copied: { label: 'Copied', tone: styles.copied },
+  'in-step': { label: 'In step', tone: styles.inStep },
+  'consumers-moved': { label: 'Consumers moved', tone: styles.running },
+  'handed-over': { label: 'Handed over', tone: styles.handedOver },
+  retired: { label: 'Retired', tone: styles.done },
+};
+
 /** A newer Skein may have more phases, and an address may name anything. */
 export function lookOf(phase: string): Look {
   return Object.keys(PHASES).includes(phase) ? PHASES[phase as Phase] : { ...PHASES.queued, label: phase };
 }
 
-export function PhaseLabel({ phase, count }: { phase: string; count?: number }): JSX.Element {
-  const { label, tone, Icon } = lookOf(phase);
+type LabelProps = { phase: string; stage?: TableStage | null; count?: number };
+
+/** A published table shows its stage. */
+export function PhaseLabel({ phase, stage, count }: LabelProps): JSX.Element {
+  const { label, tone, Icon } = { ...lookOf(phase), ...(phase === 'committed' && stage && STAGES[stage]) };
   return (
     <Text className={`${styles.phase} ${tone}`}>
       <Icon size={16} aria-hidden />

@@ -6,6 +6,7 @@ use anyhow::{Result, bail};
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView, HandoverRequest, MigrationRow};
 use skein_protocol::ledger::Phase;
 use skein_protocol::ledger::cutover::{CutoverDecision, CutoverStep};
+use skein_protocol::programme::{ReadinessItem, ReadinessState};
 
 use super::super::act::{choose, refusals};
 use super::super::rounds::INTERVAL;
@@ -50,6 +51,10 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
     }
     if !arguments.yes {
         eprint!("{}", text(&preview));
+    } else {
+        for item in preview.readiness.iter().filter(|item| item.state == ReadinessState::Open) {
+            note!("warning: \"{}\" is open: {}", item.name, output::one_line(&item.cure));
+        }
     }
     ask("cut over", &tables, arguments.yes)?;
     follow(client, client.post("/v1/cutovers", &CutoverRequest { dry_run: false, ..request })?, format)
@@ -199,9 +204,19 @@ fn text(cutover: &CutoverView) -> String {
         head,
         steps.render(),
         tables.render(),
+        readiness(&cutover.readiness),
         output::by_cause("held up", of_tables),
         writers.collect(),
         own.unwrap_or_default(),
     ];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
+}
+
+/// The list of what should hold before a cut-over.
+pub(crate) fn readiness(items: &[ReadinessItem]) -> String {
+    let mut table = Table::new(&["READY TO CUT OVER?", "STATE", "~CURE"]);
+    for item in items {
+        table.row(vec![item.name.clone().into(), item.state.name().to_owned().into(), item.cure.clone().into()]);
+    }
+    table.render()
 }

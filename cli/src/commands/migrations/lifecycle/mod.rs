@@ -2,6 +2,7 @@
 
 pub(crate) mod cutover;
 pub(crate) mod detach;
+pub(crate) mod inbox;
 pub(crate) mod retire;
 pub(crate) mod rollback;
 pub(crate) mod verify;

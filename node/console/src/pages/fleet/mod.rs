@@ -1,10 +1,10 @@
-//! The first page: what needs a person, how far everything is, how busy the nodes are.
+//! The fleet: the work that runs, and how busy the nodes are.
 
-mod attention;
+pub(super) mod attention;
 mod demand;
 mod moves;
 pub(crate) mod node;
-mod welcome;
+pub(super) mod welcome;
 
 use std::sync::Arc;
 
@@ -27,6 +27,8 @@ use skein_node::api::handlers::overview;
 use skein_node::api::request::extract::Params;
 use skein_node::fleet::view::source;
 
+pub(crate) const AT: &str = "/console/fleet";
+
 pub(crate) async fn show(
     State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
@@ -37,27 +39,18 @@ pub(crate) async fn show(
     let names = NodeNames::read(&api);
     let moved = moves(&api, &visitor.caller.rights, &names).map_err(|error| ErrorPage::new(&visitor, error))?;
     let demand = api.core.config.scaling.is_some().then(|| source::demand(&api.core));
-    let trouble = demand.as_ref().and_then(|demand| demand.trouble.as_deref());
-    let is_new = status.policies == 0;
     let content = html! {
-        (attention::alarms(&view, &names, trouble))
-        (attention::open_connections(&api, &visitor.caller.rights))
-        @match attention::needs(&api, &visitor.caller.rights, &view, &status, &names) {
-            Some(needs) => { (needs) }
-            None => { @if view.quorum && trouble.is_none() && !is_new { div.notice.good { p { "✓ Nothing needs a person." } } } }
-        }
-        @if is_new { (welcome::welcome(&api, &visitor)) } @else {
-            (tiles(&view, &status, &names, api.core.now()))
-            div.columns {
-                section.card aria-labelledby="progress" { h2 #progress { "Migrations" } (by_phase(&status)) }
-                section.card aria-labelledby="usage" { h2 #usage { "Slots in use" } (usage(&past)) }
-            }
+        (attention::alarms(&api))
+        (tiles(&view, &status, &names, api.core.now()))
+        div.columns {
+            section.card aria-labelledby="progress" { h2 #progress { "Migrations" } (by_phase(&status)) }
+            section.card aria-labelledby="usage" { h2 #usage { "Slots in use" } (usage(&past)) }
         }
         @if let Some(demand) = &demand { (demand::card(demand, query.span, api.core.now())) }
         (nodes(&visitor, &view, &past, &names))
         (moved)
     };
-    Ok(inside(&visitor, "/console", "Fleet", live(&visitor, About::Everything, content)))
+    Ok(inside(&visitor, AT, "Fleet", live(&visitor, About::Everything, content)))
 }
 
 fn tiles(view: &FleetView, status: &Status, names: &NodeNames, now: u64) -> Markup {
@@ -101,7 +94,7 @@ fn usage(past: &FleetHistory) -> Markup {
     let slots = greatest(&past.fleet);
     html! {
         ul.segments aria-label="How far back" { @for span in HistorySpan::ALL { li {
-            a href={ "/console?span=" (span.as_str()) } aria-current=[(span == past.span).then_some("true")] { (words(span)) }
+            a href={ (AT) "?span=" (span.as_str()) } aria-current=[(span == past.span).then_some("true")] { (words(span)) }
         } } }
         @if past.at.len() < 2 { p.empty { "This node has not collected enough data yet." } } @else {
             (chart::lines(
@@ -176,7 +169,7 @@ fn line(visitor: &Visitor, row: &NodeRow, past: &FleetHistory, names: &NodeNames
             td.number data-label="Waiting work" { @match row.backlog_seconds { Some(backlog) => { (shown::seconds(backlog)) } None => { "–" } } }
             td.number data-label="Migrations" { (row.owned) @if row.unstarted > 0 { br; small { (row.unstarted) " to take" } } }
             td data-label="Version" { (row.version) @if !row.zone.is_empty() { br; small { "zone " (row.zone) } } }
-            @if drains { td.action { (node::button(visitor, row, names, &format!("/console?span={}", past.span.as_str()))) } }
+            @if drains { td.action { (node::button(visitor, row, names, &format!("{AT}?span={}", past.span.as_str()))) } }
         }
     }
 }

@@ -73,7 +73,7 @@ pub(crate) async fn show(
         (working(running))
     };
     let title = format!("Node {}", NodeNames::read(&api).of(row.node));
-    Ok(inside(&visitor, "/console", &title, live(&visitor, About::Everything, content)))
+    Ok(inside(&visitor, super::AT, &title, live(&visitor, About::Everything, content)))
 }
 
 fn summary(row: &NodeRow) -> Markup {
@@ -164,7 +164,7 @@ pub(crate) async fn drain(
     let back = back::address(&fields).unwrap_or(&own);
     if !request.cancel {
         let question = Question {
-            at: "/console",
+            at: super::AT,
             address: &format!("{own}/drain"),
             title: format!("Drain node {}?", NodeNames::read(&api).of(node)),
             does: "It hands over all its work to the other nodes, and takes no new work until draining is cancelled.",

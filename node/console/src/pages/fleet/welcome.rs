@@ -8,7 +8,7 @@ use crate::parts::steps::{Progress, Step, steps};
 use skein_node::api::Api;
 use skein_node::api::handlers::connections;
 
-pub(super) fn welcome(api: &Api, visitor: &Visitor) -> Markup {
+pub(crate) fn welcome(api: &Api, visitor: &Visitor) -> Markup {
     html! {
         section.card.welcome aria-labelledby="welcome" {
             h2 #welcome { "Get started" }

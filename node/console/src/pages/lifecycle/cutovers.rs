@@ -19,7 +19,7 @@ use crate::live::{About, live};
 use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
 use crate::parts::notice::Done;
-use crate::parts::page::{ErrorPage, counted, encoded, explained, inside, local_time};
+use crate::parts::page::{ErrorPage, counted, encoded, explained, inside, local_time, readiness};
 use crate::parts::steps::{Progress, Step, steps};
 use crate::session::check_form;
 use crate::{Page, Visitor};
@@ -220,6 +220,7 @@ pub(crate) async fn request(
     let question = Question { at: AT, address: "/console/act", title, does, button: "Cut over", ends: false, back };
     let requested = || axum::response::Redirect::to(&format!("{AT}/{}", cutover.number)).into_response();
     let preview = html! {
+        (readiness(&cutover.readiness))
         (plan(&cutover))
         @if !cutover.unmoved_writers.is_empty() {
             h2 { "Writers that have not moved" }

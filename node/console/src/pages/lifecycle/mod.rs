@@ -1,5 +1,4 @@
-//! The end of a migration: cut-overs, the tasks of published tables, and the progress of the whole programme.
+//! The end of a migration: cut-overs, and the tasks of published tables.
 
 pub(crate) mod cutovers;
-pub(crate) mod programme;
 pub(crate) mod tasks;

@@ -13,7 +13,7 @@ use crate::parts::back;
 use crate::parts::form::return_key_sends_nothing;
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::empty_until;
-use crate::parts::page::{badge, counted, encoded, explained, facts, local_time, progress, time, warnings};
+use crate::parts::page::{counted, encoded, explained, facts, local_time, progress, table_badge, time, warnings};
 
 /// Something that a visitor can do: what the form says, its name, the button's class.
 type Verb = (&'static str, &'static str, &'static str);
@@ -25,7 +25,7 @@ pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
     html! {
         section.card.standing aria-label="Where it is" {
             (warnings(&row.warnings))
-            p.verdict role="status" { (badge(row.phase)) " " (standing(detail)) }
+            p.verdict role="status" { (table_badge(row)) " " (standing(detail)) }
             @if row.batches > 0 && row.phase != Phase::Committed {
                 p { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) " batches" (pace(detail)) }
             }

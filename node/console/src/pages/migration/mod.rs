@@ -28,7 +28,7 @@ use skein_protocol::shown;
 
 use crate::live::{About, live};
 use crate::parts::nodes::NodeNames;
-use crate::parts::page::{ErrorPage, badge, code, inside, local_time};
+use crate::parts::page::{ErrorPage, badge, code, inside, local_time, readiness};
 use crate::{Page, Visitor};
 pub(crate) use plan::{changes, whole};
 pub(crate) use raw::{blob, document};
@@ -109,6 +109,7 @@ pub(crate) async fn show(
     let names = NodeNames::read(&api);
     let content = html! {
         div.card { (head::facts_of(detail, &names)) }
+        @if detail.row.plan.is_some() { (readiness(&detail.readiness)) }
         (timeline::timeline(detail, &names, now))
         (batches(&detail.batches, &names, now))
         (history(&detail.history))

@@ -9,7 +9,7 @@ use maud::{Markup, html};
 use skein_protocol::api::{BatchRow, MigrationDetail};
 use skein_protocol::course::Span;
 use skein_protocol::ids::{NodeId, Run};
-use skein_protocol::ledger::migration::HistoryItem;
+use skein_protocol::ledger::migration::{HistoryItem, Phase};
 use skein_protocol::shown;
 
 use crate::parts::chart::{self, Part, Stretch};
@@ -30,7 +30,7 @@ pub(super) fn timeline(detail: &MigrationDetail, names: &NodeNames, now: u64) ->
         p.hint { "The width of a phase grows with the square root of its duration, so that short phases stay visible. Dots mark actions by people." }
         @for (number, (run, spans)) in runs.iter().rev().enumerate() {
             @if number == 0 { (one_run(*run, spans, &detail.history, now)) } @else {
-                details { summary { "Run " (run) ", " (ending(spans)) } (one_run(*run, spans, &detail.history, now)) }
+                details { summary { "Run " (run) ", " (ending(*run, spans, &detail.history)) } (one_run(*run, spans, &detail.history, now)) }
             }
         }
         (by_node(&detail.batches, names, now))
@@ -38,8 +38,13 @@ pub(super) fn timeline(detail: &MigrationDetail, names: &NodeNames, now: u64) ->
 }
 
 /// How a run ended.
-fn ending(spans: &[Span]) -> String {
-    spans.last().map_or_else(String::new, |last| last.phase.as_str().replace('_', " "))
+fn ending(run: Run, spans: &[Span], history: &[HistoryItem]) -> String {
+    let phase = spans.last().map(|last| last.phase);
+    // Rounds, verifications and cut-overs all end in one phase.
+    match history.iter().rfind(|item| item.run == run && item.actor == ACTOR) {
+        Some(last) if phase == Some(Phase::Committed) => shown::shortened(&last.what, 100),
+        _ => phase.map_or_else(String::new, |phase| phase.as_str().replace('_', " ")),
+    }
 }
 
 fn one_run(run: Run, spans: &[Span], history: &[HistoryItem], now: u64) -> Markup {

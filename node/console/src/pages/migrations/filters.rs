@@ -31,6 +31,7 @@ const MAX_VALUES: usize = 60;
 fn named(names: &NodeNames, facet: FacetName, value: &str) -> String {
     match facet {
         FacetName::Owner => names.of_text(value),
+        FacetName::Stage => value.replace('-', " "),
         FacetName::Phase => value.replace('_', " "),
         _ => value.to_owned(),
     }
@@ -39,6 +40,7 @@ fn named(names: &NodeNames, facet: FacetName, value: &str) -> String {
 fn title(facet: FacetName) -> &'static str {
     match facet {
         FacetName::State => "State",
+        FacetName::Stage => "Stage",
         FacetName::Phase => "Phase",
         FacetName::Team => "Team",
         FacetName::Policy => "Policy",

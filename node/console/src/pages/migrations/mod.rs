@@ -22,7 +22,7 @@ use crate::live::{About, live};
 use crate::parts::back;
 use crate::parts::form::return_key_sends_nothing;
 use crate::parts::nodes::NodeNames;
-use crate::parts::page::{ErrorPage, badge, code, counted, encoded, inside, time};
+use crate::parts::page::{ErrorPage, code, counted, encoded, inside, table_badge, time};
 use crate::{Page, Visitor};
 use skein_node::api::handlers::views;
 use skein_node::api::lists::listing::Wanted;
@@ -117,7 +117,7 @@ fn table(visitor: &Visitor, filter: &Filter, rows: &Rows<Line>) -> Markup {
                 div.scrolls tabindex="0" role="region" aria-label="Migrations" { table.migrations {
                     thead { tr {
                         @if chooses { th.tick scope="col" { span.unseen { "Tick" } input #tick-page.scripted type="checkbox" data-tick-all aria-label="Tick all on this page"; } }
-                        (head("Dataset", SortKey::Dataset, false)) (head("Phase", SortKey::Phase, false))
+                        (head("Table", SortKey::Dataset, false)) (head("Stage or phase", SortKey::Phase, false))
                         (head("Problem or lag", SortKey::Code, false)) (head("Batches", SortKey::Progress, true))
                         (head("Rows", SortKey::Rows, true)) (head("Size", SortKey::Size, true))
                         (head("Policy", SortKey::Policy, false))
@@ -160,7 +160,7 @@ fn row(line: &Line, chooses: bool) -> Markup {
             th scope="row" title={ (row.dataset) " to " (row.target) } {
                 a href={ "/console/migrations/" (row.id) } { (row.dataset) } @if row.target != row.dataset { " " small { "to " (row.target) } }
             }
-            td.phase title=[from] { (badge(row.phase)) }
+            td.phase title=[from] { (table_badge(row)) }
             td.why title=[why] { @if let Some(problem) = row.problem { (code(problem)) @if let Some(why) = why { " " small { (why) } } } @else if let Some(follow) = &row.follow {
                 @if let Some(problem) = &follow.problem { (code(problem.code)) " " } small { (follow.question.as_ref().unwrap_or(&follow.summary)) }
             } @else if let Some(old_rules) = &row.old_rules { small { (old_rules) } } }

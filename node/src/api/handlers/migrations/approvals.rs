@@ -93,6 +93,18 @@ pub fn count(state: &LedgerState, caller: &Caller, most: usize) -> usize {
     count
 }
 
+/// Whether the caller may approve one of these plans of a policy.
+pub(super) fn may_approve_any(state: &LedgerState, caller: &Caller, policy: &PolicyName, ids: &[MigrationId]) -> bool {
+    let Some((record, Ok(rule))) = state.policies().get(policy).map(|record| (record, rule(record))) else {
+        return false;
+    };
+    check_decision(caller, record, rule, APPROVAL).is_ok()
+        && ids
+            .iter()
+            .filter_map(|id| state.migration(*id))
+            .any(|one| refusal(state, caller, (record, rule), one).is_none())
+}
+
 /// Why the caller may not approve the present plan of a migration.
 fn refusal(
     state: &LedgerState,

@@ -95,7 +95,8 @@ pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Resul
     }
     if asked.dry_run {
         let summary = if problem.is_some() { "it cannot begin" } else { "it can begin" }.to_owned();
-        return Ok(CutoverView { summary, problem, waits_for: None, ..preview });
+        let readiness = super::programme::readiness(core, &migrations).await;
+        return Ok(CutoverView { summary, problem, readiness, waits_for: None, ..preview });
     }
     problem.map_or(Ok(()), Err)?;
     propose(
@@ -135,7 +136,12 @@ async fn propose(api: &Api, caller: &Caller, entry: Entry) -> Result<(), ApiErro
 }
 
 /// Refuses a decision that the caller's rights or the cut-over's step do not allow. Approvers may also give it up.
-fn check(state: &LedgerState, caller: &Caller, cutover: &Cutover, decision: CutoverDecision) -> Result<(), Problem> {
+pub(super) fn check(
+    state: &LedgerState,
+    caller: &Caller,
+    cutover: &Cutover,
+    decision: CutoverDecision,
+) -> Result<(), Problem> {
     let what = format!("cut-over {}", cutover.number);
     let known = state.policies().get(&cutover.policy).and_then(|record| Some((record, record.approval().ok()?)));
     let (record, rule) =

@@ -8,6 +8,7 @@ pub mod consumers;
 pub mod cutovers;
 pub mod lineage;
 pub(crate) mod logs;
+pub mod programme;
 pub mod quarantine;
 pub mod rounds;
 pub mod tasks;
@@ -74,6 +75,7 @@ pub async fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationD
         Ok::<_, ApiError>(MigrationDetail { row: api.core.poll_times.refresh(detail.row), ..detail })
     })?;
     drift::annotate(&api.core, &mut detail.row).await;
+    detail.readiness = programme::readiness(&api.core, &[detail.row.id]).await;
     Ok(detail)
 }
 

@@ -28,7 +28,7 @@ pub(in crate::scripted) fn list_partitions(inner: &Inner, request: &ListRequest)
     let (skipped, files): (Vec<_>, _) =
         list(inner, &request.dataset).into_iter().partition(|file| request.scope.skips(&file.partition));
     let skipped: BTreeSet<Partition> = skipped.into_iter().map(|file| file.partition).collect();
-    let writer = |part| Writer { partition: Some(cells::partition(part)), modified_at: ALWAYS_RECENT };
+    let writer = |part| Writer { partition: Some(cells::partition(part)), path: None, modified_at: ALWAYS_RECENT };
     let writers = source.jobs().map(writer).collect();
     Ok(SourceListing { files, skipped: skipped.into_iter().collect(), writers, ..SourceListing::default() })
 }

@@ -2,14 +2,13 @@
 
 use maud::{Markup, html};
 use skein_protocol::api::{Milestones, Programme};
+use skein_protocol::programme::TableStage;
 use skein_protocol::shown;
 
 use crate::parts::chart::{self, Axes, Line, Part};
 
-/// The colour of each milestone.
-const KINDS: [&str; 5] = ["waits", "runs", "asks", "good", "back"];
-/// The ledger keeps no history of this milestone.
-const IN_STEP: usize = 2;
+/// The stages whose times the ledger keeps.
+const DRAWN: [TableStage; 4] = [TableStage::Planned, TableStage::Copied, TableStage::HandedOver, TableStage::Retired];
 
 pub(crate) fn section(programme: &Programme) -> Markup {
     let groups =
@@ -19,30 +18,27 @@ pub(crate) fn section(programme: &Programme) -> Markup {
     html! { @if programme.all.planned.tables > 0 {
         h2 #programme { "The whole programme" }
         div.scrolls tabindex="0" role="region" aria-label="The whole programme" { table.dense {
-            thead { tr { th scope="col" { "Tables" } @for name in Milestones::NAMES { th.number scope="col" { (name) } } } }
+            thead { tr { th scope="col" { "Tables" } @for stage in TableStage::ALL { th.number scope="col" { (stage.name()) } } } }
             tbody { @for (name, sum) in rows { tr {
                 th scope="row" { (name) }
-                @for (label, volume) in Milestones::NAMES.into_iter().zip(sum.each()) {
-                    td.number data-label=(label) { (shown::number(volume.tables)) " " small { "(" (shown::bytes(volume.bytes)) ")" } }
+                @for (stage, volume) in TableStage::ALL.into_iter().zip(sum.each()) {
+                    td.number data-label=(stage.name()) { (shown::number(volume.tables)) " " small { "(" (shown::bytes(volume.bytes)) ")" } }
                 }
             } } }
         } }
-        section.card aria-label="The programme over time" { (course(programme)) }
+        section.card aria-label="The programme over time" { (course(&programme.over_time)) }
     } }
 }
 
-fn course(programme: &Programme) -> Markup {
-    let (points, most) = (&programme.over_time, programme.all.planned.tables);
-    let drawn = || {
-        (0..KINDS.len())
-            .filter(|place| *place != IN_STEP)
-            .map(|place| (place, Milestones::NAMES[place].to_owned(), KINDS[place]))
-    };
-    let values = |place: usize| points.iter().map(|(_, sum)| Some(sum.each()[place].tables as f64)).collect();
-    let lines: Vec<Line> =
-        drawn().map(|(place, name, kind)| Line { name, kind, values: values(place), filled: true }).collect();
-    let parts: Vec<Part> =
-        drawn().map(|(place, name, kind)| Part { name, kind, value: programme.all.each()[place].tables }).collect();
+pub(super) fn course(points: &[(u64, Milestones)]) -> Markup {
+    let last = points.last().map(|(_, sum)| *sum).unwrap_or_default();
+    let most = last.planned.tables;
+    let values =
+        |stage: TableStage| points.iter().map(|(_, sum)| Some(sum.each()[stage as usize].tables as f64)).collect();
+    let lines =
+        DRAWN.map(|stage| Line { name: stage.name(), kind: stage.as_str(), values: values(stage), filled: true });
+    let parts =
+        DRAWN.map(|stage| Part { name: stage.name(), kind: stage.as_str(), value: last.each()[stage as usize].tables });
     let axes = Axes {
         most: most as f64,
         top: shown::number(most),

@@ -1,0 +1,61 @@
+//! The inbox: everything that waits for the visitor, and what waits for others.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::State;
+use maud::{Markup, html};
+use skein_protocol::programme::{InboxItem, InboxKind};
+
+use crate::live::{About, live};
+use crate::parts::page::{code, encoded, inside, time};
+use crate::{Visitor, place};
+use skein_node::api::Api;
+use skein_node::api::handlers::migrations::programme;
+
+pub(crate) const AT: &str = "/console/inbox";
+
+pub(crate) async fn show(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>) -> Markup {
+    let (mine, others): (Vec<_>, Vec<_>) =
+        programme::inbox(&api, &visitor.caller).into_iter().partition(|item| item.is_mine);
+    let content = html! {
+        @if mine.is_empty() { div.notice.good { p { "✓ Nothing waits for you." } } }
+        @for (title, items) in [("Waits for you", mine), ("Waits for others", others)] {
+            @if !items.is_empty() { section.card.needs aria-label=(title) { h2 { (title) } ul { @for item in &items { (line(item)) } } } }
+        }
+    };
+    inside(&visitor, AT, "Inbox", live(&visitor, About::Everything, content))
+}
+
+pub(super) fn line(item: &InboxItem) -> Markup {
+    let (tone, label) = match item.kind {
+        InboxKind::Cutover => ("asks", "cut-over"),
+        InboxKind::Quarantined => ("bad", "quarantined"),
+        InboxKind::Paused => ("held", "paused"),
+        InboxKind::Lagging => ("bad", "lagging"),
+        InboxKind::Approval => ("asks", "approval"),
+        InboxKind::Proposal => ("asks", "proposal"),
+        InboxKind::Held => ("held", "held"),
+        InboxKind::Writers => ("held", "writers"),
+        InboxKind::Retirement => ("good", "retirement"),
+    };
+    let address = match (item.cutover, item.kind) {
+        (Some(number), _) => format!("/console/cutovers/{number}"),
+        (_, InboxKind::Proposal) => format!("/console/proposals?{}", item.query),
+        (_, InboxKind::Approval) if item.is_mine => format!("{}?policy={}", place::APPROVALS, encoded(&item.policy.0)),
+        _ => format!("/console/migrations?{}", item.query),
+    };
+    let tab = if item.kind == InboxKind::Writers { "/consumers" } else { "" };
+    html! { li {
+        span.badge.(tone) { (label) }
+        p { a href=(address) { (item.summary) } " " small { (item.policy) " of " (item.team) ", " (time(item.since)) } }
+        @if let Some(example) = item.example.as_ref().filter(|_| !matches!(item.kind, InboxKind::Approval | InboxKind::Cutover)) {
+            div.reason {
+                @if let Some(problem) = item.code { (code(problem)) " " }
+                @if item.tables > 1 { "such as " }
+                a href={ "/console/migrations/" (example.id) (tab) } { (example.dataset) }
+                @if let Some(why) = &example.why { ": " (why) }
+            }
+        }
+    } }
+}

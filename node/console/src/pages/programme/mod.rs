@@ -1,0 +1,107 @@
+//! The first page: how far the tables have come, and what holds them up.
+
+pub(crate) mod inbox;
+pub(crate) mod report;
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::State;
+use maud::{Markup, html};
+use skein_protocol::programme::{GridCell, ProgrammeGroup, ProgrammeOverview, StageTotal, TableStage};
+use skein_protocol::shown;
+
+use super::fleet::{attention, welcome};
+use crate::Visitor;
+use crate::live::{About, live};
+use crate::parts::page::{counted, inside, local_time};
+use skein_node::api::Api;
+use skein_node::api::handlers::migrations::programme;
+
+pub(crate) async fn show(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>) -> Markup {
+    let overview = programme::overview(&api, &visitor.caller);
+    let alarms = attention::alarms(&api);
+    let content = html! {
+        (alarms)
+        (attention::open_connections(&api, &visitor.caller.rights))
+        @if overview.grid.is_empty() { (welcome::welcome(&api, &visitor)) } @else {
+            dl.tiles.stages { @for total in &overview.all.stages { (tile(total)) } }
+            @if !overview.blockers.is_empty() { (blockers(&overview)) }
+            @else if alarms.0.is_empty() { div.notice.good { p { "✓ Nothing needs a person." } } }
+            div.columns { (course(&overview)) (grid(&overview)) }
+            (groups("Wave", &overview.waves))
+            (groups("Team", &overview.teams))
+            p.hint { "A table also counts for the stages before its own, so a hand-over counts as the move of its consumers." }
+        }
+    };
+    inside(&visitor, "/console", "Programme", live(&visitor, About::Everything, content))
+}
+
+fn tile(total: &StageTotal) -> Markup {
+    html! { div.(total.stage.as_str()) {
+        dt { (total.stage.name()) }
+        dd { (list_link(total)) small { (total.percent) " %, " (shown::bytes(total.bytes)) } }
+    } }
+}
+
+fn list_link(total: &StageTotal) -> Markup {
+    html! { a href={ "/console/migrations?" (total.query) } { (shown::number(total.tables)) span.unseen { " " (total.stage.name()) } } }
+}
+
+fn blockers(overview: &ProgrammeOverview) -> Markup {
+    html! { section.card.needs aria-labelledby="needs" {
+        h2 #needs { "Needs a person" }
+        ul { @for item in &overview.blockers { (inbox::line(item)) } }
+        @if overview.more_blockers > 0 { p.below { a href=(inbox::AT) { (counted(overview.more_blockers, "more item", "more items")) } } }
+    } }
+}
+
+fn course(overview: &ProgrammeOverview) -> Markup {
+    html! { section.card aria-labelledby="course" {
+        h2 #course { "Over time" }
+        (report::course(&overview.over_time))
+        @if let Some(end) = overview.projected_end {
+            p.below { "At the rate so far, the last table is handed over around " (local_time(end)) "." }
+        }
+    } }
+}
+
+/// The cells are too many and too small for a keyboard or a screen reader. The legend leads to the same tables.
+fn grid(overview: &ProgrammeOverview) -> Markup {
+    let reached = |stage: usize| overview.all.stages.get(stage).map_or(0, |total| total.tables);
+    let cell = |cell: &GridCell| {
+        html! {
+            a.(cell.stage.as_str()).blocked[cell.needs_person] href={ "/console/migrations/" (cell.id) } tabindex="-1"
+                title={ (cell.dataset) ": " (cell.stage.name()) } {}
+        }
+    };
+    html! { section.card aria-labelledby="tables" {
+        h2 #tables { "Every table" }
+        div.cells.many[overview.grid.len() > 300] aria-hidden="true" { @for one in &overview.grid { (cell(one)) } }
+        ul.legend {
+            @for (position, stage) in TableStage::ALL.into_iter().enumerate() { li {
+                span.cell.(stage.as_str()) {}
+                a href={ "/console/migrations?stage=" (stage.as_str()) } {
+                    (stage.name()) " " b { (shown::number(reached(position).saturating_sub(reached(position + 1)))) }
+                }
+            } }
+            li { span.cell.planned.blocked {} a href=(inbox::AT) { "needs a person" } }
+        }
+        @if (overview.grid.len() as u64) < reached(0) { p.hint { "The cells are an even sample." } }
+    } }
+}
+
+fn groups(kind: &str, groups: &[ProgrammeGroup]) -> Markup {
+    html! { @if groups.len() > 1 {
+        h2 { (kind) "s" }
+        div.scrolls tabindex="0" role="region" aria-label={ (kind) "s" } { table.dense.stages {
+            thead { tr { th scope="col" { (kind) } @for stage in TableStage::ALL { th.number scope="col" { (stage.name()) } } } }
+            tbody { @for group in groups { tr {
+                th scope="row" { (group.name) }
+                @for total in &group.stages { td.number data-label=(total.stage.name()) {
+                    @if total.tables == 0 { "–" } @else { (list_link(total)) " " small { "(" (shown::bytes(total.bytes)) ")" } }
+                } }
+            } } }
+        } }
+    } }
+}

@@ -1,0 +1,255 @@
+//! Everything that goes on only when a person acts, with one item for each policy and cause.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{PolicyScans, tables_of};
+use crate::api::Filter;
+use crate::ids::{MigrationId, PolicyName, TableName};
+use crate::ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
+use crate::ledger::policies::PolicyRecord;
+use crate::ledger::proposals::ProposalState;
+use crate::ledger::{Migration, Phase, State};
+use crate::problem::{Code, Problem};
+use crate::shown;
+
+/// Characters of an example's reason. The table's page has all of it.
+const REASON_CHARS: usize = 200;
+
+/// What an item waits for, the most urgent first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum InboxKind {
+    /// A cut-over needs an approval or a confirmation, or its command fails.
+    Cutover,
+    /// Migrations have failed permanently.
+    Quarantined,
+    /// Migrations are paused, also for an anomaly.
+    Paused,
+    /// Followed tables lag by more than their `maxLag`.
+    Lagging,
+    /// Plans need an approval.
+    Approval,
+    /// The agent has open proposals.
+    Proposal,
+    /// Partitions were rolled back, and are not followed until their tables are resumed.
+    Held,
+    /// Scans found code that still writes the sources.
+    Writers,
+    /// Probations have ended.
+    Retirement,
+}
+
+impl InboxKind {
+    /// Whether writers may be waiting for it.
+    pub(super) fn is_urgent(self) -> bool {
+        self == Self::Cutover
+    }
+}
+
+/// Tables of one policy that wait for the same thing.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct InboxItem {
+    /// Its kind.
+    pub kind: InboxKind,
+    /// It, in a sentence.
+    pub summary: String,
+    /// The policy.
+    pub policy: PolicyName,
+    /// The policy's team.
+    pub team: String,
+    /// The number of its tables.
+    pub tables: u64,
+    /// Since when the first of them waits, milliseconds since 1970.
+    pub since: u64,
+    /// The code of their problem.
+    pub code: Option<Code>,
+    /// The table that has waited longest.
+    pub example: Option<InboxExample>,
+    /// The number of the cut-over.
+    pub cutover: Option<u64>,
+    /// The narrowest query of `/v1/migrations` that lists all of its tables.
+    pub query: String,
+    /// The arguments of the `skein` command that shows more. It changes nothing.
+    pub command: Vec<String>,
+    /// Whether the caller may act on it.
+    pub is_mine: bool,
+    /// Its tables.
+    #[serde(skip)]
+    pub migrations: Vec<MigrationId>,
+}
+
+/// One table of an item.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct InboxExample {
+    /// Its migration.
+    pub id: MigrationId,
+    /// The source table.
+    pub dataset: TableName,
+    /// The cause of its problem.
+    pub why: Option<String>,
+}
+
+/// One reason for which a table waits.
+#[derive(Clone, Copy)]
+struct Wait<'a> {
+    table: &'a Migration,
+    kind: InboxKind,
+    since: u64,
+    problem: Option<&'a Problem>,
+}
+
+/// The items of these policies, by urgency and age. The caller sets [`InboxItem::is_mine`].
+#[must_use]
+pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<InboxItem> {
+    let mut items = Vec::new();
+    for record in policies {
+        let scans = PolicyScans::of(state, &record.policy.name);
+        let mut causes: BTreeMap<(InboxKind, Option<Code>), Vec<Wait<'_>>> = BTreeMap::new();
+        for wait in tables_of(state, record).flat_map(|table| waits(table, &scans, now)) {
+            causes.entry((wait.kind, wait.problem.map(|problem| problem.code))).or_default().push(wait);
+        }
+        items.extend(causes.values().filter_map(|waits| of_tables(record, waits)));
+        let cutovers = state.cutovers().values().filter(|one| !one.step.is_end() && one.policy == record.policy.name);
+        items.extend(cutovers.filter_map(|cutover| of_cutover(state, record, cutover)));
+        items.extend(of_proposals(state, record));
+    }
+    items.sort_by_key(|item| (item.kind, item.since));
+    items
+}
+
+fn waits<'a>(table: &'a Migration, scans: &PolicyScans<'_>, now: u64) -> Vec<Wait<'a>> {
+    let mut waits = Vec::new();
+    let mut add = |kind, since, problem| waits.push(Wait { table, kind, since, problem });
+    match (table.phase, table.handover(), table.following.as_deref()) {
+        (Phase::Approval, ..) => add(InboxKind::Approval, table.changed_at, None),
+        (Phase::Paused, ..) => add(InboxKind::Paused, table.changed_at, table.problem.as_deref()),
+        (Phase::Quarantined, ..) => add(InboxKind::Quarantined, table.changed_at, table.problem.as_deref()),
+        (Phase::Committed, Some(handover), _) if handover.retired.is_none() && handover.probation_until <= now => {
+            add(InboxKind::Retirement, handover.probation_until, None);
+        }
+        (Phase::Committed, None, Some(following)) => {
+            if let Some(since) = following.lag.overdue_since {
+                add(InboxKind::Lagging, since, following.lag.problem.as_deref());
+            }
+            if let Some(state) = following.table.filter(|state| state.held > 0) {
+                add(InboxKind::Held, state.at_millis, None);
+            }
+        }
+        _ => {}
+    }
+    let is_retired = table.handover().is_some_and(|handover| handover.retired.is_some());
+    if let Some(since) = table.committed_at
+        && table.is_published()
+        && !is_retired
+        && scans.unmoved(table).has_writers
+    {
+        add(InboxKind::Writers, since, None);
+    }
+    waits
+}
+
+fn counted(count: usize, one: &str, many: &str) -> String {
+    format!("{} {}", shown::number(count as u64), if count == 1 { one } else { many })
+}
+
+fn words(command: &[&str]) -> Vec<String> {
+    command.iter().copied().map(str::to_owned).collect()
+}
+
+/// The item of some waits with one cause.
+fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
+    let Wait { table, kind, since, problem } = *waits.iter().min_by_key(|wait| wait.since)?;
+    let policy = record.policy.name.0.as_str();
+    let code = problem.map(|problem| problem.code);
+    let (one, many) = match kind {
+        InboxKind::Quarantined => ("migration failed permanently", "migrations failed permanently"),
+        InboxKind::Paused => ("migration is paused", "migrations are paused"),
+        InboxKind::Lagging => ("table lags behind its source", "tables lag behind their sources"),
+        InboxKind::Approval => ("plan waits for an approval", "plans wait for an approval"),
+        InboxKind::Held => ("table has partitions that are rolled back", "tables have partitions that are rolled back"),
+        InboxKind::Writers => ("table has writers that have not moved", "tables have writers that have not moved"),
+        InboxKind::Retirement => ("table has ended its probation", "tables have ended their probation"),
+        InboxKind::Cutover | InboxKind::Proposal => ("table waits", "tables wait"),
+    };
+    let mut filter = Filter { policy: Some(policy.to_owned()), ..Filter::default() };
+    match kind {
+        InboxKind::Quarantined | InboxKind::Paused | InboxKind::Approval => {
+            filter.phase = Some(table.phase.to_string());
+            filter.code = code.map(|code| code.to_string());
+        }
+        InboxKind::Retirement => filter.stage = Some("handed-over".to_owned()),
+        _ => {}
+    }
+    let command = match kind {
+        InboxKind::Approval => words(&["approvals", "--policy", policy]),
+        InboxKind::Writers => words(&["consumers", "list", "--policy", policy]),
+        InboxKind::Retirement => words(&["retire", "--policy", policy, "--dry-run"]),
+        _ => words(&["show", &table.id.to_string()]),
+    };
+    let why = problem.map(|problem| shown::shortened(&problem.why, REASON_CHARS));
+    Some(InboxItem {
+        tables: waits.len() as u64,
+        code,
+        example: Some(InboxExample { id: table.id, dataset: table.dataset.clone(), why }),
+        query: filter.query(),
+        command,
+        migrations: waits.iter().map(|wait| wait.table.id).collect(),
+        ..of_policy(record, kind, counted(waits.len(), one, many), since)
+    })
+}
+
+fn of_cutover(state: &State, record: &PolicyRecord, cutover: &Cutover) -> Option<InboxItem> {
+    let runs_command = matches!(cutover.step, CutoverStep::Stop | CutoverStep::Switch | CutoverStep::Resume);
+    let what = match (cutover.waits_for(), &cutover.problem) {
+        (Some(CutoverDecision::Approve), _) => "waits for an approval".to_owned(),
+        (Some(_), _) => "waits until its writers are stopped".to_owned(),
+        (None, Some(problem)) if runs_command => {
+            format!("is held up: {}", shown::shortened(&problem.why, REASON_CHARS))
+        }
+        _ => return None,
+    };
+    let waits: Vec<Wait<'_>> = cutover
+        .migrations(state)
+        .map(|table| Wait { table, kind: InboxKind::Cutover, since: cutover.since(), problem: None })
+        .collect();
+    Some(InboxItem {
+        summary: format!("Cut-over {} of {} {what}", cutover.number, counted(waits.len(), "table", "tables")),
+        cutover: Some(cutover.number),
+        command: words(&["cutovers", &cutover.number.to_string()]),
+        ..of_tables(record, &waits)?
+    })
+}
+
+fn of_proposals(state: &State, record: &PolicyRecord) -> Option<InboxItem> {
+    let own = state.proposals().values().filter(|proposal| proposal.made.policy == record.policy.name);
+    let open: Vec<_> = own.filter(|proposal| proposal.state(state) == ProposalState::Open).collect();
+    let since = open.iter().map(|proposal| proposal.at_millis).min()?;
+    let summary = counted(open.len(), "proposal waits for a decision", "proposals wait for a decision");
+    Some(InboxItem {
+        tables: open.iter().flat_map(|proposal| &proposal.made.tables).collect::<BTreeSet<_>>().len() as u64,
+        command: words(&["proposals", "--policy", &record.policy.name.0]),
+        ..of_policy(record, InboxKind::Proposal, summary, since)
+    })
+}
+
+fn of_policy(record: &PolicyRecord, kind: InboxKind, summary: String, since: u64) -> InboxItem {
+    InboxItem {
+        kind,
+        summary,
+        policy: record.policy.name.clone(),
+        team: record.policy.owner.clone(),
+        tables: 0,
+        since,
+        code: None,
+        example: None,
+        cutover: None,
+        query: Filter { policy: Some(record.policy.name.0.clone()), ..Filter::default() }.query(),
+        command: Vec::new(),
+        is_mine: false,
+        migrations: Vec::new(),
+    }
+}

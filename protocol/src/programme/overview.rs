@@ -1,0 +1,154 @@
+//! The first page of the console and of Backstage, as data.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::milestones::{programme, wave_label, wave_of};
+use super::{InboxItem, PolicyScans, TableStage, tables_of, waiting};
+use crate::api::{Filter, Milestones, Volume, join_values};
+use crate::ids::{MigrationId, TableName};
+use crate::ledger::State;
+use crate::ledger::policies::PolicyRecord;
+
+const MAX_BLOCKERS: usize = 8;
+const MAX_GRID_CELLS: usize = 2_000;
+
+/// The whole programme, as far as the caller sees it. Times are milliseconds since 1970.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ProgrammeOverview {
+    /// All tables.
+    pub all: ProgrammeGroup,
+    /// By the policy's label `wave`, or its name if it has none.
+    pub waves: Vec<ProgrammeGroup>,
+    /// By the team that owns the policy.
+    pub teams: Vec<ProgrammeGroup>,
+    /// At even distances since the first policy. `inStep` and `consumersMoved` count only hand-overs here.
+    pub over_time: Vec<(u64, Milestones)>,
+    /// When the last table is handed over at the mean rate so far. Null before the first hand-over, and after the last.
+    pub projected_end: Option<u64>,
+    /// The items of the inbox with the most tables.
+    pub blockers: Vec<InboxItem>,
+    /// The number of its other items.
+    pub more_blockers: u64,
+    /// Every table, by wave, policy and name. Of more than 2,000, an even sample.
+    pub grid: Vec<GridCell>,
+}
+
+/// The tables of a wave or a team, or all.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ProgrammeGroup {
+    /// Its name.
+    pub name: String,
+    /// Every stage, in order.
+    pub stages: Vec<StageTotal>,
+}
+
+/// The tables that have reached a stage or passed it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct StageTotal {
+    /// The stage.
+    pub stage: TableStage,
+    /// How many.
+    pub tables: u64,
+    /// Their share of the group's tables, rounded down.
+    pub percent: u64,
+    /// The size of their sources when they were first planned.
+    pub bytes: u64,
+    /// The query of `/v1/migrations` that lists them.
+    pub query: String,
+}
+
+/// One table of the grid.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct GridCell {
+    /// Its migration.
+    pub id: MigrationId,
+    /// The source table.
+    pub dataset: TableName,
+    /// Its stage.
+    pub stage: TableStage,
+    /// Whether an item of the inbox is about it.
+    pub needs_person: bool,
+}
+
+impl ProgrammeOverview {
+    /// The programme of these policies at `now`.
+    #[must_use]
+    pub fn of(state: &State, policies: &[&PolicyRecord], now: u64) -> Self {
+        let counted = programme(state, policies.iter().copied(), now + 1);
+        let mut waves: BTreeMap<&String, Vec<&PolicyRecord>> = BTreeMap::new();
+        for record in policies {
+            waves.entry(wave_of(record)).or_default().push(record);
+        }
+        let of_wave = |(name, sum): (&String, &Milestones)| group(name, sum, &wave_filter(name, &waves[name]));
+        let of_team = |(name, sum): (&String, &Milestones)| {
+            group(name, sum, &Filter { team: Some(join_values(std::slice::from_ref(name))), ..Filter::default() })
+        };
+        let mut blockers = waiting(state, policies, now);
+        let grid = grid(state, waves.values().flatten().copied(), &blockers);
+        blockers.sort_by_key(|item| (!item.kind.is_urgent(), Reverse(item.tables)));
+        let more_blockers = blockers.len().saturating_sub(MAX_BLOCKERS) as u64;
+        blockers.truncate(MAX_BLOCKERS);
+        Self {
+            all: group("all", &counted.all, &Filter::default()),
+            waves: counted.waves.iter().map(of_wave).collect(),
+            teams: counted.teams.iter().map(of_team).collect(),
+            projected_end: counted.over_time.first().and_then(|(start, _)| projected_end(&counted.all, *start, now)),
+            over_time: counted.over_time,
+            blockers,
+            more_blockers,
+            grid,
+        }
+    }
+}
+
+fn wave_filter(name: &str, policies: &[&PolicyRecord]) -> Filter {
+    if policies.iter().all(|record| wave_label(record).is_some()) {
+        return Filter { label: Some(join_values(&[format!("wave={name}")])), ..Filter::default() };
+    }
+    let names: Vec<String> = policies.iter().map(|record| record.policy.name.0.clone()).collect();
+    Filter { policy: Some(join_values(&names)), ..Filter::default() }
+}
+
+fn group(name: &str, sum: &Milestones, filter: &Filter) -> ProgrammeGroup {
+    let total = |(stage, Volume { tables, bytes }): (TableStage, Volume)| {
+        let reached = TableStage::ALL.map(TableStage::as_str)[stage as usize..].join(",");
+        let query = Filter { stage: Some(reached), ..filter.clone() }.query();
+        StageTotal { stage, tables, percent: 100 * tables / sum.planned.tables.max(1), bytes, query }
+    };
+    ProgrammeGroup { name: name.to_owned(), stages: TableStage::ALL.into_iter().zip(sum.each()).map(total).collect() }
+}
+
+fn projected_end(sum: &Milestones, start: u64, now: u64) -> Option<u64> {
+    let done = sum.handed_over.tables;
+    let left = sum.planned.tables.saturating_sub(done);
+    (done > 0 && left > 0).then(|| now.saturating_add(now.saturating_sub(start).saturating_mul(left) / done))
+}
+
+fn grid<'a>(
+    state: &'a State,
+    policies: impl Iterator<Item = &'a PolicyRecord>,
+    waiting: &[InboxItem],
+) -> Vec<GridCell> {
+    let blocked: BTreeSet<&MigrationId> = waiting.iter().flat_map(|item| &item.migrations).collect();
+    let mut tables = Vec::new();
+    for record in policies {
+        let scans = PolicyScans::of(state, &record.policy.name);
+        let start = tables.len();
+        tables.extend(tables_of(state, record).filter_map(|table| Some((table, scans.stage(table)?))));
+        tables[start..].sort_by_key(|(table, _)| &table.dataset);
+    }
+    let sample = tables.iter().step_by(tables.len().div_ceil(MAX_GRID_CELLS).max(1));
+    let cells = sample.map(|(table, stage)| GridCell {
+        id: table.id,
+        dataset: table.dataset.clone(),
+        stage: *stage,
+        needs_person: blocked.contains(&table.id),
+    });
+    cells.collect()
+}
