@@ -182,7 +182,7 @@ step('the owner is told, finds the lineage and the evidence, and takes a table b
   const olga = await visit('olga', '/catalog/default/resource/episodes-iceberg');
   await olga.inspect('dataset', () => olga.sees('Comes from'));
   await olga.press('legacy:podcasts.episodes', 'link');
-  await olga.inspect('evidence', () => olga.sees('Found in the target'));
+  await olga.inspect('evidence', () => olga.sees('target read back'));
   for (const [tab, text] of [
     ['Batches', 'Rows read'],
     ['Log', 'Recent log lines'],

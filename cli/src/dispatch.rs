@@ -6,7 +6,7 @@ use skein_protocol::api::Action;
 use crate::args::{Arguments, Command, Format};
 use crate::client::{Client, sessions};
 use crate::commands::fleet::{messages, node};
-use crate::commands::migrations::lifecycle::{cutover, detach, inbox, retire, rollback, verify};
+use crate::commands::migrations::lifecycle::{cutover, inbox, retire, rollback, tasks, verify};
 use crate::commands::migrations::{
     act, anomalies, approvals, decide, lineage, list, logs, quarantine, rounds, show, view,
 };
@@ -83,9 +83,13 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
         Command::Cutover(arguments) => cutover::run(&client()?, &arguments, format),
         Command::Cutovers { number: Some(number), wait } => cutover::show(&client()?, number, wait, format),
         Command::Cutovers { number: None, .. } => cutover::list(&client()?, format),
-        Command::Detach { choice, reason } => detach::run(&client()?, &choice, &reason, format),
+        Command::Detach { choice, reason } => tasks::detach(&client()?, &choice, &reason, format),
         Command::Retire(arguments) => retire::run(&client()?, &arguments, format),
-        Command::Sync { choice, wait } => rounds::sync(&client()?, &choice, wait, format),
+        Command::Unfollow { choice, undo, reason } => tasks::unfollow(&client()?, &choice, undo, &reason, format),
+        Command::Sync { choice, late: true, partition, .. } => {
+            tasks::copy_late(&client()?, &choice, &partition, format)
+        }
+        Command::Sync { choice, wait, .. } => rounds::sync(&client()?, &choice, wait, format),
         Command::Rounds { migration, limit } => rounds::list(&client()?, &migration, limit, format),
         Command::Anomalies(arguments) => anomalies::run(&client()?, &arguments, format),
         Command::Consumers(command) => crate::commands::consumers::run(client, &command, format),
@@ -95,7 +99,9 @@ pub(crate) fn run(arguments: Arguments) -> Result<Exit> {
             None => reports::run(&client()?, &report, format),
         },
         Command::Bundle(bundle) => bundle::run(&client()?, &bundle),
-        Command::Wait { policy, timeout } => wait::run(&client()?, &policy, timeout, format),
+        Command::Wait { policy, named, timeout } => {
+            wait::run(&client()?, &policy.or(named).unwrap_or_default(), timeout, format)
+        }
         Command::Events(events) => events::run(&client()?, &events, format),
         Command::Logs { migration, limit } => logs::run(&client()?, &migration, limit, format),
         Command::Fleet(command) => fleet::run(client, &command, format),

@@ -99,6 +99,8 @@ pub(crate) fn of_entry(entry: &Entry, answer: &Answer) -> Vec<&'static str> {
             TaskEnd::Reverted => "hand-over reverted",
             TaskEnd::Retired { .. } | TaskEnd::Dropped => "source retired",
         }),
+        (Entry::TaskRequested { task: Task::CopyLate(_), .. }, _) if applied => marks.push("late writes asked for"),
+        (Entry::TaskRequested { task: Task::Unfollow, .. }, _) if applied => marks.push("table unfollowed"),
         (Entry::TaskRequested { task: Task::Restore(_), .. }, _) if applied => marks.push("partitions rolled back"),
         (Entry::WrittenLate { .. }, Answer::Applied) => marks.push("late write alerted"),
         (Entry::CutoverAdvanced { to, problem: Some(_), .. }, Answer::Applied) => {

@@ -5,6 +5,7 @@
 
 mod cli;
 mod node;
+mod playbook;
 mod programs;
 mod readers;
 mod services;
@@ -15,6 +16,7 @@ use std::time::{Duration, Instant};
 
 pub use cli::{Answer, Cli};
 pub use node::{Node, Options, configuration, free_address};
+pub use playbook::Playbook;
 pub use programs::{Program, run};
 pub use readers::{Readers, python, spark};
 pub use services::Service;

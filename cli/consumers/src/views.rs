@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use anyhow::Result;
 use serde::Serialize;
-use skein_protocol::consumers::{Consumer, ConsumerState, ProofLevel, TableMapping, ViewMapping};
+use skein_protocol::consumers::{Consumer, ConsumerState, ProofLevel, TableMapping, ViewMapping, view_file};
 use skein_protocol::ids::TableName;
 
 use crate::Options;
 use crate::edit::{Edit, applied_to_text};
-use crate::names::{Tables, lost_columns, old_shape, quoted};
+use crate::names::{MOVED_MARK, Tables, lost_columns, old_shape, quoted};
 use crate::sql::{self, Session};
 use crate::verify::{Verifier, baseline, compare};
 
@@ -40,7 +40,7 @@ impl NewView {
             (_, true) => ConsumerState::Moved,
         };
         self.reads.iter().map(move |table| {
-            let (table, file, note) = (table.clone(), format!("view {}", self.view), self.note.clone());
+            let (table, file, note) = (table.clone(), view_file(&self.view), self.note.clone());
             Consumer { table, file, line: 1, writes: false, state, level: self.level, by_model: false, note }
         })
     }
@@ -58,6 +58,7 @@ pub fn migrate(options: &Options, verifier: Option<&Verifier<'_>>, creates: bool
     let mut sessions = verifier.map(Verifier::open).transpose()?;
     let mut waiting: BTreeMap<&TableName, _> =
         options.mapping.views.iter().map(|view| (&view.old, (view, query(&with_views, view)))).collect();
+    let present = uses(options);
     let mut done: Vec<NewView> = Vec::new();
     loop {
         let is_ready = |(_, query): &(_, Result<(String, Vec<TableName>), String>)| {
@@ -69,6 +70,13 @@ pub fn migrate(options: &Options, verifier: Option<&Verifier<'_>>, creates: bool
         };
         let reads = query.as_ref().map_or_else(|_| view.definition.reads.clone(), |(_, reads)| reads.clone());
         let stuck = done.iter().find(|other| reads.contains(&other.view) && other.statement.is_none());
+        let needs_person =
+            |one: &&Consumer| one.state == ConsumerState::NeedsPerson && one.file == view_file(&view.old);
+        let query = present
+            .iter()
+            .find(needs_person)
+            .filter(|_| options.mapping.keeps_names)
+            .map_or(query, |one| Err(one.note.clone()));
         let query = match stuck {
             _ if ready.is_none() => Err("it reads itself, through other views".to_owned()),
             Some(other) => Err(format!("it reads {}, which needs a person", other.view)),
@@ -122,6 +130,58 @@ pub fn migrate(options: &Options, verifier: Option<&Verifier<'_>>, creates: bool
     }
 }
 
+/// The uses of the policy's tables by all views of the source, as they are now.
+#[must_use]
+pub fn uses(options: &Options) -> Vec<Consumer> {
+    let tables = Tables::of(options);
+    let mapping = &options.mapping;
+    let mut uses = Vec::new();
+    for view in mapping.views.iter().chain(mapping.other_views.iter().flatten()) {
+        let session = Session { database: Some(view.definition.database.clone()), ..Session::default() };
+        let rewrite = sql::rewritten(&tables, &view.definition.query, &session).map(|(_, rewrite)| rewrite);
+        for table in mapping.tables.iter().filter(|table| view.definition.may_read(&table.old)) {
+            let own: Vec<_> =
+                rewrite.iter().flat_map(|all| &all.uses).filter(|one| one.table.old == table.old).collect();
+            let changes: Vec<&str> = own.iter().flat_map(|one| &one.changes).map(String::as_str).collect();
+            let (state, note) = match (&rewrite, widened_column(table, view)) {
+                (Err(why), _) => (ConsumerState::NeedsPerson, why.clone()),
+                _ if own.is_empty() => {
+                    (ConsumerState::NeedsPerson, "it has the table's name in a form that is not understood".to_owned())
+                }
+                _ if own.iter().all(|one| one.is_moved) => (ConsumerState::Moved, String::new()),
+                (_, Some(column)) if tables.keeps_name(table) => {
+                    let note = format!(
+                        "{column} becomes wider, which fails a view that shows it: cast it back, and write{MOVED_MARK} after the table"
+                    );
+                    (ConsumerState::NeedsPerson, note)
+                }
+                _ if changes.is_empty() => (ConsumerState::Fine, String::new()),
+                _ => (ConsumerState::NeedsEdit, changes.join("; ")),
+            };
+            let file = view_file(&view.old);
+            uses.push(Consumer {
+                table: table.old.clone(),
+                file,
+                line: 1,
+                writes: false,
+                state,
+                level: None,
+                by_model: false,
+                note,
+            });
+        }
+    }
+    uses
+}
+
+/// A column that a view may show in a narrower type than the new table has. A view keeps the types that it was created with.
+fn widened_column<'a>(table: &'a TableMapping, view: &ViewMapping) -> Option<&'a str> {
+    let has_star = view.definition.query.replace("(*)", "").contains('*');
+    let mut narrow =
+        table.columns.iter().filter(|one| one.data_type.contains("tinyint") || one.data_type.contains("smallint"));
+    narrow.find(|column| has_star || view.definition.has_word(&column.name)).map(|column| column.name.as_str())
+}
+
 /// A view's query with a database for each table, since the new view has another one.
 fn qualified(tables: &Tables<'_>, ViewMapping { definition, .. }: &ViewMapping) -> Result<String, String> {
     let session = Session { database: Some(definition.database.clone()), ..Session::default() };
@@ -147,7 +207,10 @@ fn qualified(tables: &Tables<'_>, ViewMapping { definition, .. }: &ViewMapping) 
 fn query(tables: &Tables<'_>, view: &ViewMapping) -> Result<(String, Vec<TableName>), String> {
     let (query, rewrite) = sql::rewritten(tables, &qualified(tables, view)?, &Session::default())?;
     let reads: std::collections::BTreeSet<TableName> = rewrite.uses.iter().map(|one| one.table.old.clone()).collect();
-    Ok((query.trim_end_matches([';', ' ', '\n']).to_owned(), reads.into_iter().collect()))
+    let query = query.trim_end_matches([';', ' ', '\n']);
+    // Engines do not store a comment at the end of a view's query.
+    let end = if query.ends_with(MOVED_MARK) { " WHERE TRUE" } else { "" };
+    Ok((format!("{query}{end}"), reads.into_iter().collect()))
 }
 
 /// For each table, the statement of a view under its old name that shows its old columns, or a comment on why there is none.

@@ -59,6 +59,9 @@ pub(crate) enum ConsumersCommand {
         /// Create each view whose query binds and does not differ.
         #[arg(long, requires = "hiveserver2")]
         create: bool,
+        /// Also the views that the policy does not select, if they read its tables and need an edit.
+        #[arg(long, conflicts_with = "bridges")]
+        all: bool,
         /// Print views under the tables' old names instead, for readers that cannot move.
         #[arg(long, conflicts_with = "hiveserver2")]
         bridges: bool,

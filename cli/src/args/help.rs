@@ -8,7 +8,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
     ("Start", &["demo", "copy", "assess", "init"]),
     ("Plan", &["lint", "plan", "preview", "agent", "proposals", "apply", "approvals", "approve", "reject"]),
     ("Watch", &["inbox", "status", "list", "show", "policies", "wait", "events", "logs", "view"]),
-    ("Run", &["sync", "pause", "resume", "retry", "cancel", "rollback", "quarantine"]),
+    ("Run", &["sync", "unfollow", "pause", "resume", "retry", "cancel", "rollback", "quarantine"]),
     ("Prove", &["verify", "report", "rounds", "anomalies", "bundle", "lineage"]),
     ("Finish", &["consumers", "detach", "cutover", "cutovers", "retire"]),
     ("Administer", &["connections", "fleet", "node", "token", "login", "logout", "whoami", "audit", "messages", "mcp"]),

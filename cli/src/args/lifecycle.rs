@@ -31,6 +31,12 @@ pub(crate) struct CutoverArgs {
     /// Go on although `skein consumers` found writers that have not moved.
     #[arg(long)]
     pub(crate) ignore_writers: bool,
+    /// Leave out the tables that would keep it from beginning, or that cannot be compared with their sources.
+    #[arg(long, conflicts_with_all = ["approve", "confirm", "abort", "revert"])]
+    pub(crate) skip_blocked: bool,
+    /// Leave out these tables: patterns over database.table, comma-separated or repeated.
+    #[arg(long, value_delimiter = ',', value_name = "PATTERN", conflicts_with_all = ["approve", "confirm", "abort", "revert"])]
+    pub(crate) except: Vec<skein_protocol::policy::Glob>,
     /// Approve the cut-over that waits.
     #[arg(long, group = "verb")]
     pub(crate) approve: bool,

@@ -147,7 +147,7 @@ pub(crate) enum Command {
     Plan {
         /// The document; `-` for standard input.
         file: PathBuf,
-        /// Show the whole plan of this dataset, with its generated script.
+        /// Show the whole plan of this table, with its generated script.
         #[arg(long, value_name = "DATABASE.TABLE")]
         dataset: Option<String>,
     },
@@ -298,6 +298,23 @@ pub(crate) enum Command {
         /// Wait until each table is in step or needs a person.
         #[arg(long)]
         wait: bool,
+        /// Copy what was written to the sources after the hand-over, and wait for it (`skein docs cutover`).
+        #[arg(long)]
+        late: bool,
+        /// With --late: only this source partition. Can be repeated.
+        #[arg(long, value_name = "NAME", requires = "late")]
+        partition: Vec<String>,
+    },
+    /// Stop following published tables, keep them, and leave them out of their policy's cut-over.
+    Unfollow {
+        #[command(flatten)]
+        choice: Choice,
+        /// Follow them again.
+        #[arg(long)]
+        undo: bool,
+        /// The reason, for the migration's history.
+        #[arg(long, default_value = "")]
+        reason: String,
     },
     /// List the rounds of a published table, with their evidence.
     Rounds {
@@ -331,7 +348,11 @@ pub(crate) enum Command {
     /// Wait until every migration of a policy has ended or needs a person.
     Wait {
         /// The policy.
-        policy: String,
+        #[arg(required_unless_present = "named")]
+        policy: Option<String>,
+        /// The same, as other commands take it.
+        #[arg(long = "policy", value_name = "POLICY", conflicts_with = "policy")]
+        named: Option<String>,
         /// Give up after this long, such as 90s or 2h, with exit code 5. The migrations go on.
         #[arg(long, value_parser = duration)]
         timeout: Option<u64>,
@@ -380,8 +401,7 @@ pub(crate) enum Command {
     },
     /// Print the JSON Schema of policy documents, for editors.
     Schema,
-    /// Run a demo on this machine: a sample warehouse, a fleet of three nodes, a policy, the plan, the migration,
-    /// the report.
+    /// Run a demo on this machine: three nodes take a sample warehouse from its assessment to its retirement.
     Demo(DemoArgs),
     /// Print a page of the manual, or list its topics. Needs no node.
     Docs {
@@ -471,10 +491,10 @@ pub(crate) struct DemoArgs {
     /// Folder for the warehouse, the nodes and the new tables. Created if it does not exist.
     #[arg(long, default_value = "skein-demo")]
     pub(crate) dir: PathBuf,
-    /// Datasets in the sample warehouse.
+    /// Tables in the sample warehouse.
     #[arg(long, default_value_t = 12, default_value_if("elastic", "true", "300"), value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub(crate) datasets: u32,
-    /// Rows in each dataset.
+    /// Rows in each table.
     #[arg(long, default_value_t = 20_000, value_parser = clap::value_parser!(u32).range(1..=100_000_000))]
     pub(crate) rows: u32,
     /// Number of node processes.
@@ -483,7 +503,7 @@ pub(crate) struct DemoArgs {
     /// Kill one of the nodes while the migrations run, and show how the others take over.
     #[arg(long)]
     pub(crate) kill_one: bool,
-    /// Begin with one node and 300 datasets, and let the fleet grow and shrink with its work.
+    /// Begin with one node and 300 tables, and let the fleet grow and shrink with its work.
     #[arg(long, conflicts_with_all = ["nodes", "kill_one"])]
     pub(crate) elastic: bool,
     /// With --elastic: the most nodes. By default one for each core.
@@ -492,6 +512,9 @@ pub(crate) struct DemoArgs {
     /// Write to the warehouse after the migration, and show how the fleet follows.
     #[arg(long, conflicts_with = "elastic")]
     pub(crate) live: bool,
+    /// Also show each plan, a script, a report with its evidence, and a proposal in full.
+    #[arg(long)]
+    pub(crate) verbose: bool,
     /// Stop the nodes at the end.
     #[arg(long)]
     pub(crate) exit: bool,

@@ -7,6 +7,7 @@ use anyhow::{Result, bail};
 use skein_protocol::api::{BehindTable, PlanLine, PlanTotals, PlannedDataset, PublishedTable, partitions};
 use skein_protocol::plan::{Plan, Planned, Refusal};
 use skein_protocol::policy::LostMask;
+use skein_protocol::programme::ReadinessItem;
 
 use super::warnings;
 use crate::args::Format;
@@ -24,11 +25,12 @@ pub(crate) struct PlanRemarks {
     pub(crate) warnings: Vec<String>,
     pub(crate) published: Vec<PublishedTable>,
     behind: Vec<BehindTable>,
+    readiness: Vec<ReadinessItem>,
 }
 
 pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: Format) -> Result<Exit> {
-    let (planned, totals, remarks) = self::planned(client, &read_policy(file)?)?;
-    let PlanRemarks { revises, mut warnings, published, behind } = remarks;
+    let (planned, totals, remarks) = ask(client, &read_policy(file)?, dataset.is_none())?;
+    let PlanRemarks { revises, mut warnings, published, behind, readiness } = remarks;
     let outdated = warnings::outdated(&published);
     let changes_published = revises && outdated > 0;
     // Only `apply` counts as something to do: scripts apply whenever the exit code says so.
@@ -46,7 +48,7 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
             return Ok(code);
         }
         let Some(one) = planned.iter().find(|one| name(one).eq_ignore_ascii_case(wanted)) else {
-            bail!("{wanted} is not among the {} datasets that would be planned", planned.len());
+            bail!("{wanted} is not among the {} tables that would be planned", planned.len());
         };
         if !output::document(format, one)? {
             output::print(&whole(one))?;
@@ -59,10 +61,14 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
     add_lost_masks(&mut warnings, &planned);
     let answer = serde_json::json!({
         "warnings": warnings, "datasets": planned, "totals": totals, "published": published, "behind": behind,
+        "readiness": readiness,
     });
     if !output::document(format, &answer)? {
         output::print(&warnings::of_policy(&warnings, &published))?;
         output::print(&table(&planned))?;
+        if !readiness.is_empty() {
+            output::print(&format!("\n{}", super::migrations::lifecycle::cutover::readiness(&readiness)))?;
+        }
         output::say(&summary(&PlanTotals { settled: totals.settled.saturating_sub(outdated), ..totals }))?;
         for count in warnings::counts(&published) {
             output::say(&format!("{count}\n"))?;
@@ -102,31 +108,45 @@ fn add_lost_masks(warnings: &mut Vec<String>, planned: &[PlannedDataset]) {
 
 /// Asks the node for plans and shows how far it is.
 pub(crate) fn planned(client: &Client, document: &str) -> Result<(Vec<PlannedDataset>, PlanTotals, PlanRemarks)> {
+    ask(client, document, false)
+}
+
+fn ask(
+    client: &Client,
+    document: &str,
+    with_readiness: bool,
+) -> Result<(Vec<PlannedDataset>, PlanTotals, PlanRemarks)> {
     let mut progress = Progress::new();
     let (mut planned, mut totals, mut selected) = (Vec::new(), None, 0);
     let mut failed = None;
     let mut remarks = PlanRemarks::default();
-    client.stream_policy("/v1/plan", &[("lag", "true")], document, |line: PlanLine| {
-        match line {
-            PlanLine::Selected { datasets, revises, warnings, published, .. } => {
-                selected = datasets;
-                remarks = PlanRemarks { revises, warnings, published, behind: Vec::new() };
+    client.stream_policy(
+        "/v1/plan",
+        &[("lag", "true"), ("readiness", &with_readiness.to_string())],
+        document,
+        |line: PlanLine| {
+            match line {
+                PlanLine::Selected { datasets, revises, warnings, published, .. } => {
+                    selected = datasets;
+                    remarks = PlanRemarks { revises, warnings, published, ..PlanRemarks::default() };
+                }
+                PlanLine::Dataset(one) => {
+                    planned.push(*one);
+                    progress.show(&format!("planned {} of {selected} tables", planned.len()));
+                }
+                PlanLine::Behind(table) => remarks.behind.push(table),
+                PlanLine::Readiness { items } => remarks.readiness = items,
+                PlanLine::Failed(problem) => failed = Some(problem),
+                PlanLine::End(end) => totals = Some(end),
             }
-            PlanLine::Dataset(one) => {
-                planned.push(*one);
-                progress.show(&format!("planned {} of {selected} datasets", planned.len()));
-            }
-            PlanLine::Behind(table) => remarks.behind.push(table),
-            PlanLine::Failed(problem) => failed = Some(problem),
-            PlanLine::End(end) => totals = Some(end),
-        }
-        Ok(())
-    })?;
+            Ok(())
+        },
+    )?;
     progress.end("");
     if let Some(problem) = failed {
         return Err(problem.into());
     }
-    let Some(totals) = totals else { bail!("the node's answer broke off: {} of {selected} datasets", planned.len()) };
+    let Some(totals) = totals else { bail!("the node's answer broke off: {} of {selected} tables", planned.len()) };
     planned.sort_by_key(name);
     Ok((planned, totals, remarks))
 }
@@ -146,7 +166,7 @@ pub(crate) fn table(planned: &[PlannedDataset]) -> String {
     };
     let target = if planned.iter().any(is_renamed) { "TARGET" } else { "????TARGET" };
     let mut table = Table::new(&[
-        "DATASET",
+        "TABLE",
         target,
         "STRATEGY",
         "??>FILES",
@@ -213,7 +233,7 @@ pub(crate) fn summary(totals: &PlanTotals) -> String {
     let PlanTotals { ready, refused, settled, unchanged, rows, uncounted, bytes, seconds, .. } = totals;
     let mut text = format!(
         "\n{} to migrate ({}, {}, about {} of one slot)",
-        output::bold(&output::counted((*ready).into(), "dataset", "datasets")),
+        output::bold(&output::counted((*ready).into(), "table", "tables")),
         skein_protocol::shown::rows_but(*rows, *uncounted),
         output::bytes(*bytes),
         output::seconds(*seconds)

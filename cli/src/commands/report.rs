@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use skein_protocol::api::Report;
-use skein_protocol::evidence::{RowSum, RuleCheck};
+use skein_protocol::evidence::RuleCheck;
 use skein_protocol::report;
 use skein_protocol::witness::{Testimony, pairs};
 
@@ -27,7 +27,7 @@ pub(crate) fn run(client: &Client, migration: &str, batches: bool, format: Forma
 /// A report for people.
 pub(crate) fn render(report: &Report, batches: bool) -> String {
     let row = &report.migration.row;
-    let head = format!("{} -> {}\n{}\n\n", output::bold(&row.dataset.to_string()), row.target, report.verdict);
+    let head = format!("{} -> {}\n{}\n\n", output::bold(&row.dataset.to_string()), row.present_name(), report.verdict);
     let mut text = super::warnings::of_row(row) + &fitted(&head);
     text.push_str(&field("strategy", 10, &report.strategy));
     // The first notes repeat the warnings.
@@ -40,18 +40,13 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
     if let Some(table) = &report.table {
         text.push_str(&format!("\n{}\n", output::bold("evidence")));
         let mut sums = Table::new(&["~ROWS", ">COUNT", "ROW128"]);
-        let mut line = |name: &str, sum: &RowSum| {
-            sums.row(vec![name.into(), output::number(sum.rows).into(), sum.sum.to_string().into()]);
-        };
-        line("source as read", &table.source);
-        for removed in &table.removed {
-            line(&format!("removed by {}", removed.rule), &removed.rows);
+        // A node of an earlier release sends no rows.
+        let rows = report::EvidenceRows::of(table);
+        for (step, sum) in rows.sums {
+            sums.row(vec![step.into(), output::number(sum.rows).into(), sum.sum.to_string().into()]);
         }
-        line("kept", &table.kept);
-        line("target as expected", &table.expected);
-        line("target read back", &table.found);
         text.push_str(&sums.render());
-        text.extend(report::accounts(table).iter().map(|(what, rows)| fitted(&format!("{what}: {rows}\n"))));
+        text.extend(rows.accounts.iter().map(|(what, rows)| fitted(&format!("{what}: {rows}\n"))));
         text.push_str(&fitted(&format!(
             "{} data files, {} compared byte for byte with the ledger's record; manifests say {} rows, the snapshot {}\n",
             table.files,
@@ -68,7 +63,7 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
             columns.row(vec![column.column.clone().into(), expected.into(), found.into(), misfits.into()]);
         }
         text.push_str(&format!("\n{}", columns.render()));
-        for check in table.partition_read.iter().chain(&table.checks) {
+        for check in &rows.checks {
             text.push_str(&fitted(&check_line(check)));
         }
         if let Some(witness) = &table.witness {

@@ -85,7 +85,7 @@ fn text(summary: &Summary) -> String {
             text.push_str(&format!("\nequal     {} tables: {}", output::number(check.tables), check.check));
         }
     }
-    format!("{}\n\n{}\neach dataset: -o csv, -o json\n", text.trim_end(), programme(&summary.programme))
+    format!("{}\n\n{}\neach table: -o csv, -o json\n", text.trim_end(), programme(&summary.programme))
 }
 
 /// Tables and bytes at each milestone: of all, by team, by wave, and at five points in time.

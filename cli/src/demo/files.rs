@@ -10,23 +10,17 @@ const MARKER: &str = ".skein-demo";
 const POLICY: &str = "\
 apiVersion: skein/v1
 kind: MigrationPolicy
-metadata:
-  name: playlists-to-iceberg
-  owner: team-playlists
-  labels: { wave: demo }
+metadata: { name: playlists-to-iceberg, owner: team-playlists, labels: { wave: demo } }
 spec:
   source: { connection: legacy, include: [\"playlists.*\"] }
-  target: { connection: lake, name: \"{database}.{table}\", partitioning: keep }
-  schema:
-    add: [{ name: description, type: string, default: \"\" }]
-  clean:
-    - dropDuplicates: exact
+  target: { connection: lake }
+  schema: { add: [{ name: description, type: string, default: \"\" }] }
+  clean: [{ dropDuplicates: exact }]
   validate:
-    eachBatch: [count, checksum]
     final: [count, checksum, nulls, spark64]
-    checks:
-      - { name: every playlist has an id, sql: count_if(playlist_id is null) = 0 }
+    checks: [{ name: every playlist has an id, sql: count_if(playlist_id is null) = 0 }]
   approval: { required: true, by: owner }
+  cutover: { quiet: 1s, probation: 1s, require: [consumersScanned] }
 ";
 
 /// Where everything of a demonstration lies.

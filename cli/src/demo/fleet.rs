@@ -101,7 +101,7 @@ impl Fleet {
             // An even number of voters survives no more deaths than the odd one below it.
             let voters = (self.nodes.len() - 1) / 2 * 2 + 1;
             if active >= self.nodes.len() && view.quorum && view.voters.len() >= voters.min(MOST_VOTERS) {
-                output::say(&format!("{}\n{}", fleet::head(&view), fleet::node::table(&view.nodes, false)))?;
+                output::say(&format!("{}\n", fleet::head(&view).trim_end()))?;
                 return Ok(());
             }
             if began.elapsed() > JOIN_LIMIT {
@@ -163,7 +163,7 @@ impl Fleet {
     /// Shows who went on with what a killed node had begun.
     pub(super) fn show_adoption(&self, killed: &Killed) -> Result<()> {
         let mut table =
-            Table::new(&["DATASET", "?WAS IN PHASE", "??WENT TO NODE", ">AFTER", "IS NOW", "~WHAT THE HISTORY SAYS"]);
+            Table::new(&["TABLE", "?WAS IN PHASE", "??WENT TO NODE", ">AFTER", "IS NOW", "~WHAT THE HISTORY SAYS"]);
         let (mut moved, mut last) = (0_usize, 0);
         for row in &killed.left {
             let detail: MigrationDetail = self.client.get(&format!("/v1/migrations/{}", row.id), &[])?;

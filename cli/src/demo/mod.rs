@@ -1,11 +1,12 @@
 //! `demo`: the whole thing on this machine, in the order in which a person would do it.
 //!
-//! In: a folder and a size. Out: a sample warehouse, a fleet of nodes as processes of their own, a migrated lake, a report.
+//! In: a folder and a size. Out: a sample warehouse, a fleet of nodes as processes of their own, a migrated lake.
 //! Running it again in the same folder goes on where it ended.
 
 mod consumers;
 mod elastic;
 mod files;
+mod finish;
 mod fleet;
 mod live;
 mod node;
@@ -16,6 +17,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use skein_protocol::api::{ApplyAnswer, MigrationDetail, MigrationRow, PlanDecision, Report};
+use skein_protocol::assess::{AssessRequest, TableStatus};
 use skein_protocol::ids::NodeId;
 use skein_protocol::ledger::Phase;
 
@@ -42,11 +44,9 @@ pub(crate) fn run(arguments: &DemoArgs) -> Result<Exit> {
         );
     }
     let binary = node_program::find()?;
-    step("A legacy warehouse in Hive's layout");
+    step("A legacy warehouse in Hive's layout, and a fleet of nodes");
     node::sample(&binary, &layout, arguments)?;
     stuck::write(&layout)?;
-    let title = if arguments.nodes == 1 { "A fleet of one node" } else { "A fleet: nodes as processes of their own" };
-    step(title);
     let mut fleet = Fleet::start(&binary, &layout, arguments)?;
     let outcome = migrate(&mut fleet, &layout, arguments);
     if arguments.exit || outcome.is_err() {
@@ -60,21 +60,21 @@ pub(crate) fn run(arguments: &DemoArgs) -> Result<Exit> {
 }
 
 fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<Exit> {
-    let DemoArgs { kill_one, elastic, .. } = *arguments;
+    let DemoArgs { kill_one, elastic, verbose, .. } = *arguments;
     let client = &fleet.client.clone();
     let policy = layout.write_policy(arguments.live)?;
-    step("A policy: one column added, duplicates removed");
+    step("Assess it");
+    assess(client)?;
+    step("Write a policy: one column added, duplicates removed");
     output::print(&policy)?;
-    step("The plan (nothing was written yet)");
-    show_plan(client, &policy)?;
-    step("Applied, planned again for the record, approved by the hashes of the plans");
+    step("Plan, approve and copy");
+    show_plan(client, &policy, verbose)?;
     let applied: ApplyAnswer = client.post_policy("/v1/policies", &[("reason", "a demonstration")], &policy, None)?;
     let name = applied.policy.0.clone();
     wait::until(client, &name, |status| {
         [Phase::Queued, Phase::Preparation].iter().all(|phase| status.phases.get(phase).is_none_or(|count| *count == 0))
     })?;
     approve(client, &name)?;
-    step("The migration");
     let began = std::time::Instant::now();
     let killed = if kill_one { fleet.kill_one(&name)? } else { None };
     if elastic {
@@ -85,7 +85,7 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
     let committed = status.phases.get(&Phase::Committed).copied().unwrap_or(0);
     let all: u32 = status.phases.values().sum();
     output::say(&format!(
-        "{committed} of {all} datasets are committed after {}.{} s: {} rows read, {} exact duplicates removed, {} written\n",
+        "{committed} of {all} tables are published after {}.{} s: {} rows read, {} exact duplicates removed, {} written\n",
         took.as_secs(),
         took.subsec_millis() / 100,
         output::number(status.rows_in),
@@ -100,13 +100,10 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
         None if kill_one => eprintln!("nothing was left to be taken over: try more --datasets or --rows"),
         None => {}
     }
-    step("Who did the work");
-    show_shares(client, &name)?;
-    step("The report of the first dataset, with its evidence");
-    show_report(client, &name)?;
-    if committed == all {
-        step("The code that uses these tables");
-        consumers::scan(client, layout, &name)?;
+    show_report(client, &name, verbose)?;
+    if verbose {
+        step("Who did the work");
+        show_shares(client, &name)?;
     }
     if elastic {
         step("The fleet shrinks again");
@@ -118,12 +115,28 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
         .iter()
         .any(|row| row.name.0 == "exports")
     {
-        stuck::mend(client)?;
+        stuck::mend(client, verbose)?;
     }
-    if arguments.live && committed == all {
+    if committed < all {
+        return trouble(client, &name);
+    }
+    if arguments.live {
         live::write(client, layout)?;
     }
-    if committed == all { Ok(Exit::Success) } else { trouble(client, &name) }
+    step("Scan the code that uses the tables");
+    consumers::scan(client, layout, &name)?;
+    step("Cut over, and retire the old tables");
+    finish::cut_over(client, &name)?;
+    finish::retire(client, &name)?;
+    finish::show_programme(client)?;
+    Ok(Exit::Success)
+}
+
+fn assess(client: &Client) -> Result<()> {
+    let totals = crate::local::assess::await_result(client, "legacy", &AssessRequest::default())?.totals;
+    let ready = totals.count(TableStatus::Ready) + totals.count(TableStatus::Selected);
+    let size = format!("{} in {}", output::bytes(totals.bytes), output::counted(totals.files, "file", "files"));
+    output::say(&format!("{ready} of {} tables can be copied as they are: {size}\n", totals.tables))
 }
 
 /// How many batches each node ran, whoever owns their migrations now.
@@ -155,8 +168,11 @@ fn step(title: &str) {
     eprintln!("\n{}", output::bold(&format!("== {title}")));
 }
 
-fn show_plan(client: &Client, policy: &str) -> Result<()> {
+fn show_plan(client: &Client, policy: &str, verbose: bool) -> Result<()> {
     let (planned, totals, _) = commands::plan::planned(client, policy)?;
+    if !verbose {
+        return output::say(commands::plan::summary(&totals).trim_start());
+    }
     output::print(&commands::plan::table(&planned[..planned.len().min(SHOWN_PLANS)]))?;
     if planned.len() > SHOWN_PLANS {
         output::print(&format!("… and {} more\n", planned.len() - SHOWN_PLANS))?;
@@ -189,11 +205,15 @@ fn in_phase(client: &Client, policy: &str, phase: Phase) -> Result<Vec<Migration
     Ok(client.migrations(&query, u32::MAX)?.items)
 }
 
-fn show_report(client: &Client, policy: &str) -> Result<()> {
+fn show_report(client: &Client, policy: &str, verbose: bool) -> Result<()> {
     let query = [("policy", policy.to_owned())];
     let page = client.migrations(&query, 1)?;
     let first = page.items.first().context("the policy has no migrations")?;
     let report: Report = client.get(&format!("/v1/migrations/{}/report", first.id), &[])?;
+    if !verbose {
+        return output::say(&format!("{}\n", report.verdict));
+    }
+    step("The report of the first table, with its evidence");
     output::print(&commands::report::render(&report, true))
 }
 
@@ -214,36 +234,15 @@ fn go_on(fleet: &Fleet, layout: &Layout, arguments: &DemoArgs) {
     let pids: Vec<String> = fleet.nodes.iter().map(|node| node.pid.to_string()).collect();
     let nodes = std::fs::read_dir(layout.root().join("nodes")).map_or(fleet.nodes.len(), Iterator::count);
     eprintln!("\n{}", output::bold("== Next steps"));
-    for node in &fleet.nodes {
-        let log = shell(&layout.log(node.number));
-        note!(
-            "Node {} runs as process {} and listens at {}; its log is {log}.",
-            node.number,
-            node.pid,
-            node.client.server()
-        );
-    }
-    note!(
-        "\nOpen the console at {}/console, and sign in with the text of {}.",
-        servers[0],
-        shell(&layout.data(1).join("token"))
-    );
+    note!("Open {}/console, and sign in with the text of the token's file.", servers[0]);
     eprintln!(
-        "
-  export SKEIN_SERVER={servers}
+        "  export SKEIN_SERVER={servers}
   export SKEIN_TOKEN_FILE={token}
-  {program} status --watch
-  {program} fleet show
-  {program} list --limit 20
-  {program} show playlists.playlist_0001
+  {program} inbox
   {program} report playlists.playlist_0001
-  {program} rollback playlists.playlist_0001
-  {program} lint {folder}/policy.yaml
   {program} consumers rewrite {folder}/consumers --policy playlists-to-iceberg --diff
-
-To stop them:
+The nodes' logs are in {folder}/nodes. To stop them, and to start them again:
   kill {pids}
-To start them again:
   {again}",
         servers = servers.join(","),
         token = shell(&layout.data(1).join("token")),

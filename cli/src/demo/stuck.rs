@@ -54,7 +54,7 @@ pub(super) fn write(layout: &Layout) -> Result<()> {
 }
 
 /// Applies their policy, and accepts the agent's proposals as a person would.
-pub(super) fn mend(client: &Client) -> Result<()> {
+pub(super) fn mend(client: &Client, verbose: bool) -> Result<()> {
     // Applying the first version again would undo what was accepted.
     if client.get::<Page<PolicyRow>>("/v1/policies", &[("text", NAME.to_owned())])?.total == 0 {
         client.post_policy::<ApplyAnswer>("/v1/policies", &[("reason", "a demonstration")], POLICY, None)?;
@@ -74,8 +74,11 @@ pub(super) fn mend(client: &Client) -> Result<()> {
     }
     if let Some(shown) = rows.iter().find(|row| row.tables[0].table == TABLES[0].0) {
         step("Three other tables are stuck; the agent proposes a change for each, without a model");
-        output::print(&(agent::table(&rows) + "\n"))?;
-        output::print(&agent::render(&client.get::<ProposalDetail>(&format!("/v1/proposals/{}", shown.number), &[])?))?;
+        output::print(&agent::table(&rows))?;
+        if verbose {
+            let detail: ProposalDetail = client.get(&format!("/v1/proposals/{}", shown.number), &[])?;
+            output::print(&format!("\n{}", agent::render(&detail)))?;
+        }
     }
     for row in &rows {
         let decision = ProposalDecision { reason: "a demonstration".to_owned(), generation: None };

@@ -48,11 +48,11 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, arguments: &AssessArgs, f
     })
 }
 
-fn assess(client: &Client, connection: &str, arguments: &AssessArgs, format: Format) -> Result<Exit> {
-    let (path, target) =
-        (format!("/v1/connections/{connection}/assessment"), arguments.target.clone().map(ConnectionName));
-    let request = AssessRequest { include: arguments.reading.include.clone(), team: arguments.team.clone(), target };
-    let (mut seen, mut progress) = (client.post::<AssessProgress>(&path, &request)?, Progress::new());
+/// Starts an assessment, and shows its progress until it has a result.
+pub(crate) fn await_result(client: &Client, connection: &str, request: &AssessRequest) -> Result<Assessment> {
+    let path = format!("/v1/connections/{connection}/assessment");
+    let mut seen: AssessProgress = client.post(&path, request)?;
+    let mut progress = Progress::new();
     while !seen.is_done {
         let step = if seen.inspected == seen.tables { "; measuring samples" } else { "" };
         progress.show_share(
@@ -64,7 +64,14 @@ fn assess(client: &Client, connection: &str, arguments: &AssessArgs, format: For
         seen = client.get(&path, &[])?;
     }
     progress.end("");
-    let assessment: Assessment = client.get(&format!("{path}.json"), &[])?;
+    client.get(&format!("{path}.json"), &[])
+}
+
+fn assess(client: &Client, connection: &str, arguments: &AssessArgs, format: Format) -> Result<Exit> {
+    let path = format!("/v1/connections/{connection}/assessment");
+    let target = arguments.target.clone().map(ConnectionName);
+    let request = AssessRequest { include: arguments.reading.include.clone(), team: arguments.team.clone(), target };
+    let assessment = await_result(client, connection, &request)?;
     if let Some(file) = &arguments.html {
         write(file, &client.get_text(&format!("{path}.html"), &[])?)?;
     }
@@ -141,6 +148,9 @@ fn render(assessment: &Assessment) -> String {
             wave.policies.len().to_string(),
         ]
     });
+    if !assessment.readiness.is_empty() {
+        text += &format!("\n{}", crate::commands::migrations::lifecycle::cutover::readiness(&assessment.readiness));
+    }
     let Some(estimate) = &assessment.estimate else {
         return text + "\nThere is no estimate: no sample could be measured.\n";
     };

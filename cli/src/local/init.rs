@@ -121,11 +121,14 @@ spec:
     connection: lake
   # Each plan waits for `skein approve`.
   approval: {{ required: true }}
+  # No cut-over begins until these items of `skein plan`'s list are met.
+  cutover: {{ require: {} }}
   # For tables that are still written:
   # follow: {{ every: 1h }}
 ",
         json!(team),
-        json!(patterns.split(',').map(str::trim).collect::<Vec<_>>())
+        json!(patterns.split(',').map(str::trim).collect::<Vec<_>>()),
+        policy::ReadinessKey::RECOMMENDED
     );
     match policy::parse(&document).err().into_iter().flatten().next() {
         Some(error) => bail!("{}: {}\nnext: correct the team or the patterns", error.path, error.message),

@@ -186,7 +186,7 @@ fn policy_row(policy: &PolicyRow) -> Row<'static> {
 }
 
 fn draw_problems(frame: &mut Frame<'_>, area: Rect, screen: &mut Screen) {
-    let heads = ["SINCE", "DATASET", "PHASE", "FROM", "PROBLEM", "POLICY"];
+    let heads = ["SINCE", "TABLE", "PHASE", "FROM", "PROBLEM", "POLICY"];
     let widths = [
         Constraint::Length(20),
         Constraint::Min(24),

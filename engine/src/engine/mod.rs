@@ -8,6 +8,7 @@
 
 mod check;
 mod serve;
+mod target_catalog;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,20 +18,19 @@ use crate::iceberg::lifecycle;
 use async_trait::async_trait;
 use skein_model::connection::{CheckOptions, CheckStep, Connection, Connections, is_object};
 use skein_model::data_plane::{
-    BatchRequest, BatchResult, BatchRunner, Class, CollectRequest, Collected, Failure, InspectRequest, LoadedTable,
-    ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, SourceReader, StageRequest,
-    StagedTable, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
+    BatchRequest, BatchResult, BatchRunner, Class, CollectRequest, Collected, Failure, InspectRequest, ReadRequest,
+    SelectRequest, SourceReader, StageRequest, StagedTable, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
+    WitnessRequest,
 };
 use skein_model::ids::{Attempt, BatchId, BatchNo, ConnectionName, Epoch, Run, StageNo, TableName};
 use skein_model::inspection::{Inspection, SourceFile, TargetState};
 use skein_model::lifecycle::{
-    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, FindRowsRequest, FoundRows,
-    ListRequest, LiveTable, PartitionScope, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry,
-    SourceListing, StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+    CheckAnswer, CheckRequest, ContentsRequest, EntryFacts, EntryRequest, FileReadings, FindRowsRequest, FoundRows,
+    ListRequest, PartitionScope, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
+    SourceViews, StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint,
 };
-use skein_model::plan::change::{ExistingRequest, ExistingTable};
+use skein_model::plan::Plan;
 use skein_model::plan::trial::{Trial, TrialResult};
-use skein_model::plan::{Plan, PlanTarget};
 use skein_model::problem::{Code, Problem};
 use skein_model::witness::Answer;
 
@@ -349,6 +349,16 @@ impl SourceReader for Engine {
         blocking("reading owners and properties", move |_| source.documentation(&tables)).await
     }
 
+    async fn entries(&self, connection: ConnectionName, tables: Vec<TableName>) -> Result<Vec<EntryFacts>, Failure> {
+        let source = self.source(&connection)?;
+        blocking("reading the entries of tables", move |_| source.entries(&tables)).await
+    }
+
+    async fn views(&self, connection: ConnectionName) -> Result<SourceViews, Failure> {
+        let source = self.source(&connection)?;
+        blocking("reading views", move |_| source.views()).await
+    }
+
     async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
         let source = self.source(&plan.source.connection)?;
         blocking("listing a source", move |_| source.list_files(&plan)).await
@@ -530,67 +540,6 @@ impl TargetStore for Engine {
             collect::collect(&files, &target.warehouse, &request, &live)
         })
         .await
-    }
-}
-
-#[async_trait]
-impl TargetCatalog for Engine {
-    async fn load(&self, connection: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
-        let target = self.target(&connection)?;
-        in_catalog("loading a table", move |_| target.catalog.load(&name)).await
-    }
-
-    async fn target_state(&self, connection: ConnectionName, name: TableName) -> Result<TargetState, Failure> {
-        let target = self.target(&connection)?;
-        let files = self.files.clone();
-        in_catalog("looking at a target's name", move |_| {
-            target.catalog.fit_for(&name)?;
-            let loaded = target.catalog.load(&name)?;
-            let occupied_by = loaded.filter(|table| !table.tombstone).map(|table| table.metadata_location);
-            let location = format!("{}/{}/{}", target.warehouse, name.database, name.table);
-            let location = if occupied_by.is_some() { location } else { folder_with_credentials(&files, location)? };
-            Ok(TargetState { location, occupied_by })
-        })
-        .await
-    }
-
-    async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
-        let (target, files) = (self.target(&connection)?, self.files.clone());
-        in_catalog("loading a table", move |_| lifecycle::head(&files, &*target.catalog, &name)).await
-    }
-
-    async fn existing_table(&self, request: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
-        let (target, files) = (self.target(&request.connection)?, self.files.clone());
-        blocking("reading an existing table", move |_| {
-            lifecycle::existing_table(&files, &*target.catalog, &target.warehouse, &request)
-        })
-        .await
-    }
-
-    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
-        let catalog = self.target(&target.connection)?.catalog.clone();
-        let files = self.files.clone();
-        blocking("checking a table's files", move |_| lifecycle::live_table(&files, &*catalog, &name, &target)).await
-    }
-
-    async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
-        let target = self.target(&request.connection)?;
-        unclear(in_catalog("registering a table", move |_| target.catalog.register(&request)).await)
-    }
-
-    async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure> {
-        let target = self.target(&request.connection)?;
-        unclear(in_catalog("replacing a table's metadata", move |_| target.catalog.replace(&request)).await)
-    }
-
-    async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure> {
-        let (target, files) = (self.target(&request.connection)?, self.files.clone());
-        unclear(in_catalog("committing a round", move |_| lifecycle::commit(&files, &*target.catalog, &request)).await)
-    }
-
-    async fn tag(&self, request: TagRequest) -> Result<(), Failure> {
-        let (target, files) = (self.target(&request.connection)?, self.files.clone());
-        unclear(in_catalog("tagging a snapshot", move |_| lifecycle::tag(&files, &*target.catalog, &request)).await)
     }
 }
 

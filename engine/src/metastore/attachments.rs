@@ -112,13 +112,24 @@ impl Session {
             };
             add(kind, self.call(call, &request, None, TType::Struct, read))?;
         }
-        let object = AboutTable::object(names);
-        let mut grants = BTreeSet::new();
-        let listed = self.call("list_privileges", &[Argument::Struct(3, &object)], None, TType::List, |input| {
-            wire::list(input, TType::Struct, |input| grant(input).map(|grant| _ = grants.insert(grant)))
-        });
-        grants.retain(|grant| grant.kind != "USER" || Some(grant.principal.as_str()) != owner);
-        add("grants", listed.map(|()| grants.iter().map(|grant| grant.principal.clone()).collect()))?;
+        let listed = self.grants_to_others(catalog, table, owner);
+        let grants = listed.as_ref().cloned().unwrap_or_default();
+        add("grants", listed.map(|grants| grants.into_iter().map(|grant| grant.principal).collect()))?;
         Ok((found, grants.into_iter().collect()))
+    }
+
+    pub(super) fn grants_to_others(
+        &mut self,
+        catalog: Option<&str>,
+        table: &TableName,
+        owner: Option<&str>,
+    ) -> Result<BTreeSet<Grant>, MetastoreError> {
+        let object = AboutTable::object([catalog.unwrap_or("hive"), &table.database, &table.table]);
+        let mut grants = BTreeSet::new();
+        self.call("list_privileges", &[Argument::Struct(3, &object)], None, TType::List, |input| {
+            wire::list(input, TType::Struct, |input| grant(input).map(|grant| _ = grants.insert(grant)))
+        })?;
+        grants.retain(|grant| grant.kind != "USER" || Some(grant.principal.as_str()) != owner);
+        Ok(grants)
     }
 }

@@ -102,6 +102,19 @@ impl Session {
         self.call("get_all_tables", &[Argument::Text(1, database)], None, TType::List, wire::texts)
     }
 
+    /// Names of a database's views. Metastores before Hive 2.3 name its tables too.
+    pub(crate) fn possible_views(&mut self, database: &str) -> Result<Vec<String>, MetastoreError> {
+        let mut names = Vec::new();
+        for kind in ["VIRTUAL_VIEW", "MATERIALIZED_VIEW"] {
+            let arguments = [Argument::Text(1, database), Argument::Text(2, "*"), Argument::Text(3, kind)];
+            match self.call("get_tables_by_type", &arguments, None, TType::List, wire::texts) {
+                Err(MetastoreError::UnknownCall { .. } | MetastoreError::Told { .. }) => return self.tables(database),
+                answer => names.extend(answer?),
+            }
+        }
+        Ok(names)
+    }
+
     /// One table or view; none if there is none.
     pub(crate) fn table(&mut self, name: &TableName) -> Result<Option<Table>, MetastoreError> {
         let request = [Argument::Struct(1, &TableRequest(name, None))];

@@ -7,6 +7,7 @@
 
 mod any;
 mod description;
+mod entries;
 mod findings;
 mod footprint;
 mod formats;
@@ -31,7 +32,7 @@ use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{
     AvroFormat, DescribedBy, Inspection, ReadOptions, SourceFile, SourceFormat, TargetState,
 };
-use skein_model::lifecycle::PartitionScope;
+use skein_model::lifecycle::{PartitionScope, original_name};
 use skein_model::plan::Plan;
 use skein_model::plan::source_changes;
 use skein_model::problem::{Code, Problem};
@@ -319,9 +320,9 @@ impl HiveSource {
             }
             Origin::Metastore(metastore) => {
                 let said = metastore.describe(dataset, with_attachments, scope)?.ok_or_else(|| {
-                    let next = "Check its name; if it was dropped, apply the policy again";
+                    let next = "Check its name. If it was dropped, apply the policy again; `skein unfollow` keeps a table that is published already";
                     let why = "the metastore does not have it";
-                    Failure::permanent(Problem::new(Code::NotFound, "There is no such table", why, next).of(dataset))
+                    Failure::permanent(Problem::new(Code::NotFound, skein_model::inspection::NO_SUCH_TABLE, why, next).of(dataset))
                 })?;
                 let tables = [(dataset.clone(), said.table)].into();
                 Ok((Some(Arc::new(Description { tables })), DescribedBy::Metastore { said: said.hash }))
@@ -331,6 +332,7 @@ impl HiveSource {
 
     /// The zone of the writers of a table's files, where these do not name it.
     fn writer_zone(&self, dataset: &TableName) -> Option<&Zone> {
+        let dataset = &original_name(dataset);
         match &self.origin {
             Origin::Files { config, .. } => config.writer_zones().of(dataset),
             Origin::Metastore(metastore) => metastore.config.writer_zones().of(dataset),
@@ -350,7 +352,9 @@ impl HiveSource {
         };
         let is_told = described.is_some_and(|table| table.is_skewed || table_reading::is_recursive(&table.properties));
         Subfolders {
-            all: is_told || reading.subfolders || patterns.iter().any(|pattern| pattern.matches(dataset)),
+            all: is_told
+                || reading.subfolders
+                || patterns.iter().any(|pattern| pattern.matches(&original_name(dataset))),
             columns: described
                 .iter()
                 .flat_map(|table| &table.columns.columns)
@@ -422,7 +426,7 @@ impl HiveSource {
             }
             None => Err(Problem::new(
                 Code::SourceUnreadable,
-                "There is no such table",
+                skein_model::inspection::NO_SUCH_TABLE,
                 format!("neither the table description nor {} has it", warehouse.display()),
                 "Check the name, and the description file of the connection",
             )),

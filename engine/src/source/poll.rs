@@ -51,10 +51,12 @@ impl HiveSource {
             found.files.iter().filter_map(|file| Some((file.partition.clone(), hash(file.own.as_ref()?).first_word())));
         let mut skipped = described.map(|table| table.skipped.clone()).unwrap_or_default();
         skipped.extend(found.skipped);
+        let read_by = (described.map(definition), self.hive_version(), self.writer_zone(dataset));
         Ok(SourceListing {
             has_labels: false,
             identity: described.and_then(|table| table.created_at).map(|at| at.to_string()).unwrap_or_default(),
-            definition: hash(&(described.map(definition), self.hive_version(), self.writer_zone(dataset))),
+            // Earlier releases read wall clocks for `timestamptz`, so their tables need a complete inspection.
+            definition: if request.reading.instants { hash(&(read_by, "instants")) } else { hash(&read_by) },
             version: None,
             is_atomic: acid.is_some(),
             is_registered: matches!(described_by, DescribedBy::Metastore { .. }),

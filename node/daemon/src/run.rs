@@ -112,7 +112,8 @@ async fn serve(
         let advertise = part.advertise.unwrap_or(part.listen);
         join(&env, &joining, advertise).await?;
     }
-    let node = Node::start_with(config, env, skein_console::CONSOLE).await?;
+    let node =
+        Node::start_with(config, env, skein_console::CONSOLE).await.map_err(|error| with_folder(error, &data))?;
     if let Some(traces) = traces {
         traces.of_node(&node.id().to_string());
     }
@@ -129,7 +130,7 @@ async fn serve(
         _ = interrupt.recv() => tracing::info!(signal = "SIGINT", "stopping"),
         error = node.failed() => return match error {
             NodeError::Removed if node.is_pooled() => Ok(()),
-            error => Err(error.into()),
+            error => Err(with_folder(error, &data)),
         },
     }
     let stop = async {
@@ -148,6 +149,16 @@ async fn serve(
         stopped = stop => {
             stopped.context("the node did not stop cleanly; what was acknowledged is durable all the same")
         }
+    }
+}
+
+/// The ledger does not know where its disk is.
+fn with_folder(error: NodeError, data_folder: &str) -> anyhow::Error {
+    match error {
+        NodeError::Ledger(_) => {
+            anyhow::Error::new(error).context(format!("the node stops; check its data folder {data_folder}"))
+        }
+        _ => error.into(),
     }
 }
 

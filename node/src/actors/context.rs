@@ -5,6 +5,7 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{BatchId, ConnectionName, MigrationId, StageNo, TableName};
 use skein_protocol::ledger::entry::Fence;
 use skein_protocol::ledger::migration::{Intent, Tombstone};
+use skein_protocol::ledger::tasks::Task;
 use skein_protocol::ledger::{Migration, State};
 use skein_protocol::machine::{self, Precondition, RunKind};
 use skein_protocol::plan::Plan;
@@ -25,7 +26,10 @@ pub(super) struct JobContext {
     pub(super) fence: Fence,
     pub(super) dataset: TableName,
     pub(super) target_connection: ConnectionName,
+    /// The name under which the work finds the target.
     pub(super) target: TableName,
+    /// Whether that is the source's, which has its backup name.
+    pub(super) has_swapped_names: bool,
     /// Hash of the present plan.
     pub(super) plan: Option<Hash256>,
     /// Most working memory of a batch, by its policy, bytes.
@@ -52,6 +56,10 @@ pub(super) struct JobContext {
 }
 
 impl JobContext {
+    pub(super) fn copies_late(&self) -> bool {
+        matches!(self.kind, RunKind::Task(Task::CopyLate(_)))
+    }
+
     /// The brief for `job`; `None` when it is not what comes next.
     pub(super) fn of(state: &State, migration: &Migration, job: Job, now: u64) -> Option<Self> {
         let step = machine::next(migration, now);
@@ -68,7 +76,8 @@ impl JobContext {
             fence: migration.fence(),
             dataset: migration.dataset.clone(),
             target_connection: migration.target_connection.clone(),
-            target: migration.target.clone(),
+            target: migration.working_name().clone(),
+            has_swapped_names: migration.works_under_swapped_names(),
             plan: migration.plan.as_ref().map(|plan| plan.hash),
             memory_bytes: policy.map_or(u64::MAX, |record| record.policy.batch_memory_bytes),
             next_attempt: migration.next_attempt,

@@ -47,6 +47,7 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
     let outsider =
         plan.as_ref().zip(table.as_ref()).filter(|_| is_first).and_then(|(plan, table)| report::outsider(plan, table));
     let mut report = Report {
+        rows: Default::default(),
         migration: detail,
         strategy: plan.as_ref().map_or_else(String::new, strategy),
         notes: plan.as_ref().map(|plan| plan.notes.clone()).unwrap_or_default(),
@@ -72,6 +73,7 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
         }
     }
     report::later::lead_with_warnings(&mut report);
+    report.rows = report.table.as_ref().map(skein_protocol::report::EvidenceRows::of).unwrap_or_default();
     Ok(report)
 }
 

@@ -66,7 +66,6 @@ pub fn migration_detail(state: &State, migration: &Migration, now: u64) -> Migra
         epoch: migration.epoch,
         waits_for: course::waits_for(state, migration, now),
         allowed,
-        readiness: Vec::new(),
         pace: course::pace(migration, now),
         spans: course::spans(migration),
         problem: migration.problem.as_deref().cloned(),

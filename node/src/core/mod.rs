@@ -7,6 +7,7 @@ pub(crate) mod drifts;
 pub(crate) mod inventory_cache;
 pub(crate) mod membership;
 mod poll_times;
+mod readiness_cache;
 pub(crate) mod supervisor;
 mod table_access;
 mod waiting;
@@ -70,6 +71,7 @@ pub struct Core {
     large_plan: Mutex<Option<(Hash256, Box<Plan>)>>,
     /// How tables compare with their policies.
     pub(crate) drifts: drifts::DriftCache,
+    pub(crate) readiness: readiness_cache::ReadinessCache,
     pub(crate) inventory: inventory_cache::InventoryCache,
     /// Work that takes no slot at the moment.
     pub(crate) waiting: Waiting,
@@ -149,6 +151,7 @@ impl Core {
             poll_times: Default::default(),
             large_plan: Mutex::default(),
             drifts: Default::default(),
+            readiness: Default::default(),
             inventory: Default::default(),
             identity,
             authority,
@@ -367,6 +370,11 @@ impl Core {
     /// Whether every node of the fleet can keep every kind of table in step.
     pub(crate) fn has_rounds_for_all(&self) -> bool {
         self.ledger.read(skein_protocol::ledger::fold::Fold::format) >= skein_protocol::wire::Format::ROUNDS_FOR_ALL
+    }
+
+    /// Whether every node of the fleet knows the features of [`Format::PROGRAMME`](skein_protocol::wire::Format::PROGRAMME).
+    pub(crate) fn has_programme(&self) -> bool {
+        self.ledger.read(skein_protocol::ledger::fold::Fold::format) >= skein_protocol::wire::Format::PROGRAMME
     }
 
     async fn parsed<T: Send + 'static>(

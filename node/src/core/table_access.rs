@@ -4,6 +4,7 @@
 use skein_protocol::data_plane::{Failure, InspectRequest};
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::Inspection;
+use skein_protocol::lifecycle::original_name;
 use skein_protocol::planner;
 use skein_protocol::policy::Policy;
 use skein_protocol::problem::Problem;
@@ -33,8 +34,10 @@ impl Core {
     ///
     /// # Errors
     /// `FORBIDDEN`, `TARGET_NAME_INVALID`, or the data plane's failure.
-    pub async fn inspect_for(&self, team: &str, request: InspectRequest) -> Result<Inspection, Failure> {
-        let (rules, dataset) = (self.config.rules_of(&request.connection), request.dataset.clone());
+    pub async fn inspect_for(&self, team: &str, mut request: InspectRequest) -> Result<Inspection, Failure> {
+        let rules = self.config.rules_of(&request.connection);
+        let dataset = original_name(&request.dataset);
+        request.reading.instants &= self.has_programme();
         self.check_table(team, &request.connection, &dataset)
             .and_then(|()| planner::check_target_name(&dataset, &request.target))
             .and_then(|()| self.check_table(team, &request.target_connection, &request.target))

@@ -45,6 +45,14 @@ impl SourceReader for NoDataPlane {
         refused()
     }
 
+    async fn entries(&self, _: ConnectionName, _: Vec<TableName>) -> Result<Vec<EntryFacts>, Failure> {
+        refused()
+    }
+
+    async fn views(&self, _: ConnectionName) -> Result<SourceViews, Failure> {
+        refused()
+    }
+
     async fn list_source(&self, _: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {
         refused()
     }

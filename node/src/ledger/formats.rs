@@ -56,7 +56,7 @@ fn traced() -> String {
     enums!(tracer, samples, Code, Class, Phase, Standing, Action, Role, Permission, LogLevel);
     enums!(tracer, samples, SessionKind, Topic, ProposalEffect, ProposalKind);
     enums!(tracer, samples, skein_protocol::anomaly::Statistic, MilestoneKind, ExportStep);
-    enums!(tracer, samples, ConsumerState, ProofLevel, PullState);
+    enums!(tracer, samples, ConsumerState, ProofLevel, PullState, skein_protocol::ledger::following::LeftOut);
     enums!(tracer, samples, Comparison, Depth, CutoverDecision, CutoverStep, Task, TaskEnd);
     enums!(tracer, samples, Request, TransferReason, Work, WithdrawReason, Audience, Answer, Entry);
     enums!(tracer, samples, Folding<Answer>, openraft::EntryPayload<Types<State>>);

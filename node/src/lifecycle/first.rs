@@ -12,6 +12,7 @@ use skein_protocol::lifecycle::{PartitionScope, SourceListing, SourceTables, gue
 use skein_protocol::plan::Planned;
 use skein_protocol::planner;
 use skein_protocol::policy::Policy;
+use skein_protocol::problem::Code;
 
 use super::FollowError;
 use super::inputs::{Reach, Subject, tried};
@@ -37,6 +38,13 @@ pub(crate) async fn plan(
     let listed = match policy.spec.follow {
         None => None,
         Some(follow) => match list(core, &policy, subject).await {
+            Err(FollowError::Failed(failure))
+                if failure.code() == Code::NotFound
+                    && since.is_some_and(|since| core.now() < since + follow.settle.millis()) =>
+            {
+                let why = "the source is missing; its job may be rebuilding it".to_owned();
+                return Ok(FirstPlan::Wait(core.now() + follow.settle.millis(), why));
+            }
             Err(FollowError::Failed(failure)) if failure.class == Class::Permanent => Some(Err(failure)),
             listed => Some(Ok((follow, listed?))),
         },

@@ -8,7 +8,7 @@ use skein_protocol::data_plane::{Class, Failure, InspectRequest};
 use skein_protocol::ids::{ConnectionName, MigrationId, PolicyName, TableName};
 use skein_protocol::inspection::{Inspection, TargetState};
 use skein_protocol::ledger::{Migration, State};
-use skein_protocol::lifecycle::{ListRequest, PartitionScope, TargetFile, staging};
+use skein_protocol::lifecycle::{ListRequest, PartitionScope, TargetFile, original_name, staging};
 use skein_protocol::plan::change::{ChangeMode, ExistingRequest, ExistingTable};
 use skein_protocol::plan::rejects::PlannedRejects;
 use skein_protocol::plan::trial::Trial;
@@ -81,7 +81,7 @@ impl Subject {
             };
             let request = InspectRequest {
                 connection: policy.spec.source.connection.clone(),
-                reading: policy.spec.source.reading_of(&dataset),
+                reading: policy.spec.reading_of(&original_name(&dataset)),
                 dataset,
                 target_connection: policy.spec.target.connection.clone(),
                 target: self.target.clone(),
@@ -142,7 +142,7 @@ impl Subject {
 
     /// Gives a new table that will take its source's name a folder outside of the staging database.
     fn place(&self, policy: &Policy, target: &mut TargetState) {
-        if policy.spec.cutover.is_some_and(|rules| rules.rename)
+        if policy.spec.renames()
             && target.occupied_by.is_none()
             && let Some(location) = staging::final_location(&target.location, &self.target, &self.dataset)
         {
@@ -177,11 +177,8 @@ impl Subject {
 
 /// The first, the middle and the last partition of a table. If it cannot be listed, its inspection says why.
 async fn few_partitions(core: &Core, policy: &Policy, dataset: &TableName) -> PartitionScope {
-    let request = ListRequest::all(
-        policy.spec.source.connection.clone(),
-        dataset.clone(),
-        policy.spec.source.reading_of(dataset),
-    );
+    let request =
+        ListRequest::all(policy.spec.source.connection.clone(), dataset.clone(), policy.spec.reading_of(dataset));
     let Ok(listing) = super::list(core, &policy.metadata.owner, request).await else { return PartitionScope::All };
     let all: Vec<_> = listing.partitions().into_keys().collect();
     match all.len() {

@@ -13,6 +13,7 @@ pub(crate) mod others;
 mod poller;
 pub(crate) mod probation;
 pub(crate) mod published;
+pub(crate) mod readiness;
 pub(crate) mod retirement;
 mod schedule;
 mod sweep;
@@ -23,9 +24,8 @@ use std::time::Duration;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::defects::{self, Defect};
-use skein_protocol::ids::TableName;
 use skein_protocol::ledger::State;
-use skein_protocol::lifecycle::{BACKUP_SUFFIX, ListRequest, PartitionScope, SourceListing, SourceTables};
+use skein_protocol::lifecycle::{ListRequest, PartitionScope, SourceListing, SourceTables, original_name};
 use skein_protocol::problem::Code;
 use tokio::time::sleep;
 
@@ -91,11 +91,9 @@ pub(crate) async fn list_all(
 }
 
 /// Lists a table for `team`, if that may read it.
-pub(crate) async fn list(core: &Core, team: &str, request: ListRequest) -> Result<SourceListing, Failure> {
-    // A table that was renamed aside belongs to those who had it before.
-    let (database, table) = (&request.dataset.database, &request.dataset.table);
-    let dataset = TableName::new(database.clone(), table.strip_suffix(BACKUP_SUFFIX).unwrap_or(table));
-    core.check_table(team, &request.connection, &dataset).map_err(Failure::permanent)?;
+pub(crate) async fn list(core: &Core, team: &str, mut request: ListRequest) -> Result<SourceListing, Failure> {
+    core.check_table(team, &request.connection, &original_name(&request.dataset)).map_err(Failure::permanent)?;
+    request.reading.instants &= core.has_programme();
     let mut tries = 1;
     loop {
         match core.act(|plane| plane.list_partitions(request.clone())).await {

@@ -71,7 +71,7 @@ impl Published {
             rounds: following.map_or(0, |following| following.rounds),
             merged: migration.merged.clone(),
             connection: migration.target_connection.clone(),
-            name: migration.target.clone(),
+            name: migration.working_name().clone(),
             uuid: intent.table.uuid,
             first_location: intent.table.metadata_location.clone(),
             version: following.and_then(|following| following.table).map(|table| table.version),

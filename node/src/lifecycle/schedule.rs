@@ -50,6 +50,7 @@ fn due(core: &Core, state: &State) -> Vec<Entry> {
                     .as_ref()
                     .is_none_or(|one| one.syncs_answered == one.syncs_requested && one.round.is_none())
                 && !table.is_handed_over()
+                && table.left_out().is_none()
                 && state.cutover_of(table).is_none_or(|cutover| cutover.step.is_end())
                 && state.allows_task(table, &task, now).is_ok()
         };

@@ -89,6 +89,18 @@ impl DataType {
         Self::Struct(members.into_iter().enumerate().map(field).collect())
     }
 
+    /// Whether it is a timestamp of either kind, or has one among its parts.
+    #[must_use]
+    pub fn has_timestamps(&self) -> bool {
+        match self {
+            Self::Timestamp | Self::TimestampTz => true,
+            Self::Array(element) => element.has_timestamps(),
+            Self::Map(key, value) => key.has_timestamps() || value.has_timestamps(),
+            Self::Struct(fields) => fields.iter().any(|field| field.data_type.has_timestamps()),
+            _ => false,
+        }
+    }
+
     /// True for types without parts.
     #[must_use]
     pub fn is_primitive(&self) -> bool {

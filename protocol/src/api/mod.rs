@@ -60,7 +60,9 @@ pub use migrations::cutover::{
     CutoverDecisionRequest, CutoverRequest, CutoverStepView, CutoverTable, CutoverView, HandoverRequest,
     HandoverStatus, Retirement, RetirementQuery,
 };
-pub use migrations::rounds::{BehindTable, FollowStatus, PlanQuery, RoundRow, RoundsQuery, SyncRequest, partitions};
+pub use migrations::rounds::{
+    BehindTable, FollowStatus, LateRequest, PlanQuery, RoundRow, RoundsQuery, SyncRequest, partitions,
+};
 pub use migrations::verification::{
     Finding, RestoredPartition, RollbackPreview, RollbackRequest, SampleRow, VerificationReport, VerificationStatus,
     VerifyRequest,

@@ -15,7 +15,7 @@ use crate::ids::{ConnectionName, TableName};
 use crate::problem::{Code, Problem};
 use estimate::Estimate;
 pub use table::{AssessedTable, SMALL_FILE_BYTES, TableStatus, plain_copy};
-pub use waves::{Wave, WavePolicy};
+pub use waves::{Wave, WavePolicy, WaveSettings};
 
 /// Tables that a cause names. The others are in the list of tables.
 const NAMED_TABLES: usize = 5;
@@ -66,6 +66,9 @@ pub struct Assessment {
     pub estimate: Option<Estimate>,
     /// A proposed order. Each table that can be copied as it is and has no migration is in one wave.
     pub waves: Vec<Wave>,
+    /// What should hold before the cut-over of the waves' tables.
+    #[serde(default)]
+    pub readiness: Vec<crate::programme::ReadinessItem>,
     /// Every table and view, by name.
     pub tables: Vec<AssessedTable>,
 }
@@ -132,18 +135,18 @@ impl Assessment {
     /// Sums up `tables`, which are sorted by name. `team_of` names the owner of a table's policy.
     #[must_use]
     pub fn of(
-        (connection, target): (ConnectionName, &ConnectionName),
+        settings: &WaveSettings,
         at_millis: u64,
         mut tables: Vec<AssessedTable>,
         estimate: Option<Estimate>,
         team_of: &dyn Fn(&TableName) -> String,
     ) -> Self {
         mark_shared_folders(&mut tables);
-        let waves = waves::assign(&mut tables, (&connection, target), team_of);
+        let waves = waves::assign(&mut tables, settings, team_of);
         let mut totals = TableGroup::default();
         tables.iter().for_each(|table| totals.add(table));
         Self {
-            connection,
+            connection: settings.source.clone(),
             at_millis,
             totals,
             databases: groups(&tables, |table| Some(&table.name.database)),
@@ -152,6 +155,7 @@ impl Assessment {
             causes: causes(&tables),
             estimate,
             waves,
+            readiness: Vec::new(),
             tables,
         }
     }

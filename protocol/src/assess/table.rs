@@ -11,6 +11,7 @@ use crate::plan::{Plan, Planned};
 use crate::planner;
 use crate::policy::{self, Policy};
 use crate::problem::{Code, Problem};
+use crate::programme::StoredTimes;
 
 /// A file below this size costs a query more to open than to read.
 pub const SMALL_FILE_BYTES: u64 = 8 << 20;
@@ -97,6 +98,9 @@ pub struct AssessedTable {
     /// Batches of its copy; 0 unless it can be copied as it is.
     #[serde(skip)]
     pub batches: u64,
+    /// How its files store timestamps, if it can be copied.
+    #[serde(skip)]
+    pub times: Option<StoredTimes>,
     /// The folders of its files outside of `location`, such as those of partitions.
     #[serde(skip)]
     pub other_folders: BTreeSet<String>,
@@ -151,6 +155,7 @@ impl AssessedTable {
             reads: Vec::new(),
             wave: None,
             batches: 0,
+            times: None,
             other_folders: BTreeSet::new(),
         }
     }
@@ -176,6 +181,7 @@ impl AssessedTable {
                 .as_ref()
                 .map_or(0, |plan| plan.stages.iter().map(|stage| stage.batches.len() as u64).sum::<u64>().max(1)),
             adoptable_bytes: planned.as_ref().map_or(0, |plan| crate::planner::adoption::saving(plan, inspection)),
+            times: planned.as_deref().ok().map(StoredTimes::of),
             problem: planned.err(),
             format: inspection.format.as_ref().map(|format| format.name().to_owned()),
             location: inspection.location.clone(),

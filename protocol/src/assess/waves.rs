@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::{AssessedTable, TableStatus};
 use crate::ids::{ConnectionName, TableName};
+use crate::policy::ReadinessKey;
 
 /// Tables of one policy. With the longest names its document stays below the limit.
 const POLICY_TABLES: usize = 500;
@@ -47,6 +48,38 @@ pub struct WavePolicy {
     pub document: String,
 }
 
+/// What the policies of all waves share.
+#[derive(Debug, Clone, Default)]
+pub struct WaveSettings {
+    /// The source connection.
+    pub source: ConnectionName,
+    /// The target connection.
+    pub target: ConnectionName,
+    /// Whether both are one metastore, so that the new tables need other names.
+    pub shares_names: bool,
+    /// Whether they may take the old names at the cut-over.
+    pub renames: bool,
+    /// Whether every node knows `cutover.require` and `follow.recreated`.
+    pub has_programme: bool,
+}
+
+impl WaveSettings {
+    /// The keys of a policy's `spec` but for its source.
+    fn rules(&self, follows: bool) -> String {
+        let name = if self.shares_names { ", name: \"{database}_iceberg.{table}\"" } else { "" };
+        let mut rules = format!("  target: {{ connection: {}{name} }}\n", json!(self.target));
+        if follows {
+            rules +=
+                &format!("  follow: {{ every: 1h{} }}\n", if self.has_programme { ", recreated: accept" } else { "" });
+        }
+        if self.has_programme {
+            let rename = if self.renames { "    rename: true\n" } else { "" };
+            rules += &format!("  cutover:\n{rename}    require: {}\n", ReadinessKey::RECOMMENDED);
+        }
+        rules
+    }
+}
+
 fn kind(table: &AssessedTable) -> usize {
     let is_simple =
         table.bytes <= SIMPLE_BYTES && matches!(table.format.as_deref(), Some("parquet" | "orc" | "avro" | "iceberg"));
@@ -60,13 +93,14 @@ fn kind(table: &AssessedTable) -> usize {
 /// Sets the wave of each table and view.
 pub(super) fn assign(
     tables: &mut [AssessedTable],
-    (source, target): (&ConnectionName, &ConnectionName),
+    settings: &WaveSettings,
     team_of: &dyn Fn(&TableName) -> String,
 ) -> Vec<Wave> {
     let mut kinds: BTreeMap<usize, Vec<&mut AssessedTable>> = BTreeMap::new();
     for table in tables.iter_mut().filter(|table| table.batches > 0) {
         kinds.entry(kind(table)).or_default().push(table);
     }
+    let source = &settings.source;
     let mut waves = Vec::new();
     for (number, (kind, mut members)) in (1..).zip(kinds) {
         members.iter_mut().for_each(|table| table.wave = Some(number));
@@ -78,15 +112,13 @@ pub(super) fn assign(
             // Policies share one namespace, and two teams or connections must not get the same name.
             let whose = crate::hash::Hash256::of(format!("{source}\n{team}\n{}", tables[0].name).as_bytes()).short();
             let name = format!("wave-{number}-{part:02}-{}", &whose[..6]);
-            let follow =
-                if may_follow && tables.iter().any(|table| table.is_active) { "  follow: { every: 1h }\n" } else { "" };
+            let rules = settings.rules(may_follow && tables.iter().any(|table| table.is_active));
             let include: String = tables.iter().map(|table| format!("      - {}\n", json!(table.name))).collect();
             let document = format!(
                 "# Wave {number}: tables that are {title}.\napiVersion: skein/v1\nkind: MigrationPolicy\n\
-                 metadata: {{ name: {name}, owner: {}, labels: {{ wave: \"{number}\" }} }}\nspec:\n  target: {{ connection: {} }}\n{follow}  \
+                 metadata: {{ name: {name}, owner: {}, labels: {{ wave: \"{number}\" }} }}\nspec:\n{rules}  \
                  source:\n    connection: {}\n    include:\n{include}",
                 json!(team),
-                json!(target),
                 json!(source)
             );
             WavePolicy { name, document }

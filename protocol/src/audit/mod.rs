@@ -63,6 +63,8 @@ actions! {
     /** They are raised again. */ AnomalyUnexpected = "anomaly_unexpected",
     /** The scan of a repository was recorded, or forgotten. */ ConsumersReported = "consumers_reported",
     /** Adopted files were to be copied. */ Detached = "detached",
+    /** Late writes were to be copied. */ LateCopyRequested = "late_copy_requested",
+    /** Published tables are no longer followed. */ Unfollowed = "unfollowed",
 }
 
 /// One change, and who made it.

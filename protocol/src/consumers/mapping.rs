@@ -26,9 +26,12 @@ pub struct Mapping {
     pub has_model: bool,
     /// The tables.
     pub tables: Vec<TableMapping>,
-    /// The views.
+    /// The views that the policy selects.
     #[serde(default)]
     pub views: Vec<ViewMapping>,
+    /// The source's other views that read the tables. Null if they could not be read.
+    #[serde(default)]
+    pub other_views: Option<Vec<ViewMapping>>,
 }
 
 /// One table before and after.

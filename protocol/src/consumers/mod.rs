@@ -19,6 +19,15 @@ pub const MAX_TEXT_CHARS: usize = 300;
 /// How many writers a refusal names.
 const NAMED_WRITERS: usize = 10;
 
+/// The name under which the source's views are recorded, as if they were a repository.
+pub const VIEWS_REPOSITORY: &str = "views of the source";
+
+/// The [file](Consumer::file) under which a view is recorded.
+#[must_use]
+pub fn view_file(view: &TableName) -> String {
+    format!("view {view}")
+}
+
 /// What happens to a use of a table. The greatest needs the most work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]

@@ -196,7 +196,7 @@ pub const ALL: &[Invariant] = &[
     step(
         "handover-proved",
         rounds::handovers_are_proved,
-        "No table of a cut-over is handed over unless the final proof holds for all, and no round or rollback follows a hand-over.",
+        "No table of a cut-over is handed over unless the final proof holds for all, and only a requested copy of late writes changes it afterwards.",
     ),
     step(
         "changes-told",

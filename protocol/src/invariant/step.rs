@@ -155,6 +155,7 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::MessagesQueued { .. }
         | Entry::MessageSent { .. }
         | Entry::MessageRefused { .. }
+        | Entry::Assessed { .. }
         | Entry::ViewSaved { .. }
         | Entry::ProposalMade { .. }
         | Entry::ProposalDismissed { .. }

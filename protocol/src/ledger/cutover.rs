@@ -47,6 +47,12 @@ impl CutoverStep {
         matches!(self, Self::Done | Self::Aborted)
     }
 
+    /// Whether the writers wait for the rounds of this step.
+    #[must_use]
+    pub fn holds_writers(self) -> bool {
+        (Self::LastRound..=Self::HandOver).contains(&self)
+    }
+
     /// Its name for people.
     #[must_use]
     pub fn name(self) -> &'static str {

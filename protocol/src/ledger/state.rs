@@ -66,6 +66,8 @@ pub struct State {
     pub(super) exports: BTreeMap<String, super::exports::ExportQueue>,
     /// The last scans of consumers, by policy and repository.
     pub(crate) consumers: BTreeMap<PolicyName, BTreeMap<String, crate::consumers::ScannedRepository>>,
+    /// The totals of each database's last assessment.
+    pub(crate) assessed: BTreeMap<(ConnectionName, String), crate::programme::AssessedDatabase>,
     /// Running batches and what is through, policy by policy. It follows from the migrations and has no stored form.
     #[serde(skip)]
     pub(super) tally: Tally,
@@ -94,6 +96,7 @@ struct Stored {
     expected: BTreeMap<(PolicyName, TableName), Vec<super::expected::ExpectedPattern>>,
     exports: BTreeMap<String, super::exports::ExportQueue>,
     consumers: BTreeMap<PolicyName, BTreeMap<String, crate::consumers::ScannedRepository>>,
+    assessed: BTreeMap<(ConnectionName, String), crate::programme::AssessedDatabase>,
 }
 
 impl From<Stored> for State {
@@ -120,6 +123,7 @@ impl From<Stored> for State {
             expected: stored.expected,
             exports: stored.exports,
             consumers: stored.consumers,
+            assessed: stored.assessed,
             tally,
         }
     }
@@ -351,6 +355,7 @@ impl State {
 
 fn is_ours(migration: &Migration, format: Format) -> bool {
     migration.is_published()
+        && migration.left_out().is_none()
         && migration.without_rounds(format).is_none()
         && (!migration.is_handed_over() || defects::is(Defect::RoundAfterHandover))
 }

@@ -34,7 +34,7 @@ pub fn next(state: &State, cutover: &Cutover, now: u64) -> Next {
     if cutover.step < S::HandOver
         && let Some(why) = obstacle(state, cutover, now)
     {
-        let next = "let the writers go on with the old tables, remove the cause, and request another cut-over";
+        let next = "let the writers go on with the old tables, and request another cut-over: after removing the cause, or with --skip-blocked";
         return Next::Go(
             cutover.way_out(),
             Some(Problem::new(Code::CutoverFailed, format!("cut-over {}", cutover.number), why, next)),
@@ -82,6 +82,23 @@ pub fn next(state: &State, cutover: &Cutover, now: u64) -> Next {
         S::Resume => Next::Run("resume", S::Aborted),
         S::Stop | S::Done | S::Aborted => Next::Wait,
     }
+}
+
+/// Why a table would probably make its cut-over fail, or keep its writers waiting.
+#[must_use]
+pub fn doubt(table: &Migration) -> Option<Problem> {
+    let following = table.following.as_deref()?;
+    let unproved =
+        table.verified().filter(|last| last.result > Comparison::Behind && last.at_millis >= following.lag.as_of);
+    let unproved = unproved.map(|last| {
+        Problem::new(
+            Code::CutoverFailed,
+            "its last verification",
+            &last.summary,
+            "remove the cause, then run `skein verify`",
+        )
+    });
+    following.lag.problem.as_deref().cloned().or(unproved)
 }
 
 fn behind(table: &Migration) -> u32 {

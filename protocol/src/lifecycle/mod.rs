@@ -15,6 +15,7 @@ mod fixture;
 mod groups;
 pub mod guest;
 mod index;
+pub mod late;
 pub mod others;
 mod outcome;
 pub mod owners;

@@ -188,6 +188,8 @@ pub(super) struct RulesChange {
     pub(super) outdates_rejects: bool,
     /// How the source has changed, if that is the cause.
     pub(super) of_source: Option<String>,
+    /// Whether that change is only that the source was created again, with the same columns and format.
+    pub(super) is_rebuilt: bool,
     /// Whether the policy says something else of this table.
     pub(super) by_policy: bool,
 }
@@ -215,13 +217,17 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
     // A plan of an earlier release may describe the same files in other words.
     let has_other_format = approved.sources().iter().zip(new.sources()).any(|(before, after)| {
         let has_same_columns = was.is_some() && before.columns == after.columns;
-        before.format.name() != after.format.name() || has_same_columns && before.format != after.format
+        before.format.name() != after.format.name()
+            || before.format.keeps_instants() != after.format.keeps_instants()
+            || has_same_columns && before.format != after.format
     });
     // The identity of a merge has a line for each table, and further tables join at its end.
     let is_same_table = |(was, now): (&PlanFollow, &PlanFollow)| {
         was.identity == now.identity || !new.merged.is_empty() && now.identity.starts_with(&was.identity)
     };
-    let rewrite = if !was.zip(now).is_none_or(is_same_table) {
+    let is_recreated = !was.zip(now).is_none_or(is_same_table);
+    let is_rebuilt = is_recreated && before.columns == after.columns && !has_other_format;
+    let rewrite = if is_recreated {
         Some("the source table was dropped and created again".to_owned())
     } else if !is_appended {
         Some("columns of the source were changed, moved or removed".to_owned())
@@ -255,7 +261,7 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
         () => Outdated::FilesWith(added),
     };
     let outdates_rejects = approved.rejects.is_some() && rejects_columns(approved) != rejects_columns(new);
-    Ok(RulesChange { outdated, outdates_rejects, of_source: rewrite.or(addition), by_policy })
+    Ok(RulesChange { outdated, outdates_rejects, of_source: rewrite.or(addition), is_rebuilt, by_policy })
 }
 
 /// Why two plans are of different kinds of migration, if they are.

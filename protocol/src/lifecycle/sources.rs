@@ -34,7 +34,7 @@ impl SourceTables {
     /// One table, before its first plan.
     #[must_use]
     pub fn of_table(policy: &Policy, dataset: &TableName, keeps_labels: bool) -> Self {
-        let reading = policy.spec.source.reading_of(dataset);
+        let reading = policy.spec.reading_of(dataset);
         let table = SourceTable { dataset: dataset.clone(), reading, positions: Vec::new(), has_same_partitions: true };
         Self {
             connection: policy.spec.source.connection.clone(),
@@ -86,7 +86,16 @@ impl SourceTables {
     pub fn under(mut self, policy: &Policy) -> Self {
         self.connection = policy.spec.source.connection.clone();
         for table in &mut self.tables {
-            table.reading = policy.spec.source.reading_of(&table.dataset);
+            table.reading = policy.spec.reading_of(&table.dataset);
+        }
+        self
+    }
+
+    /// The same tables, under their backup names if `is_renamed`.
+    #[must_use]
+    pub fn aside(mut self, is_renamed: bool) -> Self {
+        if is_renamed {
+            self.tables.iter_mut().for_each(|table| table.dataset = super::backup_name(&table.dataset));
         }
         self
     }

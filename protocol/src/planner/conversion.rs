@@ -41,7 +41,10 @@ pub(super) fn natural_conversion(source: &DataType, rules: &TypeRules) -> (Conve
     }
     let note = match source {
         DataType::Char { .. } => format!("{source} becomes string; values keep the spaces that fill them up"),
-        DataType::Timestamp => "timestamp becomes timestamptz; the wall-clock time is taken as UTC".to_owned(),
+        DataType::Timestamp => {
+            "timestamp becomes timestamptz; unless the files hold instants, the wall-clock time is taken as UTC"
+                .to_owned()
+        }
         _ => format!("{source} becomes {target}; nothing is lost"),
     };
     (Conversion::Widen, Some(note))

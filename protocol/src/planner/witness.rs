@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use crate::hash::Hash256;
-use crate::inspection::{Inspection, SourceColumn, SourceFile};
+use crate::inspection::{Inspection, SourceColumn, SourceFile, SourceFormat};
 use crate::plan::{PlannedRule, Rule};
 use crate::policy::Policy;
 use crate::shown;
@@ -42,6 +42,11 @@ pub(super) fn witness(
             "the legacy engine is asked about all rows as they are read: SQL has no words for {}",
             unsaid.join(", ")
         ));
+    }
+    if inspection.format.as_ref().is_some_and(SourceFormat::keeps_instants) {
+        notes.push(
+            "the legacy engine is not asked about timestamps: it shows wall clocks, and they stay instants".to_owned(),
+        );
     }
     let sample = sample(&inspection.columns, &inspection.files, wanted.sample.bytes());
     if let Some((values, all, bytes)) = &sample {

@@ -87,6 +87,12 @@ impl Policy {
         if format < Format::ROUNDS_FOR_ALL && spec.follow.is_some_and(|follow| follow.compact_at.is_some()) {
             return Some("policy key follow.compactAt".to_owned());
         }
+        if format < Format::PROGRAMME && spec.follow.is_some_and(|follow| follow.recreated.is_some()) {
+            return Some("policy key follow.recreated".to_owned());
+        }
+        if format < Format::PROGRAMME && spec.cutover.as_ref().is_some_and(|rules| !rules.require.is_empty()) {
+            return Some("policy key cutover.require".to_owned());
+        }
         if format < Format::AGED_TABLES && self.spec.validate.tolerances.invalid_utf8_percent.is_some() {
             return Some("policy key validate.tolerances.invalidUtf8Percent".to_owned());
         }

@@ -376,7 +376,7 @@ impl Finder<'_> {
         let (spec, target) = (&self.policy.spec, &self.policy.spec.target);
         let (merges, upserts) = (spec.strategy == Strategy::Merge, target.if_exists == Some(IfTableExists::Upsert));
         let keeps_one = spec.clean.iter().any(|rule| matches!(rule, CleanRule::KeepOne(_)));
-        let renames = spec.cutover.is_some_and(|cutover| cutover.rename);
+        let renames = spec.renames();
         let all = [
             (target.origin_column.is_some() && !merges, "spec.target.originColumn", "it is only for `strategy: merge`"),
             (target.upsert.is_some() && !upserts, "spec.target.upsert", "it is only for `ifExists: upsert`"),
@@ -429,7 +429,12 @@ impl Finder<'_> {
     }
 
     fn cutover(&mut self) {
-        if let Some(rules) = self.policy.spec.cutover.filter(|rules| rules.timeout <= rules.quiet) {
+        let Some(rules) = &self.policy.spec.cutover else { return };
+        if rules.require.contains(&super::ReadinessKey::Engines) {
+            let message = "Skein cannot see how engines are set up, so no cut-over could begin".to_owned();
+            self.say(Path::of("spec.cutover.require"), message, Some("leave `engines` out"));
+        }
+        if rules.timeout <= rules.quiet {
             let message =
                 format!("the timeout of {} leaves no room for the quiet time of {}", rules.timeout, rules.quiet);
             self.say(Path::of("spec.cutover"), message, Some("make `timeout` longer than `quiet`"));

@@ -146,6 +146,19 @@ impl Spec {
         self.mask_warnings().into_iter().chain(all).collect()
     }
 
+    /// How the files of `dataset` are listed and inspected.
+    #[must_use]
+    pub fn reading_of(&self, dataset: &TableName) -> crate::inspection::ReadOptions {
+        let instants = self.schema_of(dataset).types.timestamp == super::TimestampRule::TimestampTz;
+        crate::inspection::ReadOptions { instants, ..self.source.reading_of(dataset) }
+    }
+
+    /// Whether its tables take their sources' names at the cut-over.
+    #[must_use]
+    pub fn renames(&self) -> bool {
+        self.cutover.as_ref().is_some_and(|rules| rules.rename)
+    }
+
     /// What happens to the columns of `dataset`.
     #[must_use]
     pub fn schema_of(&self, dataset: &TableName) -> Cow<'_, SchemaRules> {

@@ -34,8 +34,8 @@ pub use document::{AgentRules, ApiVersion, AutoAccept, Kind, Metadata, Policy, S
 pub use draft::{Addition, ColumnWish, Draft, Field, GENERAL_RULES, Looked, Moved, Selection, Shape, has_remarks};
 pub use draft::{ChangedPolicy, EditScope, PolicyChange, PolicyEdit, Tolerance};
 pub use error::{PolicyCode, PolicyError};
-pub use follow::finish::{CutoverRules, StopWriters, Verify};
-pub use follow::{Follow, NewColumns};
+pub use follow::finish::{CutoverRules, ReadinessKey, StopWriters, Verify};
+pub use follow::{Follow, NewColumns, Recreated};
 pub use quantity::{
     DataSize, FileSize, MAX_DATA_BYTES, MAX_FILE_BYTES, MAX_MEMORY_BYTES, MAX_WAIT_SECONDS, MIN_DATA_BYTES,
     MIN_FILE_BYTES, MIN_MEMORY_BYTES, MemorySize, Percent, TimeLimit,

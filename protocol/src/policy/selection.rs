@@ -116,6 +116,7 @@ impl Source {
             subfolders: rules().find_map(|rule| rule.subfolders).unwrap_or_default(),
             encoding: rules().find_map(|rule| rule.encoding.clone()),
             names: names.map(|name| (name.from.clone(), name.to.clone())).collect(),
+            instants: false,
         }
     }
 

@@ -145,6 +145,7 @@ fn waits<'a>(table: &'a Migration, scans: &PolicyScans<'_>, now: u64) -> Vec<Wai
     if let Some(since) = table.committed_at
         && table.is_published()
         && !is_retired
+        && (table.left_out().is_none() || table.is_handed_over())
         && scans.unmoved(table).has_writers
     {
         add(InboxKind::Writers, since, None);

@@ -1,16 +1,21 @@
 //! The programme as people see it: each table's stage, the work that waits for a person, and the readiness for a cut-over.
-//! All of it follows from the ledger, and the front ends only show it.
+//! The front ends only show it.
 
+mod assessed;
 mod inbox;
 mod milestones;
 mod overview;
 mod readiness;
 mod stage;
 
+pub use assessed::AssessedDatabase;
+pub(crate) use assessed::record_assessment;
 pub use inbox::{InboxExample, InboxItem, InboxKind, waiting};
 pub(crate) use milestones::programme;
 pub use overview::{GridCell, ProgrammeGroup, ProgrammeOverview, StageTotal};
-pub use readiness::{ReadinessItem, ReadinessState, readiness};
+pub use readiness::{
+    Readiness, ReadinessFacts, ReadinessItem, ReadinessState, ReadinessTable, StoredTimes, shares_names,
+};
 pub use stage::{PolicyScans, TableStage};
 
 use crate::ledger::policies::PolicyRecord;

@@ -7,20 +7,25 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::milestones::{programme, wave_label, wave_of};
-use super::{InboxItem, PolicyScans, TableStage, tables_of, waiting};
+use super::{AssessedDatabase, InboxItem, PolicyScans, TableStage, tables_of, waiting};
 use crate::api::{Filter, Milestones, Volume, join_values};
 use crate::ids::{MigrationId, TableName};
 use crate::ledger::State;
 use crate::ledger::policies::PolicyRecord;
 
 const MAX_BLOCKERS: usize = 8;
+const MAX_DATABASES: usize = 200;
 const MAX_GRID_CELLS: usize = 2_000;
 
 /// The whole programme, as far as the caller sees it. Times are milliseconds since 1970.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ProgrammeOverview {
-    /// All tables.
+    /// What the assessments have counted, whether or not a policy selects it.
+    pub assessed: Volume,
+    /// The largest of the assessed databases.
+    pub databases: Vec<AssessedDatabase>,
+    /// All tables that a policy selects.
     pub all: ProgrammeGroup,
     /// By the policy's label `wave`, or its name if it has none.
     pub waves: Vec<ProgrammeGroup>,
@@ -77,9 +82,9 @@ pub struct GridCell {
 }
 
 impl ProgrammeOverview {
-    /// The programme of these policies at `now`.
+    /// The programme of these policies and assessed databases at `now`.
     #[must_use]
-    pub fn of(state: &State, policies: &[&PolicyRecord], now: u64) -> Self {
+    pub fn of(state: &State, policies: &[&PolicyRecord], mut databases: Vec<&AssessedDatabase>, now: u64) -> Self {
         let counted = programme(state, policies.iter().copied(), now + 1);
         let mut waves: BTreeMap<&String, Vec<&PolicyRecord>> = BTreeMap::new();
         for record in policies {
@@ -94,7 +99,13 @@ impl ProgrammeOverview {
         blockers.sort_by_key(|item| (!item.kind.is_urgent(), Reverse(item.tables)));
         let more_blockers = blockers.len().saturating_sub(MAX_BLOCKERS) as u64;
         blockers.truncate(MAX_BLOCKERS);
+        databases.sort_by_key(|one| Reverse(one.bytes));
         Self {
+            assessed: Volume {
+                tables: databases.iter().map(|one| one.tables).sum(),
+                bytes: databases.iter().map(|one| one.bytes).sum(),
+            },
+            databases: databases.into_iter().take(MAX_DATABASES).cloned().collect(),
             all: group("all", &counted.all, &Filter::default()),
             waves: counted.waves.iter().map(of_wave).collect(),
             teams: counted.teams.iter().map(of_team).collect(),

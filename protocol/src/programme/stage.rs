@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::consumers::VIEWS_REPOSITORY;
 use crate::ids::{PolicyName, TableName};
 use crate::ledger::tasks::Comparison;
 use crate::ledger::{Migration, Phase, State};
@@ -60,7 +61,12 @@ pub(super) fn is_in_step(migration: &Migration) -> bool {
     let lag = &following.lag;
     let is_doubted =
         migration.verified().is_some_and(|one| one.result > Comparison::Behind && one.rounds == following.rounds);
-    lag.as_of > 0 && lag.behind == 0 && lag.problem.is_none() && migration.held() == 0 && !is_doubted
+    lag.as_of > 0
+        && lag.behind == 0
+        && lag.problem.is_none()
+        && migration.held() == 0
+        && !is_doubted
+        && following.left_out.is_none()
 }
 
 /// The recorded scans of a policy's consumers. They are indexed at the first question, so keep one for all tables of a policy.
@@ -102,7 +108,8 @@ impl<'a> PolicyScans<'a> {
 
     /// Whether there are scans, and each has looked for this table and understood all files.
     pub(super) fn cover(&self, migration: &Migration) -> bool {
-        let mut scans = self.state.repositories(self.policy).peekable();
+        let mut scans =
+            self.state.repositories(self.policy).filter(|one| one.repository != VIEWS_REPOSITORY).peekable();
         scans.peek().is_some() && scans.all(|one| one.scan.unread_files == 0 && one.at_millis >= migration.created_at)
     }
 

@@ -6,6 +6,7 @@
 pub mod later;
 pub mod period;
 pub mod proofs;
+mod rows;
 pub mod summary;
 mod witness;
 
@@ -18,11 +19,13 @@ use crate::ids::{ConnectionName, TableName};
 use crate::ledger::migration::{Migration, Phase};
 use crate::plan::Plan;
 use crate::shown;
+pub use rows::EvidenceRows;
 
 /// What became of a migration, in one sentence.
 #[must_use]
 pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> String {
-    let target = &migration.target;
+    let is_renamed = migration.handover().is_some_and(|handover| handover.is_renamed);
+    let target = if is_renamed { &migration.dataset } else { &migration.target };
     let because = match &migration.problem {
         Some(problem) => format!(": {}: {}", problem.code, problem.why),
         None => String::new(),
@@ -46,8 +49,9 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
             migration.verified().map(|one| format!(" Verified at {}: {}.", shown::time(one.at_millis), one.summary));
         let first = evidence.filter(|_| migration.phase == Phase::Committed).map(|first| {
             format!(
-                " Its first copy equalled its source under the plan at {validated_at}, with {} rows.",
-                first.found.rows
+                " Its first copy equalled its source under the plan at {validated_at}, with {} rows.{}",
+                first.found.rows,
+                nulled(first)
             )
         });
         let rounds = migration.following.as_ref().and_then(|one| {
@@ -67,18 +71,11 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
                 "{} rows read, {removed} removed by rules, {} published",
                 evidence.source.rows, evidence.found.rows
             );
-            let nulled: u64 = evidence.columns.iter().map(|column| column.reading.nulled).sum();
-            let nulls = match nulled {
-                0 => String::new(),
-                nulled => {
-                    format!(" Values that do not fit their column's type and are null, as Hive shows them: {nulled}.")
-                }
-            };
             let rejected = evidence
                 .rejects
                 .as_ref()
                 .map(|rejects| format!(" Rejected rows, in {}: {}.", rejects.table, rejects.rows));
-            let nulls = nulls + &rejected.unwrap_or_default();
+            let nulls = nulled(evidence) + &rejected.unwrap_or_default();
             match (&migration.problem, &evidence.change) {
                 (None, Some(change)) => format!(
                     "{target} has the source's rows under the plan: {kept}, {} of its rows replaced; no difference was found.{nulls} Proved at {validated_at}.",
@@ -107,6 +104,13 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
         (Phase::Commit, _) => format!("Validated without a difference; {target} is being published."),
         (Phase::RollingBack, _) => format!("{target} is being taken back."),
         (phase, _) => format!("Under way, in phase {phase}; nothing is visible yet."),
+    }
+}
+
+fn nulled(evidence: &TableEvidence) -> String {
+    match evidence.columns.iter().map(|column| column.reading.nulled).sum::<u64>() {
+        0 => String::new(),
+        nulled => format!(" Values that do not fit their column's type and are null, as Hive shows them: {nulled}."),
     }
 }
 

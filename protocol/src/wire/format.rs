@@ -96,6 +96,8 @@ impl Format {
     pub const LATE_CANCELLATIONS: Self = Self(8);
     /// Merges, tables with rejects and changes of existing tables have rounds, and an index knows the files of others.
     pub const ROUNDS_FOR_ALL: Self = Self(8);
+    /// Binding readiness, kept instants, late writes, tables that are left out, the priority of cut-overs, and stored assessments.
+    pub const PROGRAMME: Self = Self(8);
 }
 
 impl Format {

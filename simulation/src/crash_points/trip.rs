@@ -16,9 +16,9 @@ use skein_protocol::data_plane::{
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::{Documentation, Inspection, SourceFile, TargetState};
 use skein_protocol::lifecycle::{
-    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, FindRowsRequest, FoundRows,
-    ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
-    StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryFacts, EntryRequest, FileReadings, FindRowsRequest,
+    FoundRows, ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
+    SourceViews, StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
 };
 use skein_protocol::plan::change::{ExistingRequest, ExistingTable};
 use skein_protocol::plan::trial::{Trial, TrialResult};
@@ -156,6 +156,14 @@ impl SourceReader for Tripwire {
         tables: Vec<TableName>,
     ) -> Result<Vec<Documentation>, Failure> {
         self.pass(Call::Inspect, self.inner.documentation(connection, tables)).await
+    }
+
+    async fn entries(&self, connection: ConnectionName, tables: Vec<TableName>) -> Result<Vec<EntryFacts>, Failure> {
+        self.pass(Call::Inspect, self.inner.entries(connection, tables)).await
+    }
+
+    async fn views(&self, connection: ConnectionName) -> Result<SourceViews, Failure> {
+        self.pass(Call::Inspect, self.inner.views(connection)).await
     }
 
     async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {

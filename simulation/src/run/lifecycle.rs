@@ -28,6 +28,8 @@ pub(super) fn question(name: &str, table: &Migration, state: &State) -> Option<Q
             post("/v1/cutovers", json!({ "migrations": free.map(|one| one.id).collect::<Vec<_>>() }))
         }
         "detach" => post("/v1/detach", json!({ "migrations": ids })),
+        // The orders of a seed are fixed, so one that its table would refuse does something else.
+        "revert" if !table.is_handed_over() => post("/v1/unfollow", json!({ "migrations": ids })),
         "revert" => post("/v1/revert", json!({ "migrations": ids })),
         "abort" => decide(cutover?, CutoverDecision::Abort),
         _ => go_on(cutover?),
@@ -61,7 +63,12 @@ pub(super) fn concern(table: &Migration, state: &State) -> Option<Question> {
     let is_over = state.cutover_of(table).is_none_or(|cutover| cutover.step.is_end());
     match table.handover() {
         Some(handover) if handover.retired.is_some() => None,
-        Some(handover) if handover.late != 0 && is_over && table.task().is_none() => post("/v1/revert", ids),
+        // Only a revert brings a removal over, so it follows if late changes are alerted again.
+        Some(handover) if handover.late != 0 && is_over && table.task().is_none() => {
+            let was_tried = table.history.iter().any(|item| item.what.contains("late writes"));
+            post(if was_tried { "/v1/revert" } else { "/v1/late" }, ids)
+        }
+        None if table.left_out().is_some() && is_over => post("/v1/follow", ids),
         // A retirement lists the source too. The other tables depend on the watch over their probation.
         Some(_) if is_idle && table.dataset.table.ends_with("_0") => post("/v1/retire", ids),
         None if is_idle && table.held() > 0 => {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 
 import { Person, SCREENS } from '../console/browser.js';
 import { look } from '../pages.js';
+import { until } from '../site/until.js';
 
 export function glance(site) {
   test('a viewer gets from a number of the programme to its tables, and from a blocker to its cause', async () => {
@@ -17,6 +18,26 @@ export function glance(site) {
     await page.getByText('Nothing waits for you').waitFor();
     await page.getByRole('link', { name: /failed permanently/ }).first().click();
     assert.match(await page.locator('tbody tr').first().innerText(), /quarantined/);
+    assert.deepEqual(vera.faults, []);
+    await vera.leave();
+  });
+
+  test('a viewer finds how much there is, whether consumers have moved and what happened to a table, in two clicks each', async () => {
+    await site.call('POST', '/v1/connections/legacy/assessment', {});
+    await until('the assessment is recorded', async () => (await site.call('GET', '/v1/programme')).assessed.tables > 0);
+    const vera = await Person.signedIn(site, 'vera', { scripts: false });
+    const { page } = vera;
+    await page.getByRole('link', { name: /assessed$/ }).click();
+    await page.getByRole('region', { name: 'Assessed databases' }).getByRole('rowheader').first().waitFor();
+    for (const stage of ['in step', 'consumers moved', 'handed over', 'retired']) {
+      await page.locator('dl.stages').getByRole('link', { name: stage }).click();
+      await page.getByRole('link', { name: `Remove filter Stage: ${stage}` }).waitFor();
+      await page.goBack();
+    }
+    await page.locator('.cells a.copied').first().click();
+    await page.getByRole('heading', { name: 'History' }).waitFor();
+    await page.getByText('writers moved').waitFor();
+    await vera.picture('story-readiness');
     assert.deepEqual(vera.faults, []);
     await vera.leave();
   });

@@ -11,7 +11,7 @@ from dataclasses import replace
 from lake import LiveFile, arrow_schema
 from life import Disturbance, Life
 from model import WHOLE_TABLE, Model, difference, is_theirs
-from policy import REJECTS, RULES, SOURCE, TARGET, Row, Rows
+from policy import NAME, REJECTS, RULES, SOURCE, TARGET, Row, Rows
 from rig import Answer, require, wait_until
 from source import ANCHOR, SHARED_KEYS
 
@@ -140,6 +140,19 @@ def await_poll(life: Life, may_ask: bool = False) -> None:
     life.apply(policy)
     life.judge([after], with_history=False)
     life.note("poll")
+
+
+def unfollow(life: Life) -> None:
+    """A table that is left out keeps its rows, and catches up when it is followed again."""
+    if not life.policy.follow_every:
+        return
+    life.run("unfollow", SOURCE).expect(0)
+    add_partition(life)
+    life.run("cutover", "--policy", NAME, "--yes").expect(1)
+    life.judge()
+    life.run("unfollow", SOURCE, "--undo").expect(0)
+    life.note("unfollow")
+    life.sync()
 
 
 def add_column(life: Life) -> None:
@@ -479,6 +492,22 @@ def compact(life: Life) -> None:
         life.verify_healthy()
 
 
+def roll_back_after_maintenance(life: Life) -> None:
+    """The owners compact, and delete the replaced files. A later round must go back to the compacted ones."""
+    files = files_of_skein(life)
+    if not files:
+        return
+    for file in files:
+        life.lake.commit([file.entry], life.lake.write(file.rows))
+    life.judge()
+    for file in files:
+        file.path.unlink()
+    life.note("maintenance")
+    overwrite_partition(life)
+    life.sync()
+    roll_back_change(life)
+
+
 def compact_together(life: Life) -> None:
     """The owners put Skein's rows and their own into one file. Rounds that add go on; one that removes pauses until that is undone."""
     if not life.policy.if_exists:
@@ -574,6 +603,35 @@ def cut_over(life: Life) -> None:
     life.note("cut-over")
 
 
+def write_late(life: Life) -> bool:
+    """A forgotten job writes the old table, perhaps after the new one's writers. Returns whether its rows were copied."""
+    has_writes = life.random.random() < 0.5
+    if has_writes:
+        row = life.their_row()
+        life.lake.commit([], life.lake.write([row]))
+        life.judge([replace(life.model, theirs=[*life.model.theirs, row])])
+    changes: list[Callable[[Life], object]] = [add_partition, add_late_file]
+    life.random.choice(changes)(life)
+    after = life.model.after_round(life.policy, life.source.files)
+    words = ("sync", SOURCE, "--late")
+    life.disturbance = Disturbance.KILL if life.random.random() < 0.3 else None
+    answer = life.run_disturbed(*words, outcomes=[life.model, after])
+    if answer is None:
+        life.settle()
+        again = life.run(*words)
+        answer = None if "has a new file" in str(again) else again
+    if answer and answer.code != 0:
+        may_meet = has_writes and (life.policy.if_exists == "upsert" or "keepOne" in life.policy.rules or not life.policy.target_partition)
+        require(may_meet and "LATE_WRITE" in str(answer), f"no reason in the manual: {answer}")
+        life.note("late write refused")
+        life.judge()
+        return False
+    life.require_running(life.settle())
+    life.judge([after])
+    life.note("late write")
+    return True
+
+
 def retire(life: Life) -> None:
     """Deletes the source if Skein advises it. The table must not need it."""
     time.sleep(max(0.0, life.status()["follow"]["handover"]["probationUntil"] / 1000 + 0.05 - time.time()))
@@ -602,7 +660,8 @@ def end(life: Life) -> None:
     for summary in life.rounds().values():
         if summary.startswith("compacted"):
             life.note("compaction by Skein", summary)
-    retire(life)
+    if life.random.random() < 0.5 or write_late(life):
+        retire(life)
 
 
 MOVES: dict[Move, int] = {
@@ -612,6 +671,7 @@ MOVES: dict[Move, int] = {
     verify_unchanged: 1,
     touch_file: 1,
     poll: 1,
+    unfollow: 1,
     add_column: 2,
     add_rule: 3,
     join_table: 3,
@@ -628,5 +688,6 @@ MOVES: dict[Move, int] = {
     repeat_our_key: 2,
     compact: 3,
     compact_together: 2,
+    roll_back_after_maintenance: 1,
     detach: 1,
 }

@@ -16,21 +16,21 @@ fn demo(folder: &Path) -> Answer {
 fn the_demonstration_commits_every_dataset_and_two_pairs_of_readers_agree_with_its_source() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let first = demo(folder.path()).ended_with(0);
-    assert!(first.stdout.contains("6 of 6 datasets are committed"), "{}", first.stdout);
+    assert!(first.stdout.contains("6 of 6 tables are published"), "{}", first.stdout);
     for part in [
         "led by node",
         "dropDuplicates: exact",
         "6 plans approved",
-        "CREATE",
-        "target read back",
-        "xxhash64",
-        "iceberg_scan",
-        "pyiceberg",
+        "6 of 6 tables can be copied",
+        "left out: playlists.playlist_0001",
+        "5 tables are proved and handed over",
+        "5 sources are retired",
         "read day as a date in the format d/M/yyyy",
         "3 of 3 stuck tables are mended and published",
     ] {
         assert!(first.stdout.contains(part), "{part}: {}", first.stdout);
     }
+    assert!(first.stdout.lines().count() <= 60, "{}", first.stdout);
     assert_lake_equals_source(folder.path());
     let ignored = std::fs::read_to_string(folder.path().join(".gitignore"));
     assert_eq!(ignored.expect("a demonstration in a repository is no change of it"), "*\n");
@@ -38,8 +38,8 @@ fn the_demonstration_commits_every_dataset_and_two_pairs_of_readers_agree_with_i
     // Again in the same folder: what is published is left alone.
     let before = skein_tests::contents(&folder.path().join("lake"));
     let second = demo(folder.path()).ended_with(0);
-    assert!(second.stdout.contains("0 datasets to migrate"), "{}", second.stdout);
-    assert!(second.stdout.contains("6 of 6 datasets are committed"), "{}", second.stdout);
+    assert!(second.stdout.contains("0 tables to migrate"), "{}", second.stdout);
+    assert!(second.stdout.contains("6 of 6 tables are published"), "{}", second.stdout);
     let after = skein_tests::contents(&folder.path().join("lake"));
     let changed: Vec<_> =
         after.iter().filter(|(path, content)| before.get(*path) != Some(*content)).map(|(path, _)| path).collect();
@@ -61,10 +61,19 @@ fn the_live_demonstration_shows_a_round_for_each_write() {
         "--nodes",
         "1",
         "--live",
+        "--verbose",
         "--exit",
     ];
     let shown = Cli::alone().run(&arguments).ended_with(0).stdout;
-    for round in ["added dt=2024-01-04", "changed dt=2024-01-04", "dropped dt=2024-01-04"] {
+    for round in [
+        "added dt=2024-01-04",
+        "changed dt=2024-01-04",
+        "dropped dt=2024-01-04",
+        "CREATE",
+        "target read back",
+        "xxhash64",
+        "iceberg_scan",
+    ] {
         assert!(shown.contains(round), "{round}: {shown}");
     }
 }
@@ -102,7 +111,7 @@ fn a_node_of_the_demonstration_is_killed_and_the_others_commit_what_it_had_begun
         ["demo", "--dir", path, "--datasets", "30", "--rows", "20000", "--nodes", "3", "--kill-one", "--exit"];
     let answer = Cli::alone().run(&arguments).ended_with(0);
     assert!(answer.stderr.contains("is killed while it holds"), "{}", answer.stderr);
-    assert!(answer.stdout.contains("30 of 30 datasets are committed"), "{}", answer.stdout);
+    assert!(answer.stdout.contains("30 of 30 tables are published"), "{}", answer.stdout);
     assert!(answer.stdout.contains("adopted by node"), "{}", answer.stdout);
     assert!(answer.stdout.contains("migrations went on elsewhere"), "{}", answer.stdout);
 }
@@ -123,7 +132,7 @@ fn the_elastic_demonstration_asks_for_nodes_gives_them_back_and_draws_the_curve(
     let words =
         ["demo", "--dir", path, "--elastic", "--max-nodes", "3", "--datasets", "60", "--rows", "5000", "--exit"];
     let said = Cli::alone().run(&words).ended_with(0).stdout;
-    for expected in ["the work needs 3 nodes", "60 of 60 datasets are committed", "   2 │"] {
+    for expected in ["the work needs 3 nodes", "60 of 60 tables are published", "   2 │"] {
         assert!(said.contains(expected), "{said}");
     }
 }

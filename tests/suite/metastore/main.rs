@@ -11,6 +11,7 @@ mod layout;
 mod merging;
 mod migrating;
 mod moving;
+mod programme;
 mod scripts;
 mod site;
 #[expect(dead_code, unused_imports, reason = "this suite needs only fleets and their nodes")]

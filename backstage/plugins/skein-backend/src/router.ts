@@ -26,14 +26,18 @@ const FORWARDED: { method: 'get' | 'post'; path: RegExp; permission: BasicPermis
   { method: 'get', path: /^\/migrations\/[\da-f-]+(\/approval|\/logs)?$/, permission: skeinReadPermission },
   {
     method: 'get',
-    path: /^\/migrations\/[\da-f-]+\/(plan|preview|report|difference|rounds|verification|retirement|anomalies|consumers)$/,
+    path: /^\/migrations\/[\da-f-]+\/(plan|preview|report|difference|rounds|verification|retirement|anomalies|consumers|readiness)$/,
     permission: skeinReadPermission,
     slow: true,
   },
   { method: 'get', path: /^\/connections(\/[\w-]+\/tables)?$/, permission: skeinApplyPermission, slow: true },
   { method: 'post', path: /^\/connections\/[\w-]+\/assessment$/, permission: skeinApplyPermission, slow: true },
   { method: 'post', path: /^\/actions\/preview$/, permission: skeinReadPermission },
-  { method: 'post', path: /^\/(actions|sync|verify|revert|retire|detach)$/, permission: skeinOperatePermission },
+  {
+    method: 'post',
+    path: /^\/(actions|sync|late|follow|unfollow|verify|revert|retire|detach)$/,
+    permission: skeinOperatePermission,
+  },
   { method: 'get', path: /^\/(reports|cutovers\/\d+)$/, permission: skeinReadPermission, slow: true },
   {
     method: 'post',

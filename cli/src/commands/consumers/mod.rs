@@ -12,6 +12,7 @@ use skein_consumers::{Files, Options, Scan, report, views};
 use skein_protocol::connection::LegacyEngine;
 use skein_protocol::consumers::{
     ConsumerState, ConsumersReport, Mapping, ProofLevel, RepositoryScan, ScannedRepository, TableMapping,
+    VIEWS_REPOSITORY, view_file,
 };
 use skein_protocol::plan::Planned;
 
@@ -20,9 +21,6 @@ use crate::client::Client;
 use crate::exit::Exit;
 use crate::input;
 use crate::output::{self, note};
-
-/// The name under which the views are recorded, as if they were a repository.
-const VIEWS: &str = "views of the source";
 
 /// The tables that move, and the node that knows of them.
 struct Tables {
@@ -73,6 +71,45 @@ impl Tables {
             )
             .map(drop)
     }
+
+    /// Records the source's views on the tables as consumers, and names those that need work.
+    fn report_views(&self) -> Result<()> {
+        let (Some(client), Some(_)) = (&self.client, &self.options.mapping.other_views) else {
+            note!("warning: the node has not read the source's views, so they are not checked");
+            return Ok(());
+        };
+        let recorded: Vec<ScannedRepository> = client.get(&self.path("consumers"), &[])?;
+        let earlier = recorded.into_iter().find(|one| one.repository == VIEWS_REPOSITORY).map(|one| one.scan.consumers);
+        let mut uses = views::uses(&self.options);
+        // A view that was created under a new name leaves the old one as it was.
+        let created = earlier
+            .iter()
+            .flatten()
+            .filter(|one| one.state == ConsumerState::Moved && !self.options.mapping.keeps_names);
+        for moved in created {
+            uses.retain(|one| (&one.file, &one.table) != (&moved.file, &moved.table));
+            uses.push(moved.clone());
+        }
+        for one in uses.iter().filter(|one| one.state.is_left()) {
+            note!(
+                "{}",
+                output::one_line(&format!("{} reads {}, and {}: {}", one.file, one.table, one.state.name(), one.note))
+            );
+        }
+        let name = (earlier.is_some() || !uses.is_empty()).then(|| VIEWS_REPOSITORY.to_owned());
+        self.report(name.as_ref(), || report::recorded(uses, 0, None))
+    }
+
+    /// Adds the other views that need work to those that the policy selects.
+    fn select_all_views(&mut self) -> Result<()> {
+        let uses = views::uses(&self.options);
+        let unread =
+            "the source's views are not known\nnext: name an applied policy, and check its source's connection";
+        let mut others = self.options.mapping.other_views.take().context(unread)?;
+        others.retain(|view| uses.iter().any(|one| one.state.is_left() && one.file == view_file(&view.old)));
+        self.options.mapping.views.extend(others);
+        Ok(())
+    }
 }
 
 fn read_json<T: serde::de::DeserializeOwned>(file: &Path, command: &str) -> Result<T> {
@@ -97,8 +134,8 @@ fn planned(client: &Client, file: &Path) -> Result<Mapping> {
             vec![TableMapping::of_names(refusal.dataset.clone(), refusal.target.unwrap_or(refusal.dataset), Some(why))]
         }
     });
-    let (catalog, keeps_names) =
-        (policy.spec.target.connection.0, policy.spec.cutover.is_some_and(|cutover| cutover.rename));
+    let keeps_names = policy.spec.renames();
+    let catalog = policy.spec.target.connection.0;
     Ok(Mapping { policy: policy.metadata.name, catalog, keeps_names, tables: tables.collect(), ..Mapping::default() })
 }
 
@@ -115,6 +152,9 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             let (files, tables) = read(code)?;
             let mut scan = Scan::of(&files, &tables.options);
             tables.report(code.report.as_ref(), || scan.recorded(None))?;
+            if code.report.is_some() {
+                tables.report_views()?;
+            }
             if let Some(file) = baseline {
                 let earlier = read_json(file, "skein consumers scan -o json")?;
                 scan.leave_out(&earlier).map_err(|why| anyhow!("{} is no scan: {why}", file.display()))?;
@@ -171,12 +211,15 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             let bridges = views::bridges(&Tables::of(&client, tables)?.options);
             output::print(&bridges.into_iter().map(|line| line + "\n").collect::<String>()).map(|()| Exit::Success)
         }
-        ConsumersCommand::Views { tables, engine, create, .. } => {
-            let tables = Tables::of(&client, tables)?;
+        ConsumersCommand::Views { tables, engine, create, all, .. } => {
+            let mut tables = Tables::of(&client, tables)?;
+            if *all {
+                tables.select_all_views()?;
+            }
             let views = engine::with_verifier(engine, &tables.options, |verifier| {
                 views::migrate(&tables.options, verifier, *create)
             })?;
-            let name = (tables.is_applied && *create).then(|| VIEWS.to_owned());
+            let name = (tables.is_applied && *create).then(|| VIEWS_REPOSITORY.to_owned());
             tables.report(name.as_ref(), || {
                 report::recorded(views.iter().flat_map(views::NewView::consumers), 0, None)
             })?;
@@ -224,5 +267,5 @@ pub(crate) fn demonstrate(client: &Client, policy: &str, folder: &Path) -> Resul
         Tables::of(|| Ok(client.clone()), &TablesArgs { policy: Some(policy.to_owned()), ..TablesArgs::default() })?;
     let scan = Scan::of(&Files::read(folder, &[".".into()])?, &tables.options);
     tables.report(Some(&"consumers".to_owned()), || scan.recorded(None))?;
-    show::scan(&scan, Format::Table)
+    show::briefly(&scan)
 }

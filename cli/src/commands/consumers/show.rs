@@ -59,6 +59,16 @@ pub(super) fn scan(scan: &Scan, format: Format) -> Result<()> {
     output::print(&format!("{text}{}{}", if text.is_empty() { "" } else { "\n" }, output::fitted(&summary)))
 }
 
+/// One line for each use.
+pub(super) fn briefly(scan: &Scan) -> Result<()> {
+    let mut table = Table::new(&["PLACE", "USE", "STATE"]);
+    for Finding { consumer: one, .. } in &scan.uses {
+        let access = format!("{} {}", if one.writes { "writes" } else { "reads" }, one.table);
+        table.row(vec![format!("{}:{}", one.file, one.line).into(), access.into(), one.state.name().into()]);
+    }
+    output::print(&table.render())
+}
+
 /// Prints a script of the statements that are left to run.
 pub(super) fn views(views: &[NewView], format: Format) -> Result<()> {
     if output::document(format, &views)? {

@@ -46,8 +46,7 @@ pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Res
 }
 
 fn table(rows: &[ApprovalRow]) -> String {
-    let mut table =
-        Table::new(&["DATASET", "?POLICY", "??TEAM", "?>ROWS", "??>SIZE", ">NOTES", "?BEFORE", "APPROVALS"]);
+    let mut table = Table::new(&["TABLE", "?POLICY", "??TEAM", "?>ROWS", "??>SIZE", ">NOTES", "?BEFORE", "APPROVALS"]);
     for waiting in rows {
         let row = &waiting.row;
         let by: Vec<&str> = waiting.given.iter().map(|given| given.by.as_str()).collect();

@@ -119,7 +119,7 @@ fn counts(facets: &Facets) -> String {
 /// One line for each migration.
 pub(crate) fn table(rows: &[MigrationRow]) -> String {
     let mut table = Table::new(&[
-        "DATASET",
+        "TABLE",
         "??TARGET",
         "?POLICY",
         "???>RUN",
@@ -134,7 +134,7 @@ pub(crate) fn table(rows: &[MigrationRow]) -> String {
     for row in rows {
         table.row(vec![
             row.dataset.to_string().into(),
-            row.target.to_string().into(),
+            row.present_name().to_string().into(),
             row.policy.0.clone().into(),
             row.run.to_string().into(),
             Cell::phase(row.phase),

@@ -147,7 +147,7 @@ fn filter(arguments: &QuarantineFilterArgs) -> QuarantineFilter {
 }
 
 fn table(rows: &[QuarantineRow]) -> String {
-    let mut table = Table::new(&["DATASET", "?POLICY", "??>RUN", "??FROM", "PROBLEM", "?SINCE"]);
+    let mut table = Table::new(&["TABLE", "?POLICY", "??>RUN", "??FROM", "PROBLEM", "?SINCE"]);
     for row in rows {
         table.row(vec![
             row.row.dataset.to_string().into(),

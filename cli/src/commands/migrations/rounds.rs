@@ -43,6 +43,7 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format)
         _ if behind.phase != Phase::Committed => {
             output::next("see what it waits for", &["show", &behind.id.to_string()])
         }
+        Some(FollowStatus { problem: Some(problem), .. }) => eprint!("{}", output::explained(problem, true)),
         Some(follow) if follow.held > 0 => {
             note!("{table} has partitions that a rollback holds, or that a job is still writing");
             output::next("copy the held ones again", &["resume", &behind.id.to_string()]);
@@ -72,7 +73,11 @@ pub(super) fn published(client: &Client, choice: &Choice) -> Result<Vec<Migratio
     // A published table that waits for a person is asked for too: a pipeline must hear that it is not in step.
     let mut chosen = choose(client, choice, |_| Ok("committed,approval,paused,quarantined".to_owned()))?;
     let filtered = chosen.split_off(choice.migrations.len());
-    chosen.extend(filtered.into_iter().filter(|row| row.phase == Phase::Committed || row.follow.is_some()));
+    chosen.extend(
+        filtered
+            .into_iter()
+            .filter(|row| (row.phase == Phase::Committed || row.follow.is_some()) && !row.is_left_out()),
+    );
     if chosen.is_empty() {
         bail!("none of these tables is published\nnext: `skein list` shows their phases");
     }

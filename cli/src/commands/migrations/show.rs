@@ -39,8 +39,9 @@ pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool, fo
     if !output::document(format, &detail)? {
         output::print(&warnings::of_row(&detail.row))?;
         output::print(&text(&detail, &Names::get(client)))?;
-        if detail.row.stage > Some(TableStage::Planned) && !detail.readiness.is_empty() {
-            output::print(&format!("\n{}", super::lifecycle::cutover::readiness(&detail.readiness)))?;
+        if detail.row.stage.is_some_and(|stage| (TableStage::Copied..TableStage::HandedOver).contains(&stage)) {
+            let items: Vec<_> = client.get(&format!("/v1/migrations/{}/readiness", detail.row.id), &[])?;
+            output::print(&format!("\n{}", super::lifecycle::cutover::readiness(&items)))?;
         }
         suggest(&detail, migration);
     }
@@ -81,7 +82,7 @@ fn suggest(detail: &MigrationDetail, name: &str) {
 /// A migration for people.
 fn text(detail: &MigrationDetail, names: &Names) -> String {
     let row = &detail.row;
-    let mut text = output::fitted(&format!("{} -> {}\n", output::bold(&row.dataset.to_string()), row.target));
+    let mut text = output::fitted(&format!("{} -> {}\n", output::bold(&row.dataset.to_string()), row.present_name()));
     let mut line = |key: &str, value: &str| text.push_str(&output::field(key, 10, value));
     line("id", &row.id.to_string());
     line("policy", &format!("{}, generation {}", row.policy, row.generation));

@@ -6,7 +6,7 @@ mod tree;
 use skein_model::connection::HiveMetastore;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
-use skein_model::lifecycle::{EntryChange, EntryRequest, SourceEntry, backup_name};
+use skein_model::lifecycle::{EntryChange, EntryFacts, EntryRequest, SourceEntry, backup_name};
 use skein_model::problem::{Code, Problem};
 use thrift::protocol::TType;
 
@@ -131,6 +131,20 @@ fn renames(
 }
 
 impl Session {
+    /// Nothing is known of a table that the metastore lacks.
+    pub(crate) fn entry_facts(
+        &mut self,
+        catalog: Option<&str>,
+        name: &TableName,
+    ) -> Result<EntryFacts, MetastoreError> {
+        let Some(table) = self.table_of(catalog, name)? else { return Ok(EntryFacts::default()) };
+        let has_grants = match self.grants_to_others(catalog, name, table.owner.as_deref()) {
+            Err(MetastoreError::Told { .. } | MetastoreError::UnknownCall { .. }) => None,
+            answer => Some(!answer?.is_empty()),
+        };
+        Ok(EntryFacts { is_external: Some(is_external(&table)), has_grants })
+    }
+
     /// In a swap, the Iceberg table gets the old table's grants before any name is free, and its owner with the name.
     fn rename_all(&mut self, request: &EntryRequest, renames: &[(TableName, TableName)]) -> Result<(), MetastoreError> {
         let mut old = None;

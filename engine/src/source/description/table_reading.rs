@@ -5,7 +5,6 @@
 use skein_model::connection::HiveVersion;
 use skein_model::inspection::{AvroFormat, OrcFormat, ParquetFormat};
 use skein_model::time::zone::Zone;
-use skein_model::types::DataType;
 
 use super::TableDescription;
 use super::properties::Properties;
@@ -97,16 +96,5 @@ fn flag(properties: &Properties, name: &str) -> Option<bool> {
         "true" => Some(true),
         "false" => Some(false),
         _ => None,
-    }
-}
-
-/// Whether a type has timestamps.
-pub(crate) fn has_timestamps(data_type: &DataType) -> bool {
-    match data_type {
-        DataType::Timestamp | DataType::TimestampTz => true,
-        DataType::Array(element) => has_timestamps(element),
-        DataType::Map(key, value) => has_timestamps(key) || has_timestamps(value),
-        DataType::Struct(fields) => fields.iter().any(|field| has_timestamps(&field.data_type)),
-        _ => false,
     }
 }

@@ -313,11 +313,12 @@ impl Inspector<'_> {
                     columns::typed(&table.columns.columns, findings).into_iter().filter(|own| !columns.contains(own));
                 SourceFormat::Parquet(ParquetFormat {
                     partition_types: own.collect(),
+                    keeps_instants: self.keeps_instants(&columns, &tails),
                     ..table_reading::of_parquet(table, version, zone)
                 })
             }
         };
-        let reading = Reading::of(&planned);
+        let reading = Reading { keeps_instants: self.reading.instants, ..Reading::of(&planned) };
         let nameless = format == SelfDescribing::Orc && tails.known.iter().any(|tail| tail.schema.is_nameless());
         if reading.positional_levels > 0 || nameless {
             let why = if ordered {
@@ -375,6 +376,7 @@ impl Inspector<'_> {
         let columns: Vec<(String, DataType)> =
             columns.into_iter().map(|(name, data_type)| (name, avro_table::shown(&data_type))).collect();
         let mut format = table_reading::of_avro(table, self.source.hive_version(), self.writer_zone(&columns));
+        format.keeps_instants = self.keeps_instants(&columns, &tails);
         let schema = match own {
             Some((text, schema)) => {
                 format = AvroFormat { schema: Some(text), case_sensitive: false, ..format };
@@ -388,7 +390,7 @@ impl Inspector<'_> {
         let paths = tails.paths(listing);
         avro_table::fit(&schema, &columns, &mut tails, &paths, findings);
         if !findings.prevented() {
-            let reading = Reading::of_avro(&format);
+            let reading = Reading { keeps_instants: self.reading.instants, ..Reading::of_avro(&format) };
             columns::check(SelfDescribing::Avro, &columns, keys, &tails.known, &paths, reading, findings);
         }
         seen.format = Some(SourceFormat::Avro(format));
@@ -405,8 +407,16 @@ impl Inspector<'_> {
 
     /// The zone of writers that do not name theirs, where that matters.
     pub(super) fn writer_zone(&self, columns: &[(String, DataType)]) -> Option<Zone> {
-        let matters = columns.iter().any(|(_, data_type)| table_reading::has_timestamps(data_type));
+        let matters = columns.iter().any(|(_, data_type)| data_type.has_timestamps());
         matters.then(|| self.source.writer_zone(self.dataset)).flatten().cloned()
+    }
+
+    /// Only where the wall clock would be another value, so that all other plans keep their form.
+    fn keeps_instants(&self, columns: &[(String, DataType)], tails: &Tails) -> bool {
+        let is_zoned = self.source.writer_zone(self.dataset).is_some_and(|zone| !zone.is_utc());
+        self.reading.instants
+            && columns.iter().any(|(_, data_type)| data_type.has_timestamps())
+            && (is_zoned || tails.known.iter().any(|tail| !matches!(tail.calendar.clock(None), Ok(None))))
     }
 
     /// Whether to go on without a folder: Hive shows an empty table then, unless partitions say that data is missing.
@@ -471,17 +481,27 @@ impl Inspector<'_> {
         };
         let mut tails = Tails::read(self.roots.places(), format, &listing, findings);
         let by_position = format == SelfDescribing::Parquet && tails.rename(&self.reading.names, &listing.keys);
-        let reading = Reading { writer_zone: self.source.writer_zone(self.dataset), ..Reading::default() };
+        let reading = Reading {
+            writer_zone: self.source.writer_zone(self.dataset),
+            keeps_instants: self.reading.instants,
+            ..Reading::default()
+        };
         let paths = tails.paths(&listing);
         let columns = columns::from_tails(format, &listing.keys, &tails.known, &paths, reading, findings);
         let keys = listing.keys.iter().map(|key| (key.clone(), DataType::String)).collect();
         let writer_time_zone = self.writer_zone(&columns);
+        let keeps_instants = self.keeps_instants(&columns, &tails);
         seen.format = Some(match format {
-            SelfDescribing::Parquet => {
-                SourceFormat::Parquet(ParquetFormat { by_position, writer_time_zone, ..Default::default() })
-            }
+            SelfDescribing::Parquet => SourceFormat::Parquet(ParquetFormat {
+                by_position,
+                writer_time_zone,
+                keeps_instants,
+                ..Default::default()
+            }),
             SelfDescribing::Orc => SourceFormat::Orc(OrcFormat { writer_time_zone, ..Default::default() }),
-            SelfDescribing::Avro => SourceFormat::Avro(AvroFormat { writer_time_zone, ..Default::default() }),
+            SelfDescribing::Avro => {
+                SourceFormat::Avro(AvroFormat { writer_time_zone, keeps_instants, ..Default::default() })
+            }
         });
         seen.files = tails.files(&listing);
         seen.absent_columns = tails.absent(columns.iter().map(|(name, _)| name.as_str()));

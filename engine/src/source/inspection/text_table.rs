@@ -14,7 +14,6 @@ use skein_model::types::DataType;
 use super::column_order::{self, Cut, Sample};
 use super::seen_files::source_file;
 use super::{Inspector, Seen};
-use crate::source::description::table_reading::has_timestamps;
 use crate::source::description::{TableDescription, properties};
 use crate::source::findings::Findings;
 use crate::source::formats::kind::LineSerde;
@@ -113,7 +112,7 @@ impl Inspector<'_> {
         let has = |wanted: fn(&DataType) -> bool| types().any(|data_type| properties::holds(data_type, &wanted));
         let (hive_version, zone) = (self.source.hive_version(), self.writer_zone(columns));
         // Only Hive 2 shows instants in its machine's zone.
-        let timestamps = || match types().any(has_timestamps) {
+        let timestamps = || match types().any(DataType::has_timestamps) {
             true => properties::timestamp_formats(
                 &table.properties,
                 hive_version,

@@ -34,6 +34,8 @@ pub(crate) struct WriterCalendar {
     pub(crate) julian_int96: bool,
     /// Whether the file says so itself; otherwise it is known of its writer.
     pub(crate) is_named: bool,
+    /// Whether Spark's own writer made the file.
+    pub(crate) is_spark: bool,
     /// The zone whose wall clock was turned to UTC.
     pub(crate) zone: WriterZone,
 }
@@ -90,7 +92,14 @@ impl WriterCalendar {
             let version = numbers(version);
             let dates = version < SPARK_PROLEPTIC || key("org.apache.spark.legacyDateTime").is_some();
             let int96 = version < SPARK_PROLEPTIC_INT96 || key("org.apache.spark.legacyINT96").is_some();
-            return Self { julian_dates: dates, julian_timestamps: dates, julian_int96: int96, is_named: true, zone };
+            return Self {
+                julian_dates: dates,
+                julian_timestamps: dates,
+                julian_int96: int96,
+                is_named: true,
+                is_spark: true,
+                zone,
+            };
         }
         if let Some(proleptic) = key("writer.date.proleptic") {
             return all(!proleptic.eq_ignore_ascii_case("true"), true);
@@ -115,12 +124,13 @@ impl WriterCalendar {
             (None, None) => true,
         };
         let zone = WriterZone::of(key).unwrap_or(WriterZone::Unsaid);
-        Self::all(julian, key("org.apache.spark.version").or(key("writer.proleptic")).is_some(), zone)
+        let is_spark = key("org.apache.spark.version").is_some();
+        Self { is_spark, ..Self::all(julian, is_spark || key("writer.proleptic").is_some(), zone) }
     }
 
     /// One calendar for all types.
     pub(crate) const fn all(julian: bool, is_named: bool, zone: WriterZone) -> Self {
-        Self { julian_dates: julian, julian_timestamps: julian, julian_int96: julian, is_named, zone }
+        Self { julian_dates: julian, julian_timestamps: julian, julian_int96: julian, is_named, is_spark: false, zone }
     }
 
     /// Whether a column's times were turned to UTC: INT96 ones by most writers, instants by all.

@@ -23,6 +23,8 @@ pub(crate) struct Reading<'a> {
     pub(crate) case_sensitive: bool,
     /// The zone of writers that do not name theirs.
     pub(crate) writer_zone: Option<&'a Zone>,
+    /// Whether stored instants are read in UTC, whatever their writer's zone.
+    pub(crate) keeps_instants: bool,
     /// Who converts values whose type has changed.
     pub(crate) rules: Rules,
     /// The types that the files' partition has for columns, where they are not the table's.
@@ -59,6 +61,7 @@ impl<'a> Reading<'a> {
         Self {
             positional_levels,
             writer_zone,
+            keeps_instants: format.keeps_instants,
             rules,
             partition_types,
             surplus,
@@ -86,7 +89,12 @@ impl<'a> Reading<'a> {
 
     /// For Avro, whose columns have been found when this matters.
     pub(crate) fn of_avro(format: &'a AvroFormat) -> Self {
-        Self { writer_zone: format.writer_time_zone.as_ref(), surplus: &[' '], ..Self::of_version(format.hive_version) }
+        Self {
+            writer_zone: format.writer_time_zone.as_ref(),
+            keeps_instants: format.keeps_instants,
+            surplus: &[' '],
+            ..Self::of_version(format.hive_version)
+        }
     }
 
     /// Hive 3.1 does not look at the calendar that Parquet and Avro files name.

@@ -40,7 +40,17 @@ struct Asked {
 
 impl Asked {
     fn read(fields: &Fields) -> Result<Self, ApiError> {
-        fields.only(&["csrf", "verb", "reason", BACK, "chosen", "policy", CONFIRMED, cutovers::IGNORE_WRITERS])?;
+        fields.only(&[
+            "csrf",
+            "verb",
+            "reason",
+            BACK,
+            "chosen",
+            "policy",
+            CONFIRMED,
+            cutovers::IGNORE_WRITERS,
+            cutovers::SKIP_BLOCKED,
+        ])?;
         let chosen = |value: &str| {
             let (id, plan) = value.split_once(':').map_or((value, None), |(id, plan)| (id, Some(plan)));
             let id = id.parse().map_err(|_| invalid(format!("{id:?} is not a migration")))?;

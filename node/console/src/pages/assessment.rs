@@ -152,7 +152,7 @@ fn whole(assessment: &Assessment, own: Option<&str>) -> Markup {
             div { dt { "Still written" } dd { (number(totals.active)) small { "tables" } } }
         }
         div.columns {
-            section.card { h2 { "Readiness" } (chart::stacked("Tables", &statuses)) (chart::legend(&statuses)) }
+            section.card { h2 { "Ready to copy?" } (chart::stacked("Tables", &statuses)) (chart::legend(&statuses)) }
             section.card { h2 { "Estimate" } @match &assessment.estimate {
                 Some(estimate) => { (crate::parts::page::facts(estimate.lines().map(|(name, value)| (name, html! { (value) })).into())) p.hint { (estimate.basis()) } }
                 None => p { "There is none: no sample could be measured." },
@@ -164,6 +164,7 @@ fn whole(assessment: &Assessment, own: Option<&str>) -> Markup {
             html! { (wave.number) }, html! { (wave.title) }, html! { (number(wave.tables)) }, html! { (bytes(wave.bytes)) }, names(&wave.views, wave.views.len() as u64),
             html! { @for policy in &wave.policies { @match own { Some(own) => a href={ (own) "/" (policy.name) ".yaml" } { (policy.name) }, None => (policy.name) } " " } },
         ]))
+        (crate::parts::page::readiness(&assessment.readiness))
         (listed("Decisions and refusals", &["Cause", "#Tables", "For example", "Cure"], &assessment.causes, |cause| vec![
             html! { code { (cause.example.code) } br; small { (cause.status.label()) } }, html! { (number(cause.count)) },
             html! { (names(&cause.tables, cause.count)) br; small { (cause.example.what) ": " (cause.example.why) } }, html! { (cause.example.next) },

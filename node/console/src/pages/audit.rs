@@ -63,6 +63,7 @@ fn badge(action: Action) -> Markup {
         | Action::Retried
         | Action::NodeRestored
         | Action::RepairRequested
+        | Action::LateCopyRequested
         | Action::CutoverRequested => ("runs", "▶"),
         Action::PlansApproved
         | Action::ConsumersReported
@@ -77,7 +78,7 @@ fn badge(action: Action) -> Markup {
         | Action::Cancelled
         | Action::NodeRemoved
         | Action::CutoverAborted => ("bad", "✕"),
-        Action::Paused | Action::NodeDrained => ("held", "‖"),
+        Action::Paused | Action::Unfollowed | Action::NodeDrained => ("held", "‖"),
         Action::RolledBack | Action::PartlyRolledBack | Action::Reverted => ("back", "↶"),
         Action::TokenIssued | Action::JoinTokenIssued | Action::NodeAdmitted => ("asks", "+"),
         Action::TokenRevoked | Action::JoinTokenRevoked => ("asks", "−"),

@@ -143,7 +143,7 @@ pub(crate) fn readiness(items: &[ReadinessItem]) -> Markup {
         h2 #readiness { "Ready to cut over?" }
         ul { @for item in items { li {
             span.badge.(tone(item.state)) { (item.state.name()) }
-            p { strong { (item.name) } @if !item.cure.is_empty() { ": " (item.cure) } }
+            p { strong { (item.name) } @if item.is_required { " (required)" } @if !item.cure.is_empty() { ": " (item.cure) } }
         } } }
     } } }
 }

@@ -157,9 +157,9 @@ impl Worker {
             migration
                 .datasets()
                 .try_for_each(|dataset| core.check_table(team, &record.policy.source_connection, dataset))?;
-            core.check_table(team, &context.target_connection, &context.target)?;
+            core.check_table(team, &context.target_connection, &migration.target)?;
             let Some(policy) = policy else { return Ok(()) };
-            let mut rejects = policy.spec.rejects.iter().map(|rejects| rejects.name_for(&context.target));
+            let mut rejects = policy.spec.rejects.iter().map(|rejects| rejects.name_for(&migration.target));
             rejects.try_for_each(|name| core.check_table(team, &context.target_connection, &name))?;
             let witness = policy.spec.validate.witness.as_ref().filter(|witness| witness.is_about(&context.dataset));
             witness.map_or(Ok(()), |witness| core.check_table(team, &witness.connection, &context.dataset))?;

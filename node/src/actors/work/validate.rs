@@ -60,6 +60,12 @@ impl Worker {
             return Ok(*entry);
         }
         let mut outcome = self.outcome(&plan).await?;
+        if self.context.copies_late()
+            && let Some(round) = plan.round()
+            && let Some(problem) = Box::pin(self.late_conflict(round, &outcome.target)).await?
+        {
+            return Ok(self.task_refused(problem));
+        }
         let base = match self.base_of_commit(&plan, &outcome).await? {
             Ok(base) => base,
             Err(entry) => return Ok(entry),
@@ -107,11 +113,15 @@ impl Worker {
         let migration = self.migration()?;
         let following = migration.following.as_deref().zip(migration.round());
         let (following, open) = following.ok_or_else(|| Failure::permanent(defect("it has no round")))?;
-        let record = RoundRecord {
+        let mut record = RoundRecord {
             requested_by: open.settled.is_none().then(|| following.requested_by.clone()),
             staged_rejects: rejects.snapshot,
             ..outcome.record(&plan, open, evidence, target.snapshot, self.core.now())
         };
+        if self.context.copies_late() {
+            // The index does not know the commits of the table's writers, which a revert must find.
+            record.table.version = record.table.version.unsurveyed();
+        }
         let (blob, record) = self.core.store(record).await?;
         match target.table {
             Some(table) => {
@@ -149,8 +159,10 @@ impl Worker {
             return Ok(self.fitting_base(plan, &outcome.target, table, &mut outcome.own_files()).await?.map(Some));
         }
         let Some(round) = plan.round() else { return Ok(Ok(None)) };
-        let head =
-            self.core.act(|plane| plane.target_head(plan.target.connection.clone(), plan.target.name.clone())).await?;
+        let head = self
+            .core
+            .act(|plane| plane.target_head(plan.target.connection.clone(), self.context.target.clone()))
+            .await?;
         let head = head.filter(|head| head.accepts_commit_on(&round.base));
         Ok(head.map(Some).ok_or_else(|| self.replanned("somebody else committed to the table")))
     }
@@ -268,7 +280,7 @@ impl Worker {
         let Some(scope) = Scope::of(plan).filter(|_| disagrees && self.context.tolerates_change) else {
             return Ok(false);
         };
-        let sources = SourceTables::of_plan(plan);
+        let sources = SourceTables::of_plan(plan).aside(self.context.has_swapped_names);
         let mut listings = Vec::new();
         for request in sources.requests(PartitionScope::All, None) {
             listings.push(self.core.act(|plane| plane.list_partitions(request)).await?);

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use skein_protocol::data_plane::{Failure, WitnessRequest};
 use skein_protocol::evidence::BatchEvidence;
 use skein_protocol::ledger::Entry;
+use skein_protocol::lifecycle::backup_name;
 use skein_protocol::machine::outcome;
 use skein_protocol::plan::Plan;
 use skein_protocol::policy::Witness;
@@ -44,8 +45,12 @@ impl Worker {
                 "nothing: it is retried",
             )));
         };
+        let mut asked = plan.clone();
+        if self.context.has_swapped_names {
+            Arc::make_mut(&mut asked).source.dataset = backup_name(&self.context.dataset);
+        }
         let request = WitnessRequest {
-            plan: plan.clone(),
+            plan: asked,
             at_once: wanted.at_once,
             partitions_at_a_time: wanted.partitions_at_a_time,
             seconds: wanted.time_limit.seconds(),

@@ -1,8 +1,8 @@
-//! Runs assessments in the background and keeps their results. They read metadata and samples, and record nothing.
+//! Runs assessments in the background and keeps their results. They read metadata and samples, and record only the totals of databases.
 //!
 //! A result stays in the memory of the node that made it, for its caller alone: it holds what that caller may see.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use axum::body::Body;
@@ -14,12 +14,16 @@ use futures::{StreamExt, stream};
 use skein_protocol::access::tables::EVERY_TEAM;
 use skein_protocol::access::{Permission, Rights};
 use skein_protocol::assess::estimate::{self, Estimate, NodeCosts};
-use skein_protocol::assess::{self, AssessProgress, AssessRequest, AssessedTable, Assessment, TableStatus};
+use skein_protocol::assess::{
+    self, AssessProgress, AssessRequest, AssessedTable, Assessment, TableStatus, WaveSettings,
+};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ids::{ConnectionName, TableName};
+use skein_protocol::ledger::Entry;
 use skein_protocol::lifecycle::BACKUP_SUFFIX;
 use skein_protocol::plan::trial::{MeasuredBatch, Trial};
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::programme::{AssessedDatabase, ReadinessItem, ReadinessTable, shares_names};
 use skein_protocol::{policy, shown};
 use tokio::sync::watch;
 
@@ -29,6 +33,7 @@ use crate::api::error::ApiError;
 use crate::api::request::auth::Caller;
 use crate::api::request::extract;
 use crate::core::Core;
+use crate::lifecycle::readiness;
 use crate::task::Task;
 
 /// Assessments that a node keeps. One of 15,000 tables takes about 10 MB.
@@ -95,7 +100,13 @@ pub async fn start(
     let teams =
         request.team.map(|team| vec![team]).or_else(|| Some(caller.rights.teams.clone()?.into_iter().collect()));
     let key = key(caller, &connection);
-    let job = Job { core, connection, target, rights: caller.rights.clone(), teams, outcome };
+    let mut sizes: BTreeMap<String, u64> = BTreeMap::new();
+    for name in
+        connections::whole_listing(api, &connection).await?.iter().filter(|name| !name.table.ends_with(BACKUP_SUFFIX))
+    {
+        *sizes.entry(name.database.clone()).or_default() += 1;
+    }
+    let job = Job { core, connection, target, sizes, rights: caller.rights.clone(), teams, outcome };
     let mut kept = api.assessments.0.lock().unwrap_or_else(PoisonError::into_inner);
     kept.retain(|(other, ..)| *other != key);
     if kept.len() >= KEPT {
@@ -154,6 +165,8 @@ struct Job {
     core: Arc<Core>,
     connection: ConnectionName,
     target: ConnectionName,
+    /// The tables and views of each database, whoever may see them.
+    sizes: BTreeMap<String, u64>,
     rights: Rights,
     /// The teams that may own the policies; none if any may.
     teams: Option<Vec<String>>,
@@ -179,10 +192,48 @@ impl Job {
             inspection_micros: micros[micros.len() / 2],
         };
         let estimate = Estimate::of(&tables, &self.measure(&tables).await, node);
-        let result = Assessment::of((self.connection.clone(), &self.target), at_millis, tables, estimate, &|name| {
-            self.team_of(name)
-        });
+        let mut result = Assessment::of(&self.wave_settings(), at_millis, tables, estimate, &|name| self.team_of(name));
+        result.readiness = self.readiness(&result).await;
+        self.record_totals(&result).await;
         self.outcome.send_modify(|outcome| (outcome.progress.is_done, outcome.result) = (true, Some(Arc::new(result))));
+    }
+
+    fn wave_settings(&self) -> WaveSettings {
+        let config = &self.core.config;
+        let source = config.connections.get(&self.connection);
+        let shares_names = shares_names(source, config.connections.get(&self.target));
+        let may_rename = config.rules_of(&self.connection).cutover.as_ref().is_some_and(|rights| rights.rename);
+        WaveSettings {
+            source: self.connection.clone(),
+            target: self.target.clone(),
+            shares_names,
+            renames: shares_names && may_rename && source.is_some_and(|source| source.kind() == "hive-metastore"),
+            has_programme: self.core.has_programme(),
+        }
+    }
+
+    /// The readiness of all waves. Their policies have the same rules, so the first stands for all.
+    async fn readiness(&self, assessment: &Assessment) -> Vec<ReadinessItem> {
+        let first = assessment.waves.iter().flat_map(|wave| &wave.policies).next();
+        let Some(Ok(policy)) = first.map(|first| policy::parse(&first.document)) else { return Vec::new() };
+        let tables = assessment.tables.iter().filter(|table| table.batches > 0).map(|table| ReadinessTable {
+            datasets: vec![table.name.clone()],
+            migration: None,
+            has_old_rules: false,
+            times: table.times,
+        });
+        let tables: Vec<ReadinessTable> = tables.collect();
+        readiness::judge(&self.core, &policy, &tables, readiness::Freshness::Now).await.items
+    }
+
+    async fn record_totals(&self, assessment: &Assessment) {
+        let databases = AssessedDatabase::of(assessment, |group| self.sizes.get(&group.name) == Some(&group.tables));
+        if self.core.has_programme()
+            && !databases.is_empty()
+            && let Err(error) = self.core.record(Entry::Assessed { databases }).await
+        {
+            tracing::warn!(connection = %self.connection, %error, "the programme does not get the totals of an assessment");
+        }
     }
 
     /// A team that may read the table, and for which the caller may apply a policy.

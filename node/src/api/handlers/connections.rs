@@ -158,7 +158,7 @@ pub async fn listing(api: &Api, caller: &Caller, connection: &ConnectionName) ->
     ))
 }
 
-async fn whole_listing(api: &Api, connection: &ConnectionName) -> Result<Listing, Problem> {
+pub(super) async fn whole_listing(api: &Api, connection: &ConnectionName) -> Result<Listing, Problem> {
     let core = &api.core;
     check_connection(&core.config, connection, "source", &SOURCE_KINDS)?;
     let now = core.env.clock.monotonic();

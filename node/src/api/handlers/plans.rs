@@ -11,6 +11,7 @@ use crate::api::request::extract::Params;
 use crate::lifecycle::first::{self, FirstPlan};
 use crate::lifecycle::inputs::Subject;
 use crate::lifecycle::published::Published;
+use crate::lifecycle::readiness::{self, Freshness};
 use axum::Extension;
 use axum::body::{Body, Bytes};
 use axum::extract::State;
@@ -26,6 +27,7 @@ use skein_protocol::machine::outcome::{estimated_millis, estimated_seconds};
 use skein_protocol::plan::{Planned, Refusal};
 use skein_protocol::policy::Policy;
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::programme::{ReadinessItem, ReadinessTable, StoredTimes};
 
 use super::policies::{document, may_apply, select};
 use crate::api::error::ApiError;
@@ -47,7 +49,7 @@ pub(crate) async fn plan(
     let (policy, _) = document(body).await?;
     let planning = Planning::of(&api.core, &caller, policy).await?;
     let published = planning.published().await;
-    let lines = lines(planning, published, query.lag);
+    let lines = lines(planning, published, &query);
     let body = lines.map(|line| {
         let mut json =
             serde_json::to_vec(&line).unwrap_or_else(|error| format!("{{\"error\":\"{error}\"}}").into_bytes());
@@ -138,13 +140,33 @@ impl Planning {
 }
 
 impl Planning {
+    /// The readiness of the newly planned `tables`, and of the policy's migrations that stay.
+    async fn readiness(&self, mut tables: Vec<ReadinessTable>) -> Vec<ReadinessItem> {
+        let staying = self.core.ledger.read(|state| {
+            let ids =
+                state.policies().get(&self.policy.metadata.name).into_iter().flat_map(|record| &record.migrations);
+            let is_planned = |dataset| self.open.binary_search_by_key(&dataset, |(dataset, _)| dataset).is_ok();
+            let all = ids.filter_map(|id| state.migration(*id)).filter(|one| one.left_out().is_none());
+            all.filter(|one| self.policy.spec.source.selects(&one.dataset) && !is_planned(&one.dataset))
+                .map(|one| one.id)
+                .collect()
+        });
+        tables.extend(readiness::tables(&self.core, staying).await);
+        readiness::judge(&self.core, &self.policy, &tables, Freshness::Now).await.items
+    }
+
     /// Lists the sources of the policy's published tables, and yields those that are behind.
     fn behind(&self) -> impl Stream<Item = BehindTable> + Send + use<> {
         let published: Vec<(TableName, Published)> = self.core.ledger.read(|state| {
             let ids =
                 state.policies().get(&self.policy.metadata.name).into_iter().flat_map(|record| &record.migrations);
             let all = ids.filter_map(|id| state.migration(*id));
-            let selected = all.filter(|one| one.is_published() && self.policy.spec.source.selects(&one.dataset));
+            let selected = all.filter(|one| {
+                one.is_published()
+                    && !one.is_handed_over()
+                    && one.left_out().is_none()
+                    && self.policy.spec.source.selects(&one.dataset)
+            });
             selected.filter_map(|one| Some((one.dataset.clone(), Published::of(one)?))).collect()
         });
         let (core, team) = (self.core.clone(), self.policy.metadata.owner.clone());
@@ -170,7 +192,7 @@ fn count(number: usize) -> u32 {
 fn lines(
     planning: Planning,
     published: Vec<PublishedTable>,
-    with_lag: bool,
+    query: &PlanQuery,
 ) -> impl Stream<Item = PlanLine> + Send + use<> {
     let Planning { settled, unchanged, revises, .. } = planning;
     let warnings = planning.policy.spec.warnings();
@@ -185,16 +207,32 @@ fn lines(
     let planned = planning.plans(planning.open.clone());
     // The totals grow with what went by; the last line tells them.
     let totals = Arc::new(std::sync::Mutex::new(PlanTotals { settled, unchanged, ..PlanTotals::default() }));
+    let (keep, kept) = std::sync::mpsc::channel();
     let growing = totals.clone();
     let planned = planned.inspect(move |planned| {
         add(&mut growing.lock().unwrap_or_else(std::sync::PoisonError::into_inner), planned);
+        if let Planned::Ready(plan) = &planned.planned {
+            let datasets = plan.sources().iter().map(|source| source.dataset.clone()).collect();
+            // The receiver is gone if the query does not ask for readiness.
+            let _ = keep.send(ReadinessTable {
+                datasets,
+                migration: None,
+                has_old_rules: false,
+                times: Some(StoredTimes::of(plan)),
+            });
+        }
     });
     let end =
         stream::once(async move { PlanLine::End(*totals.lock().unwrap_or_else(std::sync::PoisonError::into_inner)) });
-    let behind = planning.behind().take(if with_lag { usize::MAX } else { 0 }).map(PlanLine::Behind);
+    let behind = planning.behind().take(if query.lag { usize::MAX } else { 0 }).map(PlanLine::Behind);
+    let readiness = query.readiness.then_some(async move {
+        let planned = kept.try_iter().collect();
+        PlanLine::Readiness { items: planning.readiness(planned).await }
+    });
     stream::once(async { first })
         .chain(planned.map(|planned| PlanLine::Dataset(Box::new(planned))))
         .chain(behind)
+        .chain(stream::iter(readiness).buffered(1))
         .chain(end)
 }
 

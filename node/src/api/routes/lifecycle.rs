@@ -3,10 +3,11 @@
 use axum::routing::{get, post};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{
-    ActionAnswer, CutoverDecisionRequest, CutoverRequest, CutoverView, HandoverRequest, Retirement, RetirementQuery,
-    RollbackPreview, RollbackRequest, VerificationReport, VerifyRequest,
+    ActionAnswer, CutoverDecisionRequest, CutoverRequest, CutoverView, HandoverRequest, LateRequest, Retirement,
+    RetirementQuery, RollbackPreview, RollbackRequest, VerificationReport, VerifyRequest,
 };
-use skein_protocol::programme::{InboxItem, ProgrammeOverview};
+use skein_protocol::ledger::tasks::Task;
+use skein_protocol::programme::{InboxItem, ProgrammeOverview, ReadinessItem};
 
 use super::{Route, json, of};
 use crate::api::handlers::migrations::{cutovers, programme, tasks};
@@ -25,6 +26,25 @@ pub(super) fn of_lifecycle() -> Vec<Route> {
             "Everything that waits for a person; isMine marks what waits for the caller",
             json::<Vec<InboxItem>>(),
             get(programme::show_inbox),
+        ),
+        Route::get(
+            "/v1/migrations/{id}/readiness",
+            "What should hold before a table's cut-over",
+            json::<Vec<ReadinessItem>>(),
+            get(programme::show_readiness),
+        ),
+        Route::post(
+            "/v1/unfollow",
+            "Stop following published tables, and keep them",
+            of_handovers(),
+            tasks::plain(Task::Unfollow),
+        ),
+        Route::post("/v1/follow", "Follow them again", of_handovers(), tasks::plain(Task::Follow)),
+        Route::post(
+            "/v1/late",
+            "Copy what was written to the sources of tables after their hand-over",
+            (json::<LateRequest>(), json::<ActionAnswer>()),
+            post(tasks::copy_late),
         ),
         Route::post(
             "/v1/verify",
@@ -68,19 +88,19 @@ pub(super) fn of_lifecycle() -> Vec<Route> {
             "/v1/revert",
             "Undo the hand-over of tables that have no writes of their own",
             of_handovers(),
-            post(tasks::revert),
+            tasks::plain(Task::Revert),
         ),
         Route::post(
             "/v1/detach",
             "Copy the files that adopted tables share with their sources",
             of_handovers(),
-            post(tasks::detach),
+            tasks::plain(Task::Detach),
         ),
         Route::post(
             "/v1/retire",
             "Retire the sources of tables whose probation is over",
             of_handovers(),
-            post(tasks::retire),
+            tasks::plain(Task::Retire),
         ),
         Route::get(
             "/v1/migrations/{id}/retirement",

@@ -61,7 +61,8 @@ pub(super) fn source_file<'a>(
     let planned = &source.files[position as usize];
     let is_planned =
         |table: &&SourceTable| table.file.path == planned.path && (plan.follow.is_none() || table.file == *planned);
-    let files = inner.source(&source.dataset).and_then(Source::files).unwrap_or_default();
+    // Files are read by their paths, whatever their table is called.
+    let files = inner.sources.get(&source.dataset).and_then(Source::files).unwrap_or_default();
     Ok((&source.dataset, files.iter().find(is_planned).ok_or_else(|| changed(plan, planned))?))
 }
 

@@ -19,9 +19,9 @@ use skein_protocol::data_plane::{
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::{Documentation, Inspection, SourceFile, TargetState};
 use skein_protocol::lifecycle::{
-    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, FindRowsRequest, FoundRows,
-    ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
-    StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryFacts, EntryRequest, FileReadings, FindRowsRequest,
+    FoundRows, ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
+    SourceViews, StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
 };
 use skein_protocol::plan::change::{ExistingRequest, ExistingTable};
 use skein_protocol::plan::trial::{Trial, TrialResult};
@@ -196,6 +196,14 @@ impl<P: DataPlane> SourceReader for Faulty<P> {
         tables: Vec<TableName>,
     ) -> Result<Vec<Documentation>, Failure> {
         Ok(self.call(Call::Inspect, None, self.inner.documentation(connection, tables)).await?.0)
+    }
+
+    async fn entries(&self, connection: ConnectionName, tables: Vec<TableName>) -> Result<Vec<EntryFacts>, Failure> {
+        Ok(self.call(Call::Inspect, None, self.inner.entries(connection, tables)).await?.0)
+    }
+
+    async fn views(&self, connection: ConnectionName) -> Result<SourceViews, Failure> {
+        Ok(self.call(Call::Inspect, None, self.inner.views(connection)).await?.0)
     }
 
     async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {

@@ -228,7 +228,8 @@ impl Inner {
             None => self.catalog.remove(name),
         };
         let by = self.by(*machine);
-        let naming = Naming { target: &name.1, from: from.as_ref(), to: location.as_ref() };
+        let first_name = self.entries.moved.iter().find(|(_, now)| **now == name.1).map_or(&name.1, |(first, _)| first);
+        let naming = Naming { target: first_name, from: from.as_ref(), to: location.as_ref() };
         self.record.named(by, naming, &self.store, &self.sources);
         true
     }

@@ -17,9 +17,9 @@ use skein_protocol::data_plane::{
 use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::inspection::{Documentation, Inspection, SourceFile, TargetState};
 use skein_protocol::lifecycle::{
-    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, FindRowsRequest, FoundRows,
-    ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
-    StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryFacts, EntryRequest, FileReadings, FindRowsRequest,
+    FoundRows, ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
+    SourceViews, StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
 };
 use skein_protocol::plan::change::{ExistingRequest, ExistingTable};
 use skein_protocol::plan::trial::{Trial, TrialResult};
@@ -236,6 +236,14 @@ impl SourceReader for ScriptedPlane {
 
     async fn documentation(&self, _: ConnectionName, tables: Vec<TableName>) -> Result<Vec<Documentation>, Failure> {
         Ok(vec![Documentation::default(); tables.len()])
+    }
+
+    async fn entries(&self, _: ConnectionName, tables: Vec<TableName>) -> Result<Vec<EntryFacts>, Failure> {
+        Ok(vec![EntryFacts { is_external: Some(true), has_grants: Some(false) }; tables.len()])
+    }
+
+    async fn views(&self, _: ConnectionName) -> Result<SourceViews, Failure> {
+        Ok(SourceViews::new())
     }
 
     async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {

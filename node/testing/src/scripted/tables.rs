@@ -44,7 +44,11 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
     let existing = inner.table(&(connection.clone(), dataset.clone()));
     let source = inner.source(&dataset);
     let inspection = Inspection {
-        location: format!("/legacy/{}.db/{}", dataset.database, dataset.table),
+        location: format!(
+            "/legacy/{}.db/{}",
+            dataset.database,
+            skein_protocol::lifecycle::original_name(&dataset).table
+        ),
         connection,
         described_by: DescribedBy::Description,
         format: Some(SourceFormat::Parquet(Default::default())),

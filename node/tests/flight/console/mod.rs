@@ -31,7 +31,7 @@ fn a_migration_is_approved_watched_and_rolled_back_without_a_script() {
         site.until_phase("a", Phase::Committed).await;
         assert!(site.history("a").iter().any(|line| line.contains("was approved")));
         let report = browser.page("/console/migrations/db.a/report").await;
-        assert!(report.contains("Found in the target"), "{report}");
+        assert!(report.contains("target read back"), "{report}");
         browser.act("rollback", "a").await;
         site.until_phase("a", Phase::RolledBack).await;
         let page = browser.page("/console/migrations/db.a").await;

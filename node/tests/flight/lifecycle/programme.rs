@@ -5,10 +5,13 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::Request;
 use serde_json::{Value, json};
+use skein_protocol::ledger::Phase;
+use skein_protocol::ledger::cutover::CutoverStep;
+use skein_testing::scripted::Change;
 use tokio::time::sleep;
 
 use crate::support::browser::{Browser, token};
-use crate::support::site::{Site, policy, simulate};
+use crate::support::site::{Site, policy, simulate, table};
 
 const A_WHILE: Duration = Duration::from_secs(300);
 const RULES: &str = "  follow: { every: 1min, settle: 10s }\n  cutover: { quiet: 1s, probation: 1s }";
@@ -99,8 +102,8 @@ fn consumers_count_as_moved_only_after_a_scan_that_understood_every_file() {
         let states = async || {
             let dry_run =
                 site.post("/v1/cutovers", json!({ "migrations": [site.id("a")], "dryRun": true }).to_string()).await;
-            assert_eq!(site.get("/v1/migrations/db.a").await["readiness"], dry_run["readiness"]);
-            each(&dry_run["readiness"], "state")
+            assert_eq!(site.get("/v1/migrations/db.a/readiness").await, dry_run["readiness"]);
+            each(&json!(dry_run["readiness"].as_array().unwrap()[..5]), "state")
         };
         assert_eq!(states().await, json!(["met", "unknown", "open", "unknown", "unknown"]));
         scan(&site, &["db.a"], 1).await;
@@ -108,5 +111,98 @@ fn consumers_count_as_moved_only_after_a_scan_that_understood_every_file() {
         scan(&site, &[], 0).await;
         post(&site, "/v1/verify", json!({ "migrations": [site.id("a")] })).await;
         assert_eq!(states().await, json!(vec!["met"; 5]));
+    });
+}
+
+#[test]
+fn a_required_item_keeps_a_cutover_from_beginning_and_the_other_tables_can_go_ahead() {
+    simulate(async {
+        let site = followed(&["a", "b", "c", "d"]).await;
+        let all = ["a", "b", "c", "d"].map(|name| site.id(name));
+        let ask = async |dry_run: bool, skip_blocked: bool| {
+            site.post(
+                "/v1/cutovers",
+                json!({ "migrations": all, "dryRun": dry_run, "skipBlocked": skip_blocked }).to_string(),
+            )
+            .await
+        };
+        assert_eq!(ask(true, false).await["summary"], "it can begin", "a policy without the key only warns");
+        site.apply(&policy(&RULES.replace("quiet", "require: [consumersScanned, writersMoved], quiet"))).await;
+        let refused = ask(true, true).await;
+        assert!(refused["problem"]["why"].to_string().contains("consumers scanned"), "{refused:#}");
+
+        site.world.change(&table("c"), &Change::Vanish);
+        site.act("pause", "d").await;
+        scan(&site, &["db.b"], 0).await;
+        assert_eq!(ask(true, false).await["summary"], "it cannot begin");
+        let begun = ask(false, true).await;
+        assert_eq!(each(&begun["tables"], "dataset"), json!(["db.a"]));
+        assert_eq!(each(&begun["skipped"], "dataset"), json!(["db.b", "db.c", "db.d"]));
+    });
+}
+
+#[test]
+fn a_table_that_is_unfollowed_or_excluded_stays_as_it_is_and_needs_nobody_until_it_comes_back() {
+    for is_excluded in [false, true] {
+        simulate(async {
+            let site = followed(&["a", "b"]).await;
+            let ids = json!({ "migrations": [site.id("a")] });
+            site.world.change(&table("a"), &Change::Vanish);
+            post(&site, "/v1/sync", ids.clone()).await;
+            site.until_phase("a", Phase::Quarantined).await;
+            if is_excluded {
+                site.apply(&policy(RULES).replace("include:", "exclude: [db.a], include:")).await;
+            } else {
+                post(&site, "/v1/unfollow", ids.clone()).await;
+            }
+            let kept = site.world.visible(&table("a"));
+            sleep(30 * A_WHILE).await;
+            assert_eq!(site.get("/v1/inbox").await, json!([]));
+            site.world.change(&table("a"), &Change::ComeBack);
+            site.world.grow(&table("a"), &[100]);
+            sleep(A_WHILE).await;
+            assert_eq!(site.world.visible(&table("a")), kept);
+            assert_eq!(site.get("/v1/migrations/db.a").await["row"]["stage"], "copied");
+
+            let answer = site.post("/v1/follow", ids.to_string()).await;
+            assert_eq!(answer["done"], u8::from(!is_excluded), "{answer}");
+            site.apply(&policy(RULES)).await;
+            sleep(A_WHILE).await;
+            site.assert_whole("a");
+        });
+    }
+}
+
+#[test]
+fn a_source_that_goes_missing_under_a_round_is_waited_for() {
+    simulate(async {
+        let site = followed(&["a"]).await;
+        let id = site.id("a");
+        site.world.grow(&table("a"), &[100]);
+        site.until("a round opens", |state| state.migration(id).unwrap().round().is_some()).await;
+        site.world.change(&table("a"), &Change::Vanish);
+        sleep(6 * A_WHILE).await;
+        assert_eq!(site.get("/v1/inbox").await, json!([]));
+        sleep(12 * A_WHILE).await;
+        assert_eq!(each(&site.get("/v1/inbox").await, "kind"), json!(["lagging"]));
+        site.world.change(&table("a"), &Change::ComeBack);
+        sleep(A_WHILE).await;
+        site.assert_whole("a");
+    });
+}
+
+#[test]
+fn rounds_go_before_all_other_work_only_while_their_writers_wait() {
+    simulate(async {
+        let site = followed(&["a"]).await;
+        let priority = || site.look("a", |migration| migration.priority);
+        post(&site, "/v1/cutovers", json!({ "migrations": [site.id("a")] })).await;
+        assert_eq!(priority(), 50);
+        site.post("/v1/cutovers/1/decision", json!({ "decision": "confirm" }).to_string()).await;
+        site.until("the final proof begins", |state| state.cutovers()[&1].step >= CutoverStep::Proof).await;
+        assert!(priority() > 100);
+        sleep(A_WHILE).await;
+        post(&site, "/v1/retire", json!({ "migrations": [site.id("a")] })).await;
+        assert_eq!(priority(), 50);
     });
 }

@@ -14,9 +14,9 @@ use crate::evidence::testimonies::testimony::Answer;
 use crate::ids::{ConnectionName, TableName};
 use crate::inspection::{Documentation, Inspection, SourceFile, TargetState};
 use crate::lifecycle::{
-    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, FindRowsRequest, FoundRows,
-    ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
-    StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryFacts, EntryRequest, FileReadings, FindRowsRequest,
+    FoundRows, ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
+    SourceViews, StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
 };
 use crate::plan::change::{ExistingRequest, ExistingTable};
 use crate::plan::trial::{Trial, TrialResult};
@@ -46,6 +46,12 @@ pub trait SourceReader: Send + Sync + 'static {
         connection: ConnectionName,
         tables: Vec<TableName>,
     ) -> Result<Vec<Documentation>, Failure>;
+
+    /// The entry of each table, as far as a cut-over depends on it.
+    async fn entries(&self, connection: ConnectionName, tables: Vec<TableName>) -> Result<Vec<EntryFacts>, Failure>;
+
+    /// All views that a connection's metastore or description has.
+    async fn views(&self, connection: ConnectionName) -> Result<SourceViews, Failure>;
 
     /// Lists the source's files again, in the form of the plan's fingerprint (row counts may be absent).
     async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure>;

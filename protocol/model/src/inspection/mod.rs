@@ -24,7 +24,7 @@ use crate::time::zone::Zone;
 use crate::transactional::AcidSnapshot;
 use crate::types::DataType;
 pub use lines::{LineReader, LinesFormat, OpenXOptions, RegexOptions, SparkCsvOptions, SparkTimePatterns};
-pub use reading::ReadOptions;
+pub use reading::{ReadOptions, timestamp_notes};
 pub use records::{BinaryFormat, RecordFormat};
 pub use text::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat, TimestampFormats};
 
@@ -100,6 +100,16 @@ impl SourceFormat {
         if let Self::Extended(format) = self { &format.base } else { self }
     }
 
+    /// Whether it reads instants where the legacy engine shows the wall clock of another zone than UTC.
+    #[must_use]
+    pub fn keeps_instants(&self) -> bool {
+        match self.base() {
+            Self::Parquet(format) => format.keeps_instants,
+            Self::Avro(format) => format.keeps_instants,
+            _ => false,
+        }
+    }
+
     /// The form for a plan: [`Self::Extended`] if it has a setting that earlier releases would ignore.
     #[must_use]
     pub fn guarded(self) -> Self {
@@ -131,6 +141,9 @@ pub struct ParquetFormat {
     /// The zone of the writer of files that do not name it; UTC without one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writer_time_zone: Option<Zone>,
+    /// Whether stored instants stay instants although their writer's zone is not UTC.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_instants: bool,
     /// By whose rules days before 1582 and blanks behind a `char` are read. Without one, by the writer's calendar and Hive 4's blanks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hive_version: Option<HiveVersion>,
@@ -187,6 +200,9 @@ pub struct AvroFormat {
     /// The zone of the writer of files that do not name it; UTC without one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writer_time_zone: Option<Zone>,
+    /// Whether stored instants stay instants although their writer's zone is not UTC.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_instants: bool,
     /// By whose rules days before 1582 are read. Without one, by the writer's calendar.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hive_version: Option<HiveVersion>,
@@ -425,6 +441,36 @@ pub struct ViewDefinition {
     pub reads: Vec<TableName>,
 }
 
+impl ViewDefinition {
+    /// Whether it reads `table`. A query that cannot be parsed may read any table whose name it has.
+    #[must_use]
+    pub fn may_read(&self, table: &TableName) -> bool {
+        if self.reads.is_empty() {
+            self.has_word(&table.table)
+        } else {
+            self.reads.contains(table) || self.query.contains(['`', '"']) && self.has_full_name(table)
+        }
+    }
+
+    /// With any quotes, also those that the parser takes for a string or for one name.
+    fn has_full_name(&self, table: &TableName) -> bool {
+        let query = self.query.replace(['`', '"'], "");
+        let name = table.to_string();
+        let mut names = query.split(|letter: char| !letter.is_alphanumeric() && !"_.".contains(letter));
+        names.any(|one| one.eq_ignore_ascii_case(&name))
+    }
+
+    /// Whether its query has this name, in any case.
+    #[must_use]
+    pub fn has_word(&self, name: &str) -> bool {
+        let mut words = self.query.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+        words.any(|word| word.eq_ignore_ascii_case(name))
+    }
+}
+
+/// The subject of the problem of a source table that does not exist. For a folder its code is that of an unreadable one.
+pub const NO_SUCH_TABLE: &str = "There is no such table";
+
 /// What a plan depends on beside its source table and the name of its target.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PlanInputs {
@@ -496,7 +542,7 @@ impl Inspection {
             columns: self.columns.clone(),
             files: Vec::new(),
             other_formats: self.other_formats.clone(),
-            reading: self.inputs.reading.clone(),
+            reading: ReadOptions { instants: false, ..self.inputs.reading.clone() },
         })
     }
 }

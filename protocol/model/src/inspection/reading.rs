@@ -15,6 +15,23 @@ pub struct ReadOptions {
     pub encoding: Option<String>,
     /// New names of Parquet columns, by their exact spelling in the files.
     pub names: BTreeMap<String, String>,
+    /// Whether timestamps that Parquet and Avro files store as instants are wanted as those. A plan has this in its formats instead.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub instants: bool,
+}
+
+/// The beginnings of the notes that tell what a table's timestamps mean. Stored plans are judged by them, so they never change.
+pub mod timestamp_notes {
+    /// The stored instants are kept.
+    pub const KEPT: &str = "Timestamps keep the instants that the files hold";
+    /// Some files store wall clocks, which are taken as UTC.
+    pub const NO_INSTANTS: &str = "Some files hold timestamps as wall clocks";
+    /// Spark's instants become wall clocks.
+    pub const OF_SPARK: &str = "Spark wrote these timestamps as instants";
+    /// Nothing names the writer's zone.
+    pub const ASSUMED_ZONE: &str = "Timestamps are taken as written in the time zone UTC";
+    /// The files or the connection name it.
+    pub const KNOWN_ZONE: &str = "Timestamps are read as the wall clock in";
 }
 
 impl ReadOptions {

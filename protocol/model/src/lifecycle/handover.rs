@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::ids::{ConnectionName, MigrationId, TableName, TableUuid};
+use crate::inspection::ViewDefinition;
 
 /// The tag of the snapshot that was handed over.
 pub const HANDOVER_TAG: &str = "skein-handover";
@@ -17,6 +18,12 @@ pub const BACKUP_SUFFIX: &str = "_skein_backup";
 #[must_use]
 pub fn backup_name(dataset: &TableName) -> TableName {
     TableName::new(dataset.database.clone(), format!("{}{BACKUP_SUFFIX}", dataset.table))
+}
+
+/// The name that a Hive table had before it was renamed aside. Rights and settings go by that one.
+#[must_use]
+pub fn original_name(table: &TableName) -> TableName {
+    TableName::new(table.database.clone(), table.table.strip_suffix(BACKUP_SUFFIX).unwrap_or(&table.table))
 }
 
 /// The property that records a hand-over. In a table that existed before, each migration, the `guest`, has its own.
@@ -83,3 +90,15 @@ pub enum SourceEntry {
     /// A managed or purging table: `DROP TABLE` deletes its files.
     OwnsFiles,
 }
+
+/// What a cut-over must know of a source's entry. `None` is unknown.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct EntryFacts {
+    /// Whether a rename leaves its files where they are.
+    pub is_external: Option<bool>,
+    /// Whether others than its owner have grants on it.
+    pub has_grants: Option<bool>,
+}
+
+/// The views of a source connection.
+pub type SourceViews = BTreeMap<TableName, ViewDefinition>;

@@ -19,8 +19,8 @@ pub use footprint::{
     ContentsRequest, LiveTable, LocationKey, LocationUse, SourceContents, SourceFolder, StoredFile, TableFootprint,
 };
 pub use handover::{
-    BACKUP_SUFFIX, EntryChange, EntryRequest, HANDOVER_PROPERTY, HANDOVER_REVERTED, HANDOVER_TAG, SourceEntry,
-    TagRequest, backup_name, handover_property,
+    BACKUP_SUFFIX, EntryChange, EntryFacts, EntryRequest, HANDOVER_PROPERTY, HANDOVER_REVERTED, HANDOVER_TAG,
+    SourceEntry, SourceViews, TagRequest, backup_name, handover_property, original_name,
 };
 pub use index::{FileDelta, FileGroup, GroupChange, GroupId, GroupKind, GroupSource, Output, TargetFile};
 pub use listing::{

@@ -123,6 +123,12 @@ pub struct PlanSource {
 }
 
 impl PlanSource {
+    /// Whether one of its formats [keeps instants](SourceFormat::keeps_instants).
+    #[must_use]
+    pub fn keeps_instants(&self) -> bool {
+        self.format.keeps_instants() || self.other_formats.iter().any(|other| other.format.keeps_instants())
+    }
+
     /// Its files by partition, where no listing tells their contexts.
     fn partitions(&self) -> BTreeMap<Partition, PartitionFiles> {
         // A plan has no hashes of formats. Any value but 0 differs from what a listing finds.

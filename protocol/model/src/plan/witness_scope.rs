@@ -82,7 +82,12 @@ impl<'a> Scope<'a> {
     #[must_use]
     pub fn of(plan: &'a Plan) -> Option<Self> {
         let planned = plan.checks.witness.as_ref()?;
+        let keeps_instants = plan.source.keeps_instants();
         let columns = plan.source.columns.iter().enumerate().filter_map(|(position, column)| {
+            // The engine shows wall clocks, which this side does not have.
+            if keeps_instants && column.data_type.has_timestamps() {
+                return None;
+            }
             let place = match planned.rows {
                 Rows::Read if planned.hides_dropped => place(plan, planned, &column.name).map(|_| Place::Source)?,
                 Rows::Read => Place::Source,

@@ -21,6 +21,9 @@ pub struct CutoverRequest {
     pub dry_run: bool,
     /// Go on although scans found writers that have not moved. The history names them.
     pub ignore_writers: bool,
+    /// Leave out the tables that would keep it from beginning, or that cannot be compared with their sources.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub skip_blocked: bool,
     /// Why, for the history.
     pub reason: String,
 }
@@ -36,7 +39,7 @@ pub struct CutoverDecisionRequest {
     pub reason: String,
 }
 
-/// Asks to revert the hand-over of tables, to retire their sources, or to detach them from those.
+/// Asks to revert the hand-over of tables, to retire their sources, to detach them from those, or to stop or resume following them.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct HandoverRequest {
@@ -84,6 +87,9 @@ pub struct CutoverView {
     /// In a dry run: what should hold before it.
     #[serde(default)]
     pub readiness: Vec<ReadinessItem>,
+    /// In the answer to a request with `skipBlocked`: the tables that are left out, each with its problem.
+    #[serde(default)]
+    pub skipped: Vec<CutoverTable>,
 }
 
 /// One step of a cut-over.
@@ -182,6 +188,7 @@ impl CutoverView {
             problem: cutover.problem.clone(),
             unmoved_writers: Vec::new(),
             readiness: Vec::new(),
+            skipped: Vec::new(),
         }
     }
 }

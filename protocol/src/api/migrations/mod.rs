@@ -15,7 +15,7 @@ use crate::hash::Hash256;
 use crate::ids::{ConnectionName, Epoch, Generation, MigrationId, NodeId, PolicyName, Run, TableName};
 use crate::ledger::migration::{HistoryItem, Phase};
 use crate::problem::{Code, Problem};
-use crate::programme::{ReadinessItem, TableStage};
+use crate::programme::TableStage;
 
 /// A migration in a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -137,9 +137,6 @@ pub struct MigrationDetail {
     /// How fast its batches are done, once one is: an estimate.
     #[serde(default)]
     pub pace: Option<Pace>,
-    /// What should hold before its cut-over. Empty after that.
-    #[serde(default)]
-    pub readiness: Vec<ReadinessItem>,
     /// The phases of all its runs.
     #[serde(default)]
     pub spans: Vec<Span>,
@@ -182,6 +179,9 @@ pub struct Report {
     pub verdict: String,
     /// Evidence of the whole table, once validated.
     pub table: Option<TableEvidence>,
+    /// The same as rows for people.
+    #[serde(default)]
+    pub rows: crate::report::EvidenceRows,
     /// Evidence batch by batch, as far as they are done: `stage.batch` and the evidence.
     pub batches: Vec<(String, BatchEvidence)>,
     /// The first difference, where the migration paused for one.
@@ -195,7 +195,7 @@ pub struct Report {
     /// Partitions that are unlike the table's history.
     #[serde(default)]
     pub anomalies: anomalies::Anomalies,
-    /// The source's grants in its metastore, as statements for the new table. Skein runs none of them.
+    /// The source's grants in its metastore, as statements for the new table. Only a swap of names gives them.
     #[serde(default)]
     pub grants: Vec<String>,
 }

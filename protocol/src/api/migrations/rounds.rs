@@ -26,6 +26,9 @@ pub struct FollowStatus {
     pub summary: String,
     /// Whether Skein polls its source. If not, it changes only by a sync.
     pub is_followed: bool,
+    /// Whether it was unfollowed or excluded, so that commands for its whole policy leave it out.
+    #[serde(default)]
+    pub is_left_out: bool,
     /// Partitions that differed from the source at the last poll or round.
     pub behind: u32,
     /// Every change of the source from before this time is in the table, milliseconds since 1970.
@@ -77,6 +80,7 @@ impl FollowStatus {
         let status = Self {
             summary: String::new(),
             is_followed,
+            is_left_out: migration.left_out().is_some() && !migration.is_handed_over(),
             behind: following.lag.behind,
             as_of: Some(following.lag.as_of).filter(|at| *at > 0),
             scanned_at: None,
@@ -117,18 +121,38 @@ impl FollowStatus {
         let summary = match (self.behind, as_of) {
             (0, _) if differs => "differed at its last verification".to_owned(),
             (0, None) => "not compared yet".to_owned(),
-            (0, Some(time)) if phase != Phase::Committed || self.problem.is_some() => format!("last in step at {time}"),
+            (0, Some(time)) if phase != Phase::Committed || self.is_left_out || self.problem.is_some() => {
+                format!("last in step at {time}")
+            }
             (0, Some(time)) => format!("in step as of {time}"),
             (behind, _) => format!("{} behind", partitions(behind.into())),
         };
         let summary = match &self.handover {
             Some(HandoverStatus { retired_at: Some(at), .. }) => format!("retired at {}", shown::time(*at)),
             Some(handover) => format!("handed over at {}", shown::time(handover.at_millis)),
+            None if self.is_left_out => format!("left out; {summary}"),
             None if self.held > 0 && self.behind == 0 => format!("{} rolled back", partitions(self.held.into())),
             None if self.held > 0 => format!("{summary}, {} rolled back", self.held),
             None => summary,
         };
         Self { summary, ..self }
+    }
+}
+
+impl super::MigrationRow {
+    /// The name under which readers find its table now. After a swap of names, that is not `target`.
+    #[must_use]
+    pub fn present_name(&self) -> &TableName {
+        let handover = self.follow.as_ref().and_then(|follow| follow.handover.as_ref());
+        handover.map_or(&self.target, |handover| &handover.name)
+    }
+
+    /// Whether commands for its whole policy leave it out.
+    #[must_use]
+    pub fn is_left_out(&self) -> bool {
+        self.follow
+            .as_ref()
+            .is_some_and(|follow| follow.is_left_out && follow.cutover.is_none_or(|(_, step)| step.is_end()))
     }
 }
 
@@ -144,6 +168,18 @@ pub fn partitions(count: u64) -> String {
 pub struct SyncRequest {
     /// Migrations whose tables are published.
     pub migrations: Vec<MigrationId>,
+}
+
+/// Asks to copy what was written to the sources of tables after their hand-over.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct LateRequest {
+    /// Migrations whose tables are on probation.
+    pub migrations: Vec<MigrationId>,
+    /// Only these source partitions, by name.
+    pub partitions: Vec<String>,
+    /// Why, for the history.
+    pub reason: String,
 }
 
 /// The query for a list of rounds.
@@ -238,6 +274,8 @@ impl RoundRow {
 pub struct PlanQuery {
     /// Whether to list the sources of published tables, and answer with a line for each that is behind.
     pub lag: bool,
+    /// Whether to answer with a line for the readiness of the tables for their cut-over.
+    pub readiness: bool,
 }
 
 /// A published table that is not known to equal its source.

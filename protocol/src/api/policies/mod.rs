@@ -67,6 +67,11 @@ pub enum PlanLine {
     Dataset(Box<PlannedDataset>),
     /// A published table that is behind its source. Only sent if the query asks for `lag`.
     Behind(super::BehindTable),
+    /// What should hold before the cut-over. Only sent if the query asks for `readiness`.
+    Readiness {
+        /// The list.
+        items: Vec<crate::programme::ReadinessItem>,
+    },
     /// A failure that ends the answer.
     Failed(Problem),
     /// The last line.

@@ -53,7 +53,8 @@ pub(crate) fn handovers_are_proved(step: &AppliedChange<'_>) -> Verdict {
             before.phase, before.rounds, before.verified
         )
     })?;
-    let may_change_rows = after.has_round && (!after.is_task || after.task.as_deref().is_some_and(Task::may_commit));
+    let is_barred = |task: &Task| task.may_commit() && !matches!(task, Task::CopyLate(_));
+    let may_change_rows = after.has_round && (!after.is_task || after.task.as_deref().is_some_and(is_barred));
     ensure(!after.is_handed_over() || !may_change_rows && after.is_published(), || {
         format!("{} changes a table that is handed over", short(step.entry))
     })

@@ -310,6 +310,9 @@ fn of_finishing(chance: &mut Random, state: &State) -> Option<Entry> {
     let task = match chance.below(6) {
         0 if chance.one_in(4) => Task::Detach,
         0 => Task::Verify { depth: Depth::Full, repair: chance.one_in(2) },
+        1 if table.handover().is_some() => Task::CopyLate(Vec::new()),
+        1 if table.left_out().is_some() => Task::Follow,
+        1 if chance.one_in(4) => Task::Unfollow,
         1 => Task::Restore(Restore::default()),
         2 if table.handover().is_some() => {
             return Some(Entry::WrittenLate {

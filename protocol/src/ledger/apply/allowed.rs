@@ -84,12 +84,13 @@ impl State {
         let refuse = |why, next| Err(Problem::new(Code::WrongPhase, request.verb(), why, next).of(&migration.dataset));
         match request {
             _ if !fits => Err(wrong_phase(migration, request.verb())),
+            Request::Cancel if migration.copies_late() && migration.intent.is_none() => Ok(()),
             Request::Pause | Request::Cancel | Request::Rollback if migration.is_handed_over() => {
                 Err(super::tasks::handed_over(migration, request.verb()))
             }
             Request::Cancel if self.follows(migration) && migration.open_task().is_none() => refuse(
                 "the table is published, and its policy follows it",
-                "pause it, remove spec.follow from the policy, or roll it back",
+                "pause it, stop following it with `skein unfollow`, or roll it back",
             ),
             Request::Retry | Request::Cancel if has_round && migration.intent.is_some() => {
                 refuse("the round's commit may have been applied", "resume it: that finds out")

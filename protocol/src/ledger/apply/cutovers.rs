@@ -13,6 +13,7 @@ use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::State;
 use crate::ledger::tasks::{Depth, Task};
 use crate::problem::{Code, Problem};
+use crate::wire::Format;
 
 type Applied = Result<Answer, Problem>;
 
@@ -213,6 +214,9 @@ fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverS
             continue;
         }
         state.change(id, stamp, |migration| {
+            if stamp.format >= Format::PROGRAMME && to.holds_writers() && migration.round().is_some() {
+                migration.priority = rounds::WRITERS_WAIT;
+            }
             match to {
                 S::Verify => tasks::begin(migration, stamp, Task::Verify { depth: Depth::Full, repair: false }),
                 S::Proof => tasks::begin(migration, stamp, Task::Verify { depth: Depth::Final, repair: false }),

@@ -117,6 +117,7 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::AnomaliesMarked { migration, patterns, expected, reason: _ } => {
             super::expected::marked(state, stamp.actor, *migration, (patterns, *expected))
         }
+        Entry::Assessed { databases } => Ok(crate::programme::record_assessment(state, databases)),
         Entry::ConsumersReported { policy, report } => {
             crate::consumers::reported(state, stamp.at_millis, policy, report)
         }

@@ -103,6 +103,7 @@ fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: Nod
         migrations,
     };
     state.policies.insert(policy.name.clone(), record);
+    super::tasks::left_out::by_selection(state, stamp, policy, &kept);
     kept.iter().for_each(|id| rounds::open_if_requested(state, stamp, *id));
     Answer::PolicyApplied { generation, created, superseded, kept }
 }

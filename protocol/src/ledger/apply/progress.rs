@@ -268,7 +268,7 @@ pub(super) fn batch_failed(
                 format!("quarantined: batch {id} failed for good: {}", problem.code)
             }
             Class::Transient if failures >= attempts => {
-                quarantine(migration, exhausted(problem, &format!("batch {id}"), failures));
+                quarantine(migration, exhausted(stamp, problem, &format!("batch {id}"), failures));
                 format!("quarantined: batch {id} failed {failures} times, last with {}", problem.code)
             }
             Class::Transient => {
@@ -308,7 +308,7 @@ pub(super) fn work_failed(
         let phase = migration.step();
         let problem = match class {
             Class::Permanent => problem.clone(),
-            Class::Transient => exhausted(problem, phase.as_str(), failures),
+            Class::Transient => exhausted(stamp, problem, phase.as_str(), failures),
         };
         // With an open intent the table may become visible at any time: a run like that can wait, but not end.
         if migration.intent.is_some() && !defects::is(Defect::UnknownAsFailure) {
@@ -356,12 +356,17 @@ pub(super) fn differs(
     Ok(Answer::Applied)
 }
 
-fn exhausted(last: &Problem, what: &str, failures: u32) -> Problem {
+fn exhausted(stamp: Stamp<'_>, last: &Problem, what: &str, failures: u32) -> Problem {
+    // Nodes of earlier releases must fold the same text.
+    let advice = match stamp.format < crate::wire::Format::PROGRAMME {
+        true => &last.next,
+        false => last.next.trim_end_matches("; Skein retries automatically"),
+    };
     Problem::new(
         Code::AttemptsExhausted,
         what,
         format!("it failed {failures} times, the last time with {}: {}", last.code, last.why),
-        format!("{}; then retry the migration", last.next),
+        format!("{advice}; then retry the migration"),
     )
 }
 

@@ -10,8 +10,12 @@ use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::State;
 use crate::ledger::tasks::Task;
 use crate::problem::Problem;
+use crate::wire::Format;
 
 type Applied = Result<Answer, Problem>;
+
+/// The priority of a round for which writers wait. It is above that of every policy.
+pub(super) const WRITERS_WAIT: u8 = u8::MAX;
 
 impl Migration {
     /// Whether a round can begin. The files of the last run must be collected first: only its record says which are live.
@@ -56,7 +60,10 @@ pub(super) fn open_if_requested(state: &mut State, stamp: Stamp<'_>, id: Migrati
 fn open(state: &mut State, stamp: Stamp<'_>, id: MigrationId, settled: Option<Hash256>) {
     let record = state.migrations.get(&id).and_then(|migration| state.policies.get(&migration.policy));
     let Some(policy) = record.map(|record| &record.policy) else { return };
-    let settings = (policy.priority, policy.attempts, policy.approval_required);
+    let cutover = state.migrations.get(&id).and_then(|migration| state.cutover_of(migration));
+    let is_urgent = stamp.format >= Format::PROGRAMME && cutover.is_some_and(|cutover| cutover.step.holds_writers());
+    let priority = if is_urgent { WRITERS_WAIT } else { policy.priority };
+    let settings = (priority, policy.attempts, policy.approval_required);
     state.change(id, stamp, |migration| {
         (migration.priority, migration.attempts, migration.approval_required) = settings;
         let following = migration.following.get_or_insert_default();
@@ -163,7 +170,8 @@ fn end(migration: &mut Migration) {
 
 pub(super) fn lag_changed(state: &mut State, stamp: Stamp<'_>, fence: Fence, lag: &Lag) -> Applied {
     let migration = state.fenced(fence)?;
-    if !migration.is_published() {
+    // A poll may have begun before its table was left out.
+    if !migration.is_published() || migration.left_out().is_some() && !migration.is_handed_over() {
         return Err(wrong_phase(migration, "lag"));
     }
     state.change(fence.migration, stamp, |migration| {

@@ -20,8 +20,10 @@ use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId, Generation, MigrationId, NodeId, PolicyName, SessionNo, TableName};
 use crate::problem::Problem;
 
+mod answer;
 mod parts;
 
+pub use answer::Answer;
 pub use parts::{
     AppliedPolicy, BatchTotals, Fence, KeptBatch, PlanSummary, Request, RequestKey, RulesApproval, TransferReason, Work,
 };
@@ -570,28 +572,9 @@ pub enum Entry {
         /// What it found.
         report: crate::consumers::ConsumersReport,
     },
-}
-
-/// What the ledger says to an entry.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Answer {
-    /// It is a fact now.
-    Applied,
-    /// It was one already.
-    Unchanged,
-    /// A policy was applied.
-    PolicyApplied {
-        /// Its generation.
-        generation: Generation,
-        /// Migrations that were created.
-        created: Vec<MigrationId>,
-        /// Migrations of earlier generations that were cancelled.
-        superseded: Vec<MigrationId>,
-        /// Datasets that an earlier generation has published or is publishing; they stay.
-        kept: Vec<MigrationId>,
+    /// An assessment has counted whole databases.
+    Assessed {
+        /// Their totals.
+        databases: Vec<crate::programme::AssessedDatabase>,
     },
-    /// It was done for some of those that it names, and refused for others.
-    Partly(Vec<(MigrationId, Problem)>),
-    /// It is refused; nothing changed.
-    Refused(Problem),
 }

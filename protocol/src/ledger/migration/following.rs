@@ -53,6 +53,17 @@ pub struct Following {
     pub cutover: Option<u64>,
     /// Present once it is handed over.
     pub handover: Option<Handover>,
+    /// Present while polls, schedules and the cut-overs of its policy leave it out.
+    pub left_out: Option<LeftOut>,
+}
+
+/// Why a published table is left out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum LeftOut {
+    /// A person asked for it.
+    ByRequest,
+    /// Its policy no longer selects its source.
+    Excluded,
 }
 
 /// The run that first published a table.
@@ -140,6 +151,12 @@ impl Migration {
     #[must_use]
     pub fn round(&self) -> Option<&OpenRound> {
         self.following.as_ref()?.round.as_ref()
+    }
+
+    /// Why it is left out, if it is.
+    #[must_use]
+    pub fn left_out(&self) -> Option<LeftOut> {
+        self.following.as_ref()?.left_out
     }
 
     /// The phase whose work comes next: that of the open round, or the migration's own.

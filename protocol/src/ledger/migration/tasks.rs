@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Migration;
 use crate::hash::Hash256;
+use crate::ids::TableName;
 use crate::lifecycle::TargetVersion;
 use crate::problem::Problem;
 
@@ -38,13 +39,19 @@ pub enum Task {
     DropEntry,
     /// Copy the files that it shares with its source.
     Detach,
+    /// Copy what was written to its source after the hand-over: these partitions by name, or all.
+    CopyLate(Vec<String>),
+    /// Leave it out of polls, schedules and its policy's cut-overs. Its request does that, and no round.
+    Unfollow,
+    /// Undo that, also without a round.
+    Follow,
 }
 
 impl Task {
     /// Whether its round may add or remove rows.
     #[must_use]
     pub fn changes_rows(&self) -> bool {
-        matches!(self, Self::Repair(_) | Self::Restore(_) | Self::Release | Self::Detach)
+        matches!(self, Self::Repair(_) | Self::Restore(_) | Self::Release | Self::Detach | Self::CopyLate(_))
     }
 
     /// Whether a round of it may commit. The verification that begins a cut-over compacts the table first.
@@ -62,6 +69,9 @@ impl Task {
             Self::Restore(_) => "partial rollback",
             Self::Release => "release of held partitions",
             Self::Detach => "detachment",
+            Self::CopyLate(_) => "copy of late writes",
+            Self::Unfollow => "end of following",
+            Self::Follow => "return to following",
             Self::HandOver => "hand-over",
             Self::Revert => "revert",
             Self::Retire | Self::DropEntry => "retirement",
@@ -208,7 +218,25 @@ impl Migration {
         self.following.as_ref()?.handover.as_ref()
     }
 
-    /// Whether its table is handed over, or is being handed over. No row of it is changed by Skein then.
+    /// Whether its open round copies late writes.
+    #[must_use]
+    pub fn copies_late(&self) -> bool {
+        matches!(self.open_task(), Some(Task::CopyLate(_)))
+    }
+
+    /// Whether its open round finds the target under the source's name, and the source under its backup name.
+    #[must_use]
+    pub fn works_under_swapped_names(&self) -> bool {
+        self.copies_late() && self.handover().is_some_and(|handover| handover.is_renamed)
+    }
+
+    /// The name under which its open round commits.
+    #[must_use]
+    pub fn working_name(&self) -> &TableName {
+        if self.works_under_swapped_names() { &self.dataset } else { &self.target }
+    }
+
+    /// Whether its table is handed over, or is being handed over. Skein then changes rows only to copy late writes.
     #[must_use]
     pub fn is_handed_over(&self) -> bool {
         self.handover().is_some() || matches!(self.task(), Some(Task::HandOver | Task::Revert))

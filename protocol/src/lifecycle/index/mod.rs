@@ -110,6 +110,13 @@ impl TableIndex {
         differences(&self.partitions(), listing)
     }
 
+    /// Takes out of an earlier `survey` of an output what the index has learned since.
+    pub fn strike_known(&self, output: Output, survey: &mut super::Survey) {
+        let known: BTreeSet<&String> = self.files(output).map(|file| &file.location).collect();
+        survey.missing.retain(|location| known.contains(location));
+        survey.unknown.retain(|file| !known.contains(&file.location));
+    }
+
     /// The partitions that no round copies.
     pub(super) fn left_alone(&self) -> &BTreeSet<Partition> {
         static NONE: BTreeSet<Partition> = BTreeSet::new();

@@ -55,7 +55,7 @@ pub(super) fn earlier_states(
             }
             open.retain(|partition| !taken.contains(partition));
             states.push(EarlierState {
-                index: unmixed(&before, record),
+                index: as_found(&before, record),
                 partitions: taken,
                 before_round: Some(number),
             });
@@ -81,9 +81,9 @@ pub(super) fn earlier_states(
     Ok(states)
 }
 
-/// The index before a round. If the round found that others had undone a compaction with their own rows, the files from before
-/// that compaction are the ones to return to.
-fn unmixed(before: &TableIndex, record: &RoundRecord) -> TableIndex {
+/// The index before a round. If others had compacted files, or undone a compaction with their own rows, it has the files that
+/// the round found: those that they replaced may be deleted.
+fn as_found(before: &TableIndex, record: &RoundRecord) -> TableIndex {
     let mixed = |index: &TableIndex| {
         index.groups.iter().filter(|group| group.is_mixed() || group.kind == GroupKind::Lost).count()
     };
@@ -92,8 +92,13 @@ fn unmixed(before: &TableIndex, record: &RoundRecord) -> TableIndex {
     };
     let mut regrouped = before.clone();
     record.changes.first().into_iter().for_each(|change| regrouped.change(change));
-    let is_unmixed = mixed(&regrouped) < mixed(before) && fingerprints(&regrouped) == fingerprints(before);
-    if is_unmixed { regrouped } else { before.clone() }
+    let is_compacted = record.has_compaction && mixed(&regrouped) == mixed(before);
+    let is_unmixed = mixed(&regrouped) < mixed(before);
+    if (is_compacted || is_unmixed) && fingerprints(&regrouped) == fingerprints(before) {
+        regrouped
+    } else {
+        before.clone()
+    }
 }
 
 /// The partitions that a request names: those of the table, or ones that a kept round has dropped.

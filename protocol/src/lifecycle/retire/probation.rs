@@ -32,10 +32,8 @@ pub fn alert(facts: &HandoverFacts, new_strays: &[&StoredFile]) -> Option<(u64, 
         let names: Vec<String> = changed.keys().map(|partition| facts.index.name(partition)).collect();
         found.push(format!("{} changed: {}", partitions(names.len() as u64), listed(&names)));
     }
-    let mut next =
-        "move the job that writes it, and write those rows to the new table; then resume. Or run `skein cutover \
-                    --revert`, which copies them"
-            .to_owned();
+    let mut next = "move the job that writes it. Then write the rows that the new table lacks and resume, or let `skein sync --late` copy them"
+        .to_owned();
     if !new_strays.is_empty() {
         let paths: Vec<String> = new_strays.iter().map(|file| file.path.clone()).collect();
         found.push(format!(
@@ -48,7 +46,7 @@ pub fn alert(facts: &HandoverFacts, new_strays: &[&StoredFile]) -> Option<(u64, 
     if found.is_empty() {
         return None;
     }
-    let why = format!("{}. The new table does not have these changes", found.join("; "));
+    let why = format!("{}. Skein has not copied these changes", found.join("; "));
     let problem = Problem::new(Code::LateWrite, "the old table was written after the hand-over", why, next);
     Some((fingerprint(&seen), problem.of(&facts.index.rules.source.dataset)))
 }

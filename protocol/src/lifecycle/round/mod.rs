@@ -23,7 +23,7 @@ use crate::ledger::entry::RulesApproval;
 use crate::plan::change::ExistingTable;
 use crate::plan::{Plan, PlanTarget, Planned, Refusal};
 use crate::planner;
-use crate::policy::{NewColumns, Policy, Revision};
+use crate::policy::{NewColumns, Policy, Recreated, Revision};
 use crate::problem::{Code, Problem};
 use choice::Choice;
 
@@ -85,9 +85,7 @@ impl RoundPlanner {
     /// Applies the accepted changes of others, and leaves the `survey` of their output with the rest.
     pub fn accept(&mut self, accepted: GroupChange, output: Output, survey: &mut Survey) {
         self.regroup(accepted);
-        let known: BTreeSet<&String> = self.index.files(output).map(|file| &file.location).collect();
-        survey.missing.retain(|location| known.contains(location));
-        survey.unknown.retain(|file| !known.contains(&file.location));
+        self.index.strike_known(output, survey);
     }
 
     /// Makes the round replace all files that the table shares with its source. False if there are none.
@@ -382,7 +380,8 @@ impl RoundPlanner {
     /// The change of the source that a person must approve.
     fn question(&self, change: &RulesChange, dropped: usize, known: usize) -> Option<String> {
         let follow = self.policy.spec.follow.unwrap_or_default();
-        let is_allowed = matches!(change.outdated, Outdated::FilesWith(_)) && follow.new_columns == NewColumns::Add;
+        let is_allowed = matches!(change.outdated, Outdated::FilesWith(_)) && follow.new_columns == NewColumns::Add
+            || change.is_rebuilt && follow.recreated == Some(Recreated::Accept);
         let is_large =
             (dropped > 1 || dropped == known) && !follow.max_drop_percent.allows(dropped as u64, known as u64);
         let drop = is_large.then(|| format!("{dropped} of {known} partitions are gone from the source"));

@@ -427,8 +427,7 @@ pub fn target_name(index: &TableIndex, partition: &str) -> String {
     if parts.is_empty() { super::partition_name(&[], &[]) } else { parts.join("/") }
 }
 
-/// The Iceberg partitions that others have changed, each with what they did. Where some counts differ, the partitions that were
-/// only rewritten are left out.
+/// The Iceberg partitions that others have changed, each with what they did.
 #[must_use]
 pub fn foreign_changes(index: &TableIndex, survey: &Survey) -> BTreeMap<String, String> {
     let (missing, mut rows): (BTreeSet<&String>, BTreeMap<&String, [u64; 2]>) =
@@ -436,9 +435,6 @@ pub fn foreign_changes(index: &TableIndex, survey: &Survey) -> BTreeMap<String, 
     let removed = index.files(Output::Target).filter(|file| missing.contains(&file.location)).map(|file| (0, file));
     for (side, file) in removed.chain(survey.unknown.iter().map(|file| (1, file))) {
         rows.entry(&file.partition).or_default()[side] += file.rows;
-    }
-    if rows.values().any(|[removed, added]| removed != added) {
-        rows.retain(|_, [removed, added]| removed != added);
     }
     let counted = |count: u64| format!("{} {}", shown::number(count), if count == 1 { "row" } else { "rows" });
     let said = |[removed, added]: [u64; 2]| match added.abs_diff(removed) {

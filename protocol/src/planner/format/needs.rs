@@ -2,7 +2,7 @@
 //! gets a line here. Grants and scores that only warn have none: they decide nothing about a table.
 
 use crate::inspection::{OrcFormat, ParquetFormat, RecordFormat, SourceFormat, TextEncoding};
-use crate::plan::{Origin, Plan, StrategyKind};
+use crate::plan::{Origin, Plan, PlanSource, StrategyKind};
 use crate::wire::Format;
 
 /// The first format whose nodes all execute `plan` as it is meant, and the feature that needs it.
@@ -46,6 +46,7 @@ pub(super) fn least_format(plan: &Plan) -> (Format, &'static str) {
             Format::ROUNDS_FOR_ALL,
             "a stage that packs files",
         ),
+        (plan.sources().iter().any(PlanSource::keeps_instants), Format::PROGRAMME, "timestamps that stay instants"),
         (plan.compaction().is_some(), Format::ROUNDS_FOR_ALL, "a compaction"),
         (plan.target.distinct_counts, Format::ROUNDS_FOR_ALL, "distinct counts"),
         (source.has_labels(), Format::ROUNDS_FOR_ALL, "the partitions of an Iceberg source"),

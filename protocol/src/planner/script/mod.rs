@@ -66,6 +66,10 @@ fn header(script: &mut Script, plan: &Plan) {
         script.comment(&format!("note: {note}"));
     }
     script.section("Spark SQL with Iceberg's extensions. `skein docs script` shows how to run it.");
+    let columns = plan.source.columns.iter().map(|column| &column.name);
+    if columns.chain(plan.target.columns.iter().map(|column| &column.name)).any(|column| column.contains(';')) {
+        script.comment("note: spark-sql splits at a semicolon in a name, so pass each statement to spark.sql()");
+    }
     // Without the first, Spark would replace `${…}` inside strings.
     for setting in ["variable.substitute=false", "ansi.enabled=false", "session.timeZone=UTC"] {
         script.statement(&format!("SET spark.sql.{setting}"));

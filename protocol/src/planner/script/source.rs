@@ -99,7 +99,7 @@ fn note_differences(script: &mut Script, source: &PlanSource) {
     if skipped_lines > 0 {
         script.difference("it reads the header and footer lines that Hive and Skein skip as rows");
     }
-    if let Some(zone) = zone.filter(|zone| !zone.is_utc()) {
+    if let Some(zone) = zone.filter(|zone| !zone.is_utc() && !source.format.keeps_instants()) {
         script.difference(&format!("it shows stored instants in UTC; Skein shows them in their writer's zone, {zone}"));
     }
     if by_position {

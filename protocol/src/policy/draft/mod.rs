@@ -52,7 +52,7 @@ apiVersion kind metadata spec datasets extends without connection name owner lab
 exceptions validate rejects examples follow verify cutover agent approval run include exclude read partitioning sortBy formatVersion fileSize \
 zstdLevel distinctCounts tableProperties add rename drop cast describe compute types in out from to rule column transform direction nulls type format \
 default doc key orderBy eachBatch final checks rows sql tolerances onDifference ifExists upsert ifMissing required by count \
-notBySubmitter priority after maxParallel attempts memory every settle rescan maxLag keep newColumns maxDropPercent compactAt";
+notBySubmitter priority after maxParallel attempts memory every settle rescan maxLag keep newColumns maxDropPercent compactAt recreated";
 
 impl Default for Draft {
     /// A document that says nothing.

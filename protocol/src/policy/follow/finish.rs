@@ -42,7 +42,7 @@ impl Decode for Verify {
 }
 
 /// How `skein cutover` hands tables over to their writers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "camelCase", deny_unknown_fields)]
 pub struct CutoverRules {
     /// The way in which the writers are stopped.
@@ -55,6 +55,42 @@ pub struct CutoverRules {
     pub probation: TimeLimit,
     /// Whether the Iceberg table takes the source's name. Both must be in one metastore whose connection allows it.
     pub rename: bool,
+    /// The items of a table's readiness that must be met before its cut-over begins. The others only warn.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub require: Vec<ReadinessKey>,
+}
+
+choice! {
+    /** An item of a table's readiness for its cut-over. */
+    ReadinessKey {
+        /** It equalled its source at the last poll, sync or verification. */
+        InStep = "inStep",
+        /** A full verification since its last round says `equal`. */
+        Verified = "verified",
+        /** Scans of its consumers are recorded, and have understood every file. */
+        ConsumersScanned = "consumersScanned",
+        /** They found no writer that needs an edit. */
+        WritersMoved = "writersMoved",
+        /** They found no reader that needs one. */
+        ReadersMoved = "readersMoved",
+        /** No view on it needs one. */
+        Views = "views",
+        /** It has no grants, or they go with its name. */
+        Grants = "grants",
+        /** Its timestamps keep their meaning. */
+        Timestamps = "timestamps",
+        /** A source that gives up its name is an external table. */
+        External = "external",
+        /** The engines are set up for Iceberg. Skein cannot see that, so it cannot be required. */
+        Engines = "engines",
+        /** The catalog and the connection can do what the hand-over needs. */
+        Catalog = "catalog",
+    } default InStep
+}
+
+impl ReadinessKey {
+    /// The value of `require` in the policies that Skein writes: the items whose neglect changes or erases rows.
+    pub const RECOMMENDED: &str = "[consumersScanned, writersMoved, views, timestamps, external]";
 }
 
 choice! {
@@ -75,6 +111,7 @@ impl Default for CutoverRules {
             timeout: HOUR,
             probation: TimeLimit::of_seconds(14 * DAY_SECONDS),
             rename: false,
+            require: Vec::new(),
         }
     }
 }
@@ -88,6 +125,7 @@ impl Decode for CutoverRules {
             timeout: fields.or("timeout", usual.timeout),
             probation: fields.or("probation", usual.probation),
             rename: fields.or("rename", usual.rename),
+            require: fields.or("require", Vec::new()),
         })
     }
 

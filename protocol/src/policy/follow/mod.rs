@@ -34,6 +34,19 @@ pub struct Follow {
     /// So many small data files in a partition are compacted; by default 16. With 0 none are, not even before a hand-over.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub compact_at: Option<u8>,
+    /// The behaviour when the source is dropped and created again with the same columns; by default `ask`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub recreated: Option<Recreated>,
+}
+
+choice! {
+    /** What happens when a job rebuilds the source. */
+    Recreated {
+        /** The round waits for an approval. */
+        Ask = "ask",
+        /** The table is copied again. */
+        Accept = "accept",
+    } default Ask
 }
 
 choice! {
@@ -57,6 +70,7 @@ impl Default for Follow {
             new_columns: NewColumns::Ask,
             max_drop_percent: Percent::try_from(10.0).expect("it is a percentage"),
             compact_at: None,
+            recreated: None,
         }
     }
 }
@@ -82,6 +96,7 @@ impl Decode for Follow {
             new_columns: fields.or("newColumns", usual.new_columns),
             max_drop_percent: fields.or("maxDropPercent", usual.max_drop_percent),
             compact_at: fields.small("compactAt", 0..=u8::MAX),
+            recreated: fields.optional("recreated"),
         })
     }
 

@@ -33,7 +33,7 @@ fn a_data_owner_submits_in_three_commands_and_has_the_evidence_in_eight() {
     std::fs::write(&token, node.cli.run(&create).ended_with(0).stdout).expect("it can be written");
     let mut owner = Terminal::new(&Cli { token_file: Some(token), ..node.cli.clone() }, world.root());
     owner.enter("skein lint 'my policy.yaml'", 0).shows("is valid");
-    owner.follow("see what it would do", 2).shows("1 dataset to migrate");
+    owner.follow("see what it would do", 2).shows("1 table to migrate");
     owner.follow("submit", 3).shows("1 plan waits for an approval");
     assert_eq!(owner.commands, 3);
     owner.follow("review", 0).shows("music.songs");

@@ -3,9 +3,9 @@
 use std::fs;
 
 use serde_json::{Value, json};
-use skein_tests::{Cli, Node, Options, World, contents, policy, until};
+use skein_tests::{Cli, Node, Options, Playbook, World, contents, policy, until};
 
-use super::{NO_APPROVAL, PLAYS, follow, followed, sync, three_days, write};
+use super::{NO_APPROVAL, PLAYS, drop_day, follow, followed, sync, three_days, write};
 
 const QUICKLY: &str = "cutover: { quiet: 1s, probation: 1s }";
 
@@ -60,6 +60,33 @@ fn a_table_is_handed_over_with_its_last_rows_alerts_a_late_write_and_goes_back()
 }
 
 #[test]
+fn late_partitions_are_copied_beside_the_new_writers_rows_and_never_over_them() {
+    let world = three_days();
+    let node = world.start();
+    node.cli.apply(&followed(QUICKLY));
+    cutover(&node.cli, &[], 3);
+    cutover(&node.cli, &["--confirm"], 0);
+    world.outside(&["delete", PLAYS, "id = 100"]);
+    write(&world, &[("dt=1/late", 1000), ("dt=2/a", 2000), ("dt=4/a", 4000)], "");
+    drop_day(&world, 3);
+    let late = |more: &[&str]| node.cli.run(&[&["sync", PLAYS, "--late"], more].concat());
+    assert!(late(&[]).ended_with(1).stderr.contains("files of dt=2 were replaced"));
+    assert!(late(&["--partition", "dt=1"]).ended_with(1).stderr.contains("changed dt=1 too"));
+    let paused =
+        until("the next alert", || Some(node.cli.show(PLAYS)).filter(|shown| shown["row"]["phase"] == "paused"));
+    assert_eq!(paused["row"]["follow"]["taskProblem"]["code"], "LATE_WRITE", "an alert must not hide the refusal");
+    assert!(late(&["--partition", "dt=3"]).ended_with(1).stderr.contains("removals are never copied"));
+    late(&["--partition", "dt=4"]).ended_with(0);
+
+    let ids = world.outside(&["eval", PLAYS, "sorted(table.scan().to_arrow()['id'].to_pylist())"]);
+    assert_eq!(ids, json!(Vec::from_iter((101..400).chain(4000..4100))));
+    let alerted =
+        until("the rest is alerted again", || node.cli.show(PLAYS)["problem"]["why"].as_str().map(str::to_owned));
+    assert!(alerted.contains("changed: dt=1, dt=2, dt=3"), "{alerted}");
+    assert!(cutover(&node.cli, &["--revert"], 1).to_string().contains("would be lost: dt=1"));
+}
+
+#[test]
 fn no_table_is_handed_over_unless_all_are_proved() {
     let world = three_days();
     world.write(&[("music.db/songs/a", "SELECT 1 AS id")]);
@@ -111,32 +138,33 @@ fn a_policy_cannot_name_a_command_or_a_rename_that_its_connection_lacks() {
     }
 }
 
-/// Every `sh` block of the playbook runs in one shell, in order, and each line of its `text` blocks is printed, but for numbers.
 #[test]
 fn the_playbook_works_word_for_word() {
-    let (playbook, folder) = (include_str!("../../../../docs/finish/playbook.md"), tempfile::tempdir().unwrap());
-    let blocks = |kind: &'static str| playbook.split("```").filter_map(move |block| block.strip_prefix(kind));
-    let script = format!(
-        "set -e; exec 2>&1; trap 'kill $NODE 2>/dev/null || true; wait' EXIT\n{}",
-        blocks("sh\n").collect::<String>()
-    );
-    let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-    let output = Cli::alone()
-        .shell(&script.replace("127.0.0.1:7400", &port.to_string()))
-        .current_dir(folder.path())
-        .output()
-        .unwrap();
-    let printed = String::from_utf8_lossy(&output.stdout);
-    println!("{printed}");
-    assert!(output.status.success());
-    let words = |text: &str| {
-        text.split_whitespace()
-            .filter(|word| !word.contains(char::is_numeric) && word.len() > 3)
-            .collect::<Vec<_>>()
-            .join(" ")
-    };
-    let all = words(&printed);
-    for line in blocks("text\n").flat_map(str::lines).filter(|line| !line.contains('…')) {
-        assert!(all.contains(&words(line)), "{line}");
-    }
+    let playbook = Playbook::new(include_str!("../../../../docs/finish/playbook.md"));
+    playbook.is_shown_by(&playbook.run(.., &[]));
+}
+
+#[test]
+fn a_view_that_is_not_understood_blocks_a_cutover_and_a_missing_folder_is_waited_for() {
+    let world = three_days();
+    let view =
+        |sql: &str| json!({ "type": "VIRTUAL_VIEW", "columns": [{ "name": "id", "type": "bigint" }], "sql": sql });
+    world.describe(&json!({ "tables": {
+        "reports.quoted": view(r#"SELECT id FROM "music"."plays""#),
+        "reports.whole": view("SELECT id FROM `music.plays`"),
+    } }));
+    let node = world.start();
+    node.cli.apply(&followed("cutover: { require: [views] }"));
+    let jobs = world.root().join("jobs");
+    fs::create_dir(&jobs).unwrap();
+    let scan = node.cli.run(&["consumers", "scan", jobs.to_str().unwrap(), "--policy", "music", "--report", "jobs"]);
+    assert!(scan.stderr.contains("reports.quoted") && scan.stderr.contains("reports.whole"), "{}", scan.stderr);
+    assert!(cutover(&node.cli, &[], 1)["problem"].to_string().contains("views"));
+
+    let folder = world.warehouse().join("music.db/plays");
+    let aside = world.root().join("aside");
+    fs::rename(&folder, &aside).unwrap();
+    node.cli.run(&["sync", PLAYS, "--wait"]).ended_with(3);
+    fs::rename(&aside, &folder).unwrap();
+    node.cli.run(&["sync", PLAYS, "--wait"]).ended_with(0);
 }

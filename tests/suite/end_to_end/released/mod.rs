@@ -257,7 +257,9 @@ fn programs_find_all_that_a_release_offered_them() {
         let lost = Comparison::new(&released, &policies, Written::ByCallers).losses();
         assert!(lost.is_empty(), "policies of {release}:\n{}", lost.join("\n"));
         let released = text(&file(release, "cli.txt"));
-        let lost: Vec<&str> = released.lines().filter(|line| !commands.contains(line)).collect();
+        let is_optional_now = |line: &str| commands.contains(line.replace('<', "[").replace('>', "]").as_str());
+        let lost: Vec<&str> =
+            released.lines().filter(|line| !commands.contains(line) && !is_optional_now(line)).collect();
         assert!(lost.is_empty(), "the command line of {release}:\n{}", lost.join("\n"));
         let released = offered(&text(&file(release, "node-help.txt")));
         assert!(released.contains("--config") && released.is_subset(&node_options), "{released:?}\n{node_options:?}");

@@ -49,6 +49,24 @@ export function CutoverTab({ row }: { row: MigrationRow }): JSX.Element {
               Cut over
             </Button>
           )}
+          {row.problem === 'LATE_WRITE' && (
+            <Ask verb="Copy late writes" path="/late" body={body}>
+              <Text as="p">
+                Partitions of the old table that got new files are copied and proved. Skein refuses this if the writers
+                of the new table have changed one of them.
+              </Text>
+            </Ask>
+          )}
+          {row.follow?.isFollowed && (
+            <Ask verb="Stop following" path="/unfollow" body={body}>
+              <Text as="p">The table stays as it is. Polls and the cut-over of its policy leave it out.</Text>
+            </Ask>
+          )}
+          {row.follow?.isLeftOut && (
+            <Ask verb="Follow again" path="/follow" body={body}>
+              <Text as="p">Polls and the cut-over of its policy include the table again.</Text>
+            </Ask>
+          )}
           {!handover && row.strategy === 'adopt' && (
             <Ask verb="Detach" path="/detach" body={body}>
               <Text as="p">The files that the table shares with its source are copied, in one snapshot.</Text>

@@ -15,7 +15,7 @@ export function columns(root: string): ColumnConfig<MigrationRow>[] {
       cell: row => (
         <CellText
           title={row.dataset}
-          description={row.target === row.dataset ? undefined : `to ${row.target}`}
+          description={(row.follow?.handover?.name ?? row.target) === row.dataset ? undefined : `to ${row.target}`}
           href={`${root}/${row.id}`}
         />
       ),

@@ -1,6 +1,5 @@
 import { Text } from '@backstage/ui';
-import { counted, type Report, type RowSum } from '@skein/backstage-plugin-common';
-import type { ReactNode } from 'react';
+import { counted, type Report } from '@skein/backstage-plugin-common';
 import { useRead } from '../api/hooks';
 import { number, sentence } from '../parts/format';
 import { Code, Rows } from '../parts/layout';
@@ -9,7 +8,7 @@ import { Await, ProblemAlert } from '../parts/problems';
 export function Evidence({ id }: { id: string }): JSX.Element {
   return (
     <Await loaded={useRead<Report>(`/migrations/${id}/report`)}>
-      {({ verdict, difference, table, outsider, readers, grants }) => (
+      {({ verdict, difference, table, rows, outsider, readers, grants }) => (
         <>
           <Text as="p">
             <strong>Verdict:</strong> {sentence(verdict)}
@@ -21,7 +20,7 @@ export function Evidence({ id }: { id: string }): JSX.Element {
               rows={[[difference.compared, difference.column, difference.expected, difference.found]]}
             />
           )}
-          {table && <TableEvidence table={table} />}
+          {table && <TableEvidence table={table} rows={rows} />}
           {outsider && (
             <>
               <Text as="p">
@@ -33,7 +32,7 @@ export function Evidence({ id }: { id: string }): JSX.Element {
           )}
           {grants?.length > 0 && (
             <>
-              <Text as="p">The source has these grants in its metastore. Skein gives none on the new table.</Text>
+              <Text as="p">The source has these grants in its metastore. They move only with its name.</Text>
               <Code>{grants.join('\n')}</Code>
             </>
           )}
@@ -50,22 +49,19 @@ export function Evidence({ id }: { id: string }): JSX.Element {
   );
 }
 
-function TableEvidence({ table }: { table: NonNullable<Report['table']> }): JSX.Element {
-  const line = (what: string, { rows, sum }: RowSum): ReactNode[] => [what, number(rows), <code>{sum}</code>];
+/** A node of an earlier release sends no `rows`. */
+function TableEvidence({ table, rows }: { table: NonNullable<Report['table']>; rows?: Report['rows'] }): JSX.Element {
   const { witness } = table;
+  const { sums = [], accounts = [], misfits = [], checks = table.checks } = rows ?? {};
   return (
     <>
       <Rows
         title="Counts and checksums"
         heads={['What', 'Rows', 'Checksum']}
-        rows={[
-          line('Read from the source', table.source),
-          ...(table.sources ?? []).map(({ dataset, read }) => line(`of which from ${dataset}`, read)),
-          ...table.removed.map(({ rule, rows }) => line(`Removed by ${rule}`, rows)),
-          line('Expected in the target', table.expected),
-          line('Found in the target', table.found),
-        ]}
+        rows={sums.map(([step, sum]) => [step, number(sum.rows), <code>{sum.sum}</code>])}
       />
+      {accounts.length > 0 && <Rows title="Where the rows went" heads={['Where', 'Rows']} rows={accounts} />}
+      {misfits.length > 0 && <Rows title="Values that do not fit" heads={['Column', 'Values']} rows={misfits} />}
       <Rows
         title="Nulls"
         heads={['Column', 'Expected', 'Found']}
@@ -74,7 +70,7 @@ function TableEvidence({ table }: { table: NonNullable<Report['table']> }): JSX.
       <Rows
         title="Checks of the policy"
         heads={['Check', 'Result', 'Found']}
-        rows={table.checks.map(({ rule, checked, holds, found }) => [
+        rows={checks.map(({ rule, checked, holds, found }) => [
           `${rule}: ${checked}`,
           holds ? 'holds' : <strong>fails</strong>,
           found,

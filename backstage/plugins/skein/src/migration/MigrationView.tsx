@@ -3,7 +3,7 @@ import type { MigrationDetail } from '@skein/backstage-plugin-common';
 import { useRights } from '../api/rights';
 import { CutoverTab } from '../lifecycle/CutoverTab';
 import { PartialRollback } from '../lifecycle/PartialRollback';
-import { Readiness } from '../lifecycle/Readiness';
+import { TableReadiness } from '../lifecycle/Readiness';
 import { Verification } from '../lifecycle/Verification';
 import { number, time, withNames } from '../parts/format';
 import { Rows, Section, Stack } from '../parts/layout';
@@ -43,7 +43,7 @@ export function MigrationView({ detail }: { detail: MigrationDetail }): JSX.Elem
         'Cut-over': (
           <>
             <CutoverTab row={row} />
-            <Readiness items={detail.readiness} />
+            {row.stage && <TableReadiness id={row.id} />}
           </>
         ),
       }),

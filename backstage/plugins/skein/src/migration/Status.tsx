@@ -30,7 +30,7 @@ export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
       <Facts
         facts={{
           [`Source, in ${row.sourceConnection}`]: row.dataset,
-          [`Target, in ${row.targetConnection}`]: row.target,
+          [`Target, in ${row.targetConnection}`]: row.follow?.handover?.name ?? row.target,
           Policy: <Link href={withQuery(root, { policy: row.policy })}>{row.policy}</Link>,
           Team: <Link href={withQuery(root, { team: row.team })}>{row.team}</Link>,
           Size: row.plan && bytes(row.bytes),

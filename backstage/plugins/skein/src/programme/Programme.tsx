@@ -29,15 +29,24 @@ type Props = { root: string; programme: ProgrammeOverview };
 export function Programme({ root }: { root: string }): JSX.Element | null {
   const loaded = useRead<ProgrammeOverview>('/programme', { live: true });
   // A node of an earlier release has no programme.
-  if (loaded.problem?.status === 404 || loaded.value?.grid.length === 0) return null;
+  if (loaded.problem?.status === 404) return null;
+  if (loaded.value?.grid.length === 0) return <Databases programme={loaded.value} />;
   return <Await loaded={loaded}>{programme => <Overview root={root} programme={programme} />}</Await>;
 }
 
 function Overview({ root, programme }: Props): JSX.Element {
-  const { all, waves, teams, blockers, moreBlockers, projectedEnd } = programme;
+  const { assessed, all, waves, teams, blockers, moreBlockers, projectedEnd } = programme;
   return (
     <Section title="Programme">
       <ul className={`${styles.fields} ${styles.steps}`} aria-label="Tables that have reached each stage">
+        {assessed.tables > 0 && (
+          <li className={STAGES.planned.tone}>
+            <Text weight="bold">{number(assessed.tables)} assessed</Text>
+            <Text as="div" variant="body-small" color="secondary">
+              {bytes(assessed.bytes)}
+            </Text>
+          </li>
+        )}
         {all.stages.map(total => (
           <li key={total.stage} className={STAGES[total.stage].tone}>
             <Link weight="bold" href={`${root}?${total.query}`}>
@@ -58,7 +67,25 @@ function Overview({ root, programme }: Props): JSX.Element {
       {moreBlockers > 0 && <Link href={`${root}/inbox`}>{number(moreBlockers)} more in the inbox</Link>}
       <Groups kind="Wave" root={root} groups={waves} />
       <Groups kind="Team" root={root} groups={teams} />
+      <Databases programme={programme} />
     </Section>
+  );
+}
+
+function Databases({ programme: { databases } }: Pick<Props, 'programme'>): JSX.Element | null {
+  if (databases.length === 0) return null;
+  return (
+    <Rows
+      title="Assessed databases"
+      heads={['Database', 'Connection', 'Tables', 'Held up', 'Size']}
+      rows={databases.map(one => [
+        one.database,
+        one.connection,
+        number(one.tables),
+        number(one.heldUp),
+        bytes(one.bytes),
+      ])}
+    />
   );
 }
 

@@ -8,7 +8,7 @@ use skein_protocol::ledger::Phase;
 use skein_protocol::ledger::cutover::{CutoverDecision, CutoverStep};
 use skein_protocol::programme::{ReadinessItem, ReadinessState};
 
-use super::super::act::{choose, refusals};
+use super::super::act::choose;
 use super::super::rounds::INTERVAL;
 use super::{ask, handover, run_tasks, select};
 use crate::args::{CutoverArgs, Format};
@@ -33,7 +33,15 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
     let mut tables =
         choose(client, &arguments.choice, |_| Ok(phases.map(|phase| phase.as_str()).collect::<Vec<_>>().join(",")))?;
     let filtered = tables.split_off(arguments.choice.migrations.len());
-    tables.extend(filtered.into_iter().filter(|row| handover(row).is_none()));
+    tables.extend(filtered.into_iter().filter(|row| handover(row).is_none() && !row.is_left_out()));
+    if let Some(unused) =
+        arguments.except.iter().find(|pattern| !tables.iter().any(|row| pattern.matches(&row.dataset)))
+    {
+        bail!(
+            "--except {unused} matches none of the tables that are left to hand over\nnext: correct it; `skein list` shows their names"
+        );
+    }
+    tables.retain(|row| !arguments.except.iter().any(|pattern| pattern.matches(&row.dataset)));
     if tables.is_empty() {
         bail!("none of these tables is left to hand over\nnext: `skein list` shows how far they are");
     }
@@ -42,11 +50,18 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
         migrations,
         dry_run: true,
         ignore_writers: arguments.ignore_writers,
+        skip_blocked: arguments.skip_blocked,
         reason: arguments.reason.clone(),
     };
     let preview: CutoverView = client.post("/v1/cutovers", &request)?;
     if arguments.dry_run || preview.problem.is_some() {
         print(&preview, format)?;
+        if preview.problem.is_some()
+            && preview.tables.iter().any(|table| table.problem.is_none())
+            && preview.tables.len() > 1
+        {
+            note!("next: with --skip-blocked, the other tables go ahead");
+        }
         return Ok(if preview.problem.is_some() { Exit::Failure } else { Exit::Success });
     }
     if !arguments.yes {
@@ -56,8 +71,14 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
             note!("warning: \"{}\" is open: {}", item.name, output::one_line(&item.cure));
         }
     }
+    // A table that has become ready since the preview stays out: nobody expects its writers to be stopped.
+    tables.retain(|row| preview.skipped.iter().all(|table| table.migration != row.id));
     ask("cut over", &tables, arguments.yes)?;
-    follow(client, client.post("/v1/cutovers", &CutoverRequest { dry_run: false, ..request })?, format)
+    let migrations = tables.iter().map(|row| row.id).collect();
+    let mut cutover: CutoverView =
+        client.post("/v1/cutovers", &CutoverRequest { migrations, dry_run: false, ..request })?;
+    cutover.skipped.extend(preview.skipped);
+    follow(client, cutover, format)
 }
 
 fn decide(client: &Client, arguments: &CutoverArgs, decision: CutoverDecision, format: Format) -> Result<Exit> {
@@ -94,16 +115,7 @@ fn revert(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Ex
         migrations,
         reason: arguments.reason.clone(),
     })?;
-    if !output::document(format, &serde_json::json!({ "tables": outcome.done, "refused": outcome.refused }))?
-        && !outcome.done.is_empty()
-    {
-        note!(
-            "revert: done for {}; writers must use the sources again",
-            output::counted(outcome.done.len() as u64, "table", "tables")
-        );
-    }
-    eprint!("{}", refusals(&outcome.refused));
-    Ok(if outcome.refused.is_empty() { Exit::Success } else { Exit::Failure })
+    super::tasks::tell("revert", &outcome, "writers must use the sources again", format)
 }
 
 pub(crate) fn show(client: &Client, number: u64, wait: bool, format: Format) -> Result<Exit> {
@@ -139,7 +151,15 @@ pub(crate) fn list(client: &Client, format: Format) -> Result<Exit> {
 }
 
 /// Shows a cut-over until it ends or needs a person. It goes on if the caller leaves.
-fn follow(client: &Client, mut cutover: CutoverView, format: Format) -> Result<Exit> {
+fn follow(client: &Client, cutover: CutoverView, format: Format) -> Result<Exit> {
+    let cutover = await_rest(client, cutover)?;
+    print(&cutover, format)?;
+    suggest(&cutover);
+    Ok(if cutover.step == CutoverStep::Done { Exit::Success } else { Exit::NotCommitted })
+}
+
+pub(crate) fn await_rest(client: &Client, mut cutover: CutoverView) -> Result<CutoverView> {
+    let skipped = std::mem::take(&mut cutover.skipped);
     let (mut progress, mut told) = (Progress::new(), None);
     let is_stuck = |cutover: &CutoverView| {
         matches!(cutover.step, CutoverStep::Approval | CutoverStep::HandOver)
@@ -155,9 +175,7 @@ fn follow(client: &Client, mut cutover: CutoverView, format: Format) -> Result<E
         cutover = client.get(&format!("/v1/cutovers/{}", cutover.number), &[])?;
     }
     progress.end("");
-    print(&cutover, format)?;
-    suggest(&cutover);
-    Ok(if cutover.step == CutoverStep::Done { Exit::Success } else { Exit::NotCommitted })
+    Ok(CutoverView { skipped, ..cutover })
 }
 
 fn suggest(cutover: &CutoverView) {
@@ -197,6 +215,7 @@ fn text(cutover: &CutoverView) -> String {
     }
     let of_tables =
         cutover.tables.iter().filter_map(|table| Some((table.dataset.to_string(), table.problem.as_ref()?)));
+    let skipped = cutover.skipped.iter().filter_map(|table| Some((table.dataset.to_string(), table.problem.as_ref()?)));
     let is_own = cutover.number > 0 || cutover.tables.iter().all(|table| table.problem.is_none());
     let own = cutover.problem.as_ref().filter(|_| is_own).map(|problem| output::explained(problem, false));
     let writers = cutover.unmoved_writers.iter().map(|writer| format!("has not moved: {}\n", output::one_line(writer)));
@@ -206,6 +225,7 @@ fn text(cutover: &CutoverView) -> String {
         tables.render(),
         readiness(&cutover.readiness),
         output::by_cause("held up", of_tables),
+        output::by_cause("left out", skipped),
         writers.collect(),
         own.unwrap_or_default(),
     ];
@@ -216,7 +236,8 @@ fn text(cutover: &CutoverView) -> String {
 pub(crate) fn readiness(items: &[ReadinessItem]) -> String {
     let mut table = Table::new(&["READY TO CUT OVER?", "STATE", "~CURE"]);
     for item in items {
-        table.row(vec![item.name.clone().into(), item.state.name().to_owned().into(), item.cure.clone().into()]);
+        let name = if item.is_required { format!("{} (required)", item.name) } else { item.name.clone() };
+        table.row(vec![name.into(), item.state.name().to_owned().into(), item.cure.clone().into()]);
     }
     table.render()
 }

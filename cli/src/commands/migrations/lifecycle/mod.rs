@@ -1,10 +1,10 @@
 //! Commands that finish a migration, or undo a part of it.
 
 pub(crate) mod cutover;
-pub(crate) mod detach;
 pub(crate) mod inbox;
 pub(crate) mod retire;
 pub(crate) mod rollback;
+pub(crate) mod tasks;
 pub(crate) mod verify;
 
 use std::collections::BTreeSet;
@@ -70,7 +70,7 @@ fn await_tasks(client: &Client, tables: Vec<MigrationRow>) -> Result<TaskOutcome
     Ok(outcome)
 }
 
-fn handover(row: &MigrationRow) -> Option<&HandoverStatus> {
+pub(crate) fn handover(row: &MigrationRow) -> Option<&HandoverStatus> {
     row.follow.as_ref()?.handover.as_ref()
 }
 

@@ -44,13 +44,18 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Re
     if !output::document(format, &serde_json::json!({ "tables": sources, "refused": refused }))? && !sources.is_empty()
     {
         output::print(&text(&sources))?;
+        if sources.iter().any(|source| source.retired_at.is_some()) {
+            note!(
+                "next: ALTER TABLE … DROP TAG `skein-handover` on the new tables; until then, rows that their owners delete stay on disk"
+            );
+        }
     }
     eprint!("{}", refusals(&refused));
     Ok(if refused.is_empty() { Exit::Success } else { Exit::Failure })
 }
 
 /// The first answer makes the node read where all tables are stored, and the others reuse that.
-fn read_advice(client: &Client, tables: &[MigrationRow]) -> Result<Vec<Retirement>> {
+pub(crate) fn read_advice(client: &Client, tables: &[MigrationRow]) -> Result<Vec<Retirement>> {
     let mut sources = Vec::new();
     let mut query = Vec::new();
     while let Some(row) = tables.get(sources.len()) {

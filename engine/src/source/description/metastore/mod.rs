@@ -4,6 +4,7 @@
 //! from its table matter. Nothing is remembered between two looks. Not here: the calls (`crate::metastore`), folders (`listing`).
 
 mod glue;
+mod statistics;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -16,7 +17,7 @@ use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::inspection::{Documentation, HIVE_NULL_PARTITION, SourceFormat};
-use skein_model::lifecycle::PartitionScope;
+use skein_model::lifecycle::{EntryFacts, PartitionScope};
 use skein_model::problem::{Code, Problem};
 
 use super::known::keepers::ManagedFormat;
@@ -28,25 +29,8 @@ use crate::metastore::{Column, MetastoreError, Partition, Session, Storage, Tabl
 use crate::source::findings::Findings;
 use crate::source::formats::kind::{Format, LineSerde, SelfDescribing};
 pub(crate) use glue::GlueTables;
-
-/// Properties that tell how large a table was or when it was touched: they change without any change of its rows' meaning.
-const INCIDENTAL: [&str; 11] = [
-    "numRows",
-    "rawDataSize",
-    "totalSize",
-    "numFiles",
-    "numPartitions",
-    "numFilesErasureCoded",
-    "transient_lastDdlTime",
-    "COLUMN_STATS_ACCURATE",
-    "last_modified_by",
-    "last_modified_time",
-    "comment",
-];
-/// Where Hive and Spark keep how many rows they have counted.
-const ROW_COUNTS: [&str; 2] = ["numRows", "spark.sql.statistics.numRows"];
-/// Beginning of the names of Spark's statistics.
-const SPARK_STATISTICS: &str = "spark.sql.statistics.";
+pub(crate) use statistics::{compare_statistics, without_statistics};
+use statistics::{is_incidental, rows};
 
 /// A metastore as a source of descriptions.
 #[derive(Debug)]
@@ -112,7 +96,7 @@ impl MetastoreTables {
         if let Some(glue) = &self.glue {
             return glue.names();
         }
-        self.read_names(self.session()?).map_err(MetastoreError::into_failure)
+        self.read_names(self.session()?, Session::tables).map_err(MetastoreError::into_failure)
     }
 
     /// The locations of the `wanted` tables.
@@ -132,6 +116,25 @@ impl MetastoreTables {
             found.tables.extend(table.map(|table| (name.clone(), description(table, Vec::new()))));
         }
         Ok(found)
+    }
+
+    /// The names of all views. They are those of all tables where the metastore cannot tell them apart.
+    pub(crate) fn possible_views(&self) -> Result<Vec<TableName>, Failure> {
+        if self.glue.is_some() {
+            return Ok(self.names()?.into_iter().collect());
+        }
+        let names = self.read_names(self.session()?, Session::possible_views).map_err(MetastoreError::into_failure)?;
+        Ok(names.into_iter().collect())
+    }
+
+    /// The entry of each table. Lake Formation's grants are not read.
+    pub(crate) fn entries(&self, names: &[TableName]) -> Result<Vec<EntryFacts>, Failure> {
+        if self.glue.is_some() {
+            return Ok(vec![EntryFacts::default(); names.len()]);
+        }
+        let mut session = self.session()?;
+        let each = names.iter().map(|name| session.entry_facts(self.config.catalog.as_deref(), name));
+        each.collect::<Result<_, _>>().map_err(MetastoreError::into_failure)
     }
 
     /// Shows `each` table with all of its partitions, whether or not it can be migrated.
@@ -197,11 +200,15 @@ impl MetastoreTables {
         )))
     }
 
-    fn read_names(&self, mut session: Session) -> Result<BTreeSet<TableName>, MetastoreError> {
+    fn read_names(
+        &self,
+        mut session: Session,
+        list: impl Fn(&mut Session, &str) -> Result<Vec<String>, MetastoreError>,
+    ) -> Result<BTreeSet<TableName>, MetastoreError> {
         let catalog = self.config.catalog.as_deref();
         let mut names = BTreeSet::new();
         for database in session.databases_of(catalog)? {
-            let tables = session.tables(&in_catalog(catalog, &database))?;
+            let tables = list(&mut session, &in_catalog(catalog, &database))?;
             names.extend(tables.into_iter().map(|table| name_of(&database, &table)));
         }
         Ok(names)
@@ -523,49 +530,6 @@ pub(crate) fn report(placed: &[PlacedPartition], findings: &mut Findings) {
         findings.note(format!(
             "{fewer} partitions have only the first of the table's columns in the metastore: the others are null in their rows, \
              unless their files have them (Spark shows those, Hive does not)."
-        ));
-    }
-}
-
-/// Whether a property says nothing of what rows mean.
-fn is_incidental(name: &str) -> bool {
-    INCIDENTAL.contains(&name) || name.starts_with(SPARK_STATISTICS)
-}
-
-/// Properties without those that say nothing of what rows mean: each partition has other statistics.
-pub(crate) fn without_statistics(properties: &Properties) -> Properties {
-    let kept = properties.iter().filter(|(name, _)| !is_incidental(name));
-    kept.map(|(name, value)| (name.clone(), value.clone())).collect()
-}
-
-/// The number of rows among statistics. Nobody counted where it is negative, nor where it is zero and there are bytes: so
-/// Spark leaves the statistics of partitions that it writes.
-fn rows(properties: &Properties) -> Option<u64> {
-    let number = |name: &str| properties.get(name)?.parse::<u64>().ok();
-    let rows = ROW_COUNTS.into_iter().find_map(number)?;
-    (rows > 0 || number("totalSize").unwrap_or(0) == 0).then_some(rows)
-}
-
-/// The statistics' number of rows against the files'. It is told and never trusted.
-pub(crate) fn compare_statistics(
-    table: &TableDescription,
-    mut found: impl Iterator<Item = Option<u64>>,
-    findings: &mut Findings,
-) {
-    // Footers count deleted rows too.
-    if table.acid.as_ref().is_some_and(|state| !state.insert_only) {
-        return;
-    }
-    let add = |sum: u64, rows: Option<u64>| Some(sum.saturating_add(rows?));
-    let of_partitions = || {
-        let placed = table.placed.as_ref().filter(|placed| !placed.is_empty())?;
-        placed.iter().map(|partition| partition.rows).try_fold(0, add)
-    };
-    let Some(said) = of_partitions().or_else(|| rows(&table.properties)) else { return };
-    let Some(found) = found.try_fold(0, add) else { return };
-    if said != found {
-        findings.note(format!(
-            "The metastore's statistics say {said} rows (numRows), the files' footers {found}. Statistics are not trusted."
         ));
     }
 }

@@ -5,6 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use arrow::datatypes::{DataType as ArrowType, TimeUnit};
+use skein_model::inspection::timestamp_notes::{ASSUMED_ZONE, KEPT, KNOWN_ZONE, NO_INSTANTS, OF_SPARK};
+use skein_model::time::zone::Zone;
 use skein_model::types::DataType;
 
 use super::Alike;
@@ -113,19 +115,38 @@ fn named(all: &[Column<'_>], wanted: impl Fn(&Column<'_>) -> bool) -> Option<Str
 
 /// Whose wall clock times mean that files keep in UTC.
 fn zones(format: SelfDescribing, all: &[Column<'_>], reading: Reading<'_>, findings: &mut Findings) {
+    if reading.keeps_instants && format != SelfDescribing::Orc {
+        if let Some(names) = named(all, |column| column.is_turned()) {
+            findings.note(format!("{KEPT}. Filters, casts and computed columns see them in UTC ({names})."));
+        }
+        if let Some(names) = named(all, |column| column.holds(&is_time) && !column.is_turned()) {
+            findings.note(format!("{NO_INSTANTS}, which timestamptz takes as UTC ({names})."));
+        }
+        return;
+    }
+    let is_of_spark = |column: &Column<'_>| column.group.tail.calendar.is_spark && column.is_turned();
+    if !reading.writer_zone.is_some_and(Zone::is_utc)
+        && let Some(names) = named(all, is_of_spark)
+    {
+        findings.first_note(format!(
+            "{OF_SPARK}: set schema.types.timestamp to timestamptz, which keeps them. As wall clocks they move in a session of another \
+             zone, and two instants become one when summer time ends ({names})."
+        ));
+    }
     let is_unsaid = |column: &Column<'_>| match &column.group.tail.calendar.zone {
         WriterZone::Said(..) => false,
+        _ if reading.writer_zone.is_none() && is_of_spark(column) => false,
         // ORC's first writers counted from a moment of their own zone, and did not note it.
         WriterZone::Unsaid if format == SelfDescribing::Orc => column.holds(&is_time),
         WriterZone::Unsaid | WriterZone::Kept => column.is_turned(),
     };
     if let Some(names) = named(all, is_unsaid) {
         match reading.writer_zone {
-            Some(zone) => findings.note(format!(
-                "Timestamps are read as the wall clock in {zone}, which the connection says of its writers ({names})."
-            )),
+            Some(zone) => {
+                findings.note(format!("{KNOWN_ZONE} {zone}, which the connection says of its writers ({names})."))
+            }
             None => findings.first_note(format!(
-                "Timestamps are taken as written in the time zone UTC, for neither the files nor the connection name their writer's zone: \
+                "{ASSUMED_ZONE}, for neither the files nor the connection name their writer's zone: \
                  if Hive's machines are in another, set writerTimeZone of the connection and plan again ({names})."
             )),
         }
@@ -138,9 +159,7 @@ fn zones(format: SelfDescribing, all: &[Column<'_>], reading: Reading<'_>, findi
     }
     for (zone, names) in said {
         let names = names.into_iter().collect::<Vec<_>>().join(", ");
-        findings.note(format!(
-            "Timestamps are read as the wall clock in {zone}, as their writer noted in the files ({names})."
-        ));
+        findings.note(format!("{KNOWN_ZONE} {zone}, as their writer noted in the files ({names})."));
     }
 }
 

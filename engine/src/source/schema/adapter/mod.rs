@@ -242,7 +242,8 @@ impl Adapter {
                 } else {
                     context.reading.calendar
                 };
-                let context = RowsContext { reading: Reading { calendar, ..context.reading }, ..context.clone() };
+                let reading = Reading { calendar, keeps_instants: false, ..context.reading };
+                let context = RowsContext { reading, ..context.clone() };
                 Self::direct(from, &stored, &context)?.then(conversion).then(Self::to_length(to, &[]))
             }
         })
@@ -385,7 +386,7 @@ pub(crate) fn found(fields: &Fields, name: &str, number: usize, reading: Reading
 fn timestamp(unit: TimeUnit, instants: bool, context: &RowsContext<'_>) -> Result<Adapter, String> {
     let julian = if context.int96 { context.calendar.julian_int96 } else { context.calendar.julian_timestamps };
     let julian = context.is_julian(julian);
-    let turned = context.calendar.turned(context.int96, instants);
+    let turned = context.calendar.turned(context.int96, instants) && !context.reading.keeps_instants;
     let clock = if turned { context.calendar.clock(context.reading.writer_zone)? } else { None };
     Ok(Adapter::Timestamp { unit, julian, clock })
 }

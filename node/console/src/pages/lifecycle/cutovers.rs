@@ -28,6 +28,8 @@ const AT: &str = "/console/cutovers";
 
 /// The field of the form that overrides the writers that have not moved.
 pub(crate) const IGNORE_WRITERS: &str = "ignore_writers";
+/// The field of the form that leaves out the tables that are held up.
+pub(crate) const SKIP_BLOCKED: &str = "skip_blocked";
 
 pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>) -> Page {
     let all = cutovers::all(&api, &visitor.caller);
@@ -192,6 +194,7 @@ pub(crate) fn remaining(api: &Api, policy: &PolicyName) -> Vec<MigrationId> {
         let left = all.filter(|one| {
             !matches!(one.phase, Phase::Cancelled | Phase::RolledBack)
                 && !one.is_handed_over()
+                && one.left_out().is_none()
                 && !state.is_superseded(one)
         });
         left.map(|one| one.id).collect()
@@ -209,10 +212,13 @@ pub(crate) async fn request(
     let dry_run = !fields.has(CONFIRMED);
     // The preview asks about the writers, so they do not refuse it.
     let (ignore_writers, reason) = (dry_run || fields.has(IGNORE_WRITERS), fields.one("reason").to_owned());
-    let cutover =
-        cutovers::request(api, &visitor.caller, CutoverRequest { migrations, dry_run, ignore_writers, reason }).await?;
+    let asked = CutoverRequest { migrations, dry_run, ignore_writers, skip_blocked: fields.has(SKIP_BLOCKED), reason };
+    let mut cutover = cutovers::request(api, &visitor.caller, asked.clone()).await?;
     if dry_run && cutover.problem.is_some() {
-        let content = html! { section.card.next-steps { (plan(&cutover)) } p { a.button href=(back) { "Back" } } };
+        cutover = cutovers::request(api, &visitor.caller, CutoverRequest { skip_blocked: true, ..asked }).await?;
+    }
+    if dry_run && cutover.problem.is_some() {
+        let content = html! { (readiness(&cutover.readiness)) section.card.next-steps { (plan(&cutover)) } p { a.button href=(back) { "Back" } } };
         return Ok(inside(visitor, AT, "The cut-over cannot begin", content).into_response());
     }
     let title = format!("Cut over {} of {}?", counted(cutover.tables.len() as u64, "table", "tables"), cutover.policy);
@@ -222,6 +228,11 @@ pub(crate) async fn request(
     let preview = html! {
         (readiness(&cutover.readiness))
         (plan(&cutover))
+        @if !cutover.skipped.is_empty() {
+            h2 { "Tables that are held up" }
+            ul { @for table in &cutover.skipped { li { (table.dataset) @if let Some(problem) = &table.problem { ": " (problem.why) } } } }
+            p { label { input type="checkbox" name=(SKIP_BLOCKED) value="true" required; " Cut over without them" } }
+        }
         @if !cutover.unmoved_writers.is_empty() {
             h2 { "Writers that have not moved" }
             ul { @for writer in &cutover.unmoved_writers { li { (writer) } } }

@@ -40,6 +40,15 @@ pub(crate) fn of_verb(verb: &str) -> Option<(Task, &'static str, Option<&'static
             "Detach",
             Some("The files that the table shares with its source are copied, in one snapshot."),
         ),
+        "late" => {
+            let does = "Partitions of the old table that got new files are copied and proved. This is refused if the new table's writers have changed one of them.";
+            (Task::CopyLate(Vec::new()), "Copy late writes", Some(does))
+        }
+        "unfollow" => {
+            let does = "The published table stays as it is. Polls, scheduled verifications and the cut-over of its policy leave it out.";
+            (Task::Unfollow, "Stop following", Some(does))
+        }
+        "follow" => (Task::Follow, "Follow again", None),
         "retire" => {
             let does = "Late writes are no longer noticed, and the hand-over cannot be reverted. The source's entry is dropped if its \
                         connection allows that and its removal is proved safe. No source file is deleted.";

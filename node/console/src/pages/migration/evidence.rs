@@ -48,7 +48,7 @@ fn evidence(report: &Report) -> Markup {
         @if let Some(table) = &report.table {
             h2 { "The whole table" }
             (compared("Evidence of the table", of_table(table)))
-            (accounts(table))
+            (accounts(&report.rows))
             (columns(&table.columns))
             @if let Some(testimony) = &table.witness { (witness(testimony)) }
         }
@@ -75,7 +75,7 @@ fn evidence(report: &Report) -> Markup {
 pub(crate) fn grants(report: &Report) -> Markup {
     html! { @if !report.grants.is_empty() {
         h2 { "Grants" }
-        p { "The source has these grants in its metastore. Skein gives none on the new table." }
+        p { "The source has these grants in its metastore. Skein gives them on the new table only with the old name." }
         pre.script tabindex="0" { code { (highlight::sql(&report.grants.join("\n"))) } }
     } }
 }
@@ -192,15 +192,12 @@ fn verdict(difference: Option<&str>) -> Markup {
 }
 
 /// Where the rows of the source went.
-fn accounts(table: &TableEvidence) -> Markup {
+fn accounts(rows: &sentences::EvidenceRows) -> Markup {
     html! {
         h3 { "Where the rows went" }
         dl.facts {
-            div { dt { "Read from the source" } dd { (shown::number(table.source.rows)) } }
-            @for removed in &table.removed { div { dt { "Removed by " (removed.rule) } dd { (shown::number(removed.rows.rows)) } } }
-            div { dt { "Kept" } dd { (shown::number(table.kept.rows)) } }
-            div { dt { "Found in the target" } dd { (shown::number(table.found.rows)) } }
-            @for (what, rows) in sentences::accounts(table) { div { dt { (what) } dd { (rows) } } }
+            @for (step, sum) in &rows.sums { div { dt { (step) } dd { (shown::number(sum.rows)) } } }
+            @for (what, count) in &rows.accounts { div { dt { (what) } dd { (count) } } }
         }
     }
 }

@@ -42,7 +42,7 @@ fn standing(detail: &MigrationDetail) -> Markup {
     html! {
         @match (&detail.waits_for, row.phase) {
             (Some(what), _) => { "Waits for " (what) "." }
-            (None, Phase::Committed) => { "Published as " (row.target) "." }
+            (None, Phase::Committed) => { "Published as " (row.present_name()) "." }
             (None, Phase::RolledBack) => { "Rolled back: its rows in " (row.target) " are gone, the source was never touched." }
             (None, Phase::Cancelled) => { "Ended: no row is visible, the source was never touched." }
             (None, Phase::Preparation) => { "The source is inspected and a plan is made." }
@@ -129,6 +129,11 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
         let is_cutting_over = follow.and_then(|follow| follow.cutover).is_some_and(|(_, step)| !step.is_end());
         match follow.and_then(|follow| follow.handover.as_ref()) {
             Some(handover) if handover.retired_at.is_none() => {
+                verbs.extend((subject.detail.row.problem == Some(Code::LateWrite)).then_some((
+                    "late",
+                    "Copy late writes",
+                    "",
+                )));
                 verbs.extend([("retire", "Retire", ""), ("revert", "Revert", "danger")])
             }
             None if is_committed && !is_cutting_over && subject.detail.without_rounds.is_none() => {
@@ -137,6 +142,11 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
                     (subject.detail.row.strategy.as_deref() == Some("adopt")).then_some(("detach", "Detach", "")),
                 );
             }
+            _ => {}
+        }
+        match follow {
+            Some(follow) if follow.is_left_out => verbs.push(("follow", "Follow again", "")),
+            Some(follow) if follow.is_followed && !is_cutting_over => verbs.push(("unfollow", "Stop following", "")),
             _ => {}
         }
         let ended = matches!(subject.detail.row.phase, Phase::Cancelled | Phase::RolledBack);
@@ -164,7 +174,7 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
 pub(super) fn facts_of(detail: &MigrationDetail, names: &NodeNames) -> Markup {
     let row = &detail.row;
     let mut all = vec![
-        ("Target", html! { (row.target) }),
+        ("Target", html! { (row.present_name()) }),
         (
             "Policy",
             html! { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } " generation " (row.generation) },

@@ -107,9 +107,12 @@ pub(crate) async fn show(
     let subject = Subject::find(&api, &visitor, &name).await.map_err(|error| ErrorPage::new(&visitor, error))?;
     let (detail, now) = (&subject.detail, api.core.env.clock.wall_millis());
     let names = NodeNames::read(&api);
+    let ready = migrations::programme::readiness_of(&api, &visitor.caller, &name)
+        .await
+        .map_err(|error| ErrorPage::new(&visitor, error))?;
     let content = html! {
         div.card { (head::facts_of(detail, &names)) }
-        @if detail.row.plan.is_some() { (readiness(&detail.readiness)) }
+        @if detail.row.plan.is_some() { (readiness(&ready)) }
         (timeline::timeline(detail, &names, now))
         (batches(&detail.batches, &names, now))
         (history(&detail.history))

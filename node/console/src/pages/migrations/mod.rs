@@ -158,7 +158,7 @@ fn row(line: &Line, chooses: bool) -> Markup {
         tr id={ "m-" (row.id) } {
             @if chooses { td.tick { input id={ "tick-" (row.id) } type="checkbox" name="chosen" value=(row.id) aria-label={ "Tick " (row.dataset) }; } }
             th scope="row" title={ (row.dataset) " to " (row.target) } {
-                a href={ "/console/migrations/" (row.id) } { (row.dataset) } @if row.target != row.dataset { " " small { "to " (row.target) } }
+                a href={ "/console/migrations/" (row.id) } { (row.dataset) } @if *row.present_name() != row.dataset { " " small { "to " (row.target) } }
             }
             td.phase title=[from] { (table_badge(row)) }
             td.why title=[why] { @if let Some(problem) = row.problem { (code(problem)) @if let Some(why) = why { " " small { (why) } } } @else if let Some(follow) = &row.follow {

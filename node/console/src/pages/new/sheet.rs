@@ -97,7 +97,7 @@ impl Sheet {
         &self,
         dataset: &skein_protocol::ids::TableName,
     ) -> skein_protocol::inspection::ReadOptions {
-        self.policy.as_ref().map(|policy| policy.spec.source.reading_of(dataset)).unwrap_or_default()
+        self.policy.as_ref().map(|policy| policy.spec.reading_of(dataset)).unwrap_or_default()
     }
 
     pub(super) fn len(&self, list: &str) -> usize {

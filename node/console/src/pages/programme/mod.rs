@@ -14,7 +14,7 @@ use skein_protocol::shown;
 use super::fleet::{attention, welcome};
 use crate::Visitor;
 use crate::live::{About, live};
-use crate::parts::page::{counted, inside, local_time};
+use crate::parts::page::{counted, inside, local_time, time};
 use skein_node::api::Api;
 use skein_node::api::handlers::migrations::programme;
 
@@ -25,7 +25,7 @@ pub(crate) async fn show(State(api): State<Arc<Api>>, Extension(visitor): Extens
         (alarms)
         (attention::open_connections(&api, &visitor.caller.rights))
         @if overview.grid.is_empty() { (welcome::welcome(&api, &visitor)) } @else {
-            dl.tiles.stages { @for total in &overview.all.stages { (tile(total)) } }
+            dl.tiles.stages { (assessed_tile(&overview)) @for total in &overview.all.stages { (tile(total)) } }
             @if !overview.blockers.is_empty() { (blockers(&overview)) }
             @else if alarms.0.is_empty() { div.notice.good { p { "✓ Nothing needs a person." } } }
             div.columns { (course(&overview)) (grid(&overview)) }
@@ -33,6 +33,7 @@ pub(crate) async fn show(State(api): State<Arc<Api>>, Extension(visitor): Extens
             (groups("Team", &overview.teams))
             p.hint { "A table also counts for the stages before its own, so a hand-over counts as the move of its consumers." }
         }
+        (databases(&overview))
     };
     inside(&visitor, "/console", "Programme", live(&visitor, About::Everything, content))
 }
@@ -41,6 +42,36 @@ fn tile(total: &StageTotal) -> Markup {
     html! { div.(total.stage.as_str()) {
         dt { (total.stage.name()) }
         dd { (list_link(total)) small { (total.percent) " %, " (shown::bytes(total.bytes)) } }
+    } }
+}
+
+fn assessed_tile(overview: &ProgrammeOverview) -> Markup {
+    html! { @if overview.assessed.tables > 0 { div.planned {
+        dt { "assessed" }
+        dd {
+            a href="#assessed" { (shown::number(overview.assessed.tables)) span.unseen { " assessed" } }
+            small { (shown::bytes(overview.assessed.bytes)) }
+        }
+    } } }
+}
+
+fn databases(overview: &ProgrammeOverview) -> Markup {
+    html! { @if !overview.databases.is_empty() {
+        h2 #assessed { "Assessed databases" }
+        div.scrolls tabindex="0" role="region" aria-labelledby="assessed" { table.dense {
+            thead { tr {
+                th scope="col" { "Database" } th scope="col" { "Connection" } th.number scope="col" { "Tables" }
+                th.number scope="col" { "Held up" } th.number scope="col" { "Size" } th scope="col" { "Assessed" }
+            } }
+            tbody { @for one in &overview.databases { tr {
+                th scope="row" { (one.database) }
+                td data-label="Connection" { (one.connection) }
+                td.number data-label="Tables" { (shown::number(one.tables)) }
+                td.number data-label="Held up" { (shown::number(one.held_up)) }
+                td.number data-label="Size" { (shown::bytes(one.bytes)) }
+                td data-label="Assessed" { (time(one.at_millis)) }
+            } } }
+        } }
     } }
 }
 

@@ -112,7 +112,9 @@ impl Worker {
             name,
             staged,
             files: written.map(|file| file.location).chain(restored).collect(),
-            expiry: Some(SnapshotExpiry { now: self.core.now(), keep_millis: keep.millis() }),
+            // After the hand-over, the snapshots are the owners'.
+            expiry: (!self.context.copies_late())
+                .then(|| SnapshotExpiry { now: self.core.now(), keep_millis: keep.millis() }),
         })))
     }
 

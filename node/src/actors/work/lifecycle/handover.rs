@@ -6,7 +6,7 @@ use skein_protocol::ledger::tasks::TaskEnd;
 use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::lifecycle::commit::HandoverMark;
 use skein_protocol::lifecycle::verify::{foreign_changes, target_name};
-use skein_protocol::lifecycle::{EntryChange, EntryRequest, SourceEntry, TableIndex};
+use skein_protocol::lifecycle::{EntryChange, EntryRequest, Output, SourceEntry, TableIndex};
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::shown;
 
@@ -87,8 +87,11 @@ impl Worker {
             judged = published.judge_target(core, &index, &head, false).await?;
         }
         if let Some(why) = judged.accepted.refusal {
+            let mut compacted = index.clone();
+            compacted.change(&judged.accepted.change);
+            compacted.strike_known(Output::Target, &mut judged.survey);
             let changes =
-                if judged.accepted.is_open { Default::default() } else { foreign_changes(&index, &judged.survey) };
+                if judged.accepted.is_open { Default::default() } else { foreign_changes(&compacted, &judged.survey) };
             let lost: Vec<String> =
                 changes.iter().map(|(partition, what)| format!("{}: {what}", target_name(&index, partition))).collect();
             let lost = if lost.is_empty() { why } else { shown::shortened(&lost.join("; "), 2_000) };

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use skein_protocol::data_plane::Failure;
 use skein_protocol::inspection::Inspection;
-use skein_protocol::lifecycle::{PartitionScope, RoundPlanner, SourceListing, SourceTables};
+use skein_protocol::lifecycle::{PartitionScope, RoundPlanner, SourceListing, SourceTables, backup_name};
 use skein_protocol::problem::Code;
 
 use crate::actors::work::{WorkError, Worker};
@@ -20,10 +20,11 @@ impl Worker {
     ) -> Result<Inspection, WorkError> {
         let (core, policy, context) = (&self.core, &planner.policy, &self.context);
         let merged = if sources.is_merge() { sources.datasets().cloned().collect() } else { Vec::new() };
-        let subject =
-            Subject { id: context.id, dataset: context.dataset.clone(), merged, target: context.target.clone() };
+        let dataset = if context.has_swapped_names { backup_name(&context.dataset) } else { context.dataset.clone() };
+        let subject = Subject { id: context.id, dataset, merged, target: planner.index.rules.target.name.clone() };
         let reach = Reach::Scope(sources.scope(scope));
         let mut inspection = subject.inspect_sources(core, policy, reach, &planner.index.rules.merged).await?;
+        inspection.dataset.clone_from(&context.dataset);
         if !sources.keeps_labels() {
             inspection.remove_labels();
         }
@@ -44,6 +45,7 @@ impl Worker {
         sources: &SourceTables,
         scope: PartitionScope,
     ) -> Result<Arc<SourceListing>, Failure> {
+        let sources = &sources.clone().aside(self.context.has_swapped_names);
         let listing =
             crate::lifecycle::list_all(&self.core, &planner.policy.metadata.owner, sources, scope, None).await;
         listing.map(Arc::new).map_err(|failure| match failure.code() {

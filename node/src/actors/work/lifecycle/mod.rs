@@ -3,6 +3,7 @@
 mod compact;
 mod handover;
 mod inspect;
+mod late;
 mod others;
 mod prepare;
 mod restore;
@@ -11,6 +12,7 @@ mod samples;
 mod verify;
 
 use futures::future::BoxFuture;
+use skein_protocol::data_plane::Failure;
 use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::following::RecordedRound;
 use skein_protocol::ledger::tasks::{Task, TaskEnd};
@@ -18,7 +20,7 @@ use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::lifecycle::RoundRecord;
 use skein_protocol::problem::Problem;
 
-use super::{WorkError, Worker};
+use super::{WorkError, Worker, defect};
 use crate::core::DocumentError;
 use crate::lifecycle::discovery;
 
@@ -39,6 +41,10 @@ impl Worker {
             }
             Some(Task::Verify { depth, .. }) => Box::pin(self.begin_verification(migration, published, *depth)),
             Some(Task::Restore(wanted)) => Box::pin(self.plan_rollback(migration, published, wanted)),
+            Some(Task::CopyLate(names)) => Box::pin(self.plan_late(migration, published, names)),
+            Some(Task::Unfollow | Task::Follow) => {
+                return Err(Failure::permanent(defect("its task needs no round")).into());
+            }
             Some(Task::HandOver) => Box::pin(self.hand_over(migration, published)),
             Some(Task::Revert) => Box::pin(self.revert(migration, published)),
             Some(Task::Retire) => Box::pin(self.retire(migration, published)),

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use skein_protocol::data_plane::Failure;
+use skein_protocol::ledger::following::Lag;
 use skein_protocol::ledger::tasks::Task;
 use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::lifecycle::others::modified;
@@ -11,6 +12,7 @@ use skein_protocol::plan::Planned;
 use skein_protocol::problem::{Code, Problem};
 
 use crate::actors::work::{WorkError, Worker, defect};
+use crate::core::DocumentError;
 use crate::lifecycle::published::Published;
 
 impl Worker {
@@ -61,7 +63,20 @@ impl Worker {
         if detaches && !planner.detach() {
             return refused("the table shares no file with its source", "nothing");
         }
-        match self.plan_from_source(migration, published, planner).await? {
+        let planning = match self.plan_from_source(migration, published, planner).await {
+            Err(WorkError::Failed(failure)) if self.awaits_source(migration, &failure) => {
+                let known = migration.following.as_ref().map(|following| following.lag.clone()).unwrap_or_default();
+                let behind = known.behind.max(1);
+                let lag = Lag { problem: Some(Box::new(failure.problem)), ..known };
+                self.core
+                    .record(Entry::LagChanged { fence: self.context.fence, lag })
+                    .await
+                    .map_err(DocumentError::from)?;
+                return closed(behind);
+            }
+            outcome => outcome?,
+        };
+        match planning {
             RoundPlanning::Ready(plan, approval) => self.planned(migration, Planned::Ready(plan), Some(approval)).await,
             RoundPlanning::Refused(refusal) => self.planned(migration, Planned::Refused(refusal), None).await,
             RoundPlanning::Nothing(_) | RoundPlanning::Paused(Problem { code: Code::Lagging, .. }) if detaches => {
@@ -84,7 +99,16 @@ impl Worker {
         }
     }
 
-    async fn plan_from_source(
+    /// Whether the polls wait for a source that a round cannot find. They alert once it is gone for longer than `maxLag`.
+    fn awaits_source(&self, migration: &Migration, failure: &Failure) -> bool {
+        let is_polled = migration.round().is_some_and(|round| round.settled.is_some());
+        let is_missing = failure.code() == Code::NotFound
+            || failure.problem.what == skein_protocol::inspection::NO_SUCH_TABLE
+            || is_polled && failure.code() == Code::SourceUnreadable;
+        is_missing && migration.open_task().is_none() && self.core.ledger.read(|state| state.follows(migration))
+    }
+
+    pub(super) async fn plan_from_source(
         &self,
         migration: &Migration,
         published: &Published,

@@ -14,6 +14,7 @@ use skein_protocol::consumers::{
 use skein_protocol::ids::{ConnectionName, PolicyName, TableName};
 use skein_protocol::ledger::{Answer, Entry, Migration};
 use skein_protocol::plan::Plan;
+use skein_protocol::policy::Policy;
 use skein_protocol::problem::{Code, Problem};
 
 use super::tasks::table;
@@ -23,6 +24,7 @@ use crate::api::handlers::policies;
 use crate::api::request::auth::Caller;
 use crate::api::request::extract::json;
 use crate::core::Core;
+use crate::lifecycle::readiness::{self, Freshness};
 
 const READ_AT_ONCE: usize = 8;
 /// Most bytes of a question to the model.
@@ -47,14 +49,15 @@ pub(crate) async fn mapping(
         // A table's newest migration counts.
         let all = record.migrations.iter().filter_map(|id| state.migration(*id));
         let newest: BTreeMap<&TableName, &Migration> = all.map(|one| (&one.dataset, one)).collect();
-        Some((core.parsed_policy(record)?.spec.clone(), newest.into_values().cloned().collect::<Vec<_>>()))
+        Some((core.parsed_policy(record)?, newest.into_values().cloned().collect::<Vec<_>>()))
     });
     let unreadable = || Problem::new(Code::Internal, "the mapping", "its policy does not read back", "report this bug");
-    let (spec, migrations) = found.ok_or_else(unreadable)?;
+    let (policy, migrations) = found.ok_or_else(unreadable)?;
+    let spec = &policy.spec;
     let mut mapping = Mapping {
         policy: name,
-        catalog: spec.target.connection.0,
-        keeps_names: spec.cutover.is_some_and(|cutover| cutover.rename),
+        catalog: spec.target.connection.0.clone(),
+        keeps_names: spec.renames(),
         has_model: core.model.is_some(),
         ..Mapping::default()
     };
@@ -65,7 +68,26 @@ pub(crate) async fn mapping(
         mapping.tables.extend(tables);
         mapping.views.extend(view);
     }
+    mapping.other_views = other_views(core, &policy, &mapping).await;
     Ok(Json(mapping))
+}
+
+/// The views on the mapping's tables that the policy does not select, and that its team may see.
+async fn other_views(core: &Core, policy: &Policy, mapping: &Mapping) -> Option<Vec<ViewMapping>> {
+    let connection = &policy.spec.source.connection;
+    let all = readiness::views(core, connection, Freshness::Now).await;
+    let all = all.inspect_err(|why| tracing::warn!(%connection, why, "its views cannot be read")).ok()?;
+    let others = all.iter().filter(|(name, view)| {
+        core.config.rules_of(connection).allow(&policy.metadata.owner, name)
+            && mapping.views.iter().all(|selected| selected.old != **name)
+            && mapping.tables.iter().any(|table| view.may_read(&table.old))
+    });
+    let mapped = others.map(|(name, view)| ViewMapping {
+        old: name.clone(),
+        new: policy.spec.target.name.render(name),
+        definition: view.clone(),
+    });
+    Some(mapped.collect())
 }
 
 async fn mapped(
@@ -83,7 +105,7 @@ async fn mapped(
             return Ok((Vec::new(), Some(ViewMapping { old, new, definition })));
         }
     }
-    let why = format!("{old} has no plan, so its new columns are not known; `skein show {old}` says why");
+    let why = format!("{old} has no plan, so its new columns are not known; `skein show` says why");
     let unplanned = migration.datasets().map(|old| TableMapping::of_names(old.clone(), new.clone(), Some(why.clone())));
     Ok((unplanned.collect(), None))
 }

@@ -13,14 +13,16 @@ use skein_protocol::consumers::writers_in_words;
 use skein_protocol::ids::{ConnectionName, MigrationId};
 use skein_protocol::ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use skein_protocol::ledger::{Answer, Entry, Migration, State as LedgerState};
-use skein_protocol::lifecycle::{EntryChange, EntryRequest};
+use skein_protocol::lifecycle::{EntryChange, EntryRequest, cutover};
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::programme::Readiness;
 
 use super::actions::{MAX_ITEMS, check_decision};
 use super::{Api, ApiError, Caller, find, none};
 use crate::api::request::extract::{json, reason};
 use crate::api::request::visibility::sees_policy;
 use crate::lifecycle::published::Published;
+use crate::lifecycle::readiness::{self, Freshness};
 
 const CHECKED_AT_ONCE: usize = 8;
 
@@ -37,9 +39,36 @@ pub(crate) async fn create(
 /// # Errors
 /// When the caller may not, the tables are not of one policy, or one of them cannot be handed over.
 pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Result<CutoverView, ApiError> {
-    let (core, mut reason) = (&api.core, reason(&asked.reason)?);
-    let migrations: Vec<MigrationId> = BTreeSet::from_iter(asked.migrations).into_iter().collect();
-    let (mut preview, connection, tables) = core.ledger.read(|state| {
+    let core = &api.core;
+    let mut reason = reason(&asked.reason)?;
+    let mut preview = preview(api, caller, &asked).await?;
+    if asked.skip_blocked && preview.tables.iter().any(|table| table.problem.is_none()) {
+        (preview.tables, preview.skipped) = preview.tables.into_iter().partition(|table| table.problem.is_none());
+    }
+    let mut migrations: Vec<MigrationId> = preview.tables.iter().map(|table| table.migration).collect();
+    migrations.sort_unstable();
+    preview.unmoved_writers = core.ledger.read(|state| state.unmoved_writers(&preview.policy, &migrations));
+    let mut problem = preview.tables.iter().find_map(|table| table.problem.clone());
+    if let Some(refusal) = writers_problem(&preview.unmoved_writers) {
+        reason = format!("{reason} ({})", refusal.why).trim_start().to_owned();
+        problem = problem.or((!asked.ignore_writers).then_some(refusal));
+    }
+    if asked.dry_run {
+        let summary = if problem.is_some() { "it cannot begin" } else { "it can begin" }.to_owned();
+        return Ok(CutoverView { summary, problem, waits_for: None, ..preview });
+    }
+    problem.map_or(Ok(()), Err)?;
+    let first = migrations.first().copied();
+    propose(api, caller, Entry::CutoverRequested { migrations, settings: preview.settings, reason }).await?;
+    let number = core.ledger.read(|state| Some(state.cutover_of(state.migration(first?)?)?.number));
+    Ok(CutoverView { skipped: preview.skipped, ..one(api, caller, number.unwrap_or_default())? })
+}
+
+/// The cut-over of all tables of a request, with the obstacle of each.
+async fn preview(api: &Api, caller: &Caller, asked: &CutoverRequest) -> Result<CutoverView, ApiError> {
+    let core = &api.core;
+    let migrations: Vec<MigrationId> = BTreeSet::from_iter(asked.migrations.iter().copied()).into_iter().collect();
+    let (mut preview, policy, renamed) = core.ledger.read(|state| {
         let found = |id: &MigrationId| {
             state.migration(find(state, &caller.rights, &id.to_string())?).ok_or_else(|| none(&id.to_string()))
         };
@@ -58,55 +87,48 @@ pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Resul
         caller.rights_in(&record.policy.owner, Permission::Operate, "the cut-over")?;
         let unreadable =
             || Problem::new(Code::Internal, "the cut-over", "its policy does not read back", "report this bug");
-        let (policy, connection) =
-            (core.parsed_policy(record).ok_or_else(unreadable)?, record.policy.source_connection.clone());
-        let rules = policy.spec.cutover.unwrap_or_default();
-        core.config.rules_of(&connection).check_cutover(&connection, &rules)?;
+        let policy = core.parsed_policy(record).ok_or_else(unreadable)?;
+        let connection = &policy.spec.source.connection;
+        let rules = policy.spec.cutover.clone().unwrap_or_default();
+        core.config.rules_of(connection).check_cutover(connection, &rules)?;
         core.check_approval(&policy)?;
         let settings = CutoverSettings::of(&rules, policy.spec.approval);
-        let mut preview = CutoverView::of(
-            state,
-            &Cutover::new(0, record.policy.name.clone(), migrations.clone(), settings, &caller.name),
-            0,
-        );
+        let cutover = Cutover::new(0, record.policy.name.clone(), migrations.clone(), settings, &caller.name);
+        let mut preview = CutoverView::of(state, &cutover, 0);
         for table in &mut preview.tables {
-            table.problem =
-                state.migration(table.migration).and_then(|migration| state.allows_cutover(migration).err());
+            table.problem = state.migration(table.migration).and_then(|migration| obstacle(state, migration, asked));
         }
-        preview.unmoved_writers = state.unmoved_writers(&record.policy.name, &migrations);
         let renamed = tables
             .into_iter()
             .filter(|_| settings.rename)
             .filter_map(|table| Some((table.id, (table.dataset.clone(), Published::of(table)?))));
-        Ok((preview, connection, renamed.collect::<BTreeMap<_, _>>()))
+        Ok((preview, policy, renamed.collect::<BTreeMap<_, _>>()))
     })?;
-    let mut obstacles = check_renames(api, &connection, tables).await;
-    preview
-        .tables
-        .iter_mut()
-        .for_each(|table| table.problem = table.problem.take().or(obstacles.remove(&table.migration)));
-    let mut problem = preview.tables.iter().find_map(|table| table.problem.clone());
-    if !preview.unmoved_writers.is_empty() {
-        let why = writers_in_words(&preview.unmoved_writers);
-        reason = format!("{reason} ({why})").trim_start().to_owned();
-        let next = "move them and scan again, or go on with --ignore-writers (`ignoreWriters` in the API)";
-        let refusal = Problem::new(Code::WrongPhase, "the cut-over", why, next);
-        problem = problem.or((!asked.ignore_writers).then_some(refusal));
+    let mut ready = Readiness::default();
+    if asked.dry_run || policy.spec.cutover.as_ref().is_some_and(|rules| !rules.require.is_empty()) {
+        ready = readiness::judge(core, &policy, &readiness::tables(core, migrations).await, Freshness::Now).await;
     }
-    if asked.dry_run {
-        let summary = if problem.is_some() { "it cannot begin" } else { "it can begin" }.to_owned();
-        let readiness = super::programme::readiness(core, &migrations).await;
-        return Ok(CutoverView { summary, problem, readiness, waits_for: None, ..preview });
+    let mut unswappable = check_renames(api, &policy.spec.source.connection, renamed).await;
+    for table in preview.tables.iter_mut().filter(|table| table.problem.is_none()) {
+        let unmet = ready.obstacle(table.migration, asked.ignore_writers).map(|problem| problem.of(&table.dataset));
+        table.problem = unmet.or(unswappable.remove(&table.migration));
     }
-    problem.map_or(Ok(()), Err)?;
-    propose(
-        api,
-        caller,
-        Entry::CutoverRequested { migrations: migrations.clone(), settings: preview.settings, reason },
-    )
-    .await?;
-    let number = core.ledger.read(|state| Some(state.cutover_of(state.migration(*migrations.first()?)?)?.number));
-    one(api, caller, number.unwrap_or_default())
+    Ok(CutoverView { readiness: ready.items, ..preview })
+}
+
+/// What the ledger has against a table's cut-over. One that may be skipped is also spared where it would probably fail.
+fn obstacle(state: &LedgerState, table: &Migration, asked: &CutoverRequest) -> Option<Problem> {
+    let refusal = state.allows_cutover(table).err();
+    if refusal.is_some() || !asked.skip_blocked {
+        return refusal;
+    }
+    let writers = if asked.ignore_writers { Vec::new() } else { state.unmoved_writers(&table.policy, &[table.id]) };
+    cutover::doubt(table).or_else(|| writers_problem(&writers)).map(|problem| problem.of(&table.dataset))
+}
+
+fn writers_problem(writers: &[String]) -> Option<Problem> {
+    let next = "move them and scan again, or go on with --ignore-writers (`ignoreWriters` in the API)";
+    (!writers.is_empty()).then(|| Problem::new(Code::WrongPhase, "the cut-over", writers_in_words(writers), next))
 }
 
 /// Why tables cannot take their sources' names.

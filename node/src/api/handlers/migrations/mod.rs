@@ -75,7 +75,6 @@ pub async fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationD
         Ok::<_, ApiError>(MigrationDetail { row: api.core.poll_times.refresh(detail.row), ..detail })
     })?;
     drift::annotate(&api.core, &mut detail.row).await;
-    detail.readiness = programme::readiness(&api.core, &[detail.row.id]).await;
     Ok(detail)
 }
 

@@ -1,21 +1,18 @@
 //! The programme, the inbox and the readiness of tables, as one caller sees them.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use axum::extract::State;
+use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use skein_protocol::access::Permission;
-use skein_protocol::ids::MigrationId;
+use skein_protocol::ledger::State as LedgerState;
 use skein_protocol::ledger::cutover::CutoverDecision;
 use skein_protocol::ledger::policies::PolicyRecord;
-use skein_protocol::ledger::{Migration, State as LedgerState};
 use skein_protocol::programme::{self, InboxItem, InboxKind, ProgrammeOverview, ReadinessItem};
 
-use super::{Api, Caller, approvals, cutovers};
+use super::{Api, ApiError, Caller, approvals, cutovers, find};
 use crate::api::request::visibility::sees_policy;
-use crate::core::Core;
-use crate::lifecycle::drift;
+use crate::lifecycle::readiness::{self, Freshness};
 
 pub(crate) async fn show(State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>) -> Json<ProgrammeOverview> {
     Json(overview(&api, &caller))
@@ -32,7 +29,12 @@ pub(crate) async fn show_inbox(
 #[must_use]
 pub fn overview(api: &Api, caller: &Caller) -> ProgrammeOverview {
     api.core.ledger.read(|state| {
-        let mut overview = ProgrammeOverview::of(state, &seen(state, caller), api.core.now());
+        let config = &api.core.config;
+        let assessed = state.assessed().filter(|one| {
+            config.connections.contains_key(&one.connection)
+                && one.is_shown(config.rules_of(&one.connection), &caller.rights)
+        });
+        let mut overview = ProgrammeOverview::of(state, &seen(state, caller), assessed.collect(), api.core.now());
         overview.blockers.iter_mut().for_each(|item| item.is_mine = is_mine(state, caller, item));
         overview
     })
@@ -63,19 +65,23 @@ fn is_mine(state: &LedgerState, caller: &Caller, item: &InboxItem) -> bool {
     approvals::may_approve_any(state, caller, &item.policy, &item.migrations)
 }
 
-/// The readiness of tables of one policy for their cut-over.
-pub(super) async fn readiness(core: &Core, ids: &[MigrationId]) -> Vec<ReadinessItem> {
-    let mut with_old_rules = BTreeSet::new();
-    for id in ids {
-        if drift::of_migration(core, *id).await.is_some_and(|table| table.effect.summary().is_some()) {
-            with_old_rules.insert(*id);
-        }
-    }
-    core.ledger.read(|state| {
-        let tables = ids.iter().filter_map(|id| state.migration(*id));
-        let tables: Vec<&Migration> = tables.filter(|table| table.claims_target() && !table.is_handed_over()).collect();
-        let policy = tables.first().and_then(|table| core.policy_of(table, state));
-        let renames = policy.is_some_and(|policy| policy.spec.cutover.is_some_and(|cutover| cutover.rename));
-        programme::readiness(state, &tables, &with_old_rules, renames)
-    })
+pub(crate) async fn show_readiness(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+) -> Result<Json<Vec<ReadinessItem>>, ApiError> {
+    readiness_of(&api, &caller, &name).await.map(Json)
+}
+
+/// What should hold before a table's cut-over. Empty after that.
+///
+/// # Errors
+/// When the caller sees no such migration.
+pub async fn readiness_of(api: &Api, caller: &Caller, name: &str) -> Result<Vec<ReadinessItem>, ApiError> {
+    let core = &api.core;
+    let id = core.ledger.read(|state| find(state, &caller.rights, name))?;
+    let Some(policy) = core.ledger.read(|state| core.policy_of(state.migration(id)?, state)) else {
+        return Ok(Vec::new());
+    };
+    Ok(readiness::judge(core, &policy, &readiness::tables(core, vec![id]).await, Freshness::Recent).await.items)
 }

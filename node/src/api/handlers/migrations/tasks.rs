@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::{Path, State};
+use axum::routing::{MethodRouter, post};
 use axum::{Extension, Json};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{
-    ActionAnswer, HandoverRequest, Retirement, RetirementQuery, RollbackPreview, RollbackRequest, VerificationReport,
-    VerifyRequest,
+    ActionAnswer, HandoverRequest, LateRequest, Retirement, RetirementQuery, RollbackPreview, RollbackRequest,
+    VerificationReport, VerifyRequest,
 };
 use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::tasks::{Depth, Restore, Task};
@@ -72,31 +73,29 @@ pub(crate) async fn verify(
     request(&api, &caller, migrations, task, "").await.map(Json)
 }
 
-pub(crate) async fn revert(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
-) -> Result<Json<ActionAnswer>, ApiError> {
-    let HandoverRequest { migrations, reason } = json(body).await?;
-    request(&api, &caller, migrations, Task::Revert, &reason).await.map(Json)
+/// The handler of a task that needs nothing but its tables.
+pub(crate) fn plain(task: Task) -> MethodRouter<Arc<Api>> {
+    post(|State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>, body: Body| async move {
+        let HandoverRequest { migrations, reason } = json(body).await?;
+        request(&api, &caller, migrations, task, &reason).await.map(Json)
+    })
 }
 
-pub(crate) async fn detach(
+pub(crate) async fn copy_late(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
     body: Body,
 ) -> Result<Json<ActionAnswer>, ApiError> {
-    let HandoverRequest { migrations, reason } = json(body).await?;
-    request(&api, &caller, migrations, Task::Detach, &reason).await.map(Json)
-}
-
-pub(crate) async fn retire(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
-) -> Result<Json<ActionAnswer>, ApiError> {
-    let HandoverRequest { migrations, reason } = json(body).await?;
-    request(&api, &caller, migrations, Task::Retire, &reason).await.map(Json)
+    let LateRequest { migrations, partitions, reason } = json(body).await?;
+    if partitions.len() > MAX_PARTITIONS || !partitions.is_empty() && migrations.len() > 1 {
+        let next = format!("name up to {MAX_PARTITIONS} partitions of one table");
+        return Err(ApiError::invalid(
+            "the copy of late writes",
+            "it names too many partitions, or those of several tables",
+            next,
+        ));
+    }
+    request(&api, &caller, migrations, Task::CopyLate(partitions), &reason).await.map(Json)
 }
 
 /// A migration that the caller sees, and whether the caller may operate it.

@@ -113,6 +113,9 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
                 Task::Restore(_) => Action::PartlyRolledBack,
                 Task::Revert => Action::Reverted,
                 Task::Detach => Action::Detached,
+                Task::CopyLate(_) => Action::LateCopyRequested,
+                Task::Unfollow => Action::Unfollowed,
+                Task::Follow => Action::Resumed,
                 Task::Retire => Action::Retired,
                 _ => Action::RepairRequested,
             };
@@ -203,6 +206,7 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
         | Entry::MessagesQueued { .. }
         | Entry::MessageSent { .. }
         | Entry::MessageRefused { .. }
+        | Entry::Assessed { .. }
         | Entry::SessionOpened { .. }
         | Entry::SessionClosed { .. }
         | Entry::SessionsExpired { .. }

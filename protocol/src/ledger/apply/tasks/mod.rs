@@ -1,11 +1,13 @@
 //! Tasks of published tables are requested and end. In between they are rounds (`rounds`).
 
+pub(super) mod left_out;
+
 use super::requests::{each, with_reason};
 use super::{Stamp, pause, remember, rounds, unknown, wrong_phase};
 use crate::ids::MigrationId;
 use crate::ledger::cutover::CutoverStep;
 use crate::ledger::entry::{Answer, Fence};
-use crate::ledger::following::Lag;
+use crate::ledger::following::{Lag, LeftOut};
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::State;
 use crate::ledger::tasks::{Comparison, Depth, Handover, REVERTED, Task, TaskEnd};
@@ -37,10 +39,14 @@ impl State {
                 "wait for it, or give it up with `skein cutover --abort`",
             );
         }
-        if let Some(other) = migration.task().filter(|_| !is_stopped) {
+        let needs_round = !matches!(task, Task::Unfollow | Task::Follow);
+        if let Some(other) = migration.task().filter(|_| needs_round && !is_stopped) {
             return refuse(format!("its {} is under way", other.name()), "wait until that has ended");
         }
-        if is_stopped && (code == Some(Code::ByRequest) || migration.round().is_some() && migration.intent.is_some()) {
+        if needs_round
+            && is_stopped
+            && (code == Some(Code::ByRequest) || migration.round().is_some() && migration.intent.is_some())
+        {
             return refuse("the table is paused".to_owned(), "resume it first");
         }
         match (task, migration.handover()) {
@@ -52,6 +58,18 @@ impl State {
                 | Task::DropEntry,
                 _,
             ) => refuse("only Skein begins it".to_owned(), "report this bug"),
+            (Task::Unfollow, _) => {
+                left_out::obstacle(migration).map_or(Ok(()), |(why, next)| refuse(why.to_owned(), next))
+            }
+            (Task::Follow, _) => match migration.left_out() {
+                Some(LeftOut::ByRequest) => Ok(()),
+                Some(LeftOut::Excluded) => {
+                    refuse("its policy does not select it".to_owned(), "include it, and apply the policy")
+                }
+                None => {
+                    refuse("it is not left out".to_owned(), "its policy's spec.follow decides whether it is followed")
+                }
+            },
             (Task::Detach, _) if migration.is_handed_over() => refuse(
                 "the table is handed over, so Skein no longer commits to it".to_owned(),
                 "in Spark: CALL system.rewrite_data_files(table => '…', options => map('rewrite-all', 'true'))",
@@ -64,6 +82,10 @@ impl State {
                 refuse(format!("it was retired at {}", shown::time(*at)), "nothing: its migration is over")
             }
             (Task::Revert, _) if migration.is_handed_over() => Ok(()),
+            (Task::CopyLate(_), Some(_)) if migration.task() == Some(&Task::Revert) => {
+                refuse("its revert is not finished".to_owned(), "read its problem, then retry it")
+            }
+            (Task::CopyLate(_), Some(_)) => Ok(()),
             (Task::Retire, Some(_)) if is_stopped => {
                 refuse(format!("it is {}", migration.phase), "read its problem, then resume it")
             }
@@ -85,7 +107,7 @@ impl State {
 }
 
 pub(super) fn handed_over(migration: &Migration, what: &str) -> Problem {
-    let next = "`skein cutover --revert` takes it back, unless it has been written since";
+    let next = "`skein sync --late` copies late writes; `skein cutover --revert` takes the table back, unless it has been written since";
     Problem::new(Code::WrongPhase, what, "the table is handed over to its writers", next).of(&migration.dataset)
 }
 
@@ -98,27 +120,36 @@ pub(super) fn requested(
 ) -> Answer {
     each(state, migrations, |state, id| {
         state.allows_task(state.migrations.get(id).ok_or_else(|| unknown(*id))?, task, stamp.at_millis)?;
-        state.change(*id, stamp, |migration| {
-            if migration.phase != Phase::Committed {
-                rounds::discard(migration);
-            }
-            begin(migration, stamp, task.clone());
-            None
-        });
-        let what = match task {
-            Task::Restore(restore) => {
-                restore.round.map_or_else(|| restore.partitions.join(", "), |round| format!("round {round}"))
-            }
-            _ => "the table".to_owned(),
-        };
-        state.tell(
-            *id,
-            stamp,
-            with_reason(&format!("{} of {} is requested", task.name(), shown::shortened(&what, 200)), reason),
-        );
-        rounds::open_if_requested(state, stamp, *id);
+        match task {
+            Task::Unfollow => left_out::leave(state, stamp, *id, reason),
+            Task::Follow => left_out::come_back(state, stamp, *id, reason),
+            _ => request_round(state, stamp, *id, task, reason),
+        }
         Ok(())
     })
+}
+
+fn request_round(state: &mut State, stamp: Stamp<'_>, id: MigrationId, task: &Task, reason: &str) {
+    state.change(id, stamp, |migration| {
+        if migration.phase != Phase::Committed {
+            rounds::discard(migration);
+        }
+        begin(migration, stamp, task.clone());
+        // Late writes that it leaves behind are alerted again.
+        if let (Task::CopyLate(_), Some(handover)) = (task, &mut migration.following.get_or_insert_default().handover) {
+            handover.late = 0;
+        }
+        None
+    });
+    let what = match task {
+        Task::Restore(restore) => {
+            restore.round.map_or_else(|| restore.partitions.join(", "), |round| format!("round {round}"))
+        }
+        _ => "the table".to_owned(),
+    };
+    let said = format!("{} of {} is requested", task.name(), shown::shortened(&what, 200));
+    state.tell(id, stamp, with_reason(&said, reason));
+    rounds::open_if_requested(state, stamp, id);
 }
 
 pub(super) fn begin(migration: &mut Migration, stamp: Stamp<'_>, task: Task) {
@@ -221,7 +252,9 @@ pub(super) fn written_late(state: &mut State, stamp: Stamp<'_>, fence: Fence, la
     state.change(fence.migration, stamp, |migration| {
         rounds::discard(migration);
         let following = migration.following.get_or_insert_default();
-        following.task_problem = following.task.take().map(|_| Box::new(problem.clone()));
+        // Whoever asked for a copy of late writes may not have read its refusal yet.
+        let earlier = following.task_problem.take().filter(|_| stamp.format >= crate::wire::Format::PROGRAMME);
+        following.task_problem = following.task.take().map(|_| Box::new(problem.clone())).or(earlier);
         following.handover.iter_mut().for_each(|handover| handover.late = late);
         pause(migration, problem.clone());
         Some(format!("paused: {}: {}", problem.code, problem.why))

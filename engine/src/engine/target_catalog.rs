@@ -1,0 +1,76 @@
+//! The engine's calls to the catalogs of targets.
+
+use async_trait::async_trait;
+use skein_model::data_plane::{
+    Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, TargetCatalog,
+};
+use skein_model::ids::{ConnectionName, TableName};
+use skein_model::inspection::TargetState;
+use skein_model::lifecycle::{CommitRequest, LiveTable, TagRequest, TargetHead};
+use skein_model::plan::PlanTarget;
+use skein_model::plan::change::{ExistingRequest, ExistingTable};
+
+use super::{Engine, folder_with_credentials, in_catalog, unclear};
+use crate::blocking::blocking;
+use crate::iceberg::lifecycle;
+
+#[async_trait]
+impl TargetCatalog for Engine {
+    async fn load(&self, connection: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
+        let target = self.target(&connection)?;
+        in_catalog("loading a table", move |_| target.catalog.load(&name)).await
+    }
+
+    async fn target_state(&self, connection: ConnectionName, name: TableName) -> Result<TargetState, Failure> {
+        let target = self.target(&connection)?;
+        let files = self.files.clone();
+        in_catalog("looking at a target's name", move |_| {
+            target.catalog.fit_for(&name)?;
+            let loaded = target.catalog.load(&name)?;
+            let occupied_by = loaded.filter(|table| !table.tombstone).map(|table| table.metadata_location);
+            let location = format!("{}/{}/{}", target.warehouse, name.database, name.table);
+            let location = if occupied_by.is_some() { location } else { folder_with_credentials(&files, location)? };
+            Ok(TargetState { location, occupied_by })
+        })
+        .await
+    }
+
+    async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
+        let (target, files) = (self.target(&connection)?, self.files.clone());
+        in_catalog("loading a table", move |_| lifecycle::head(&files, &*target.catalog, &name)).await
+    }
+
+    async fn existing_table(&self, request: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
+        let (target, files) = (self.target(&request.connection)?, self.files.clone());
+        blocking("reading an existing table", move |_| {
+            lifecycle::existing_table(&files, &*target.catalog, &target.warehouse, &request)
+        })
+        .await
+    }
+
+    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
+        let catalog = self.target(&target.connection)?.catalog.clone();
+        let files = self.files.clone();
+        blocking("checking a table's files", move |_| lifecycle::live_table(&files, &*catalog, &name, &target)).await
+    }
+
+    async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
+        let target = self.target(&request.connection)?;
+        unclear(in_catalog("registering a table", move |_| target.catalog.register(&request)).await)
+    }
+
+    async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure> {
+        let target = self.target(&request.connection)?;
+        unclear(in_catalog("replacing a table's metadata", move |_| target.catalog.replace(&request)).await)
+    }
+
+    async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure> {
+        let (target, files) = (self.target(&request.connection)?, self.files.clone());
+        unclear(in_catalog("committing a round", move |_| lifecycle::commit(&files, &*target.catalog, &request)).await)
+    }
+
+    async fn tag(&self, request: TagRequest) -> Result<(), Failure> {
+        let (target, files) = (self.target(&request.connection)?, self.files.clone());
+        unclear(in_catalog("tagging a snapshot", move |_| lifecycle::tag(&files, &*target.catalog, &request)).await)
+    }
+}

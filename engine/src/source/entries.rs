@@ -1,0 +1,32 @@
+//! What a cut-over must know of a source beside its rows: the kinds of its tables, their grants, and its views.
+
+use std::sync::Arc;
+
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableName;
+use skein_model::lifecycle::{EntryFacts, SourceViews};
+
+use super::description::views;
+use super::{Origin, Source, description_file};
+
+impl Source {
+    /// The entry of each table.
+    pub(crate) fn entries(&self, tables: &[TableName]) -> Result<Vec<EntryFacts>, Failure> {
+        let Self::Hive(source) = self else { return Ok(vec![EntryFacts::default(); tables.len()]) };
+        match &source.origin {
+            Origin::Files { .. } => Ok(vec![EntryFacts { is_external: None, has_grants: Some(false) }; tables.len()]),
+            Origin::Metastore(metastore) => metastore.entries(tables),
+        }
+    }
+
+    /// All views. Those of an Iceberg catalog are not read.
+    pub(crate) fn views(&self) -> Result<SourceViews, Failure> {
+        let Self::Hive(source) = self else { return Ok(SourceViews::new()) };
+        let description = match &source.origin {
+            Origin::Files { config, cached } => description_file(&source.places, config, cached)?.unwrap_or_default(),
+            Origin::Metastore(metastore) => Arc::new(metastore.without_partitions(&metastore.possible_views()?)?),
+        };
+        let all = description.tables.iter().filter(|(_, table)| table.is_view());
+        Ok(all.map(|(name, view)| (name.clone(), views::definition(name, view))).collect())
+    }
+}

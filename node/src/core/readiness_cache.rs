@@ -1,0 +1,27 @@
+//! Remembers what the readiness of tables depends on, so that a page which refreshes itself reads no plan and no view again.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use skein_protocol::hash::Hash256;
+use skein_protocol::ids::{ConnectionName, MigrationId};
+use skein_protocol::lifecycle::SourceViews;
+use skein_protocol::programme::StoredTimes;
+
+#[derive(Debug, Default)]
+pub(crate) struct Remembered {
+    /// With the monotonic time of their reading.
+    pub(crate) views: BTreeMap<ConnectionName, (Duration, Arc<SourceViews>)>,
+    /// With the plan that told them.
+    pub(crate) times: BTreeMap<MigrationId, (Hash256, StoredTimes)>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct ReadinessCache(Mutex<Remembered>);
+
+impl ReadinessCache {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Remembered> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

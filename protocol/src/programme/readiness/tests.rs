@@ -1,0 +1,114 @@
+use ReadinessState::{Met, Open, Unknown};
+use serde_json::{Value, json};
+
+use super::*;
+use crate::inspection::ViewDefinition;
+
+const RENAME: &str = "cutover: { rename: true }";
+const INSTANTS: &str = "schema: { types: { timestamp: timestamptz } }";
+
+struct Case {
+    spec: &'static str,
+    zone: Value,
+    target: Value,
+    times: StoredTimes,
+    entry: EntryFacts,
+    view: (&'static str, &'static str),
+}
+
+fn usual() -> Case {
+    Case {
+        spec: RENAME,
+        zone: Value::Null,
+        target: json!({ "hive": { "uris": ["thrift://m:1"] } }),
+        times: StoredTimes::Absent,
+        entry: EntryFacts { is_external: Some(true), has_grants: Some(true) },
+        view: ("d.v", "SELECT 1"),
+    }
+}
+
+fn item(key: ReadinessKey, mut case: Case) -> ReadinessItem {
+    let ends = "source: { connection: a, include: [d.t] }, target: { connection: b, name: 'x.{table}' }";
+    let head = "apiVersion: skein/v1, kind: MigrationPolicy, metadata: { name: p, owner: team }";
+    let policy =
+        crate::policy::parse(&format!("{{ {head}, spec: {{ {ends}, {} }} }}", case.spec)).expect("it is a policy");
+    let source = json!({ "kind": "hive-metastore", "uris": ["thrift://m:1"], "allowedRoots": ["/"], "writerTimeZone": case.zone });
+    case.target["kind"] = json!("iceberg");
+    case.target["warehouse"] = json!("/lake");
+    let [source, target] = [source, case.target].map(|one| serde_json::from_value(one).expect("it is a connection"));
+    let rules = ConnectionRules {
+        access: serde_json::from_value(json!([{ "teams": ["team"], "tables": ["d.*"] }])).expect("they are rules"),
+        cutover: serde_json::from_value(json!({ "rename": true })).expect("they are rights"),
+        ..Default::default()
+    };
+    let view =
+        ViewDefinition { query: case.view.1.to_owned(), database: "d".to_owned(), columns: vec![], reads: vec![] };
+    let dataset = TableName::new("d", "t");
+    let facts = ReadinessFacts {
+        policy: &policy,
+        source: Some(&source),
+        rules: &rules,
+        target: Some(&target),
+        views: Ok(&[(case.view.0.parse().expect("it is a name"), view)].into()),
+        entries: &[(dataset.clone(), case.entry)].into(),
+    };
+    let table =
+        ReadinessTable { datasets: vec![dataset], migration: None, has_old_rules: false, times: Some(case.times) };
+    Readiness::of(&State::default(), &facts, &[table])
+        .items
+        .into_iter()
+        .find(|item| item.key == key)
+        .expect("all are listed")
+}
+
+#[test]
+fn timestamps_are_met_only_where_files_zone_and_type_agree() {
+    use StoredTimes as T;
+    let new_york = Some("America/New_York");
+    for (times, zone, spec, state) in [
+        (T::OfSpark, None, RENAME, Open),
+        (T::OfSpark, new_york, RENAME, Open),
+        (T::OfSpark, Some("UTC"), RENAME, Met),
+        (T::OfSpark, new_york, INSTANTS, Met),
+        (T::Instants, None, RENAME, Unknown),
+        (T::Instants, new_york, RENAME, Met),
+        (T::WallClocks, None, RENAME, Met),
+        (T::WallClocks, new_york, INSTANTS, Unknown),
+        (T::Absent, None, INSTANTS, Met),
+    ] {
+        let found = item(ReadinessKey::Timestamps, Case { times, zone: json!(zone), spec, ..usual() });
+        assert_eq!(found.state, state, "{times:?} {zone:?} {spec}");
+    }
+}
+
+#[test]
+fn a_swap_needs_an_external_table_in_the_same_metastore_and_takes_the_grants_along() {
+    use ReadinessKey::{Catalog, External, Grants};
+    let managed = EntryFacts { is_external: Some(false), has_grants: None };
+    for (number, (key, case, state)) in [
+        (External, usual(), Met),
+        (External, Case { entry: managed, ..usual() }, Open),
+        (External, Case { entry: managed, spec: INSTANTS, ..usual() }, Met),
+        (Grants, usual(), Met),
+        (Grants, Case { entry: managed, ..usual() }, Unknown),
+        (Grants, Case { spec: INSTANTS, ..usual() }, Unknown),
+        (Catalog, usual(), Met),
+        (Catalog, Case { spec: "cutover: { stop: command }", ..usual() }, Open),
+        (Catalog, Case { target: json!({ "catalogFile": "/c" }), ..usual() }, Open),
+        (Catalog, Case { target: json!({ "hive": { "uris": ["thrift://other:1"] } }), ..usual() }, Unknown),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        assert_eq!(item(key, case).state, state, "case {number}");
+    }
+}
+
+#[test]
+fn a_view_that_cannot_be_parsed_counts_by_its_words_and_that_of_another_team_is_not_named() {
+    let of = |view| item(ReadinessKey::Views, Case { view, ..usual() });
+    assert_eq!(of(("d.v", "??? FROM d.tt")).state, Met);
+    assert!(of(("d.v", "??? FROM `d`.`T`")).cure.contains("d.v"));
+    let foreign = of(("secret.v", "??? FROM d.t"));
+    assert!(foreign.state == Unknown && !foreign.cure.contains("secret"));
+}

@@ -1,0 +1,75 @@
+//! Whether a table's timestamps mean the same after its cut-over. No verification can tell: it reads the source by the same rules.
+
+use super::ReadinessFacts;
+use super::items::{Gap, open, unknown};
+use crate::connection::Connection;
+use crate::ids::TableName;
+use crate::inspection::SourceFormat;
+use crate::inspection::timestamp_notes::{ASSUMED_ZONE, KEPT, KNOWN_ZONE, NO_INSTANTS, OF_SPARK};
+use crate::plan::Plan;
+use crate::time::zone::Zone;
+use crate::types::DataType;
+
+/// How a source's files store timestamps.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StoredTimes {
+    /// It has none, or only ones whose type says that they are instants.
+    Absent,
+    /// As wall clocks, or in a form that Skein reads only as those.
+    WallClocks,
+    /// The same, of a zone that nothing names.
+    AssumedWallClocks,
+    /// As instants, of a zone that the files or the connection name.
+    ZonedInstants,
+    /// As instants, of a zone that nothing names.
+    Instants,
+    /// As instants that Spark wrote.
+    OfSpark,
+}
+
+impl StoredTimes {
+    /// What the inspection for a first plan has found.
+    #[must_use]
+    pub fn of(plan: &Plan) -> Self {
+        let is_noted = |words: &str| plan.notes.iter().any(|note| note.contains(words));
+        let mut types = plan.source.columns.iter().map(|column| &column.data_type);
+        let has_instants = matches!(plan.source.format.base(), SourceFormat::Parquet(_) | SourceFormat::Avro(_));
+        if !types.any(|one| one.has_timestamps() && *one != DataType::TimestampTz) {
+            Self::Absent
+        } else if is_noted(NO_INSTANTS) {
+            Self::WallClocks
+        } else if is_noted(OF_SPARK) {
+            Self::OfSpark
+        } else if is_noted(KEPT) || is_noted(ASSUMED_ZONE) {
+            if has_instants { Self::Instants } else { Self::AssumedWallClocks }
+        } else if has_instants && is_noted(KNOWN_ZONE) {
+            Self::ZonedInstants
+        } else {
+            Self::WallClocks
+        }
+    }
+}
+
+/// The policy and the connection count as they are now: rounds apply a change of either.
+pub(super) fn gap(times: Option<StoredTimes>, facts: &ReadinessFacts<'_>, dataset: &TableName) -> Option<Gap> {
+    use StoredTimes as T;
+    let Some(times) = times else { return unknown("its plan will tell") };
+    let zone = match facts.source {
+        Some(Connection::HiveFiles(source)) => source.writer_zones().of(dataset).cloned(),
+        Some(Connection::HiveMetastore(source)) => source.writer_zones().of(dataset).cloned(),
+        Some(Connection::Glue(source)) => source.clone().reading().writer_zones().of(dataset).cloned(),
+        _ => None,
+    };
+    match (times, facts.policy.spec.reading_of(dataset).instants) {
+        _ if zone.as_ref().is_some_and(Zone::is_utc) => None,
+        (T::Instants | T::AssumedWallClocks, false) if zone.is_some() => None,
+        (T::OfSpark, false) => open("Spark wrote instants: set schema.types.timestamp to timestamptz"),
+        (T::Instants | T::AssumedWallClocks, false) => unknown(
+            "nothing names their writer's zone: for Hive set the connection's writerTimeZone, for Spark schema.types.timestamp to timestamptz",
+        ),
+        (T::WallClocks | T::AssumedWallClocks, true) => unknown(
+            "the files hold wall clocks, and timestamptz takes them as UTC: if they are, set writerTimeZone to UTC; else use timestamp",
+        ),
+        (T::Absent | T::ZonedInstants, _) | (T::WallClocks, false) | (T::Instants | T::OfSpark, true) => None,
+    }
+}
