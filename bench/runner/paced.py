@@ -70,7 +70,7 @@ class Node:
 
     def found(self) -> None:
         """Founds the fleet; the data folder is what matters of it."""
-        command = [self.fleet.programs.skein_paced_node, "init", "--dir", str(self.folder)]
+        command = [self.fleet.program(), "init", "--dir", str(self.folder)]
         founded = json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout)
         self.data = Path(founded["dataDir"])
 
@@ -84,7 +84,7 @@ class Node:
         (self.folder / "node.yaml").write_text(json.dumps(config, indent=1))
 
     def start(self, join: tuple[str, str] | None = None) -> None:
-        command = [self.fleet.programs.skein_paced_node, "--config", str(self.folder / "node.yaml"), "--log", "warn,skein_node=info"]
+        command = [self.fleet.program(), "--config", str(self.folder / "node.yaml"), "--log", "warn,skein_node=info"]
         if join:
             command += ["--join", join[0], "--token", join[1]]
         self.seen = self.log.stat().st_size if self.log.exists() else 0
@@ -147,6 +147,9 @@ class Fleet:
         for name in ("source", "lake", "catalog"):
             (root / name).mkdir(parents=True)
         (root / "source" / "paced.json").write_text(json.dumps(script))
+
+    def program(self) -> str:
+        return self.programs.skein_paced_node
 
     def connections(self) -> Json:
         return {

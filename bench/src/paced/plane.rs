@@ -24,9 +24,9 @@ use skein_protocol::inspection::{
     DescribedBy, Documentation, Inspection, SourceColumn, SourceFile, SourceFormat, TargetState,
 };
 use skein_protocol::lifecycle::{
-    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryRequest, FileReadings, FindRowsRequest, FoundRows,
-    ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
-    StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
+    CheckAnswer, CheckRequest, CommitRequest, ContentsRequest, EntryFacts, EntryRequest, FileReadings, FindRowsRequest,
+    FoundRows, ListRequest, LiveTable, ReadFilesRequest, ReadRoundRequest, SourceContents, SourceEntry, SourceListing,
+    SourceViews, StageRoundRequest, StagedRound, Survey, SurveyRequest, TableFootprint, TagRequest, TargetHead,
 };
 use skein_protocol::plan::change::{ExistingRequest, ExistingTable};
 use skein_protocol::plan::trial::{Trial, TrialResult};
@@ -312,6 +312,14 @@ impl SourceReader for PacedPlane {
 
     async fn documentation(&self, _: ConnectionName, _: Vec<TableName>) -> Result<Vec<Documentation>, Failure> {
         unsupported("documentation")
+    }
+
+    async fn entries(&self, _: ConnectionName, _: Vec<TableName>) -> Result<Vec<EntryFacts>, Failure> {
+        unsupported("entries")
+    }
+
+    async fn views(&self, _: ConnectionName) -> Result<SourceViews, Failure> {
+        unsupported("views")
     }
 
     async fn list_source(&self, plan: Arc<Plan>) -> Result<Vec<SourceFile>, Failure> {

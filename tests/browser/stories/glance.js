@@ -35,8 +35,8 @@ export function glance(site) {
       await page.goBack();
     }
     await page.locator('.cells a.copied').first().click();
-    await page.getByRole('heading', { name: 'History' }).waitFor();
-    await page.getByText('writers moved').waitFor();
+    await page.getByRole('heading', { name: 'Who did what' }).waitFor();
+    await page.getByText('writers moved').first().waitFor();
     await vera.picture('story-readiness');
     assert.deepEqual(vera.faults, []);
     await vera.leave();
