@@ -365,6 +365,8 @@ def damage_file(life: Life) -> None:
     if not files:
         return
     path = life.random.choice(files).path
+    if life.model.theirs and life.status()["id"] not in path.parts:
+        life.sync()  # Until Skein has read a file of the owners, it cannot know whose rows a repair would give up.
     if life.random.random() < 0.5:
         path.unlink()
         life.note("deleted file", path)
@@ -525,7 +527,8 @@ def compact_together(life: Life) -> None:
     life.lake.commit([ours.entry, *theirs], mixed)
     life.note("compaction with their rows", row["dt"])
     life.judge()
-    if "keepOne" not in life.policy.rules and (life.policy.has_partitions() or "dropDuplicates" not in life.policy.rules):
+    is_one_class = life.policy.is_from_iceberg or not life.policy.has_partitions()
+    if "keepOne" not in life.policy.rules and not (is_one_class and "dropDuplicates" in life.policy.rules):
         add_partition(life, [life.source.plain_row()])
     life.sync()
     life.verify_healthy()
