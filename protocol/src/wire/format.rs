@@ -23,6 +23,7 @@ static LAYOUTS: [LazyLock<Layout>; (Format::NEWEST.0 - Format::OLDEST.0 + 1) as 
     LazyLock::new(|| parse(include_str!("../../formats/6.json"))),
     LazyLock::new(|| parse(include_str!("../../formats/7.json"))),
     LazyLock::new(|| parse(include_str!("../../formats/8.json"))),
+    LazyLock::new(|| parse(include_str!("../../formats/9.json"))),
 ];
 
 fn parse(file: &str) -> Layout {
@@ -112,13 +113,15 @@ impl Format {
     pub const CONTENT_ANOMALIES: Self = Self(8);
     /// Work that Spark does.
     pub const SPARK: Self = Self(8);
+    /// Plans, indexes and migrations record what the target lacks of its source.
+    pub const WHOLE_SOURCE: Self = Self(9);
 }
 
 impl Format {
     /// The oldest one that this build reads and writes.
     pub const OLDEST: Self = Self(2);
     /// The newest one: today's types as they are.
-    pub const NEWEST: Self = Self(8);
+    pub const NEWEST: Self = Self(9);
 
     /// The format of a frame, if this build knows it.
     ///
