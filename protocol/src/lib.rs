@@ -33,6 +33,6 @@ pub mod schedule;
 pub mod wire;
 
 pub use skein_model::{
-    connection, data_plane, defects, diff, error_pages, evidence, expr, hash, ids, inspection, outgoing, partitioning,
-    plan, problem, random, secret, shown, text, time, transactional, types, witness,
+    connection, data_plane, defects, diff, error_pages, evidence, expr, hash, ids, inspection, omission, outgoing,
+    partitioning, plan, problem, random, secret, shown, text, time, transactional, types, witness,
 };

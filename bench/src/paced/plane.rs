@@ -155,6 +155,7 @@ impl Parts {
             documentation: Documentation::default(),
             problems: Vec::new(),
             notes: Vec::new(),
+            omissions: Default::default(),
             target: TargetState {
                 location: format!("{}/{}/{}", self.lake, target.database, target.table),
                 occupied_by,

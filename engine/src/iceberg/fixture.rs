@@ -132,6 +132,7 @@ pub(crate) fn plan(mut target: PlanTarget, warehouse: &Path) -> Plan {
         },
         dialect: Dialect::default(),
         notes: Vec::new(),
+        omissions: Default::default(),
         script: String::new(),
         undo: String::new(),
         follow: None,

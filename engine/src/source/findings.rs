@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
+use skein_model::omission::{Omission, Omissions};
 use skein_model::problem::{Code, Problem};
 
 use super::location;
@@ -31,6 +32,7 @@ pub(crate) struct Findings {
     problems: Vec<Problem>,
     seen: BTreeMap<Code, usize>,
     notes: Vec<String>,
+    omissions: Omissions,
     /// Archived objects, which share one problem.
     archived: usize,
     progress: ReadProgress,
@@ -46,8 +48,15 @@ impl Findings {
 
     /// Nothing found yet of `dataset`.
     pub(super) fn new(dataset: &TableName) -> Self {
-        let (problems, seen, notes) = (Vec::new(), BTreeMap::new(), Vec::new());
-        Self { dataset: dataset.clone(), problems, seen, notes, archived: 0, progress: ReadProgress::default() }
+        Self {
+            dataset: dataset.clone(),
+            problems: Vec::new(),
+            seen: BTreeMap::new(),
+            notes: Vec::new(),
+            omissions: Omissions::default(),
+            archived: 0,
+            progress: ReadProgress::default(),
+        }
     }
 
     /// The same, of an inspection that tells which files it reads.
@@ -102,6 +111,16 @@ impl Findings {
         }
     }
 
+    /// Adds something that the target will lack. The entry also becomes a note, so the caller writes none.
+    pub(super) fn omit(&mut self, omission: Omission) {
+        self.omissions.add(omission);
+    }
+
+    /// What the target will lack, as far as it is found.
+    pub(super) fn omissions(&self) -> &Omissions {
+        &self.omissions
+    }
+
     /// How many problems are listed so far.
     pub(super) fn count(&self) -> usize {
         self.problems.len()
@@ -130,6 +149,7 @@ impl Findings {
                 self.notes.push(format!("{} more problems {code} are not listed.", seen - MAX_OF_ONE_CODE));
             }
         }
+        self.notes.extend(self.omissions.sentences());
         (self.problems, self.notes)
     }
 }

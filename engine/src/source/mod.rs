@@ -214,6 +214,7 @@ impl HiveSource {
         {
             findings.note(note);
         }
+        let omissions = findings.omissions().clone();
         let (problems, notes) = findings.finish();
         let problems = findings::whole(problems)?;
         let partitioning = match &seen.format {
@@ -239,6 +240,7 @@ impl HiveSource {
             view: described.filter(|table| table.is_view()).map(|view| description::views::definition(dataset, view)),
             problems,
             notes,
+            omissions,
             target,
             inputs: Default::default(),
         };

@@ -14,6 +14,7 @@ pub mod hash;
 pub mod ids;
 pub mod inspection;
 pub mod lifecycle;
+pub mod omission;
 pub mod outgoing;
 pub mod partitioning;
 pub mod plan;

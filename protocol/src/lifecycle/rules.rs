@@ -56,6 +56,7 @@ pub(super) fn of(plan: &Plan) -> Plan {
         }),
         stages: Vec::new(),
         notes: Vec::new(),
+        omissions: Default::default(),
         script: String::new(),
         policy: plan.policy.clone(),
         target: plan.target.clone(),

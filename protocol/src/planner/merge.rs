@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::columns::{find, same_name};
 use super::conversion;
 use crate::inspection::{Inspection, SourceColumn};
+use crate::omission::Omission;
 use crate::plan::merge::{partition_positions, united_file, united_path};
 use crate::policy::{Policy, SchemaRules};
 use crate::problem::{Code, Problem};
@@ -22,6 +23,7 @@ pub fn unite(policy: &Policy, first: Inspection, others: Vec<Inspection>) -> Ins
         absent_columns: Default::default(),
         problems: Vec::new(),
         notes: Vec::new(),
+        omissions: Default::default(),
         ..first.clone()
     };
     let tables: Vec<Inspection> = std::iter::once(first).chain(others).collect();
@@ -33,6 +35,8 @@ pub fn unite(policy: &Policy, first: Inspection, others: Vec<Inspection>) -> Ins
             .map(|problem| Problem { what: format!("{name}: {}", problem.what), ..problem.clone() });
         union.problems.extend(own);
         union.notes.extend(table.notes.iter().map(|note| format!("{name}: {note}")));
+        let omissions = table.omissions.entries().iter();
+        union.omissions.extend(omissions.map(|omission| Omission { table: Some(name.clone()), ..omission.clone() }));
         if policy.spec.schema_of(name) != schema {
             let why = format!(
                 "an exception gives it other column rules than {}, and rules apply to the union",

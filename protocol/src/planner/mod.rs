@@ -235,6 +235,7 @@ fn draft(
         stages,
         checks: checks.0,
         notes,
+        omissions: inspection.omissions.clone(),
         script: String::new(),
         undo: format!(
             "skein rollback {dataset} withdraws {target} if it is still what was published; the source is never touched"

@@ -198,6 +198,7 @@ impl Warehouse {
             documentation: Documentation::default(),
             problems: Vec::new(),
             notes: Vec::new(),
+            omissions: Default::default(),
             target: TargetState {
                 location: format!("/lake/{}/{}", migration.target.database, migration.target.table),
                 occupied_by: None,

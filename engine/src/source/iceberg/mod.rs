@@ -172,6 +172,7 @@ impl IcebergSource {
             absent_columns: Default::default(),
             problems: Vec::new(),
             notes: Vec::new(),
+            omissions: Default::default(),
             target,
             inputs: Default::default(),
         };
@@ -206,6 +207,7 @@ impl IcebergSource {
             inspection.partitioning = table.partitioning;
             inspection.documentation = table.documentation;
         }
+        inspection.omissions = findings.omissions().clone();
         let (problems, notes) = findings.finish();
         (inspection.problems, inspection.notes) = (whole(problems)?, notes);
         Ok(inspection)

@@ -69,6 +69,7 @@ impl HiveSource {
         if !self.is_opaque(table, reading) {
             let Some(problem) = self.curable(&mut inspection.problems, table, reading) else { return Ok(inspection) };
             inspection.notes = vec![format!("Skein refuses its format ({}: {}).", problem.what, problem.why)];
+            inspection.omissions = Default::default();
         }
         let dataset = inspection.dataset.clone();
         let mut findings = Findings::new(&dataset);

@@ -60,6 +60,7 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
         documentation: Documentation::default(),
         problems: Vec::new(),
         notes: Vec::new(),
+        omissions: Default::default(),
         target: target_state(inner, &(target_connection, target)),
         dataset,
         inputs: Default::default(),

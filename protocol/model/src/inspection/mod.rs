@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use crate::connection::HiveVersion;
 use crate::hash::Hash256;
 use crate::ids::{ConnectionName, TableName};
+use crate::omission::Omissions;
 use crate::partitioning::PartitionField;
 use crate::problem::Problem;
 use crate::time::zone::Zone;
@@ -453,6 +454,9 @@ pub struct Inspection {
     pub problems: Vec<Problem>,
     /// Assumptions and harmless oddities.
     pub notes: Vec<String>,
+    /// What a target will lack of it. The notes have a sentence for each entry.
+    #[serde(default, skip_serializing_if = "Omissions::is_empty")]
+    pub omissions: Omissions,
     /// The target's state.
     pub target: TargetState,
     /// Further inputs of the planner, which the node adds.
@@ -545,6 +549,7 @@ impl Inspection {
             view: None,
             problems: Vec::new(),
             notes: Vec::new(),
+            omissions: Omissions::default(),
             target,
             inputs: PlanInputs { reading: source.reading.clone(), ..PlanInputs::default() },
         }

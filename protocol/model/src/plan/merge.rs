@@ -83,6 +83,7 @@ impl Plan {
             grants: Vec::new(),
             checks: self.checks.clone(),
             notes: Vec::new(),
+            omissions: Default::default(),
             script: String::new(),
             undo: String::new(),
             follow: None,

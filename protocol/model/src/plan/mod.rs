@@ -27,6 +27,7 @@ use crate::hash::Hash256;
 use crate::ids::{BatchId, ConnectionName, Generation, MigrationId, PolicyName, StageNo, TableName};
 use crate::inspection::{DescribedBy, OtherFormat, ReadOptions, SourceColumn, SourceFile, SourceFormat};
 use crate::lifecycle::{FieldIds, Partition, PartitionFiles, PlanFollow, PlannedRound, nested_fields};
+use crate::omission::Omissions;
 use crate::partitioning::PartitionField;
 use crate::problem::{Code, Problem};
 use crate::types::DataType;
@@ -70,6 +71,10 @@ pub struct Plan {
     pub dialect: Dialect,
     /// Every loss, widening and assumption, as sentences.
     pub notes: Vec<String>,
+    /// What the target will lack of the source, as far as it is known before the rows are read. The notes have a sentence
+    /// for each entry.
+    #[serde(default, skip_serializing_if = "Omissions::is_empty")]
+    pub omissions: Omissions,
     /// The whole migration as Spark SQL.
     pub script: String,
     /// How it is undone.

@@ -49,7 +49,8 @@ impl RulesInForce {
             stages: first.stages,
             merged: first.merged,
             change: first.change,
-            notes: vec![note.to_owned()],
+            notes: std::iter::once(note.to_owned()).chain(first.omissions.sentences()).collect(),
+            omissions: first.omissions,
             ..*rules
         };
         plan.script = script::render(&plan);

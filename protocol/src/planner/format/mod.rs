@@ -10,6 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
 use crate::hash::canonical_json;
+use crate::omission::Omissions;
 use crate::plan::{Plan, Planned, Refusal};
 use crate::problem::{Code, Problem};
 use crate::wire::Format;
@@ -25,6 +26,10 @@ pub fn admit(planned: Planned, fleet: Format) -> Planned {
         let problems = vec![Problem::new(Code::PlanChanged, "the plan", why, next).of(&plan.source.dataset)];
         let target = Some(plan.target.name);
         return Planned::Refused(Refusal { dataset: plan.source.dataset, target, problems, notes: plan.notes });
+    }
+    // The list changes nothing that a node does, and the notes repeat it. So it is left out instead of refusing the plan.
+    if fleet < Format::WHOLE_SOURCE {
+        plan.omissions = Omissions::default();
     }
     declare(&mut plan);
     Planned::Ready(plan)

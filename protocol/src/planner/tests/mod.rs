@@ -53,6 +53,7 @@ pub(super) fn inspection() -> Inspection {
         documentation: Default::default(),
         problems: Vec::new(),
         notes: Vec::new(),
+        omissions: Default::default(),
         target: TargetState { location: "/lake/music/plays".to_owned(), occupied_by: None },
         absent_columns: Default::default(),
         inputs: Default::default(),

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field, FieldRef, TimeUnit};
-use skein_model::inspection::{SourceColumn, SourceFile, column_notes};
+use skein_model::inspection::{SourceColumn, SourceFile};
+use skein_model::omission::{Omission, OmissionKind};
 use skein_model::problem::Code;
 use skein_model::types::{DataType, StructField};
 
@@ -176,7 +177,7 @@ pub(crate) fn unreadable(dropped: &[String], tails: &[Tail], findings: &mut Find
         let lacks_type = fields_called(name, &groups).iter().any(|field| of_field(field, Typing::Footers).is_err());
         lacks_type || duration_units(name, tails).len() > 1
     });
-    unread.iter().for_each(|name| findings.note(column_notes::unread(name)));
+    unread.iter().for_each(|name| findings.omit(Omission::of_column(OmissionKind::UnreadColumn, name)));
     unread
 }
 
