@@ -19,11 +19,14 @@ use tempfile::TempDir;
 const FIRST: &str = "b38120a";
 /// The first release that follows tables and hands them over.
 const WITH_ROUNDS: &str = "808dedf";
+/// The first release with Delta and CSV sources, comparisons and late writes.
+const WITH_COMPARISONS: &str = "9caa480";
 /// Each release, with a table that it published and one that it rolled back.
-const RELEASES: [(&str, &str, &str); 3] = [
+const RELEASES: [(&str, &str, &str); 4] = [
     (FIRST, "music.plays_parquet", "music.plays_text"),
     ("f315e69", "committed.t0", "plain.t2"),
     (WITH_ROUNDS, "committed.t0", "plain.t2"),
+    (WITH_COMPARISONS, "committed.t0", "plain.t2"),
 ];
 /// Where the released node had its folders.
 const FOLDERS: &str = "/srv/skein";
@@ -131,7 +134,13 @@ fn every_plan_that_a_release_stored_is_understood() {
 
 #[test]
 fn the_rounds_and_cutovers_of_a_release_are_shown_as_they_were() {
-    let folders = Folders::unpacked(WITH_ROUNDS, "one-node.tar.zst");
+    for release in [WITH_ROUNDS, WITH_COMPARISONS] {
+        shows_rounds_and_cutovers(release);
+    }
+}
+
+fn shows_rounds_and_cutovers(release: &str) {
+    let folders = Folders::unpacked(release, "one-node.tar.zst");
     let node = folders.start("node.yaml", "127.0.0.1:27400", "node");
     let rounds = document(&folders.path("expected-rounds.json"));
     assert_eq!(lost(&rounds, &node.cli.document(&["rounds", "followed.t0"]), ""), None);
