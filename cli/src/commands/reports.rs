@@ -72,6 +72,12 @@ fn text(summary: &Summary) -> String {
         let code = failures.code.map_or_else(|| "(retried since)".to_owned(), |code| code.to_string());
         text.push_str(&format!("\nfailed    {} with {code}", output::number(failures.migrations)));
     }
+    for line in &summary.datasets {
+        if let Some(missing) = &line.missing_rows {
+            let said = output::one_line(&format!("{}: {}", line.dataset, missing.summary));
+            text.push_str(&format!("\nmissing   {said}"));
+        }
+    }
     if let Some(proofs) = &summary.proofs {
         for removed in &proofs.removed {
             let what = removed.what.as_deref().unwrap_or_default();

@@ -65,6 +65,9 @@ pub(crate) fn line(status: &Status) -> String {
     if troubled > 0 {
         line.push_str(&format!(", {}", output::counted(troubled.into(), "needs attention", "need attention")));
     }
+    if status.lacking_rows > 0 {
+        line.push_str(&format!(", {}", output::counted(status.lacking_rows.into(), "lacks rows", "lack rows")));
+    }
     if let Some(seconds) = status.ends_in_seconds {
         line.push_str(&format!(", about {} left", output::seconds(seconds)));
     }
@@ -110,6 +113,10 @@ fn text(status: &Status, names: &Names) -> String {
         output::bytes(status.bytes_planned),
         output::bytes(status.bytes_out),
     ));
+    if status.lacking_rows > 0 {
+        let tables = output::counted(status.lacking_rows.into(), "table lacks", "tables lack");
+        text.push_str(&format!("missing  {tables} rows that were written after the cut-over\n"));
+    }
     if let Some(seconds) = status.ends_in_seconds {
         text.push_str(&format!("left     about {} at the current rate\n", output::seconds(seconds)));
     }

@@ -26,6 +26,12 @@ pub(crate) fn of_row(row: &MigrationRow) -> String {
     row.warnings.iter().map(|warning| line(&format!("{}: {warning}", row.dataset))).collect()
 }
 
+/// A warning for each of these tables that lacks rows.
+pub(crate) fn missing_rows(rows: &[MigrationRow]) -> String {
+    let warning = |row: &MigrationRow| Some(line(&format!("{}: {}", row.dataset, row.missing_rows()?.warning())));
+    rows.iter().filter_map(warning).collect()
+}
+
 /// Changed parts of a plan, as patches show them.
 pub(crate) fn changes(changes: &[PlanChange]) -> String {
     let mut text = String::new();

@@ -10,6 +10,7 @@ use std::io::{IsTerminal, Write};
 
 use anyhow::{Context, Result, bail};
 use serde::Serialize;
+use skein_protocol::api::MigrationRow;
 use skein_protocol::ledger::Phase;
 
 use crate::args::Format;
@@ -90,6 +91,12 @@ pub(crate) fn phase(phase: Phase, text: &str) -> String {
         _ => "36",
     };
     paint_output(code, text)
+}
+
+/// A migration's phase in its colour. A table that lacks rows is red in every phase.
+pub(crate) fn phase_of(row: &MigrationRow) -> String {
+    let name = row.phase.as_str();
+    if row.missing_rows().is_some() { paint_output("31", name) } else { phase(row.phase, name) }
 }
 
 /// A text that stands out, on a terminal.

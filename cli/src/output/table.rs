@@ -48,6 +48,11 @@ impl Cell {
         Self(phase(of, of.as_str()))
     }
 
+    /// A migration's phase in its colour.
+    pub(crate) fn phase_of(row: &skein_protocol::api::MigrationRow) -> Self {
+        Self(super::phase_of(row))
+    }
+
     /// A node's standing in its colour.
     pub(crate) fn standing(row: &NodeRow) -> Self {
         let code = match row.standing {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use skein_protocol::api::{Action, BatchRow, FollowStatus, GenerationRow, MigrationDetail, MigrationRow, PolicyRow};
+use skein_protocol::api::{Action, BatchRow, FollowStatus, GenerationRow, MigrationDetail, MigrationRow, MissingRows, PolicyRow};
 use skein_protocol::course;
 use skein_protocol::ids::{BatchId, BatchNo, Generation, StageNo};
 use skein_protocol::ledger::fold::Fold;
@@ -33,7 +33,7 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
         phase: migration.phase,
         stage: PolicyScans::of(state, &migration.policy).stage(migration),
         from: migration.from,
-        problem: migration.problem.as_ref().map(|problem| problem.code),
+        problem: migration.problem_code(),
         strategy: plan.map(|plan| plan.strategy.clone()),
         is_change: migration.is_change(),
         compares: migration.compares,
@@ -47,7 +47,7 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
         changed_at: migration.changed_at,
         follow,
         old_rules: None,
-        warnings: Vec::new(),
+        warnings: MissingRows::of(migration).iter().map(MissingRows::warning).collect(),
     }
 }
 

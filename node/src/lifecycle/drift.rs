@@ -113,7 +113,7 @@ pub(crate) async fn of_policy(core: &Core, name: &PolicyName, proposed: Option<&
 /// Adds its warnings to a row. A table with old rules is not in step.
 pub async fn annotate(core: &Core, row: &mut MigrationRow) {
     let Some(table) = Box::pin(of_migration(core, row.id)).await else { return };
-    row.warnings = table.warnings;
+    row.warnings.extend(table.warnings);
     row.old_rules = table.effect.summary().map(str::to_owned);
     if let (Some(follow), Some(old_rules)) = (&mut row.follow, &row.old_rules) {
         let says_more = follow.handover.is_some() || follow.behind > 0 || follow.held > 0;

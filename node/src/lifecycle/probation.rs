@@ -1,4 +1,5 @@
-//! Watches this node's tables that were handed over. It pauses one whose old folders are written, or whose new table is damaged.
+//! Watches this node's tables that were handed over. It pauses one whose old folders are written, or whose new table is damaged,
+//! and keeps the record of its late files current.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -6,13 +7,16 @@ use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
 use skein_protocol::defects::{self, Defect};
-use skein_protocol::ids::MigrationId;
+use skein_protocol::ids::{MigrationId, Run};
 use skein_protocol::ledger::cutover::CutoverStep;
+use skein_protocol::ledger::fold::Fold;
 use skein_protocol::ledger::following::Lag;
+use skein_protocol::ledger::late_files::LateFiles;
 use skein_protocol::ledger::{Entry, Migration, Phase, State};
-use skein_protocol::lifecycle::LocationKey;
+use skein_protocol::lifecycle::{LocationKey, StoredFile, missing_rows};
 use skein_protocol::lifecycle::retire::{self, HandoverFacts};
 use skein_protocol::problem::Problem;
+use skein_protocol::wire::Format;
 use tokio::time::sleep;
 
 use super::FollowError;
@@ -23,14 +27,22 @@ use crate::core::{Core, DocumentError};
 const PAUSE: Duration = Duration::from_secs(1);
 const LISTED_AT_ONCE: usize = 4;
 
-/// The tables that are handed over and not retired, each with the quiet time of its cut-over.
+/// A table's last listing. After a round or an upgrade, the next listing is due at once.
+#[derive(Clone, Copy)]
+struct LastListing {
+    at_millis: u64,
+    run: Run,
+    format: Format,
+}
+
+/// The tables that are handed over, and are not retired or still lack rows. Each comes with the quiet time of its cut-over.
 fn on_probation(state: &State) -> impl Iterator<Item = (&Migration, u64)> {
     let cutovers =
         state.cutovers().values().filter(|cutover| (CutoverStep::HandOver..=CutoverStep::Done).contains(&cutover.step));
     cutovers.flat_map(move |cutover| {
         let tables = cutover
             .migrations(state)
-            .filter(|table| table.handover().is_some_and(|handover| handover.retired.is_none()));
+            .filter(|table| table.handover().is_some_and(|handover| handover.retired.is_none()) || table.lacks_rows());
         tables
             .filter(|table| state.cutover_of(table).is_some_and(|last| last.number == cutover.number))
             .map(|table| (table, cutover.settings.quiet_millis))
@@ -39,7 +51,7 @@ fn on_probation(state: &State) -> impl Iterator<Item = (&Migration, u64)> {
 
 /// Watches for as long as the node runs. A writer that was missed shows early, so listings begin at once and then get rarer.
 pub(super) async fn watch(core: Arc<Core>) {
-    let mut listed_at: BTreeMap<MigrationId, u64> = BTreeMap::new();
+    let mut listed_at: BTreeMap<MigrationId, LastListing> = BTreeMap::new();
     loop {
         super::until(&core, |state| on_probation(state).next().is_some()).await;
         sleep(PAUSE).await;
@@ -48,8 +60,12 @@ pub(super) async fn watch(core: Arc<Core>) {
         }
         let (now, before) = (core.now(), std::mem::take(&mut listed_at));
         let due: Vec<Migration> = core.ledger.read(|state| {
-            let own =
-                on_probation(state).filter(|(table, _)| table.owner == core.node && table.step() == Phase::Committed);
+            let format = state.format();
+            let is_listed = |table: &Migration| {
+                may_be_alerted(table)
+                    || format >= Format::WHOLE_SOURCE && table.round().is_none() && table.task().is_none()
+            };
+            let own = on_probation(state).filter(|(table, _)| table.owner == core.node && is_listed(table));
             let due = own.filter(|(table, quiet)| {
                 let every = core
                     .policy_of(table, state)
@@ -61,8 +77,9 @@ pub(super) async fn watch(core: Arc<Core>) {
                 let last = before
                     .get(&table.id)
                     .copied()
-                    .filter(|last| now.abs_diff(*last) < every.min((age / 2).max(*quiet)));
-                listed_at.insert(table.id, last.unwrap_or(now));
+                    .filter(|last| last.run == table.run && last.format == format)
+                    .filter(|last| now.abs_diff(last.at_millis) < every.min((age / 2).max(*quiet)));
+                listed_at.insert(table.id, last.unwrap_or(LastListing { at_millis: now, run: table.run, format }));
                 last.is_none()
             });
             due.map(|(table, _)| table.clone()).collect()
@@ -79,7 +96,17 @@ pub(super) async fn watch(core: Arc<Core>) {
 async fn check(core: &Core, table: &Migration) -> Result<(), FollowError> {
     let Some(published) = Published::of(table) else { return Ok(()) };
     let tables = retirement::facts(core, table, &published).await?;
-    if let Some(entry) = alert(core, table, &tables).await.or_else(|| warning(table, tables.first()?)) {
+    let Findings { alert, files } = findings(core, table, &tables).await;
+    let mut entries = Vec::new();
+    if let Some(alert) = alert.filter(|_| may_be_alerted(table)) {
+        entries.push(alert);
+    } else {
+        let recorded = table.handover().and_then(|handover| handover.late_files.as_ref());
+        let news = files.filter(|files| Some(files) != recorded);
+        entries.extend(news.map(|files| Entry::LateFilesListed { fence: table.fence(), files }));
+        entries.extend(tables.first().filter(|_| may_be_alerted(table)).and_then(|facts| warning(table, facts)));
+    }
+    for entry in entries {
         core.record(entry).await.map_err(DocumentError::from)?;
     }
     for problem in tables.into_iter().filter_map(|facts| facts.unreadable) {
@@ -88,19 +115,45 @@ async fn check(core: &Core, table: &Migration) -> Result<(), FollowError> {
     Ok(())
 }
 
-/// The entry for late writes or damage that nobody has been alerted to.
-pub(crate) async fn alert(core: &Core, table: &Migration, tables: &[HandoverFacts]) -> Option<Entry> {
-    let mut all: Option<(u64, Problem)> = None;
-    for facts in tables {
-        let Some((late, problem)) = alert_of_one(core, table, facts).await else { continue };
-        all = Some(all.map_or((late, problem), |(earlier, first)| ((earlier.rotate_left(1) ^ late) | 1, first)));
-    }
-    let (late, problem) = all?;
-    (table.handover()?.late != late).then(|| Entry::WrittenLate { fence: table.fence(), late, problem })
+/// Whether an alert can pause the table. Of a paused or retired table, only the late files are recorded.
+fn may_be_alerted(table: &Migration) -> bool {
+    table.step() == Phase::Committed && table.handover().is_some_and(|handover| handover.retired.is_none())
 }
 
-async fn alert_of_one(core: &Core, table: &Migration, facts: &HandoverFacts) -> Option<(u64, Problem)> {
-    let handover = table.handover()?;
+/// The result of one listing.
+struct Findings {
+    /// The entry for late writes or damage that nobody has been alerted to.
+    alert: Option<Entry>,
+    /// The late files, if the sources could be listed and the fleet's format can store them.
+    files: Option<Box<LateFiles>>,
+}
+
+/// The entry for late writes or damage that nobody has been alerted to.
+pub(crate) async fn alert(core: &Core, table: &Migration, tables: &[HandoverFacts]) -> Option<Entry> {
+    findings(core, table, tables).await.alert
+}
+
+async fn findings(core: &Core, table: &Migration, tables: &[HandoverFacts]) -> Findings {
+    let mut all: Option<(u64, Problem)> = None;
+    let mut stray_paths = BTreeSet::new();
+    for facts in tables {
+        let strays = strays(core, table, facts).await;
+        stray_paths.extend(strays.iter().map(|file| file.path.clone()));
+        let Some((late, problem)) = retire::alert(facts, &strays) else { continue };
+        all = Some(all.map_or((late, problem), |(earlier, first)| ((earlier.rotate_left(1) ^ late) | 1, first)));
+    }
+    let mut files = None;
+    if core.ledger.read(|state| state.format()) >= Format::WHOLE_SOURCE {
+        files = missing_rows::late_files(table, tables, stray_paths, core.now()).map(Box::new);
+    }
+    let news = all.filter(|(late, _)| table.handover().is_some_and(|handover| handover.late != *late));
+    let alert = news.map(|(late, problem)| Entry::WrittenLate { fence: table.fence(), late, problem, files: files.clone() });
+    Findings { alert, files }
+}
+
+/// The new files in a source's folders that belong neither to its partitions nor to another table.
+async fn strays<'a>(core: &Core, table: &Migration, facts: &'a HandoverFacts) -> Vec<&'a StoredFile> {
+    let Some(handover) = table.handover() else { return Vec::new() };
     let stopped_at = core.ledger.read(|state| state.cutover_of(table)?.began.get(&CutoverStep::LastRound).copied());
     let mut strays = retire::new_strays(facts, stopped_at.unwrap_or(handover.at_millis));
     if !strays.is_empty() {
@@ -111,7 +164,7 @@ async fn alert_of_one(core: &Core, table: &Migration, facts: &HandoverFacts) -> 
         foreign.extend(["data", "metadata"].map(|part| LocationKey::of(&facts.index.rules.target.location).join(part)));
         strays.retain(|file| !file.key.is_within(&foreign));
     }
-    retire::alert(facts, &strays)
+    strays
 }
 
 /// The entry that sets or clears the warning about partitions that the new table has lost.

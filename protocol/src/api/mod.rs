@@ -60,6 +60,7 @@ pub use migrations::cutover::{
     CutoverDecisionRequest, CutoverRequest, CutoverStepView, CutoverTable, CutoverView, HandoverRequest,
     HandoverStatus, Retirement, RetirementQuery,
 };
+pub use migrations::missing_rows::MissingRows;
 pub use migrations::rounds::{
     BehindTable, FollowStatus, LateRequest, PlanQuery, RoundRow, RoundsQuery, SyncRequest, partitions,
 };
@@ -163,6 +164,9 @@ pub struct Status {
     /// The migrations that only compare their targets.
     #[serde(default)]
     pub comparisons: u32,
+    /// Tables that lack rows which were written to their sources after the cut-over.
+    #[serde(default)]
+    pub lacking_rows: u32,
     /// All batches.
     pub batches: u64,
     /// Rows by the footers.

@@ -287,6 +287,9 @@ pub struct DatasetLine {
     /// Its last verification, if that was before the end of the period.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verified: Option<super::VerificationStatus>,
+    /// The rows that the table still lacks, if they were found before the end of the period.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missing_rows: Option<super::MissingRows>,
 }
 
 /// The rows, bytes and files of a run.

@@ -166,6 +166,10 @@ impl<'a> Moment<'a> {
             Entry::WrittenLate { fence, problem, .. } => {
                 one(EventKind::Differs, fence.migration, self.line_or(fence.migration, &problem.why))
             }
+            Entry::LateFilesListed { fence, files } => {
+                let detail = format!("{} with late files", crate::api::partitions(files.partition_count));
+                one(EventKind::Round, fence.migration, self.line_or(fence.migration, &detail))
+            }
             Entry::CutoverAdvanced { number, migrations, to, .. } => {
                 said(EventKind::Cutover, migrations.clone(), format!("cut-over {number}: {}", to.name()))
             }

@@ -127,6 +127,7 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::RoundOpened { fence, .. }
         | Entry::TaskEnded { fence, .. }
         | Entry::WrittenLate { fence, .. }
+        | Entry::LateFilesListed { fence, .. }
         | Entry::RoundClosed { fence, .. }
         | Entry::LagChanged { fence, .. }
         | Entry::Replanned { fence, .. }

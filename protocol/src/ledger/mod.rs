@@ -33,6 +33,6 @@ pub use apply::{Joining, Kept};
 pub use due::Queue;
 pub use entry::{Answer, Entry};
 pub use members::{Member, Seat, Standing};
-pub use migration::{BatchState, Migration, Phase, following, tasks};
+pub use migration::{BatchState, Migration, Phase, following, late_files, tasks};
 pub use migrations::Migrations;
 pub use state::State;

@@ -16,6 +16,7 @@ mod groups;
 pub mod guest;
 mod index;
 pub mod late;
+pub mod missing_rows;
 pub mod others;
 mod outcome;
 pub mod owners;

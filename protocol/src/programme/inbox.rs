@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{PolicyScans, tables_of};
-use crate::api::Filter;
+use crate::api::{Filter, MissingRows};
 use crate::ids::{MigrationId, PolicyName, TableName};
 use crate::ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
 use crate::ledger::policies::PolicyRecord;
@@ -28,7 +28,7 @@ pub enum InboxKind {
     Quarantined,
     /// Migrations are paused, also for an anomaly.
     Paused,
-    /// Followed tables lag by more than their `maxLag`.
+    /// Followed tables lag by more than their `maxLag`. With the code `LATE_WRITE`: tables lack rows that were written after their cut-over.
     Lagging,
     /// Plans need an approval.
     Approval,
@@ -102,6 +102,25 @@ struct Wait<'a> {
     problem: Option<&'a Problem>,
 }
 
+impl Wait<'_> {
+    /// Missing rows share the kind `Lagging`, because released clients fail on a kind that they do not know.
+    fn missing_rows(&self) -> Option<MissingRows> {
+        if self.kind == InboxKind::Lagging { MissingRows::of(self.table) } else { None }
+    }
+
+    fn code(&self) -> Option<Code> {
+        if self.missing_rows().is_some() { Some(Code::LateWrite) } else { self.problem.map(|problem| problem.code) }
+    }
+}
+
+impl InboxItem {
+    /// Whether its tables lack rows that were written after their cut-over.
+    #[must_use]
+    pub fn is_about_missing_rows(&self) -> bool {
+        self.kind == InboxKind::Lagging && self.code == Some(Code::LateWrite)
+    }
+}
+
 /// The items of these policies, by urgency and age. The caller sets [`InboxItem::is_mine`].
 #[must_use]
 pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<InboxItem> {
@@ -110,7 +129,7 @@ pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<Inbox
         let scans = PolicyScans::of(state, &record.policy.name);
         let mut causes: BTreeMap<(InboxKind, Option<Code>), Vec<Wait<'_>>> = BTreeMap::new();
         for wait in tables_of(state, record).flat_map(|table| waits(table, &scans, now)) {
-            causes.entry((wait.kind, wait.problem.map(|problem| problem.code))).or_default().push(wait);
+            causes.entry((wait.kind, wait.code())).or_default().push(wait);
         }
         items.extend(causes.values().filter_map(|waits| of_tables(record, waits)));
         let cutovers = state.cutovers().values().filter(|one| !one.step.is_end() && one.policy == record.policy.name);
@@ -128,7 +147,7 @@ fn waits<'a>(table: &'a Migration, scans: &PolicyScans<'_>, now: u64) -> Vec<Wai
         (Phase::Approval, ..) => add(InboxKind::Approval, table.changed_at, None),
         (Phase::Paused, ..) => add(InboxKind::Paused, table.changed_at, table.problem.as_deref()),
         (Phase::Quarantined, ..) => add(InboxKind::Quarantined, table.changed_at, table.problem.as_deref()),
-        (Phase::Committed, Some(handover), _) if handover.retired.is_none() && handover.probation_until <= now => {
+        (Phase::Committed, Some(handover), _) if handover.retired.is_none() && handover.probation_until <= now && !table.lacks_rows() => {
             add(InboxKind::Retirement, handover.probation_until, None);
         }
         (Phase::Committed, None, Some(following)) => {
@@ -140,6 +159,9 @@ fn waits<'a>(table: &'a Migration, scans: &PolicyScans<'_>, now: u64) -> Vec<Wai
             }
         }
         _ => {}
+    }
+    if table.lacks_rows() {
+        add(InboxKind::Lagging, table.late_files().map_or(table.changed_at, |files| files.since), None);
     }
     let is_retired = table.handover().is_some_and(|handover| handover.retired.is_some());
     if let Some(since) = table.committed_at
@@ -163,15 +185,20 @@ fn words(command: &[&str]) -> Vec<String> {
 
 /// The item of some waits with one cause.
 fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
-    let Wait { table, kind, since, problem } = *waits.iter().min_by_key(|wait| wait.since)?;
+    let oldest = waits.iter().min_by_key(|wait| wait.since)?;
+    let Wait { table, kind, since, problem } = *oldest;
+    let missing = oldest.missing_rows();
     let policy = record.policy.name.0.as_str();
-    let code = problem.map(|problem| problem.code);
+    let code = oldest.code();
     let (one, many) = match kind {
         InboxKind::Quarantined if table.compared.is_some() => {
             ("table differs from its source", "tables differ from their sources")
         }
         InboxKind::Quarantined => ("migration failed permanently", "migrations failed permanently"),
         InboxKind::Paused => ("migration is paused", "migrations are paused"),
+        InboxKind::Lagging if missing.is_some() => {
+            ("table lacks rows that were written after its cut-over", "tables lack rows that were written after their cut-over")
+        }
         InboxKind::Lagging => ("table lags behind its source", "tables lag behind their sources"),
         InboxKind::Approval => ("plan waits for an approval", "plans wait for an approval"),
         InboxKind::Held => ("table has partitions that are rolled back", "tables have partitions that are rolled back"),
@@ -185,6 +212,10 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
             filter.phase = Some(table.phase.to_string());
             filter.code = code.map(|code| code.to_string());
         }
+        InboxKind::Lagging if missing.is_some() => {
+            filter.state = Some("attention".to_owned());
+            filter.stage = Some("handed-over,retired".to_owned());
+        }
         InboxKind::Retirement => filter.stage = Some("handed-over".to_owned()),
         _ => {}
     }
@@ -194,7 +225,8 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
         InboxKind::Retirement => words(&["retire", "--policy", policy, "--dry-run"]),
         _ => words(&["show", &table.id.to_string()]),
     };
-    let why = problem.map(|problem| shown::shortened(&problem.why, REASON_CHARS));
+    let why = missing.as_ref().map(|missing| &missing.summary).or(problem.map(|problem| &problem.why));
+    let why = why.map(|why| shown::shortened(why, REASON_CHARS));
     Some(InboxItem {
         tables: waits.len() as u64,
         code,

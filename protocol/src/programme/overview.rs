@@ -79,6 +79,9 @@ pub struct GridCell {
     pub stage: TableStage,
     /// Whether an item of the inbox is about it.
     pub needs_person: bool,
+    /// Whether it lacks rows that were written to its source after the cut-over.
+    #[serde(default)]
+    pub lacks_rows: bool,
 }
 
 impl ProgrammeOverview {
@@ -96,7 +99,7 @@ impl ProgrammeOverview {
         };
         let mut blockers = waiting(state, policies, now);
         let grid = grid(state, waves.values().flatten().copied(), &blockers);
-        blockers.sort_by_key(|item| (!item.kind.is_urgent(), Reverse(item.tables)));
+        blockers.sort_by_key(|item| (!item.kind.is_urgent(), !item.is_about_missing_rows(), Reverse(item.tables)));
         let more_blockers = blockers.len().saturating_sub(MAX_BLOCKERS) as u64;
         blockers.truncate(MAX_BLOCKERS);
         databases.sort_by_key(|one| Reverse(one.bytes));
@@ -160,6 +163,7 @@ fn grid<'a>(
         dataset: table.dataset.clone(),
         stage: *stage,
         needs_person: blocked.contains(&table.id),
+        lacks_rows: table.lacks_rows(),
     });
     cells.collect()
 }

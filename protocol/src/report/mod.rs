@@ -56,7 +56,7 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
             ),
         };
         let verified =
-            migration.verified().map(|one| format!(" Verified at {}: {}.", shown::time(one.at_millis), one.summary));
+            crate::api::VerificationStatus::of(migration).map(|one| format!(" Verified at {}: {}.", shown::time(one.at_millis), one.summary));
         let first = evidence.filter(|_| migration.phase == Phase::Committed).map(|first| {
             format!(
                 " Its first copy equalled its source under the plan at {validated_at}, with {} rows.{}",

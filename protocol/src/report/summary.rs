@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::api::{DatasetLine, Durations, Ends, Failures, Moved, OverTime, PolicyTotals, Summary, Totals};
+use crate::api::{DatasetLine, Durations, Ends, Failures, MissingRows, Moved, OverTime, PolicyTotals, Summary, Totals, VerificationStatus};
 use crate::ids::{PolicyName, Run};
 use crate::ledger::migration::{HistoryItem, Migration, Phase};
 use crate::ledger::policies::PolicyRecord;
@@ -118,6 +118,14 @@ fn line(state: &State, record: &PolicyRecord, migration: &Migration, wanted: &Wa
     let plan = migration.plan.as_ref().filter(|_| present);
     let stands = present && phase == migration.phase;
     let began = migration.worked_since().filter(|_| present && phase == Phase::Committed);
+    let problem = migration.problem.as_ref().filter(|_| stands).map(|problem| problem.code);
+    let handed_over_at = migration.handover().map(|handover| handover.at_millis);
+    let missing_since = migration.late_files().map(|files| files.since).or(handed_over_at);
+    let missing_rows = MissingRows::of(migration).filter(|_| missing_since.is_some_and(|since| since < wanted.to));
+    let verified = match missing_rows {
+        Some(_) => VerificationStatus::of(migration),
+        None => migration.verified().map(VerificationStatus::from),
+    };
     Some(DatasetLine {
         migration: migration.id,
         dataset: migration.dataset.clone(),
@@ -130,7 +138,7 @@ fn line(state: &State, record: &PolicyRecord, migration: &Migration, wanted: &Wa
         seconds: began.map(|began| since.saturating_sub(began) / 1000),
         moved: plan.map(|plan| moved(migration, plan.bytes)),
         differences: differences(migration, wanted),
-        problem: migration.problem.as_ref().filter(|_| stands).map(|problem| problem.code),
+        problem: problem.or(missing_rows.as_ref().map(|_| Code::LateWrite)),
         approved_by: migration
             .approved
             .as_ref()
@@ -138,7 +146,8 @@ fn line(state: &State, record: &PolicyRecord, migration: &Migration, wanted: &Wa
             .map(|approved| approved.1.clone()),
         plan: plan.map(|plan| plan.hash),
         evidence: migration.intent.as_ref().filter(|_| present).map(|intent| intent.evidence),
-        verified: migration.verified().filter(|verified| verified.at_millis < wanted.to).map(Into::into),
+        verified: verified.filter(|verified| verified.at_millis < wanted.to),
+        missing_rows,
     })
 }
 

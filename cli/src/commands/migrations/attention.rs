@@ -5,6 +5,7 @@ use skein_protocol::api::{CauseRow, FacetName, Facets, MigrationDetail, Status};
 use skein_protocol::ledger::Phase;
 
 use crate::client::Client;
+use crate::commands::warnings;
 use crate::output::{self, counted, note};
 
 /// Causes that are told for each phase; the commands list the others.
@@ -32,6 +33,13 @@ pub(crate) fn tell(client: &Client, status: &Status, policy: Option<&str>) -> bo
         }
         told = true;
     }
+    if status.lacking_rows > 0 {
+        eprintln!();
+        if let Err(error) = scope.missing_rows() {
+            note!("the tables that lack rows cannot be listed: {error:#}");
+        }
+        told = true;
+    }
     told
 }
 
@@ -45,6 +53,17 @@ impl Scope<'_> {
     fn query(&self, more: &[(&'static str, &str)]) -> Vec<(&'static str, String)> {
         let policy = self.policy.map(|policy| ("policy", policy));
         more.iter().copied().chain(policy).map(|(key, value)| (key, value.to_owned())).collect()
+    }
+
+    fn missing_rows(&self) -> Result<()> {
+        let query = self.query(&[("state", "attention"), ("stage", "handed-over,retired")]);
+        let rows = self.client.migrations(&query, u32::MAX)?.items;
+        eprint!("{}", warnings::missing_rows(&rows));
+        if let Some(row) = rows.iter().find(|row| row.missing_rows().is_some()) {
+            let purpose = format!("copy the late writes of {}", output::one_line(&row.dataset.to_string()));
+            output::next(&purpose, &["sync", &row.id.to_string(), "--late"]);
+        }
+        Ok(())
     }
 
     fn quarantined(&self) -> Result<()> {

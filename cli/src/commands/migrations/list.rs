@@ -7,6 +7,7 @@ use skein_protocol::programme::TableStage;
 use crate::args::{FilterArgs, Format};
 use crate::client::Client;
 use crate::client::names;
+use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::output::{self, Cell, Table};
 
@@ -37,6 +38,7 @@ pub(crate) fn run(client: &Client, wanted: &Wanted<'_>, format: Format) -> Resul
         return Ok(Exit::Success);
     }
     output::print(&table(&page.items))?;
+    eprint!("{}", warnings::missing_rows(&page.items));
     let filtered = !kept.is_empty() || query.iter().any(|(name, _)| !matches!(*name, "sort" | "superseded"));
     output::end_of_page(&page, "migrations", filtered);
     if let Some(row) = page.items.iter().find(|row| row.problem.is_some()) {
@@ -137,7 +139,7 @@ pub(crate) fn table(rows: &[MigrationRow]) -> String {
             row.present_name().to_string().into(),
             row.policy.0.clone().into(),
             row.run.to_string().into(),
-            Cell::phase(row.phase),
+            Cell::phase_of(row),
             row.stage.map(TableStage::name).unwrap_or_default().into(),
             format!("{}/{}", row.batches_done, row.batches).into(),
             output::number(row.follow.as_ref().map_or(row.rows_out, |follow| follow.rows)).into(),

@@ -52,6 +52,9 @@ pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool, fo
 fn suggest(detail: &MigrationDetail, name: &str) {
     let row = &detail.row;
     match (row.phase, row.plan) {
+        _ if row.missing_rows().is_some() && row.problem == Some(Code::LateWrite) => {
+            output::next("copy the missing rows", &["sync", name, "--late"]);
+        }
         (Phase::Approval, Some(plan)) => {
             output::next("read its plan", &["show", name, "--plan"]);
             output::next("approve exactly that plan", &["approve", name, "--plan", &plan.short()]);
@@ -87,10 +90,8 @@ fn text(detail: &MigrationDetail, names: &Names) -> String {
     line("id", &row.id.to_string());
     line("policy", &format!("{}, generation {}", row.policy, row.generation));
     let from = row.from.map(|from| format!(" (from {from})")).unwrap_or_default();
-    line(
-        "phase",
-        &format!("{}{from}, since {}", output::phase(row.phase, row.phase.as_str()), output::time(row.changed_at)),
-    );
+    let phase = output::phase_of(row);
+    line("phase", &format!("{phase}{from}, since {}", output::time(row.changed_at)));
     row.stage.iter().for_each(|stage| line("stage", &stage.name()));
     if let Some(waits_for) = &detail.waits_for {
         line("waits for", waits_for);

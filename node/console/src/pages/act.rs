@@ -13,7 +13,7 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{MigrationId, PolicyName};
 
 use super::bulk::{Words, words};
-use super::lifecycle::{cutovers, tasks};
+use super::lifecycle::{cutovers, missing_rows, tasks};
 use super::migration::Subject;
 use crate::Visitor;
 use crate::parts::back::{self, BACK};
@@ -125,8 +125,11 @@ pub(crate) async fn act(
     if verb != BulkAction::Pause {
         let title = format!("{button} {}?", asked.subject(&api, &visitor).await);
         let (at, address) = ("/console/migrations", "/console/act");
+        let ids: Vec<MigrationId> = asked.chosen.iter().map(|(id, _)| *id).collect();
+        let missing = missing_rows::left_by(&api, &visitor, verb, &ids);
+        let does = if !ids.is_empty() && missing.len() == ids.len() { missing_rows::RESUME_DOES } else { does };
         let question = Question { at, address, title, does, button, ends, back: &asked.back };
-        if let Some(page) = question.page(&visitor, &fields) {
+        if let Some(page) = question.page_with(&visitor, &fields, missing_rows::notice(&missing)) {
             return Ok(page.into_response());
         }
     }

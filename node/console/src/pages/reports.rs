@@ -339,7 +339,10 @@ fn dataset(line: &DatasetLine, links: bool) -> Markup {
             @if links { a href={ "/console/migrations/" (line.migration) } { (line.dataset) } } @else { (line.dataset) }
             @if line.target != line.dataset { br; small { "to " (line.target) } }
         }
-        td data-label="Came to" { (badge(line.phase)) @if let Some(problem) = line.problem { " " (code(problem)) } }
+        td data-label="Came to" {
+            @match &line.missing_rows { Some(missing) => { span.badge.bad title=(missing.summary) { (missing.label()) } } None => { (badge(line.phase)) } }
+            @if let Some(problem) = line.problem { " " (code(problem)) }
+        }
         td data-label="At" {
             (local_time(line.since))
             @if let Some(verified) = &line.verified { br; small { "verified " (local_time(verified.at_millis)) ": " (verified.result.name()) } }

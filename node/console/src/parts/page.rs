@@ -124,6 +124,9 @@ pub(crate) fn badge(phase: Phase) -> Markup {
 
 /// A table's main badge: its stage once it is published, and its phase while that says more.
 pub(crate) fn table_badge(row: &MigrationRow) -> Markup {
+    if let Some(missing) = row.missing_rows().filter(|_| row.phase == Phase::Committed) {
+        return html! { span.badge.bad { span aria-hidden="true" { "! " } (missing.label()) } };
+    }
     match (row.phase, row.stage) {
         (Phase::Committed, Some(stage)) => {
             html! { span.badge.(stage.as_str()) { span aria-hidden="true" { "✓ " } (stage.name()) } }

@@ -129,6 +129,7 @@ fn add(status: &mut Status, outlook: &mut Outlook, failing: &mut Failing, state:
         status.batches_done += u64::from(batch.done.is_some());
     }
     let has_open_sync = migration.following.as_ref().is_some_and(|one| one.syncs_answered < one.syncs_requested);
+    status.lacking_rows += u32::from(migration.lacks_rows());
     status.comparisons += u32::from(migration.compares);
     status.syncing += u32::from(has_open_sync && migration.phase == Phase::Committed && !migration.is_handed_over());
     if let Some(plan) = migration.first_plan() {

@@ -68,7 +68,7 @@ impl Conditions {
 impl Counts {
     fn add(&mut self, fails: Fails, row: &Row) {
         if fails & !STATE == 0 {
-            self.states[ListState::of(row.phase) as usize] += 1;
+            self.states[row.state as usize] += 1;
         }
         let family = &mut self.families[row.family as usize];
         match fails.count_ones() {

@@ -129,10 +129,8 @@ impl Conditions {
     pub(crate) fn over<'a>(&'a self, rows: &'a Rows, state: &'a State) -> Matcher<'a> {
         let families: Vec<Fails> = rows.families.iter().map(|family| self.of_family(family)).collect();
         let table = |facet, holds: bool| if holds { 0 } else { bit(facet) };
-        let phases = Phase::ALL.map(|phase| {
-            table(FacetName::State, self.states.is_empty() || self.states.contains(&ListState::of(phase)))
-                | table(FacetName::Phase, self.phases.is_empty() || self.phases.contains(&phase))
-        });
+        let states = ListState::ALL.map(|one| table(FacetName::State, self.states.is_empty() || self.states.contains(&one)));
+        let phases = Phase::ALL.map(|phase| table(FacetName::Phase, self.phases.is_empty() || self.phases.contains(&phase)));
         let codes =
             Code::ALL.iter().map(|code| table(FacetName::Code, self.codes.is_empty() || self.codes.contains(code)));
         let nodes =
@@ -150,6 +148,7 @@ impl Conditions {
             rows,
             state,
             families,
+            states,
             phases,
             codes: codes.collect(),
             nodes: nodes.collect(),
@@ -174,6 +173,7 @@ pub(crate) struct Matcher<'a> {
     state: &'a State,
     /// What each family fails.
     pub(crate) families: Vec<Fails>,
+    states: [Fails; ListState::ALL.len()],
     phases: [Fails; Phase::ALL.len()],
     codes: Vec<Fails>,
     nodes: Vec<Fails>,
@@ -188,7 +188,7 @@ impl Matcher<'_> {
     pub(crate) fn fails(&mut self, place: usize, row: &Row) -> Fails {
         let absent = |facet, asked: bool| if asked { bit(facet) } else { 0 };
         let conditions = self.conditions;
-        let mut fails = self.families[row.family as usize] | self.phases[row.phase as usize];
+        let mut fails = self.families[row.family as usize] | self.states[row.state as usize] | self.phases[row.phase as usize];
         if row.stage.is_none_or(|stage| !conditions.stages.contains(&stage)) {
             fails |= absent(FacetName::Stage, !conditions.stages.is_empty());
         }

@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use skein_protocol::api::ListState;
 use skein_protocol::ids::{ConnectionName, Generation, MigrationId, NodeId, PolicyName};
 use skein_protocol::ledger::policies::PolicyRecord;
 use skein_protocol::ledger::{Migration, Phase, State};
@@ -82,6 +83,7 @@ pub(crate) struct Row {
     /// Thousandths of the batches that are done; none before there are any.
     pub(crate) progress: Option<u16>,
     pub(crate) phase: Phase,
+    pub(crate) state: ListState,
     pub(crate) stage: Option<TableStage>,
     pub(crate) code: Option<Code>,
     /// Place in [`Rows::strategies`].
@@ -204,6 +206,7 @@ impl Row {
             node: 0,
             progress: None,
             phase: Phase::Queued,
+            state: ListState::Active,
             stage: None,
             code: None,
             strategy: None,
@@ -216,7 +219,8 @@ impl Row {
         self.superseded = ended && migration.stands_for < families[self.family as usize].generation;
         self.phase = migration.phase;
         self.changed_at = migration.changed_at;
-        self.code = migration.problem.as_ref().map(|problem| problem.code);
+        self.code = migration.problem_code();
+        self.state = if migration.lacks_rows() { ListState::Attention } else { ListState::of(migration.phase) };
         if nodes.get(usize::from(self.node)) != Some(&migration.owner) {
             // An owner that is no member stands under the first that is greater: there is none in a ledger.
             let place = nodes.partition_point(|node| *node < migration.owner);

@@ -2,6 +2,7 @@
 
 pub(super) mod anomalies;
 pub(super) mod cutover;
+pub(super) mod missing_rows;
 pub(super) mod rounds;
 pub(super) mod verification;
 
@@ -51,7 +52,7 @@ pub struct MigrationRow {
     pub stage: Option<TableStage>,
     /// Its phase before it was paused or quarantined.
     pub from: Option<Phase>,
-    /// The code of its problem.
+    /// The code of its problem. A table with missing rows has `LATE_WRITE` also after it was resumed.
     pub problem: Option<Code>,
     /// `copy`, `transform` or `merge`, once planned.
     pub strategy: Option<String>,
@@ -83,7 +84,7 @@ pub struct MigrationRow {
     /// In a few words, that its published table lacks the policy's present rules.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_rules: Option<String>,
-    /// Masks that an exception drops, rules that the published table lacks, and clear values that it keeps.
+    /// Missing rows, masks that an exception drops, rules that the published table lacks, and clear values that it keeps.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
 }

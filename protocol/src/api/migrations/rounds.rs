@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::cutover::HandoverStatus;
+use super::missing_rows::MissingRows;
 use super::verification::VerificationStatus;
 use crate::evidence::TableEvidence;
 use crate::hash::Hash256;
@@ -63,6 +64,9 @@ pub struct FollowStatus {
     pub cutover: Option<(u64, CutoverStep)>,
     /// Present once it is handed over.
     pub handover: Option<HandoverStatus>,
+    /// Present while the table lacks rows that were written to its source after the cut-over. `resume` does not clear it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missing_rows: Option<MissingRows>,
 }
 
 impl FollowStatus {
@@ -95,7 +99,8 @@ impl FollowStatus {
             held: migration.held(),
             task: migration.task().map(|task| task.name().to_owned()),
             task_problem: following.task_problem.as_deref().cloned(),
-            verified: migration.verified().map(Into::into),
+            verified: VerificationStatus::of(migration),
+            missing_rows: MissingRows::of(migration),
             cutover: state.cutover_of(migration).map(|cutover| (cutover.number, cutover.step)),
             handover: migration.handover().map(|handover| HandoverStatus {
                 at_millis: handover.at_millis,
@@ -133,6 +138,10 @@ impl FollowStatus {
             None if self.is_left_out => format!("left out; {summary}"),
             None if self.held > 0 && self.behind == 0 => format!("{} rolled back", partitions(self.held.into())),
             None if self.held > 0 => format!("{summary}, {} rolled back", self.held),
+            None => summary,
+        };
+        let summary = match &self.missing_rows {
+            Some(missing) => format!("{}; {summary}", missing.label()),
             None => summary,
         };
         Self { summary, ..self }

@@ -3,8 +3,10 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::missing_rows::MissingRows;
 use crate::evidence::{RowSum, RuleCheck};
 use crate::ids::MigrationId;
+use crate::ledger::Migration;
 use crate::ledger::tasks::{Comparison, Depth, Verified};
 use crate::shown;
 use crate::witness::Testimony;
@@ -36,6 +38,20 @@ pub struct VerificationStatus {
 impl From<&Verified> for VerificationStatus {
     fn from(verified: &Verified) -> Self {
         Self { at_millis: verified.at_millis, result: verified.result, summary: verified.summary.clone() }
+    }
+}
+
+impl VerificationStatus {
+    /// The last verification of a table. While rows are missing, a result of `equal` is no longer true and becomes `behind`.
+    #[must_use]
+    pub fn of(migration: &Migration) -> Option<Self> {
+        let verified = migration.verified()?;
+        let mut status = Self::from(verified);
+        if let Some(missing) = MissingRows::of(migration).filter(|_| verified.result == Comparison::Equal) {
+            status.result = Comparison::Behind;
+            status.summary = format!("matched its source at the cut-over, but {}", missing.summary);
+        }
+        Some(status)
     }
 }
 

@@ -44,6 +44,7 @@ fn may_stay(step: &AppliedChange<'_>, phase: Phase) -> bool {
         // A table joins a published merge.
         Entry::TablesFound { .. } => step.after.is_published(),
         Entry::Postponed { .. } => phase == P::Preparation,
+        Entry::LateFilesListed { .. } => step.after.has_handover,
         Entry::LagChanged { .. } | Entry::SyncRequested { .. } | Entry::TaskRequested { .. } => true,
         Entry::CutoverRequested { .. } | Entry::CutoverDecided { .. } | Entry::CutoverAdvanced { .. } => true,
         // Held partitions are released by the next round.

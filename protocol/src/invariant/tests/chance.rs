@@ -325,6 +325,7 @@ fn of_finishing(chance: &mut Random, state: &State) -> Option<Entry> {
                 fence: fence(chance, table),
                 late: 1 + chance.below(2),
                 problem: problem(chance),
+                files: None,
             });
         }
         _ if table.handover().is_some() => {

@@ -181,7 +181,10 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
             Ok(tasks::requested(state, stamp, migrations, task, reason))
         }
         Entry::TaskEnded { fence, end } => tasks::ended(state, stamp, *fence, end),
-        Entry::WrittenLate { fence, late, problem } => tasks::written_late(state, stamp, *fence, *late, problem),
+        Entry::WrittenLate { fence, late, problem, files } => {
+            tasks::written_late(state, stamp, *fence, *late, problem, files.as_deref())
+        }
+        Entry::LateFilesListed { fence, files } => tasks::late_files_listed(state, stamp, *fence, files),
         Entry::CutoverRequested { migrations, settings, reason } => {
             cutovers::requested(state, stamp, migrations, *settings, reason)
         }

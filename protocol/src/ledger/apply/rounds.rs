@@ -122,6 +122,11 @@ pub(super) fn closed(
             following.unfolded = if recorded.index.is_some() { 0 } else { following.unfolded + 1 };
             following.index = recorded.index.or(following.index);
             following.table = Some(recorded.table);
+            if let Some(Task::CopyLate(names)) = &task
+                && let Some(files) = following.handover.as_mut().and_then(|handover| handover.late_files.as_mut())
+            {
+                files.remove_copied(names);
+            }
         }
         // A rollback does not list the source.
         if let Some(behind) = behind.filter(|_| !matches!(task, Some(Task::Restore(_)))) {

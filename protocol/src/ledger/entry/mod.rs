@@ -494,6 +494,8 @@ pub enum Entry {
         late: u64,
         /// It names the partitions.
         problem: Problem,
+        /// The late files that the same listing found. `None` before format 9, and if the source could not be listed.
+        files: Option<Box<super::late_files::LateFiles>>,
     },
     /// Somebody asks for a cut-over.
     CutoverRequested {
@@ -585,5 +587,12 @@ pub enum Entry {
         verified: Box<super::tasks::Verified>,
         /// Present unless the table is equal.
         problem: Option<Problem>,
+    },
+    /// A listing found other late files than are recorded. The migration keeps its phase.
+    LateFilesListed {
+        /// For whom.
+        fence: Fence,
+        /// The files that have not been copied.
+        files: Box<super::late_files::LateFiles>,
     },
 }

@@ -1,6 +1,7 @@
 //! One migration as the ledger keeps it.
 
 pub mod following;
+pub mod late_files;
 pub mod tasks;
 
 use schemars::JsonSchema;

@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Migration;
+use super::late_files::LateFiles;
 use crate::hash::Hash256;
 use crate::ids::TableName;
 use crate::lifecycle::TargetVersion;
@@ -169,6 +170,8 @@ pub struct Handover {
     pub retired: Option<(u64, Hash256)>,
     /// Whether Skein has dropped the source's entry.
     pub is_dropped: bool,
+    /// The late files that have not been copied. `None` for a cut-over before format 9, until its source is listed again.
+    pub late_files: Option<Box<LateFiles>>,
 }
 
 /// The end of a task that makes no snapshot.

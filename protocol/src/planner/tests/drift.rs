@@ -54,6 +54,7 @@ fn a_published_table_that_is_handed_over_keeps_its_clear_values() {
         late: 0,
         retired: None,
         is_dropped: false,
+        late_files: None,
     });
     let table = compared(ready(""), &handed_over, MASK);
     assert_eq!((table.effect, &table.masked_late[..]), (RulesEffect::KeepsOldRules, &["c".to_owned()][..]));

@@ -1,4 +1,5 @@
 //! The end of a migration: cut-overs, and the tasks of published tables.
 
 pub(crate) mod cutovers;
+pub(crate) mod missing_rows;
 pub(crate) mod tasks;

@@ -68,7 +68,12 @@ fn lag(follow: &FollowStatus) -> Markup {
             (counted(follow.rows, "row", "rows")) " after " (counted(follow.rounds, "round", "rounds")) "."
             @if let Some(at) = follow.scanned_at { " " small { "All partitions listed " (time(at)) } }
         }
-        @if let Some(verified) = &follow.verified { p #verified { "Verified " (time(verified.at_millis)) ": " (verified.result.name()) "." } }
+        @if let Some(verified) = &follow.verified {
+            p #verified {
+                "Verified " (time(verified.at_millis)) ": "
+                @if follow.missing_rows.is_some() { "that was before the late writes" } @else { (verified.result.name()) } "."
+            }
+        }
         @if let Some(task) = &follow.task { p #task { "Its " (task) " is under way." } }
         @if let Some(problem) = &follow.task_problem { (explained(problem)) }
         @if let Some((number, step)) = follow.cutover {
@@ -130,14 +135,16 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
     if visitor.may_in(&subject.detail.row.team, Permission::Operate) {
         let (follow, is_committed) = (subject.detail.row.follow.as_ref(), subject.detail.row.phase == Phase::Committed);
         let is_cutting_over = follow.and_then(|follow| follow.cutover).is_some_and(|(_, step)| !step.is_end());
+        let lacks_rows = subject.detail.row.missing_rows().is_some();
+        if lacks_rows {
+            verbs.push(("late", "Copy late writes", "primary"));
+        }
         match follow.and_then(|follow| follow.handover.as_ref()) {
             Some(handover) if handover.retired_at.is_none() => {
-                verbs.extend((subject.detail.row.problem == Some(Code::LateWrite)).then_some((
-                    "late",
-                    "Copy late writes",
-                    "",
-                )));
-                verbs.extend([("retire", "Retire", ""), ("revert", "Revert", "danger")])
+                if !lacks_rows {
+                    verbs.push(("retire", "Retire", ""));
+                }
+                verbs.push(("revert", "Revert", "danger"));
             }
             None if is_committed && !is_cutting_over && subject.detail.without_rounds.is_none() => {
                 verbs.extend([("sync", "Sync now", ""), ("cutover", "Cut over", "")]);
@@ -161,6 +168,7 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
             .is_some_and(|problem| matches!(problem.code, Code::SourceChanged | Code::PlanChanged | Code::Anomaly));
         verbs.extend(subject.detail.allowed.iter().map(|action| match action {
             Action::Pause => ("pause", "Pause", ""),
+            Action::Resume if lacks_rows => ("resume", "Resume without the missing rows", ""),
             Action::Resume if needs_new_plan => ("resume", "Resume", ""),
             Action::Retry if subject.detail.row.compares => ("retry", "Compare again", ""),
             Action::Retry if needs_new_plan && !ended => ("retry", "Retry", "primary"),

@@ -161,7 +161,7 @@ fn row(line: &Line, chooses: bool) -> Markup {
                 a href={ "/console/migrations/" (row.id) } { (row.dataset) } @if *row.present_name() != row.dataset { " " small { "to " (row.target) } }
             }
             td.phase title=[from] { (table_badge(row)) }
-            td.why title=[why] { @if let Some(problem) = row.problem { (code(problem)) @if let Some(why) = why { " " small { (why) } } } @else if let Some(follow) = &row.follow {
+            td.why title=[why] { @if let Some(problem) = row.problem { (code(problem)) @if let Some(why) = why { " " small { (why) } } @else if let Some(missing) = row.missing_rows() { " " small { (missing.summary) } } } @else if let Some(follow) = &row.follow {
                 @if let Some(problem) = &follow.problem { (code(problem.code)) " " } small { (follow.question.as_ref().unwrap_or(&follow.summary)) }
             } @else if let Some(old_rules) = &row.old_rules { small { (old_rules) } } }
             td.batches data-label="Batches" { @if row.batches > 0 {

@@ -101,9 +101,10 @@ fn course(overview: &ProgrammeOverview) -> Markup {
 fn grid(overview: &ProgrammeOverview) -> Markup {
     let reached = |stage: usize| overview.all.stages.get(stage).map_or(0, |total| total.tables);
     let cell = |cell: &GridCell| {
+        let (tone, remark) = if cell.lacks_rows { ("lacks-rows", ", rows missing") } else { (cell.stage.as_str(), "") };
         html! {
-            a.(cell.stage.as_str()).blocked[cell.needs_person] href={ "/console/migrations/" (cell.id) } tabindex="-1"
-                title={ (cell.dataset) ": " (cell.stage.name()) } {}
+            a.(tone).blocked[cell.needs_person] href={ "/console/migrations/" (cell.id) } tabindex="-1"
+                title={ (cell.dataset) ": " (cell.stage.name()) (remark) } {}
         }
     };
     html! { section.card aria-labelledby="tables" {

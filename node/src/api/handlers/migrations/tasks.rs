@@ -9,7 +9,7 @@ use axum::{Extension, Json};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{
     ActionAnswer, HandoverRequest, LateRequest, Retirement, RetirementQuery, RollbackPreview, RollbackRequest,
-    VerificationReport, VerifyRequest,
+    VerificationReport, VerificationStatus, VerifyRequest,
 };
 use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::tasks::{Depth, Restore, Task};
@@ -128,6 +128,10 @@ pub async fn verification(api: &Api, caller: &Caller, name: &str) -> Result<Opti
     let (migration, may_operate) = table(api, caller, name, "sample rows")?;
     let Some(verified) = migration.verified() else { return Ok(None) };
     let Verification { mut report, .. } = api.core.document("the last verification", verified.document).await?;
+    if let Some(status) = VerificationStatus::of(&migration).filter(|_| migration.lacks_rows()) {
+        report.result = status.result;
+        report.summary = status.summary;
+    }
     let rules = api.core.ledger.read(|state| {
         let policy = &state.policies().get(&migration.policy)?.policy;
         let source = api.core.check_table(&policy.owner, &policy.source_connection, &migration.dataset);

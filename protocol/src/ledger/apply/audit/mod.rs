@@ -218,6 +218,7 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
         | Entry::RoundOpened { .. }
         | Entry::TaskEnded { .. }
         | Entry::WrittenLate { .. }
+        | Entry::LateFilesListed { .. }
         | Entry::CutoverAdvanced { .. }
         | Entry::RoundClosed { .. }
         | Entry::SyncRequested { .. }

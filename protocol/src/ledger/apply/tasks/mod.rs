@@ -8,11 +8,13 @@ use crate::ids::MigrationId;
 use crate::ledger::cutover::CutoverStep;
 use crate::ledger::entry::{Answer, Fence};
 use crate::ledger::following::{Lag, LeftOut};
+use crate::ledger::late_files::LateFiles;
 use crate::ledger::migration::{Migration, Phase};
 use crate::ledger::state::State;
 use crate::ledger::tasks::{Comparison, Depth, Handover, REVERTED, Task, TaskEnd};
 use crate::problem::{Code, Problem};
 use crate::shown;
+use crate::wire::Format;
 
 type Applied = Result<Answer, Problem>;
 
@@ -78,6 +80,12 @@ impl State {
                 Err(handed_over(migration, task.name()))
             }
             (Task::Verify { .. } | Task::Restore(_) | Task::Detach, _) => Ok(()),
+            // A retirement keeps a source that has late files, so they can still be copied.
+            (Task::CopyLate(_), Some(Handover { retired: Some(_), is_dropped: false, .. }))
+                if migration.late_files().is_some() =>
+            {
+                Ok(())
+            }
             (_, Some(Handover { retired: Some((at, _)), .. })) => {
                 refuse(format!("it was retired at {}", shown::time(*at)), "nothing: its migration is over")
             }
@@ -217,6 +225,7 @@ pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &Tas
                     late: 0,
                     retired: None,
                     is_dropped: false,
+                    late_files: (stamp.format >= Format::WHOLE_SOURCE).then(Box::default),
                 });
                 format!("handed over as {}", if settings.rename { &migration.dataset } else { &migration.target })
             }
@@ -243,7 +252,7 @@ pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &Tas
     Ok(Answer::Applied)
 }
 
-pub(super) fn written_late(state: &mut State, stamp: Stamp<'_>, fence: Fence, late: u64, problem: &Problem) -> Applied {
+pub(super) fn written_late(state: &mut State, stamp: Stamp<'_>, fence: Fence, late: u64, problem: &Problem, files: Option<&LateFiles>) -> Applied {
     let migration = state.fenced(fence)?;
     let is_news = migration.handover().is_some_and(|handover| handover.retired.is_none() && handover.late != late);
     if !is_news || migration.phase != Phase::Committed || migration.task().is_some_and(|task| *task != Task::Retire) {
@@ -253,11 +262,35 @@ pub(super) fn written_late(state: &mut State, stamp: Stamp<'_>, fence: Fence, la
         rounds::discard(migration);
         let following = migration.following.get_or_insert_default();
         // The operator who asked for a copy of late writes may not have read its refusal yet.
-        let earlier = following.task_problem.take().filter(|_| stamp.format >= crate::wire::Format::PROGRAMME);
+        let earlier = following.task_problem.take().filter(|_| stamp.format >= Format::PROGRAMME);
         following.task_problem = following.task.take().map(|_| Box::new(problem.clone())).or(earlier);
-        following.handover.iter_mut().for_each(|handover| handover.late = late);
+        if let Some(handover) = &mut following.handover {
+            handover.late = late;
+            if let Some(files) = files {
+                handover.late_files = Some(Box::new(files.clone()));
+            }
+        }
         pause(migration, problem.clone());
         Some(format!("paused: {}: {}", problem.code, problem.why))
+    });
+    Ok(Answer::Applied)
+}
+
+pub(super) fn late_files_listed(state: &mut State, stamp: Stamp<'_>, fence: Fence, files: &LateFiles) -> Applied {
+    let migration = state.fenced(fence)?;
+    if migration.handover().is_none() {
+        return Err(wrong_phase(migration, "listing of late files"));
+    }
+    let said = match (migration.late_files().is_some(), files.is_empty()) {
+        (false, false) => Some("rows are missing: the old table has late files that were not copied"),
+        (true, true) => Some("the old table no longer has late files that were not copied"),
+        _ => None,
+    };
+    state.change(fence.migration, stamp, |migration| {
+        if let Some(handover) = &mut migration.following.get_or_insert_default().handover {
+            handover.late_files = Some(Box::new(files.clone()));
+        }
+        said.map(str::to_owned)
     });
     Ok(Answer::Applied)
 }

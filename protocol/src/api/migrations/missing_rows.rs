@@ -1,0 +1,88 @@
+//! Rows that a table is known to lack after its cut-over, in the words that every view shows.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::rounds::partitions;
+use crate::ledger::Migration;
+use crate::ledger::late_files::LateFiles;
+use crate::shown;
+
+/// The most partitions or files that a sentence names.
+const NAMED: usize = 10;
+
+/// Rows that were written to the old table after the cut-over, and that the new table does not have.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct MissingRows {
+    /// Which rows are missing, as a sentence without its full stop.
+    pub summary: String,
+    /// How to copy them.
+    pub next: String,
+    /// The files that hold them. Null if an earlier release raised the alert, and the source has not been listed since the upgrade.
+    pub files: Option<LateFiles>,
+}
+
+impl MissingRows {
+    /// The missing rows of a table, if it has any.
+    #[must_use]
+    pub fn of(migration: &Migration) -> Option<Self> {
+        if !migration.lacks_rows() {
+            return None;
+        }
+        let files = migration.late_files();
+        let summary = match files {
+            Some(files) => format!("rows are missing: after the cut-over, the old table received {}", described(files)),
+            None => "rows may be missing: an alert after the cut-over was never resolved by a copy".to_owned(),
+        };
+        let next = if files.is_some_and(|files| files.stray_count > 0) {
+            "add the files' partitions to the old table, then copy the rows with `skein sync TABLE --late`"
+        } else {
+            "copy the rows with `skein sync TABLE --late`"
+        };
+        Some(Self { summary, next: next.to_owned(), files: files.cloned() })
+    }
+
+    /// A few words for a list or a badge.
+    #[must_use]
+    pub fn label(&self) -> &'static str {
+        if self.files.is_some() { "rows missing" } else { "rows may be missing" }
+    }
+
+    /// The summary and the next step, as one warning.
+    #[must_use]
+    pub fn warning(&self) -> String {
+        format!("{}; {}", self.summary, self.next)
+    }
+}
+
+impl super::MigrationRow {
+    /// The rows that its table lacks after the cut-over.
+    #[must_use]
+    pub fn missing_rows(&self) -> Option<&MissingRows> {
+        self.follow.as_ref()?.missing_rows.as_ref()
+    }
+}
+
+fn described(files: &LateFiles) -> String {
+    let mut parts = Vec::new();
+    if files.partition_count > 0 {
+        let names = named(&files.partitions, files.partition_count);
+        parts.push(format!("new files in {}{names}", partitions(files.partition_count)));
+    }
+    if files.stray_count > 0 {
+        let noun = if files.stray_count == 1 { "file" } else { "files" };
+        let names = named(&files.strays, files.stray_count);
+        parts.push(format!("{} {noun} outside of its partitions{names}", shown::number(files.stray_count)));
+    }
+    parts.join(" and ")
+}
+
+fn named(names: &[String], count: u64) -> String {
+    let first = &names[..names.len().min(NAMED)];
+    match count.saturating_sub(first.len() as u64) {
+        _ if first.is_empty() => String::new(),
+        0 => format!(" ({})", first.join(", ")),
+        more => format!(" ({} and {} more)", first.join(", "), shown::number(more)),
+    }
+}

@@ -1,0 +1,30 @@
+//! Finds the files of a source that the new table lacks after its cut-over.
+
+use std::collections::BTreeSet;
+
+use super::FileId;
+use super::retire::HandoverFacts;
+use crate::ledger::Migration;
+use crate::ledger::late_files::LateFiles;
+
+/// The late files in the sources of `table`. `strays` are the paths of the new files outside of their partitions.
+///
+/// `None` if a source could not be listed: that is no evidence that its late files are gone. Only a retired source may be absent.
+#[must_use]
+pub fn late_files(table: &Migration, sources: &[HandoverFacts], strays: BTreeSet<String>, now: u64) -> Option<LateFiles> {
+    let is_retired = table.handover()?.retired.is_some();
+    let mut partitions = BTreeSet::new();
+    for facts in sources {
+        if facts.unreadable.is_some() || facts.listing.is_none() && !is_retired {
+            return None;
+        }
+        let known = facts.index.groups.iter().flat_map(|group| &group.sources);
+        let copied: BTreeSet<&FileId> = known.flat_map(|source| &source.files).collect();
+        let Some(listing) = &facts.listing else { continue };
+        let changed = facts.index.changed(listing);
+        let late = listing.files.iter().filter(|file| changed.contains_key(&file.partition) && !copied.contains(&file.id()));
+        partitions.extend(late.map(|file| facts.index.name(&file.partition)));
+    }
+    let since = table.late_files().map_or(now, |known| known.since);
+    Some(LateFiles::new(since, partitions, strays))
+}
