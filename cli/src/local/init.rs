@@ -128,7 +128,7 @@ spec:
 ",
         json!(team),
         json!(patterns.split(',').map(str::trim).collect::<Vec<_>>()),
-        policy::ReadinessKey::RECOMMENDED
+        policy::ReadinessKey::recommended_yaml()
     );
     match policy::parse(&document).err().into_iter().flatten().next() {
         Some(error) => bail!("{}: {}\nnext: correct the team or the patterns", error.path, error.message),

@@ -74,7 +74,7 @@ impl WaveSettings {
         }
         if self.has_programme {
             let rename = if self.renames { "    rename: true\n" } else { "" };
-            rules += &format!("  cutover:\n{rename}    require: {}\n", ReadinessKey::RECOMMENDED);
+            rules += &format!("  cutover:\n{rename}    require: {}\n", ReadinessKey::recommended_yaml());
         }
         rules
     }

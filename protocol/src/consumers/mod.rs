@@ -254,6 +254,9 @@ impl State {
     }
 }
 
+/// The advice for writers that have not moved. Where a merge deploys, a running job would write the new table too early.
+pub const MOVE_WRITERS: &str = "stop each job before you merge what `skein consumers rewrite` proposes, then scan again. Start the jobs only after the cut-over";
+
 /// The first few of `writers` in a sentence.
 #[must_use]
 pub fn writers_in_words(writers: &[String]) -> String {

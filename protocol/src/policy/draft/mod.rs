@@ -52,7 +52,8 @@ apiVersion kind metadata spec datasets extends without connection name owner lab
 exceptions validate rejects examples follow verify cutover agent approval run include exclude read partitioning sortBy formatVersion fileSize \
 zstdLevel distinctCounts tableProperties add rename drop cast describe compute types in out from to rule column transform direction nulls type format \
 default doc key orderBy eachBatch final checks rows sql tolerances onDifference ifExists upsert ifMissing required by count \
-notBySubmitter priority after maxParallel attempts memory every settle rescan maxLag keep newColumns maxDropPercent compactAt recreated";
+notBySubmitter priority after maxParallel attempts memory every settle rescan maxLag keep newColumns maxDropPercent compactAt recreated \
+stop quiet timeout probation require";
 
 impl Default for Draft {
     /// A document that says nothing.
@@ -108,6 +109,11 @@ impl Draft {
     pub fn set_list<'a>(&mut self, path: &str, texts: impl IntoIterator<Item = &'a str>) {
         let items: Vec<Part> = texts.into_iter().map(Part::said).collect();
         self.put(path, (!items.is_empty()).then_some(Part::List(items)));
+    }
+
+    /// Makes cut-overs wait for the [recommended](super::ReadinessKey::RECOMMENDED) items of readiness.
+    pub fn require_recommended_gates(&mut self) {
+        self.set_list("spec.cutover.require", super::ReadinessKey::RECOMMENDED.map(super::ReadinessKey::as_str));
     }
 
     /// Takes away what stands at a place.

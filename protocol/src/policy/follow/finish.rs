@@ -90,7 +90,14 @@ choice! {
 
 impl ReadinessKey {
     /// The value of `require` in the policies that Skein writes: the items whose neglect changes or erases rows.
-    pub const RECOMMENDED: &str = "[consumersScanned, writersMoved, views, timestamps, external]";
+    /// `init`, `assess`, the console and Backstage all take it from here.
+    pub const RECOMMENDED: [Self; 5] = [Self::ConsumersScanned, Self::WritersMoved, Self::Views, Self::Timestamps, Self::External];
+
+    /// [`Self::RECOMMENDED`] as a YAML list on one line.
+    #[must_use]
+    pub fn recommended_yaml() -> String {
+        format!("[{}]", Self::RECOMMENDED.map(Self::as_str).join(", "))
+    }
 }
 
 choice! {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{ReadinessFacts, ReadinessState, ReadinessTable, catalog, timestamps};
-use crate::consumers::{ConsumerState, VIEWS_REPOSITORY, view_file};
+use crate::consumers::{ConsumerState, MOVE_WRITERS, VIEWS_REPOSITORY, view_file};
 use crate::ids::TableName;
 use crate::ledger::tasks::{Comparison, Depth};
 use crate::ledger::{Migration, Phase, State};
@@ -63,8 +63,8 @@ impl<'a> Judge<'a> {
         let migration = table.migration.and_then(|id| self.state.migration(id));
         let is_scanned = || migration.is_some_and(|migration| self.scans.cover(migration));
         let unmoved = || migration.map(|migration| self.scans.unmoved(migration)).unwrap_or_default();
-        let moved = |is_left: bool| match (is_left, is_scanned()) {
-            (true, _) => open("merge what `skein consumers rewrite` proposes, and scan again"),
+        let moved = |is_left: bool, cure: &str| match (is_left, is_scanned()) {
+            (true, _) => open(cure),
             (false, false) => unknown("scan them"),
             (false, true) => None,
         };
@@ -85,8 +85,8 @@ impl<'a> Judge<'a> {
                     "run `skein consumers scan --report` on each repository, until every file is understood{harm}"
                 ))
             }
-            ReadinessKey::WritersMoved => moved(unmoved().has_writers),
-            ReadinessKey::ReadersMoved => moved(unmoved().has_readers),
+            ReadinessKey::WritersMoved => moved(unmoved().has_writers, MOVE_WRITERS),
+            ReadinessKey::ReadersMoved => moved(unmoved().has_readers, "merge what `skein consumers rewrite` proposes, and scan again"),
             ReadinessKey::Views => worst(&|dataset| self.views(dataset)),
             ReadinessKey::Grants => worst(&|dataset| self.grants(dataset)),
             ReadinessKey::Timestamps => worst(&|dataset| timestamps::gap(table.times, self.facts, dataset)),

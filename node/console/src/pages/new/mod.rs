@@ -24,8 +24,10 @@ use serde::Deserialize;
 use skein_protocol::access::Permission;
 use skein_protocol::data_plane::InspectRequest;
 use skein_protocol::ids::{ConnectionName, PolicyName, TableName};
+use skein_protocol::ledger::fold::Fold;
 use skein_protocol::policy::Draft;
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::wire::Format;
 use tokio::time::timeout;
 
 use crate::parts::form::Fields;
@@ -116,6 +118,9 @@ fn begun(api: &Api, visitor: &Visitor) -> Draft {
     let target = rows.iter().find(|row| row.target && Some(&row.name) != source.map(|source| &source.name));
     draft.set("spec.source.connection", source.map_or("", |row| &row.name.0));
     draft.set("spec.target.connection", target.map_or("", |row| &row.name.0));
+    if api.core.ledger.read(|state| state.format()) >= Format::PROGRAMME {
+        draft.require_recommended_gates();
+    }
     draft
 }
 

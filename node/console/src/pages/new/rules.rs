@@ -63,7 +63,9 @@ pub(super) fn step(sheet: &Sheet, known: &Known, sample: Markup) -> Markup {
             (rows(sheet))
             (checks(sheet))
             (approval(sheet))
-            (follow(sheet)) (order(sheet))
+            (follow(sheet))
+            (cutover(sheet))
+            (order(sheet))
         }
         section.card {
             button type="submit" name="try" value="rows" hx-post="/console/new" hx-target="#sample-rows" { "Try the rules on sample rows" }
@@ -251,6 +253,26 @@ fn follow(sheet: &Sheet) -> Markup {
         }
     };
     folded("Follow", "for tables that are still being written", sheet.says(&["spec.follow"]), content)
+}
+
+fn cutover(sheet: &Sheet) -> Markup {
+    let duration = |hint, example| Look { hint, example, ..Look::default() };
+    let gates = Look {
+        hint: "One item per line. No cut-over begins until these items are met; the others only warn.",
+        lines: Some(5),
+        ..Look::default()
+    };
+    let content = html! {
+        (text(sheet, "spec.cutover.require", "Required before a cut-over", gates))
+        div.columns {
+            (text(sheet, "spec.cutover.quiet", "Quiet time", duration("How long the old table must stay unchanged after its writers have stopped.", "15m")))
+            (text(sheet, "spec.cutover.timeout", "Longest wait for the writers", duration("The cut-over is given up after this time. It must exceed the quiet time.", "1h")))
+            (text(sheet, "spec.cutover.probation", "Probation", duration("How long the old table is watched before it can be retired.", "14d")))
+        }
+    };
+    let is_open = sheet.says(&["spec.cutover.quiet", "spec.cutover.timeout", "spec.cutover.probation"])
+        || sheet.is_faulty("spec.cutover.require");
+    folded("Cut-over", "required checks, quiet time and probation", is_open, content)
 }
 
 fn order(sheet: &Sheet) -> Markup {

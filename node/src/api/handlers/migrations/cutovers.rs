@@ -9,7 +9,7 @@ use axum::{Extension, Json};
 use futures::stream::{self, StreamExt};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView};
-use skein_protocol::consumers::writers_in_words;
+use skein_protocol::consumers::{MOVE_WRITERS, writers_in_words};
 use skein_protocol::ids::{ConnectionName, MigrationId};
 use skein_protocol::ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use skein_protocol::ledger::{Answer, Entry, Migration, State as LedgerState};
@@ -130,7 +130,7 @@ fn obstacle(state: &LedgerState, table: &Migration, asked: &CutoverRequest) -> O
 }
 
 fn writers_problem(writers: &[String]) -> Option<Problem> {
-    let next = "move them and scan again, or go on with --ignore-writers (`ignoreWriters` in the API)";
+    let next = format!("{MOVE_WRITERS}. Or go on with --ignore-writers (`ignoreWriters` in the API)");
     (!writers.is_empty()).then(|| Problem::new(Code::WrongPhase, "the cut-over", writers_in_words(writers), next))
 }
 
