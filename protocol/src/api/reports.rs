@@ -69,7 +69,7 @@ pub struct Programme {
     pub teams: BTreeMap<String, Milestones>,
     /// By the policy's label `wave`, or its name if it has none.
     pub waves: BTreeMap<String, Milestones>,
-    /// At even distances, each with its time in milliseconds since 1970. The past of `inStep` and `consumersMoved` is not known, and counts hand-overs.
+    /// At even distances, each with its time in milliseconds since 1970. The past of `inStep` and `consumersMoved` is not known: a table counts for them from its hand-over on, and for `consumersMoved` only if the scans show it.
     pub over_time: Vec<(u64, Milestones)>,
 }
 

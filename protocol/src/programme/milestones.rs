@@ -20,6 +20,9 @@ pub(crate) fn programme<'a>(state: &State, policies: impl Iterator<Item = &'a Po
         for migration in tables_of(state, record).filter(|migration| migration.created_at < to && !migration.compares) {
             let bytes = migration.first_plan().map_or(0, |plan| plan.bytes);
             let mut reached = recorded(migration);
+            if !scans.have_consumers_moved(migration) {
+                reached[TableStage::ConsumersMoved as usize] = None;
+            }
             tables.push((bytes, reached));
             // The ledger keeps no time for these two.
             for stage in [TableStage::InStep, TableStage::ConsumersMoved] {

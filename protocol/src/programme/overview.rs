@@ -52,13 +52,16 @@ pub struct ProgrammeGroup {
     pub stages: Vec<StageTotal>,
 }
 
-/// The tables that have reached a stage or passed it.
+/// The tables that have reached a stage or passed it. `consumers-moved` counts only the tables for which the scans show it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StageTotal {
     /// The stage.
     pub stage: TableStage,
     /// How many.
     pub tables: u64,
+    /// How many tables are at this stage now, and not further.
+    #[serde(default)]
+    pub current: u64,
     /// Their share of the group's tables, rounded down.
     pub percent: u64,
     /// The size of their sources when they were first planned.
@@ -93,9 +96,13 @@ impl ProgrammeOverview {
         for record in policies {
             waves.entry(wave_of(record)).or_default().push(record);
         }
-        let of_wave = |(name, sum): (&String, &Milestones)| group(name, sum, &wave_filter(name, &waves[name]));
+        let current = CurrentStages::of(state, policies);
+        let of_wave = |(name, sum): (&String, &Milestones)| {
+            group(name, sum, &current.by_wave[name], &wave_filter(name, &waves[name]))
+        };
         let of_team = |(name, sum): (&String, &Milestones)| {
-            group(name, sum, &Filter { team: Some(join_values(std::slice::from_ref(name))), ..Filter::default() })
+            let filter = Filter { team: Some(join_values(std::slice::from_ref(name))), ..Filter::default() };
+            group(name, sum, &current.by_team[name], &filter)
         };
         let mut blockers = waiting(state, policies, now);
         let grid = grid(state, waves.values().flatten().copied(), &blockers);
@@ -109,7 +116,7 @@ impl ProgrammeOverview {
                 bytes: databases.iter().map(|one| one.bytes).sum(),
             },
             databases: databases.into_iter().take(MAX_DATABASES).cloned().collect(),
-            all: group("all", &counted.all, &Filter::default()),
+            all: group("all", &counted.all, &current.all, &Filter::default()),
             waves: counted.waves.iter().map(of_wave).collect(),
             teams: counted.teams.iter().map(of_team).collect(),
             projected_end: counted.over_time.first().and_then(|(start, _)| projected_end(&counted.all, *start, now)),
@@ -121,6 +128,33 @@ impl ProgrammeOverview {
     }
 }
 
+type StageCounts = [u64; TableStage::ALL.len()];
+
+/// The number of tables that are at each stage now.
+#[derive(Default)]
+struct CurrentStages {
+    all: StageCounts,
+    by_wave: BTreeMap<String, StageCounts>,
+    by_team: BTreeMap<String, StageCounts>,
+}
+
+impl CurrentStages {
+    fn of(state: &State, policies: &[&PolicyRecord]) -> Self {
+        let mut current = Self::default();
+        for record in policies {
+            let scans = PolicyScans::of(state, &record.policy.name);
+            let wave = current.by_wave.entry(wave_of(record).clone()).or_default();
+            let team = current.by_team.entry(record.policy.owner.clone()).or_default();
+            for stage in tables_of(state, record).filter_map(|table| scans.stage(table)) {
+                current.all[stage as usize] += 1;
+                wave[stage as usize] += 1;
+                team[stage as usize] += 1;
+            }
+        }
+        current
+    }
+}
+
 fn wave_filter(name: &str, policies: &[&PolicyRecord]) -> Filter {
     if policies.iter().all(|record| wave_label(record).is_some()) {
         return Filter { label: Some(join_values(&[format!("wave={name}")])), ..Filter::default() };
@@ -129,11 +163,12 @@ fn wave_filter(name: &str, policies: &[&PolicyRecord]) -> Filter {
     Filter { policy: Some(join_values(&names)), ..Filter::default() }
 }
 
-fn group(name: &str, sum: &Milestones, filter: &Filter) -> ProgrammeGroup {
+fn group(name: &str, sum: &Milestones, current: &StageCounts, filter: &Filter) -> ProgrammeGroup {
     let total = |(stage, Volume { tables, bytes }): (TableStage, Volume)| {
         let reached = TableStage::ALL.map(TableStage::as_str)[stage as usize..].join(",");
-        let query = Filter { stage: Some(reached), ..filter.clone() }.query();
-        StageTotal { stage, tables, percent: 100 * tables / sum.planned.tables.max(1), bytes, query }
+        let consumers_moved = (stage == TableStage::ConsumersMoved).then_some(true);
+        let query = Filter { stage: Some(reached), consumers_moved, ..filter.clone() }.query();
+        StageTotal { stage, tables, current: current[stage as usize], percent: 100 * tables / sum.planned.tables.max(1), bytes, query }
     };
     ProgrammeGroup { name: name.to_owned(), stages: TableStage::ALL.into_iter().zip(sum.each()).map(total).collect() }
 }

@@ -99,11 +99,19 @@ impl<'a> PolicyScans<'a> {
             Some(_) => TableStage::HandedOver,
             None if !migration.is_published() => TableStage::Planned,
             None if !is_in_step(migration) => TableStage::Copied,
-            None if self.cover(migration) && self.unmoved(migration) == UnmovedUses::default() => {
-                TableStage::ConsumersMoved
-            }
+            None if self.show_no_use_of(migration) => TableStage::ConsumersMoved,
             None => TableStage::InStep,
         })
+    }
+
+    /// Whether a table counts as "consumers moved". A cut-over is no evidence of that, so later stages need the scans too.
+    #[must_use]
+    pub fn have_consumers_moved(&self, migration: &Migration) -> bool {
+        self.stage(migration) >= Some(TableStage::ConsumersMoved) && self.show_no_use_of(migration)
+    }
+
+    fn show_no_use_of(&self, migration: &Migration) -> bool {
+        self.cover(migration) && self.unmoved(migration) == UnmovedUses::default()
     }
 
     /// Whether there are scans, and each has looked for this table and understood all files.

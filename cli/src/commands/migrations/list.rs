@@ -90,6 +90,7 @@ pub(crate) fn filter(client: &Client, arguments: &FilterArgs) -> Result<Filter> 
     Ok(Filter {
         state,
         stage,
+        consumers_moved: None,
         phase,
         team,
         policy,

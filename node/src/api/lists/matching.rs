@@ -48,6 +48,7 @@ pub(crate) struct Conditions {
     pub(crate) labels: Vec<(String, Vec<String>)>,
     words: Vec<String>,
     superseded: bool,
+    only_consumers_moved: bool,
     /// Whose migrations the caller sees.
     rights: Rights,
 }
@@ -86,6 +87,7 @@ impl Conditions {
             labels,
             words,
             superseded: filter.superseded.unwrap_or(false),
+            only_consumers_moved: filter.consumers_moved.unwrap_or(false),
             rights: rights.clone(),
         })
     }
@@ -96,7 +98,8 @@ impl Conditions {
         let plain = self.rights.teams.is_none()
             && (states.is_empty() && phases.is_empty() && codes.is_empty() && owners.is_empty())
             && (teams.is_empty() && strategies.is_empty() && connections.is_empty())
-            && (self.stages.is_empty() && self.labels.is_empty() && self.words.is_empty() && !self.superseded);
+            && (self.stages.is_empty() && self.labels.is_empty() && self.words.is_empty() && !self.superseded)
+            && !self.only_consumers_moved;
         match policies.as_slice() {
             [] if plain => Some(None),
             [policy] if plain => Some(Some(policy)),
@@ -202,7 +205,7 @@ impl Matcher<'_> {
         };
         let node = self.nodes.get(usize::from(row.node)).copied();
         fails |= node.unwrap_or_else(|| absent(FacetName::Owner, !conditions.owners.is_empty()));
-        let out = row.superseded && !conditions.superseded || !self.words.is_empty() && !self.has_words(place, row);
+        let out = row.superseded && !conditions.superseded || conditions.only_consumers_moved && !row.have_consumers_moved || !self.words.is_empty() && !self.has_words(place, row);
         if out { OUT } else { fails }
     }
 

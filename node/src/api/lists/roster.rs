@@ -85,6 +85,7 @@ pub(crate) struct Row {
     pub(crate) phase: Phase,
     pub(crate) state: ListState,
     pub(crate) stage: Option<TableStage>,
+    pub(crate) have_consumers_moved: bool,
     pub(crate) code: Option<Code>,
     /// Place in [`Rows::strategies`].
     pub(crate) strategy: Option<u8>,
@@ -108,6 +109,7 @@ impl Rows {
         for (row, migration) in rows.iter_mut().zip(state.migrations().values()) {
             row.update(migration, families, nodes, strategies);
             row.stage = scans[row.family as usize].stage(migration);
+            row.have_consumers_moved = scans[row.family as usize].have_consumers_moved(migration);
         }
         self.index = index;
     }
@@ -208,6 +210,7 @@ impl Row {
             phase: Phase::Queued,
             state: ListState::Active,
             stage: None,
+            have_consumers_moved: false,
             code: None,
             strategy: None,
             superseded: false,

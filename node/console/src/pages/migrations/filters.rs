@@ -135,6 +135,9 @@ pub(crate) fn chosen(filter: &Filter, names: &NodeNames) -> Markup {
     if let Some(text) = filter.text.as_deref().filter(|text| !text.trim().is_empty()) {
         all.push((format!("“{text}”"), address(&Filter { text: None, ..filter.clone() }, None)));
     }
+    if filter.consumers_moved == Some(true) {
+        all.push(("Scans show no consumer".to_owned(), address(&Filter { consumers_moved: None, ..filter.clone() }, None)));
+    }
     if filter.superseded == Some(true) {
         all.push(("Superseded too".to_owned(), address(&Filter { superseded: None, ..filter.clone() }, None)));
     }

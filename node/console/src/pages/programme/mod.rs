@@ -31,7 +31,7 @@ pub(crate) async fn show(State(api): State<Arc<Api>>, Extension(visitor): Extens
             div.columns { (course(&overview)) (grid(&overview)) }
             (groups("Wave", &overview.waves))
             (groups("Team", &overview.teams))
-            p.hint { "A table also counts for the stages before its own, so a hand-over counts as the move of its consumers." }
+            p.hint { "A table also counts for the stages before its own. It counts as “consumers moved” only if the recorded scans show that." }
         }
         (databases(&overview))
     };
@@ -99,7 +99,7 @@ fn course(overview: &ProgrammeOverview) -> Markup {
 
 /// The cells are too many and too small for a keyboard or a screen reader. The legend leads to the same tables.
 fn grid(overview: &ProgrammeOverview) -> Markup {
-    let reached = |stage: usize| overview.all.stages.get(stage).map_or(0, |total| total.tables);
+    let planned = overview.all.stages.first().map_or(0, |total| total.tables);
     let cell = |cell: &GridCell| {
         let (tone, remark) = if cell.lacks_rows { ("lacks-rows", ", rows missing") } else { (cell.stage.as_str(), "") };
         html! {
@@ -111,15 +111,15 @@ fn grid(overview: &ProgrammeOverview) -> Markup {
         h2 #tables { "Every table" }
         div.cells.many[overview.grid.len() > 300] aria-hidden="true" { @for one in &overview.grid { (cell(one)) } }
         ul.legend {
-            @for (position, stage) in TableStage::ALL.into_iter().enumerate() { li {
+            @for StageTotal { stage, current, .. } in &overview.all.stages { li {
                 span.cell.(stage.as_str()) {}
                 a href={ "/console/migrations?stage=" (stage.as_str()) } {
-                    (stage.name()) " " b { (shown::number(reached(position).saturating_sub(reached(position + 1)))) }
+                    (stage.name()) " " b { (shown::number(*current)) }
                 }
             } }
             li { span.cell.planned.blocked {} a href=(inbox::AT) { "needs a person" } }
         }
-        @if (overview.grid.len() as u64) < reached(0) { p.hint { "The cells are an even sample." } }
+        @if (overview.grid.len() as u64) < planned { p.hint { "The cells are an even sample." } }
     } }
 }
 
