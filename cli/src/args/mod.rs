@@ -444,7 +444,7 @@ pub(crate) struct Choice {
     /// Ids, or `database.table`.
     #[arg(required_unless_present_any = ["policy", "team", "code", "text", "label"])]
     pub(crate) migrations: Vec<String>,
-    /// All migrations of this policy whose phase allows the action.
+    /// All migrations of this policy that allow the action. The others are listed as skipped.
     #[arg(long)]
     pub(crate) policy: Option<String>,
     /// All migrations of these teams, comma-separated.

@@ -16,7 +16,7 @@ use skein_protocol::ledger::Phase;
 use crate::args::Format;
 pub(crate) use markdown::page;
 pub(crate) use next::{end_of_page, next, next_within, none, quoted, repeat_options, suggest_first};
-pub(crate) use reasons::{by_cause, explained, some_of};
+pub(crate) use reasons::{all_by_cause, by_cause, explained, some_of};
 pub(crate) use skein_protocol::shown::{bytes, number, seconds, shortened, time};
 pub(crate) use table::{Cell, Table};
 pub(crate) use wrap::{field, fitted, hanging, hanging_within, width};

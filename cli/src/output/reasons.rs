@@ -13,6 +13,19 @@ const KEYS: usize = 10;
 
 /// One block for each cause, the most frequent first. `fate` is what happened to the named things: "refused".
 pub(crate) fn by_cause<'a>(fate: &str, problems: impl IntoIterator<Item = (String, &'a Problem)>) -> String {
+    blocks(fate, problems, some_of)
+}
+
+/// The same with every name, for the tables on which a command did not act.
+pub(crate) fn all_by_cause<'a>(fate: &str, problems: impl IntoIterator<Item = (String, &'a Problem)>) -> String {
+    blocks(fate, problems, |names| one_line(&names.join(", ")))
+}
+
+fn blocks<'a>(
+    fate: &str,
+    problems: impl IntoIterator<Item = (String, &'a Problem)>,
+    listed: fn(&[String]) -> String,
+) -> String {
     let mut groups: BTreeMap<Cause, (&Problem, Vec<String>)> = BTreeMap::new();
     for (name, problem) in problems {
         groups.entry(problem.cause()).or_insert_with(|| (problem, Vec::new())).1.push(name);
@@ -20,7 +33,7 @@ pub(crate) fn by_cause<'a>(fate: &str, problems: impl IntoIterator<Item = (Strin
     let mut groups: Vec<_> = groups.into_values().collect();
     groups.sort_by_key(|(_, names)| std::cmp::Reverse(names.len()));
     let block = |(example, names): &(&Problem, Vec<String>)| {
-        let head = format!("{} {fate} with {}: {}\n", number(names.len() as u64), example.code, some_of(names));
+        let head = format!("{} {fate} with {}: {}\n", number(names.len() as u64), example.code, listed(names));
         fitted(&head) + &explained(example, names.len() > 1)
     };
     groups.iter().map(block).collect()

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use skein_protocol::api::{Action, BatchRow, FollowStatus, GenerationRow, MigrationDetail, MigrationRow, MissingRows, PolicyRow};
+use skein_protocol::api::{
+    Action, BatchRow, FollowStatus, GenerationRow, MigrationDetail, MigrationRow, MissingRows, PolicyRow,
+};
 use skein_protocol::course;
 use skein_protocol::ids::{BatchId, BatchNo, Generation, StageNo};
 use skein_protocol::ledger::fold::Fold;

@@ -13,8 +13,8 @@ use skein_protocol::ledger::fold::Fold;
 use skein_protocol::ledger::following::Lag;
 use skein_protocol::ledger::late_files::LateFiles;
 use skein_protocol::ledger::{Entry, Migration, Phase, State};
-use skein_protocol::lifecycle::{LocationKey, StoredFile, missing_rows};
 use skein_protocol::lifecycle::retire::{self, HandoverFacts};
+use skein_protocol::lifecycle::{LocationKey, StoredFile, missing_rows};
 use skein_protocol::problem::Problem;
 use skein_protocol::wire::Format;
 use tokio::time::sleep;
@@ -147,7 +147,8 @@ async fn findings(core: &Core, table: &Migration, tables: &[HandoverFacts]) -> F
         files = missing_rows::late_files(table, tables, stray_paths, core.now()).map(Box::new);
     }
     let news = all.filter(|(late, _)| table.handover().is_some_and(|handover| handover.late != *late));
-    let alert = news.map(|(late, problem)| Entry::WrittenLate { fence: table.fence(), late, problem, files: files.clone() });
+    let alert =
+        news.map(|(late, problem)| Entry::WrittenLate { fence: table.fence(), late, problem, files: files.clone() });
     Findings { alert, files }
 }
 

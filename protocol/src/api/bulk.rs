@@ -12,11 +12,6 @@ use crate::ids::{MigrationId, PolicyName, Run, TableName};
 use crate::ledger::{Migration, Phase};
 use crate::problem::{Code, Problem};
 
-/// Reasons that a preview tells apart; further ones are in the last.
-pub const MAX_REFUSALS: usize = 30;
-/// Datasets that a preview names for each reason.
-pub const SHOWN_DATASETS: usize = 5;
-
 /// Everything that people do with many migrations at once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -196,6 +191,6 @@ pub struct Refusals {
     pub count: u64,
     /// The problem of the first.
     pub problem: Problem,
-    /// The first few datasets.
+    /// Their source tables. Releases up to 0.2.0 send only the first five.
     pub datasets: Vec<TableName>,
 }

@@ -11,7 +11,12 @@ use crate::ledger::late_files::LateFiles;
 ///
 /// `None` if a source could not be listed: that is no evidence that its late files are gone. Only a retired source may be absent.
 #[must_use]
-pub fn late_files(table: &Migration, sources: &[HandoverFacts], strays: BTreeSet<String>, now: u64) -> Option<LateFiles> {
+pub fn late_files(
+    table: &Migration,
+    sources: &[HandoverFacts],
+    strays: BTreeSet<String>,
+    now: u64,
+) -> Option<LateFiles> {
     let is_retired = table.handover()?.retired.is_some();
     let mut partitions = BTreeSet::new();
     for facts in sources {
@@ -22,7 +27,8 @@ pub fn late_files(table: &Migration, sources: &[HandoverFacts], strays: BTreeSet
         let copied: BTreeSet<&FileId> = known.flat_map(|source| &source.files).collect();
         let Some(listing) = &facts.listing else { continue };
         let changed = facts.index.changed(listing);
-        let late = listing.files.iter().filter(|file| changed.contains_key(&file.partition) && !copied.contains(&file.id()));
+        let late =
+            listing.files.iter().filter(|file| changed.contains_key(&file.partition) && !copied.contains(&file.id()));
         partitions.extend(late.map(|file| facts.index.name(&file.partition)));
     }
     let since = table.late_files().map_or(now, |known| known.since);

@@ -147,7 +147,9 @@ fn waits<'a>(table: &'a Migration, scans: &PolicyScans<'_>, now: u64) -> Vec<Wai
         (Phase::Approval, ..) => add(InboxKind::Approval, table.changed_at, None),
         (Phase::Paused, ..) => add(InboxKind::Paused, table.changed_at, table.problem.as_deref()),
         (Phase::Quarantined, ..) => add(InboxKind::Quarantined, table.changed_at, table.problem.as_deref()),
-        (Phase::Committed, Some(handover), _) if handover.retired.is_none() && handover.probation_until <= now && !table.lacks_rows() => {
+        (Phase::Committed, Some(handover), _)
+            if handover.retired.is_none() && handover.probation_until <= now && !table.lacks_rows() =>
+        {
             add(InboxKind::Retirement, handover.probation_until, None);
         }
         (Phase::Committed, None, Some(following)) => {
@@ -196,9 +198,10 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
         }
         InboxKind::Quarantined => ("migration failed permanently", "migrations failed permanently"),
         InboxKind::Paused => ("migration is paused", "migrations are paused"),
-        InboxKind::Lagging if missing.is_some() => {
-            ("table lacks rows that were written after its cut-over", "tables lack rows that were written after their cut-over")
-        }
+        InboxKind::Lagging if missing.is_some() => (
+            "table lacks rows that were written after its cut-over",
+            "tables lack rows that were written after their cut-over",
+        ),
         InboxKind::Lagging => ("table lags behind its source", "tables lag behind their sources"),
         InboxKind::Approval => ("plan waits for an approval", "plans wait for an approval"),
         InboxKind::Held => ("table has partitions that are rolled back", "tables have partitions that are rolled back"),

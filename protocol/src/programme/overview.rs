@@ -168,7 +168,14 @@ fn group(name: &str, sum: &Milestones, current: &StageCounts, filter: &Filter) -
         let reached = TableStage::ALL.map(TableStage::as_str)[stage as usize..].join(",");
         let consumers_moved = (stage == TableStage::ConsumersMoved).then_some(true);
         let query = Filter { stage: Some(reached), consumers_moved, ..filter.clone() }.query();
-        StageTotal { stage, tables, current: current[stage as usize], percent: 100 * tables / sum.planned.tables.max(1), bytes, query }
+        StageTotal {
+            stage,
+            tables,
+            current: current[stage as usize],
+            percent: 100 * tables / sum.planned.tables.max(1),
+            bytes,
+            query,
+        }
     };
     ProgrammeGroup { name: name.to_owned(), stages: TableStage::ALL.into_iter().zip(sum.each()).map(total).collect() }
 }

@@ -55,8 +55,8 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
                 shown::time(migration.changed_at)
             ),
         };
-        let verified =
-            crate::api::VerificationStatus::of(migration).map(|one| format!(" Verified at {}: {}.", shown::time(one.at_millis), one.summary));
+        let verified = crate::api::VerificationStatus::of(migration)
+            .map(|one| format!(" Verified at {}: {}.", shown::time(one.at_millis), one.summary));
         let first = evidence.filter(|_| migration.phase == Phase::Committed).map(|first| {
             format!(
                 " Its first copy equalled its source under the plan at {validated_at}, with {} rows.{}",

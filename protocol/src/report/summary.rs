@@ -6,7 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::api::{DatasetLine, Durations, Ends, Failures, MissingRows, Moved, OverTime, PolicyTotals, Summary, Totals, VerificationStatus};
+use crate::api::{
+    DatasetLine, Durations, Ends, Failures, MissingRows, Moved, OverTime, PolicyTotals, Summary, Totals,
+    VerificationStatus,
+};
 use crate::ids::{PolicyName, Run};
 use crate::ledger::migration::{HistoryItem, Migration, Phase};
 use crate::ledger::policies::PolicyRecord;

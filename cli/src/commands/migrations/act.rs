@@ -4,16 +4,18 @@ use std::io::IsTerminal;
 
 use anyhow::{Result, bail};
 use skein_protocol::api::{
-    Action, ActionAnswer, ActionRequest, BulkAction, Filter, MigrationDetail, MigrationRow, Preview, PreviewRequest,
-    RefusedAction,
+    Action, ActionAnswer, ActionRequest, BulkAction, Filter, MigrationRow, Preview, PreviewRequest, RefusedAction,
 };
 use skein_protocol::ids::MigrationId;
+use skein_protocol::ledger::Phase;
 use skein_protocol::shown;
 
 use super::list;
 use super::outcome::await_ends;
-use crate::args::{ActionArgs, Choice, Format};
+use super::selection::{Selection, SkippedTable, WithSkipped, filter_of, is_published};
+use crate::args::{ActionArgs, Format};
 use crate::client::Client;
+use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::input::confirm;
 use crate::output::{self, note};
@@ -22,29 +24,58 @@ use crate::output::{self, note};
 pub(crate) const MIGRATIONS_PER_REQUEST: usize = 5_000;
 
 pub(crate) fn run(client: &Client, action: Action, arguments: &ActionArgs, format: Format) -> Result<Exit> {
-    carry_out(client, action, &chosen(client, action, arguments)?, arguments, format)
+    carry_out(client, action, &chosen(client, action, arguments, format)?, arguments, format)
 }
 
 /// The migrations that an action is about; at least one.
-pub(super) fn chosen(client: &Client, action: Action, arguments: &ActionArgs) -> Result<Vec<MigrationRow>> {
-    let phases = |filter: &Filter| match &arguments.phase {
-        Some(phases) => Ok(phases.clone()),
-        None => allowed_phases(client, action, filter),
+pub(super) fn chosen(client: &Client, action: Action, arguments: &ActionArgs, format: Format) -> Result<Selection> {
+    let selection = match (&arguments.phase, filter_of(&arguments.choice)) {
+        (None, Some(filter)) => {
+            let phases = allowed_phases(client, action, &filter)?;
+            Selection::read(client, &arguments.choice, |row| why_skipped(action, &phases, row))?
+        }
+        (phases, _) => Selection::read_in_phases(client, &arguments.choice, phases.clone(), |_| None)?,
     };
-    let chosen = choose(client, &arguments.choice, phases)?;
-    if chosen.is_empty() {
-        bail!("no migration is chosen: none of these is in a phase that allows {}", BulkAction::from(action).as_str());
+    let verb = BulkAction::from(action).as_str();
+    selection.announced(format, &format!("no migration is chosen: none of these is in a phase that allows {verb}"))
+}
+
+/// `phases` are those in which a first copy allows the action. A published table has rules of its own.
+fn why_skipped(action: Action, phases: &[Phase], row: &MigrationRow) -> Option<String> {
+    let running = row.follow.as_ref().filter(|follow| row.phase == Phase::Committed && follow.handover.is_none());
+    let by_name = |why: &str| Some(format!("{why}; give its name to the command if you mean it"));
+    match action {
+        _ if phases.contains(&row.phase) => None,
+        Action::Rollback if is_published(row) => None,
+        Action::Rollback if !row.phase.is_end() && row.phase != Phase::RollingBack => {
+            Some(format!("it is not published yet (phase {}); `skein cancel` keeps it from being published", row.phase))
+        }
+        Action::Pause if running.is_some_and(|follow| follow.is_followed) => None,
+        Action::Pause if running.is_some_and(|follow| follow.step.is_some()) => {
+            by_name("it is published, and a round is open")
+        }
+        Action::Resume if running.is_some_and(|follow| follow.held > 0) => {
+            by_name("a resume would copy the partitions again that were rolled back")
+        }
+        Action::Cancel if running.is_some_and(|follow| follow.task.is_some()) => {
+            by_name("it is published, and only its task could be cancelled")
+        }
+        _ => Some(format!("it is in phase {}, which does not allow {}", row.phase, BulkAction::from(action).as_str())),
     }
-    Ok(chosen)
 }
 
 pub(super) fn carry_out(
     client: &Client,
     action: Action,
-    chosen: &[MigrationRow],
+    selection: &Selection,
     arguments: &ActionArgs,
     format: Format,
 ) -> Result<Exit> {
+    let chosen = selection.tables.as_slice();
+    if action == Action::Resume && chosen.iter().any(|row| row.missing_rows().is_some()) {
+        eprint!("{}", warnings::missing_rows(chosen));
+        note!("resume copies nothing, so these rows stay missing");
+    }
     let verb = BulkAction::from(action).as_str();
     let ids: Vec<MigrationId> = chosen.iter().map(|row| row.id).collect();
     let ends = matches!(action, Action::Cancel | Action::Rollback);
@@ -67,7 +98,7 @@ pub(super) fn carry_out(
         await_ends(client, &mut whole, chosen)?;
     }
     let goes_on = matches!(action, Action::Resume | Action::Retry);
-    finish(&whole, verb, if goes_on { Then::Wait } else { Then::List }, chosen, format)
+    finish(&whole, verb, if goes_on { Then::Wait } else { Then::List }, chosen, &selection.skipped, format)
 }
 
 /// What a person does after an action.
@@ -85,9 +116,10 @@ pub(crate) fn finish(
     verb: &str,
     then: Then,
     chosen: &[MigrationRow],
+    skipped: &[SkippedTable],
     format: Format,
 ) -> Result<Exit> {
-    if !output::document(format, answer)? {
+    if !output::document(format, &WithSkipped { answer, skipped })? {
         let migrations = |count: u32| output::counted(count.into(), "migration", "migrations");
         if answer.done > 0 || answer.pending == 0 {
             note!("{verb}: done for {}", migrations(answer.done));
@@ -116,43 +148,19 @@ pub(crate) fn finish(
     Ok(if answer.refused.is_empty() { Exit::Success } else { Exit::Failure })
 }
 
-/// Refusals with each cause once.
+/// Refusals with each cause once, and the name of every table.
 pub(crate) fn refusals(refused: &[RefusedAction]) -> String {
     let name = |one: &RefusedAction| one.problem.dataset.clone().unwrap_or_else(|| one.migration.to_string());
-    output::by_cause("refused", refused.iter().map(|one| (name(one), &one.problem)))
+    output::all_by_cause("refused", refused.iter().map(|one| (name(one), &one.problem)))
 }
 
-/// Asks the node in which phases it allows `action`, as the value of a filter.
-fn allowed_phases(client: &Client, action: Action, filter: &Filter) -> Result<String> {
+/// Asks the node in which phases it allows `action`, whatever else is true of a migration.
+fn allowed_phases(client: &Client, action: Action, filter: &Filter) -> Result<Vec<Phase>> {
     let request = PreviewRequest { action: action.into(), migrations: Vec::new(), filter: Some(filter.clone()) };
     let Preview { mut allowed_phases, phases, .. } = client.post("/v1/actions/preview", &request)?;
     if allowed_phases.is_empty() {
         // An older node tells only the phases of the migrations that it would touch.
         allowed_phases.extend(phases.into_keys());
     }
-    Ok(allowed_phases.iter().map(|phase| phase.as_str()).collect::<Vec<_>>().join(","))
-}
-
-/// The migrations that are named, or that the filters select among those in `phases`.
-pub(crate) fn choose(
-    client: &Client,
-    choice: &Choice,
-    phases: impl FnOnce(&Filter) -> Result<String>,
-) -> Result<Vec<MigrationRow>> {
-    let mut rows = Vec::new();
-    for name in &choice.migrations {
-        let detail: MigrationDetail = client.get(&format!("/v1/migrations/{name}"), &[])?;
-        rows.push(detail.row);
-    }
-    let Choice { migrations: _, policy, team, code, label, text } = choice.clone();
-    let filter = Filter { policy, team, code, label, text, ..Filter::default() };
-    if filter == Filter::default() {
-        return Ok(rows);
-    }
-    let phases = phases(&filter)?;
-    // A filter without phases would select all.
-    if !phases.is_empty() {
-        rows.extend(client.migrations(&Filter { phase: Some(phases), ..filter }.parameters(), u32::MAX)?.items);
-    }
-    Ok(rows)
+    Ok(allowed_phases)
 }

@@ -5,7 +5,8 @@ use skein_protocol::api::{ActionAnswer, DecisionRequest, MigrationRow, PlanDecis
 use skein_protocol::hash::Hash256;
 use skein_protocol::ledger::Phase;
 
-use super::act::{Then, choose, finish};
+use super::act::{Then, finish};
+use super::selection::Selection;
 use crate::args::{Choice, Format};
 use crate::client::Client;
 use crate::commands::warnings;
@@ -25,7 +26,11 @@ pub(crate) struct Options<'a> {
 }
 
 pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, format: Format) -> Result<Exit> {
-    let rows = choose(client, choice, |_| Ok(Phase::Approval.as_str().to_owned()))?;
+    let why_skipped = |row: &MigrationRow| {
+        (row.phase != Phase::Approval).then(|| format!("no plan waits for an approval (phase {})", row.phase))
+    };
+    let none = "no plan waits for approval there\nnext: `skein approvals --all` lists those that do";
+    let Selection { tables: rows, skipped } = Selection::read(client, choice, why_skipped)?.announced(format, none)?;
     let verb = if options.approve { "approve" } else { "reject" };
     let mut items = items(&rows)?;
     if let Some(wanted) = options.plan {
@@ -37,9 +42,6 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
             item.plan = wanted.parse::<Hash256>().with_context(|| format!("the present plan is {}", item.plan))?;
         }
     }
-    if items.is_empty() {
-        bail!("no plan waits for approval there\nnext: `skein approvals --all` lists those that do");
-    }
     if options.approve {
         eprint!("{}", rows.iter().map(warnings::of_row).collect::<String>());
     }
@@ -50,7 +52,7 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
         bail!("nothing was done");
     }
     let then = if options.approve { Then::Wait } else { Then::List };
-    finish(&send(client, options.approve, &items, options.reason)?, verb, then, &rows, format)
+    finish(&send(client, options.approve, &items, options.reason)?, verb, then, &rows, &skipped, format)
 }
 
 fn items(rows: &[MigrationRow]) -> Result<Vec<PlanDecision>> {

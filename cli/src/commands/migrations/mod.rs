@@ -12,5 +12,6 @@ pub(crate) mod logs;
 pub(crate) mod outcome;
 pub(crate) mod quarantine;
 pub(crate) mod rounds;
+pub(crate) mod selection;
 pub(crate) mod show;
 pub(crate) mod view;

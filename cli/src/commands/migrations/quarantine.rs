@@ -118,7 +118,7 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction, format: Format) -
     if verb == "discard" {
         await_ends(client, &mut answer, &rows)?;
     }
-    finish(&answer, verb, if verb == "replay" { Then::Wait } else { Then::List }, &rows, format)
+    finish(&answer, verb, if verb == "replay" { Then::Wait } else { Then::List }, &rows, &[], format)
 }
 
 /// What is chosen (of a filter the first page), and how many that are.

@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 use skein_protocol::api::{ActionAnswer, FollowStatus, MigrationDetail, MigrationRow, RoundRow, SyncRequest};
 use skein_protocol::ids::{MigrationId, PolicyName};
 use skein_protocol::ledger::Phase;
 
-use super::act::{MIGRATIONS_PER_REQUEST, choose, refusals};
+use super::act::{MIGRATIONS_PER_REQUEST, refusals};
+use super::selection::{Selection, WithSkipped, unless_published};
 use crate::args::{Choice, Format};
 use crate::client::Client;
 use crate::commands::warnings;
@@ -21,17 +22,20 @@ pub(super) const INTERVAL: Duration = Duration::from_millis(100);
 const READ_SINGLY: usize = 10;
 
 pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format) -> Result<Exit> {
-    let (rows, answer) = request(client, published(client, choice)?, wait)?;
+    let Selection { tables, skipped } = published(client, choice, format)?;
+    eprint!("{}", warnings::missing_rows(&tables));
+    let (rows, answer) = request(client, tables, wait)?;
     eprint!("{}", refusals(&answer.refused));
     let accepted = if answer.refused.is_empty() { Exit::Success } else { Exit::Failure };
     if !wait {
-        if !output::document(format, &answer)? && answer.done > 0 {
+        if !output::document(format, &WithSkipped { answer: &answer, skipped: &skipped })? && answer.done > 0 {
             note!("sync: requested for {}", output::counted(answer.done.into(), "table", "tables"));
             output::next("see how far they are", &["list"]);
         }
         return Ok(accepted);
     }
-    if !output::document(format, &serde_json::json!({ "tables": rows, "refused": answer.refused }))? {
+    if !output::document(format, &serde_json::json!({ "tables": rows, "refused": answer.refused, "skipped": skipped }))?
+    {
         eprint!("{}", rows.iter().map(warnings::of_row).collect::<String>());
         output::print(&outcomes(&rows))?;
     }
@@ -69,19 +73,10 @@ pub(crate) fn request(
 }
 
 /// The tables that are named, and the published ones that the filters select.
-pub(super) fn published(client: &Client, choice: &Choice) -> Result<Vec<MigrationRow>> {
+pub(super) fn published(client: &Client, choice: &Choice, format: Format) -> Result<Selection> {
     // A published table that waits for a person is asked for too: a pipeline must hear that it is not in step.
-    let mut chosen = choose(client, choice, |_| Ok("committed,approval,paused,quarantined".to_owned()))?;
-    let filtered = chosen.split_off(choice.migrations.len());
-    chosen.extend(
-        filtered
-            .into_iter()
-            .filter(|row| (row.phase == Phase::Committed || row.follow.is_some()) && !row.is_left_out()),
-    );
-    if chosen.is_empty() {
-        bail!("none of these tables is published\nnext: `skein list` shows their phases");
-    }
-    Ok(chosen)
+    Selection::read(client, choice, unless_published)?
+        .announced(format, "none of these tables is published\nnext: `skein list` shows their phases")
 }
 
 /// Waits until each table has answered the syncs that were requested so far, or needs a person.
@@ -134,7 +129,7 @@ fn outcomes(rows: &[MigrationRow]) -> String {
     for row in rows {
         table.row(vec![
             row.dataset.to_string().into(),
-            Cell::phase(row.phase),
+            Cell::phase_of(row),
             row.follow.as_ref().map(|follow| output::number(follow.rows)).unwrap_or_default().into(),
             row.follow
                 .as_ref()

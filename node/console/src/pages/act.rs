@@ -13,6 +13,7 @@ use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{MigrationId, PolicyName};
 
 use super::bulk::{Words, words};
+use super::lifecycle::whole_policy::PolicyTables;
 use super::lifecycle::{cutovers, missing_rows, tasks};
 use super::migration::Subject;
 use crate::Visitor;
@@ -87,13 +88,20 @@ pub(crate) async fn act(
     let fields = Fields::read(&body).map_err(oops)?;
     let asked = Asked::read(&fields).map_err(oops)?;
     check_form(&visitor, &asked.csrf)?;
-    let migrations: Vec<MigrationId> = match fields.one("policy") {
-        "" => asked.chosen.iter().map(|(id, _)| *id).collect(),
-        policy => cutovers::remaining(&api, &PolicyName(policy.to_owned())),
+    let tables = match fields.one("policy") {
+        "" => PolicyTables { chosen: asked.chosen.iter().map(|(id, _)| *id).collect(), skipped: Vec::new() },
+        policy => PolicyTables::of(&api, &visitor, &PolicyName(policy.to_owned())),
     };
+    let migrations = tables.chosen.clone();
+    if migrations.is_empty() && !tables.skipped.is_empty() {
+        let content = html! { (tables.skipped_list()) p { a.button href=(asked.back) { "Back" } } };
+        return Ok(inside(&visitor, "", "Nothing to do", content).into_response());
+    }
     if asked.verb == "cutover" {
         let acting = visitor.authorized(Permission::Operate, "Cut over")?;
-        return cutovers::request(&api, &acting, &fields, migrations, &asked.back).await.map_err(oops);
+        return cutovers::request(&api, &acting, &fields, migrations, tables.skipped_list(), &asked.back)
+            .await
+            .map_err(oops);
     }
     if let Some((task, button, does)) = tasks::of_verb(&asked.verb) {
         let acting = visitor.authorized(Permission::Operate, button)?;
@@ -104,8 +112,10 @@ pub(crate) async fn act(
             return Ok(page.into_response());
         }
         let answer = request_task(&api, &acting.caller, migrations, task, &asked.reason).await.map_err(oops)?;
-        let page = || inside(&visitor, "", button, outcome(button, &asked, &answer)).into_response();
-        return Ok(back::after(&fields, Done::Requested, &answer).unwrap_or_else(page));
+        let content = html! { (outcome(button, &asked, &answer)) (tables.skipped_list()) };
+        let page = || inside(&visitor, "", button, content).into_response();
+        let redirect = if tables.skipped.is_empty() { back::after(&fields, Done::Requested, &answer) } else { None };
+        return Ok(redirect.unwrap_or_else(page));
     }
     if asked.verb == "sync" {
         let acting = visitor.authorized(Permission::Operate, "Sync")?;

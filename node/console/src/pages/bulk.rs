@@ -34,10 +34,8 @@ use skein_node::api::handlers::views;
 pub(crate) const MAX_FORM_BYTES: usize = 12 << 20;
 /// Policies that a preview counts one by one.
 const MAX_POLICIES: usize = 20;
-/// Reasons that an outcome tells, each with its migrations.
-const MAX_REASONS: usize = 30;
-/// Migrations that it names for each.
-const MAX_NAMED: usize = 100;
+/// More skipped tables of one reason are folded away.
+const MAX_UNFOLDED: usize = 10;
 /// Where all of this belongs in the navigation.
 const AT: &str = "/console/migrations";
 
@@ -202,12 +200,15 @@ fn left_alone(refused: &[Refusals]) -> Markup {
         @if count > 0 {
             h2 { "Left alone: " (shown::number(count)) }
             div.scrolls tabindex="0" role="region" aria-label="Left alone" { table {
-                thead { tr { th.number scope="col" { "Migrations" } th scope="col" { "Why" } th scope="col" { "What helps" } th scope="col" { "For example" } } }
+                thead { tr { th.number scope="col" { "Migrations" } th scope="col" { "Why" } th scope="col" { "What helps" } th scope="col" { "Tables" } } }
                 tbody { @for refusals in refused { tr {
                     td.number data-label="Migrations" { (shown::number(refusals.count)) }
                     td.wrap data-label="Why" { (code(refusals.problem.code)) " " (refusals.problem.why) }
                     td.wrap data-label="What helps" { (refusals.problem.next) }
-                    td.wrap data-label="For example" { @for dataset in &refusals.datasets { (dataset) " " } }
+                    td.wrap data-label="Tables" {
+                        @let names = html! { @for dataset in &refusals.datasets { (dataset) " " } };
+                        @if refusals.datasets.len() <= MAX_UNFOLDED { (names) } @else { details { summary { "Show all" } (names) } }
+                    }
                 } } }
             } }
         }
@@ -252,16 +253,14 @@ fn outcome(api: &Api, answer: &ActionAnswer, asked: usize, back: &str) -> Markup
         @if let Some(until) = answer.empty_until { p { (empty_until(until)) } }
         p { a.button href=(back) { "Back to the list" } }
         @if !reasons.is_empty() { h2 { "Left alone" } }
-        @for (problem, all) in reasons.values().take(MAX_REASONS) {
+        @for (problem, all) in reasons.values() {
             section.card {
                 p { (code(problem.code)) " " (problem.why) ". " (problem.next) "." }
-                ul.names { @for refused in all.iter().take(MAX_NAMED) {
+                ul.names { @for refused in all {
                     li { a href={ (AT) "/" (refused.migration) } { (name(refused).unwrap_or_else(|| refused.migration.to_string())) } }
                 } }
-                @if all.len() > MAX_NAMED { p.hint { "and " (all.len() - MAX_NAMED) " more" } }
             }
         }
-        @if reasons.len() > MAX_REASONS { p.hint { "and others, for " (reasons.len() - MAX_REASONS) " further reasons" } }
     }
 }
 

@@ -132,8 +132,10 @@ impl Conditions {
     pub(crate) fn over<'a>(&'a self, rows: &'a Rows, state: &'a State) -> Matcher<'a> {
         let families: Vec<Fails> = rows.families.iter().map(|family| self.of_family(family)).collect();
         let table = |facet, holds: bool| if holds { 0 } else { bit(facet) };
-        let states = ListState::ALL.map(|one| table(FacetName::State, self.states.is_empty() || self.states.contains(&one)));
-        let phases = Phase::ALL.map(|phase| table(FacetName::Phase, self.phases.is_empty() || self.phases.contains(&phase)));
+        let states =
+            ListState::ALL.map(|one| table(FacetName::State, self.states.is_empty() || self.states.contains(&one)));
+        let phases =
+            Phase::ALL.map(|phase| table(FacetName::Phase, self.phases.is_empty() || self.phases.contains(&phase)));
         let codes =
             Code::ALL.iter().map(|code| table(FacetName::Code, self.codes.is_empty() || self.codes.contains(code)));
         let nodes =
@@ -191,7 +193,8 @@ impl Matcher<'_> {
     pub(crate) fn fails(&mut self, place: usize, row: &Row) -> Fails {
         let absent = |facet, asked: bool| if asked { bit(facet) } else { 0 };
         let conditions = self.conditions;
-        let mut fails = self.families[row.family as usize] | self.states[row.state as usize] | self.phases[row.phase as usize];
+        let mut fails =
+            self.families[row.family as usize] | self.states[row.state as usize] | self.phases[row.phase as usize];
         if row.stage.is_none_or(|stage| !conditions.stages.contains(&stage)) {
             fails |= absent(FacetName::Stage, !conditions.stages.is_empty());
         }
@@ -205,7 +208,9 @@ impl Matcher<'_> {
         };
         let node = self.nodes.get(usize::from(row.node)).copied();
         fails |= node.unwrap_or_else(|| absent(FacetName::Owner, !conditions.owners.is_empty()));
-        let out = row.superseded && !conditions.superseded || conditions.only_consumers_moved && !row.have_consumers_moved || !self.words.is_empty() && !self.has_words(place, row);
+        let out = row.superseded && !conditions.superseded
+            || conditions.only_consumers_moved && !row.have_consumers_moved
+            || !self.words.is_empty() && !self.has_words(place, row);
         if out { OUT } else { fails }
     }
 

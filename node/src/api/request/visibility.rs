@@ -61,7 +61,9 @@ pub(crate) fn sort_out<T>(
         let migration = id(&item);
         let found = state.migration(migration).and_then(|found| Some((found, state.policies().get(&found.policy)?)));
         let outcome = match found {
-            Some((found, record)) if sees_policy(rights, record) => check(&item, record, found),
+            Some((found, record)) if sees_policy(rights, record) => {
+                check(&item, record, found).map_err(|problem| problem.of(&found.dataset))
+            }
             _ => Err(unknown(migration)),
         };
         match outcome {

@@ -91,7 +91,8 @@ choice! {
 impl ReadinessKey {
     /// The value of `require` in the policies that Skein writes: the items whose neglect changes or erases rows.
     /// `init`, `assess`, the console and Backstage all take it from here.
-    pub const RECOMMENDED: [Self; 5] = [Self::ConsumersScanned, Self::WritersMoved, Self::Views, Self::Timestamps, Self::External];
+    pub const RECOMMENDED: [Self; 5] =
+        [Self::ConsumersScanned, Self::WritersMoved, Self::Views, Self::Timestamps, Self::External];
 
     /// [`Self::RECOMMENDED`] as a YAML list on one line.
     #[must_use]

@@ -86,7 +86,9 @@ impl<'a> Judge<'a> {
                 ))
             }
             ReadinessKey::WritersMoved => moved(unmoved().has_writers, MOVE_WRITERS),
-            ReadinessKey::ReadersMoved => moved(unmoved().has_readers, "merge what `skein consumers rewrite` proposes, and scan again"),
+            ReadinessKey::ReadersMoved => {
+                moved(unmoved().has_readers, "merge what `skein consumers rewrite` proposes, and scan again")
+            }
             ReadinessKey::Views => worst(&|dataset| self.views(dataset)),
             ReadinessKey::Grants => worst(&|dataset| self.grants(dataset)),
             ReadinessKey::Timestamps => worst(&|dataset| timestamps::gap(table.times, self.facts, dataset)),

@@ -3,13 +3,16 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Result, bail};
-use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView, HandoverRequest, MigrationRow};
+use skein_protocol::api::{
+    CutoverDecisionRequest, CutoverRequest, CutoverTable, CutoverView, HandoverRequest, MigrationRow,
+};
 use skein_protocol::ledger::Phase;
 use skein_protocol::ledger::cutover::{CutoverDecision, CutoverStep};
+use skein_protocol::problem::{Code, Problem};
 use skein_protocol::programme::{ReadinessItem, ReadinessState};
 
-use super::super::act::choose;
 use super::super::rounds::INTERVAL;
+use super::super::selection::{Selection, SkippedTable};
 use super::{ask, handover, run_tasks, select};
 use crate::args::{CutoverArgs, Format};
 use crate::client::Client;
@@ -28,23 +31,12 @@ pub(crate) fn run(client: &Client, arguments: &CutoverArgs, format: Format) -> R
 }
 
 fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Exit> {
-    // A table that is not published yet is chosen too, and holds up the others of its policy.
-    let phases = Phase::ALL.iter().filter(|phase| !matches!(phase, Phase::Cancelled | Phase::RolledBack));
-    let mut tables =
-        choose(client, &arguments.choice, |_| Ok(phases.map(|phase| phase.as_str()).collect::<Vec<_>>().join(",")))?;
-    let filtered = tables.split_off(arguments.choice.migrations.len());
-    tables.extend(filtered.into_iter().filter(|row| handover(row).is_none() && !row.is_left_out()));
-    if let Some(unused) =
-        arguments.except.iter().find(|pattern| !tables.iter().any(|row| pattern.matches(&row.dataset)))
-    {
-        bail!(
-            "--except {unused} matches none of the tables that are left to hand over\nnext: correct it; `skein list` shows their names"
-        );
+    let selection = tables_to_hand_over(client, arguments)?;
+    if selection.tables.is_empty() {
+        let none = "none of these tables is left to hand over\nnext: `skein list` shows how far they are";
+        return selection.announced(format, none).map(|_| Exit::Failure);
     }
-    tables.retain(|row| !arguments.except.iter().any(|pattern| pattern.matches(&row.dataset)));
-    if tables.is_empty() {
-        bail!("none of these tables is left to hand over\nnext: `skein list` shows how far they are");
-    }
+    let Selection { mut tables, skipped } = selection;
     let migrations = tables.iter().map(|row| row.id).collect();
     let request = CutoverRequest {
         migrations,
@@ -53,7 +45,8 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
         skip_blocked: arguments.skip_blocked,
         reason: arguments.reason.clone(),
     };
-    let preview: CutoverView = client.post("/v1/cutovers", &request)?;
+    let mut preview: CutoverView = client.post("/v1/cutovers", &request)?;
+    preview.skipped.extend(skipped.into_iter().map(left_out));
     if arguments.dry_run || preview.problem.is_some() {
         print(&preview, format)?;
         if preview.problem.is_some()
@@ -81,10 +74,45 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
     follow(client, cutover, format)
 }
 
+fn tables_to_hand_over(client: &Client, arguments: &CutoverArgs) -> Result<Selection> {
+    // A table that is not published yet is chosen too, and holds up the others of its policy.
+    let why_skipped = |row: &MigrationRow| match row.phase {
+        Phase::Cancelled | Phase::RolledBack => Some(format!("it is in phase {}", row.phase)),
+        _ if handover(row).is_some() => Some("it is handed over already".to_owned()),
+        _ if row.is_left_out() => Some("it was unfollowed, or its policy excludes it".to_owned()),
+        _ => None,
+    };
+    let Selection { tables, mut skipped } = Selection::read(client, &arguments.choice, why_skipped)?;
+    if let Some(unused) =
+        arguments.except.iter().find(|pattern| !tables.iter().any(|row| pattern.matches(&row.dataset)))
+    {
+        bail!(
+            "--except {unused} matches none of the tables that are left to hand over\nnext: correct it; `skein list` shows their names"
+        );
+    }
+    let (excepted, tables): (Vec<_>, Vec<_>) =
+        tables.into_iter().partition(|row| arguments.except.iter().any(|pattern| pattern.matches(&row.dataset)));
+    skipped.extend(excepted.iter().map(|row| SkippedTable::new(row, "--except matches it".to_owned())));
+    Ok(Selection { tables, skipped })
+}
+
+/// A skipped table in the form in which a cut-over lists the tables that it leaves out.
+fn left_out(table: SkippedTable) -> CutoverTable {
+    let problem = Problem::new(Code::WrongPhase, "the cut-over", table.why.clone(), "nothing, if that is intended");
+    CutoverTable {
+        migration: table.migration,
+        problem: Some(problem.of(&table.dataset)),
+        target: table.target,
+        dataset: table.dataset,
+        summary: table.why,
+    }
+}
+
 fn decide(client: &Client, arguments: &CutoverArgs, decision: CutoverDecision, format: Format) -> Result<Exit> {
     let open =
         |row: &MigrationRow| row.follow.as_ref()?.cutover.filter(|(_, step)| !step.is_end()).map(|(number, _)| number);
-    let tables = select(client, &arguments.choice, "part of an open cut-over", |row| open(row).is_some())?;
+    // The tables only identify the cut-over, and the decision holds for all of its tables. So none is skipped.
+    let tables = Selection::read(client, &arguments.choice, |_| None)?.tables;
     let numbers: Vec<u64> = tables.iter().filter_map(open).collect::<BTreeSet<_>>().into_iter().collect();
     let [number] = numbers.as_slice() else {
         bail!(
@@ -107,7 +135,7 @@ fn revert(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Ex
     let is_stuck = |row: &MigrationRow| {
         row.follow.as_ref().and_then(|follow| follow.cutover).is_some_and(|(_, step)| step == CutoverStep::HandOver)
     };
-    let tables = select(client, &arguments.choice, "on probation", |row| {
+    let Selection { tables, skipped } = select(client, &arguments.choice, format, "on probation", |row| {
         handover(row).map_or(is_stuck(row), |one| one.retired_at.is_none())
     })?;
     ask("revert the hand-over of", &tables, arguments.yes)?;
@@ -115,7 +143,7 @@ fn revert(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Ex
         migrations,
         reason: arguments.reason.clone(),
     })?;
-    super::tasks::tell("revert", &outcome, "writers must use the sources again", format)
+    super::tasks::tell("revert", &outcome, &skipped, "writers must use the sources again", format)
 }
 
 pub(crate) fn show(client: &Client, number: u64, wait: bool, format: Format) -> Result<Exit> {
@@ -224,8 +252,8 @@ fn text(cutover: &CutoverView) -> String {
         steps.render(),
         tables.render(),
         readiness(&cutover.readiness),
-        output::by_cause("held up", of_tables),
-        output::by_cause("left out", skipped),
+        output::all_by_cause("held up", of_tables),
+        output::all_by_cause("left out", skipped),
         writers.collect(),
         own.unwrap_or_default(),
     ];

@@ -16,8 +16,9 @@ use skein_protocol::ids::MigrationId;
 use skein_protocol::problem::{Code, Problem};
 
 use super::act::MIGRATIONS_PER_REQUEST;
-use super::rounds::{await_tables, published};
-use crate::args::Choice;
+use super::rounds::await_tables;
+use super::selection::{Selection, unless_published};
+use crate::args::{Choice, Format};
 use crate::client::Client;
 use crate::input::confirm;
 use crate::output;
@@ -78,16 +79,14 @@ pub(crate) fn handover(row: &MigrationRow) -> Option<&HandoverStatus> {
 fn select(
     client: &Client,
     choice: &Choice,
+    format: Format,
     described: &str,
     wanted: impl Fn(&MigrationRow) -> bool,
-) -> Result<Vec<MigrationRow>> {
-    let mut chosen = published(client, choice)?;
-    let filtered = chosen.split_off(choice.migrations.len());
-    chosen.extend(filtered.into_iter().filter(wanted));
-    if chosen.is_empty() {
-        bail!("none of these tables is {described}\nnext: `skein list` shows how far they are");
-    }
-    Ok(chosen)
+) -> Result<Selection> {
+    let why_skipped =
+        |row: &MigrationRow| unless_published(row).or_else(|| (!wanted(row)).then(|| format!("it is not {described}")));
+    Selection::read(client, choice, why_skipped)?
+        .announced(format, &format!("none of these tables is {described}\nnext: `skein list` shows how far they are"))
 }
 
 /// Ends the command unless the caller agrees to `verb` the tables.

@@ -9,14 +9,18 @@ use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::Phase;
 
 use super::super::act::refusals;
+use super::super::selection::Selection;
 use super::{ask, handover, run_tasks, select};
 use crate::args::{Format, RetireArgs};
 use crate::client::Client;
+use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::output::{self, Table, note};
 
 pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Result<Exit> {
-    let tables = select(client, &arguments.choice, "handed over", |row| handover(row).is_some())?;
+    let Selection { tables, skipped } =
+        select(client, &arguments.choice, format, "handed over", |row| handover(row).is_some())?;
+    eprint!("{}", warnings::missing_rows(&tables));
     // The statements of a table that is retired already are proved and printed again.
     let is_shown = |row: &MigrationRow| arguments.dry_run || handover(row).is_some_and(|one| one.retired_at.is_some());
     let (mut shown, open): (Vec<_>, Vec<_>) = tables.into_iter().partition(is_shown);
@@ -41,7 +45,8 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Re
         }
     }
     let sources = read_advice(client, &shown)?;
-    if !output::document(format, &serde_json::json!({ "tables": sources, "refused": refused }))? && !sources.is_empty()
+    if !output::document(format, &serde_json::json!({ "tables": sources, "refused": refused, "skipped": skipped }))?
+        && !sources.is_empty()
     {
         output::print(&text(&sources))?;
         if sources.iter().any(|source| source.retired_at.is_some()) {

@@ -18,10 +18,11 @@ pub(crate) fn run(client: &Client, arguments: &RollbackArgs, format: Format) -> 
     if arguments.round.is_some() || !arguments.partition.is_empty() {
         return partly(client, arguments, format);
     }
-    let chosen = act::chosen(client, Action::Rollback, &arguments.action)?;
+    let selection = act::chosen(client, Action::Rollback, &arguments.action, format)?;
+    let chosen = &selection.tables;
     if arguments.dry_run {
-        if !output::document(format, &chosen)? {
-            output::print(&targets(&chosen))?;
+        if !output::document(format, chosen)? {
+            output::print(&targets(chosen))?;
             note!("a table that somebody else has written since would be refused; no source is touched");
         }
         return Ok(Exit::Success);
@@ -29,7 +30,7 @@ pub(crate) fn run(client: &Client, arguments: &RollbackArgs, format: Format) -> 
     if format == Format::Table {
         eprint!("{}", targets(&chosen[..chosen.len().min(LISTED)]));
     }
-    act::carry_out(client, Action::Rollback, &chosen, &arguments.action, format)
+    act::carry_out(client, Action::Rollback, &selection, &arguments.action, format)
 }
 
 fn targets(rows: &[MigrationRow]) -> String {
@@ -48,7 +49,7 @@ fn targets(rows: &[MigrationRow]) -> String {
 
 fn partly(client: &Client, arguments: &RollbackArgs, format: Format) -> Result<Exit> {
     let RollbackArgs { action, partition, remove, round, dry_run } = arguments;
-    let tables = published(client, &action.choice)?;
+    let tables = published(client, &action.choice, format)?.tables;
     let [table] = tables.as_slice() else {
         bail!("--partition and --round are about one table, and {} are chosen\nnext: name one table", tables.len())
     };

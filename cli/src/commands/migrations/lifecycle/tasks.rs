@@ -1,54 +1,61 @@
 //! `detach`, `sync --late` and `unfollow`: each asks one thing of each table, and tells for how many it was done.
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 use skein_protocol::api::{ActionAnswer, HandoverRequest, LateRequest, MigrationRow, RefusedAction};
-use skein_protocol::ledger::Phase;
 use skein_protocol::problem::Code;
 
-use super::super::act::{MIGRATIONS_PER_REQUEST, choose, refusals};
-use super::{TaskOutcome, run_tasks, select};
+use super::super::act::{MIGRATIONS_PER_REQUEST, refusals};
+use super::super::selection::{Selection, SkippedTable, WithSkipped, is_published};
+use super::{TaskOutcome, handover, run_tasks, select};
 use crate::args::{Choice, Format};
 use crate::client::Client;
+use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::output::{self, note};
 
 pub(crate) fn detach(client: &Client, choice: &Choice, reason: &str, format: Format) -> Result<Exit> {
-    let tables = select(client, choice, "adopted", |row| row.strategy.as_deref() == Some("adopt"))?;
+    let Selection { tables, skipped } =
+        select(client, choice, format, "adopted", |row| row.strategy.as_deref() == Some("adopt"))?;
     let outcome = run_tasks(client, "/v1/detach", tables, |migrations| HandoverRequest {
         migrations,
         reason: reason.to_owned(),
     })?;
-    tell("detach", &outcome, "earlier snapshots still read the sources' files", format)
+    tell("detach", &outcome, &skipped, "earlier snapshots still read the sources' files", format)
 }
 
 pub(crate) fn copy_late(client: &Client, choice: &Choice, partitions: &[String], format: Format) -> Result<Exit> {
-    let tables = select(client, choice, "paused for a late write", |row| row.problem == Some(Code::LateWrite))?;
+    let Selection { tables, skipped } = select(client, choice, format, "known to have late writes", |row| {
+        row.problem == Some(Code::LateWrite) || row.missing_rows().is_some()
+    })?;
     let request = |migrations| LateRequest { migrations, partitions: partitions.to_vec(), reason: String::new() };
     let outcome = run_tasks(client, "/v1/late", tables, request)?;
-    tell("sync --late", &outcome, "`skein rounds` has the evidence, and any other late change is alerted again", format)
+    let remark = "`skein rounds` has the evidence, and any other late change is alerted again";
+    let exit = tell("sync --late", &outcome, &skipped, remark, format)?;
+    eprint!("{}", warnings::missing_rows(&outcome.done));
+    Ok(exit)
 }
 
 pub(crate) fn unfollow(client: &Client, choice: &Choice, undo: bool, reason: &str, format: Format) -> Result<Exit> {
-    let mut tables = choose(client, choice, |_| Ok("committed,approval,paused,quarantined".to_owned()))?;
-    let filtered = tables.split_off(choice.migrations.len());
-    let fits = |row: &MigrationRow| match &row.follow {
-        Some(follow) => follow.handover.is_none() && follow.is_left_out == undo,
-        None => !undo && row.phase == Phase::Committed,
+    let wanted = if undo { "left out" } else { "followed" };
+    let why_skipped = |row: &MigrationRow| {
+        let is_left_out = row.follow.as_ref().is_some_and(|follow| follow.is_left_out);
+        if !is_published(row) {
+            Some(format!("it is not published (phase {})", row.phase))
+        } else if handover(row).is_some() {
+            Some("it is handed over".to_owned())
+        } else {
+            (is_left_out != undo).then(|| format!("it is not {wanted}"))
+        }
     };
-    tables.extend(filtered.into_iter().filter(fits));
-    if tables.is_empty() {
-        bail!(
-            "none of these tables is {}\nnext: `skein list` shows how far they are",
-            if undo { "left out" } else { "followed" }
-        );
-    }
+    let none = format!("none of these tables is {wanted}\nnext: `skein list` shows how far they are");
+    let Selection { tables, skipped } = Selection::read(client, choice, why_skipped)?.announced(format, &none)?;
     let mut answer = ActionAnswer::default();
     for part in tables.chunks(MIGRATIONS_PER_REQUEST) {
         let request =
             HandoverRequest { migrations: part.iter().map(|row| row.id).collect(), reason: reason.to_owned() };
         answer.add(client.post(if undo { "/v1/follow" } else { "/v1/unfollow" }, &request)?);
     }
-    if !output::document(format, &answer)? && answer.done > 0 {
+    if !output::document(format, &WithSkipped { answer: &answer, skipped: &skipped })? && answer.done > 0 {
         let state = if undo { "no longer left out" } else { "kept, and left out from now on" };
         note!("{}: {state}", output::counted(answer.done.into(), "table", "tables"));
     }
@@ -56,8 +63,14 @@ pub(crate) fn unfollow(client: &Client, choice: &Choice, undo: bool, reason: &st
 }
 
 /// Prints the outcome of `command`, with a `remark` on the tables that are done.
-pub(super) fn tell(command: &str, outcome: &TaskOutcome, remark: &str, format: Format) -> Result<Exit> {
-    let document = serde_json::json!({ "tables": outcome.done, "refused": outcome.refused });
+pub(super) fn tell(
+    command: &str,
+    outcome: &TaskOutcome,
+    skipped: &[SkippedTable],
+    remark: &str,
+    format: Format,
+) -> Result<Exit> {
+    let document = serde_json::json!({ "tables": outcome.done, "refused": outcome.refused, "skipped": skipped });
     if !output::document(format, &document)? && !outcome.done.is_empty() {
         note!("{command}: done for {}; {remark}", output::counted(outcome.done.len() as u64, "table", "tables"));
     }

@@ -7,9 +7,11 @@ use skein_protocol::ids::{MigrationId, TableName};
 use skein_protocol::ledger::tasks::Comparison;
 
 use super::super::act::refusals;
-use super::{TaskOutcome, handover, run_tasks, select};
+use super::super::selection::{Selection, unless_published};
+use super::{TaskOutcome, handover, run_tasks};
 use crate::args::{Format, VerifyArgs};
 use crate::client::Client;
+use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::output::{self, Table, field, one_line};
 
@@ -25,7 +27,12 @@ struct VerifiedTable {
 
 pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Result<Exit> {
     let VerifyArgs { choice, quick, repair, last } = arguments;
-    let tables = select(client, choice, "still Skein's: they are handed over", |row| *last || handover(row).is_none())?;
+    let why_skipped = |row: &MigrationRow| {
+        unless_published(row).or_else(|| (!*last && handover(row).is_some()).then(|| "it is handed over".to_owned()))
+    };
+    let none = "none of these tables can be verified: they are handed over, or not published\nnext: `skein list` shows how far they are";
+    let Selection { tables, skipped } = Selection::read(client, choice, why_skipped)?.announced(format, none)?;
+    eprint!("{}", warnings::missing_rows(&tables));
     let TaskOutcome { done, refused } = if *last {
         TaskOutcome { done: tables, refused: Vec::new() }
     } else {
@@ -49,12 +56,13 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Re
         }
     } else {
         let tables: Vec<VerifiedTable> = done.iter().map(read).collect::<Result<_>>()?;
-        output::document(format, &serde_json::json!({ "tables": tables, "refused": refused }))?;
+        output::document(format, &serde_json::json!({ "tables": tables, "refused": refused, "skipped": skipped }))?;
     }
     eprint!("{}", refusals(&refused));
     if let Some(row) = unequal.iter().max_by_key(|row| result(row)) {
         let name = row.id.to_string();
         match result(row) {
+            _ if row.missing_rows().is_some() => output::next("copy the missing rows", &["sync", &name, "--late"]),
             Some(Comparison::Differs) if !repair => {
                 output::next("copy those partitions again", &["verify", &name, "--repair"])
             }
@@ -65,7 +73,8 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Re
             _ => output::next("see its history", &["show", &name]),
         }
     }
-    Ok(match (refused.is_empty(), unequal.is_empty()) {
+    let is_whole = unequal.is_empty() && !skipped.iter().any(|table| table.lacks_rows);
+    Ok(match (refused.is_empty(), is_whole) {
         (false, _) => Exit::Failure,
         (true, false) => Exit::NotCommitted,
         (true, true) => Exit::Success,

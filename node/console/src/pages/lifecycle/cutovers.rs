@@ -11,8 +11,7 @@ use skein_node::api::Api;
 use skein_node::api::error::ApiError;
 use skein_node::api::handlers::migrations::cutovers;
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverStepView, CutoverView};
-use skein_protocol::ids::{MigrationId, PolicyName};
-use skein_protocol::ledger::Phase;
+use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::cutover::{CutoverDecision, CutoverStep};
 
 use crate::live::{About, live};
@@ -182,31 +181,13 @@ pub(crate) async fn decide(
     Ok(Done::Decided.once().at(&address))
 }
 
-/// The tables of a policy that are left to hand over. One that is not published yet holds up the others.
-pub(crate) fn remaining(api: &Api, policy: &PolicyName) -> Vec<MigrationId> {
-    api.core.ledger.read(|state| {
-        let all = state
-            .policies()
-            .get(policy)
-            .into_iter()
-            .flat_map(|record| &record.migrations)
-            .filter_map(|id| state.migration(*id));
-        let left = all.filter(|one| {
-            !matches!(one.phase, Phase::Cancelled | Phase::RolledBack)
-                && !one.is_handed_over()
-                && one.left_out().is_none()
-                && !state.is_superseded(one)
-        });
-        left.map(|one| one.id).collect()
-    })
-}
-
 /// Shows what a cut-over of these tables would do, and requests it once that is confirmed.
 pub(crate) async fn request(
     api: &Api,
     visitor: &Visitor,
     fields: &Fields,
     migrations: Vec<MigrationId>,
+    skipped: Markup,
     back: &str,
 ) -> Result<Response, ApiError> {
     let dry_run = !fields.has(CONFIRMED);
@@ -218,7 +199,7 @@ pub(crate) async fn request(
         cutover = cutovers::request(api, &visitor.caller, CutoverRequest { skip_blocked: true, ..asked }).await?;
     }
     if dry_run && cutover.problem.is_some() {
-        let content = html! { (readiness(&cutover.readiness)) section.card.next-steps { (plan(&cutover)) } p { a.button href=(back) { "Back" } } };
+        let content = html! { (readiness(&cutover.readiness)) section.card.next-steps { (plan(&cutover)) } (skipped) p { a.button href=(back) { "Back" } } };
         return Ok(inside(visitor, AT, "The cut-over cannot begin", content).into_response());
     }
     let title = format!("Cut over {} of {}?", counted(cutover.tables.len() as u64, "table", "tables"), cutover.policy);
@@ -228,6 +209,7 @@ pub(crate) async fn request(
     let preview = html! {
         (readiness(&cutover.readiness))
         (plan(&cutover))
+        (skipped)
         @if !cutover.skipped.is_empty() {
             h2 { "Tables that are held up" }
             ul { @for table in &cutover.skipped { li { (table.dataset) @if let Some(problem) = &table.problem { ": " (problem.why) } } } }
@@ -236,6 +218,7 @@ pub(crate) async fn request(
         @if !cutover.unmoved_writers.is_empty() {
             h2 { "Writers that have not moved" }
             ul { @for writer in &cutover.unmoved_writers { li { (writer) } } }
+            p { "Stop each job before you merge its edit, and start it only after the cut-over." }
             p { label { input type="checkbox" name=(IGNORE_WRITERS) value="true" required; " Cut over although they write the old tables" } }
         }
     };

@@ -12,7 +12,12 @@ use crate::Visitor;
 pub(crate) const RESUME_DOES: &str = "Resuming ends the pause and copies nothing.";
 
 /// Those of the visitor's tables that would still lack rows after `action`, if the action is a `resume`.
-pub(crate) fn left_by(api: &Api, visitor: &Visitor, action: BulkAction, ids: &[MigrationId]) -> Vec<(TableName, MissingRows)> {
+pub(crate) fn left_by(
+    api: &Api,
+    visitor: &Visitor,
+    action: BulkAction,
+    ids: &[MigrationId],
+) -> Vec<(TableName, MissingRows)> {
     if action != BulkAction::Resume {
         return Vec::new();
     }

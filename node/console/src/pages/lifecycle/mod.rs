@@ -3,3 +3,4 @@
 pub(crate) mod cutovers;
 pub(crate) mod missing_rows;
 pub(crate) mod tasks;
+pub(crate) mod whole_policy;

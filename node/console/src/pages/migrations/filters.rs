@@ -136,7 +136,10 @@ pub(crate) fn chosen(filter: &Filter, names: &NodeNames) -> Markup {
         all.push((format!("“{text}”"), address(&Filter { text: None, ..filter.clone() }, None)));
     }
     if filter.consumers_moved == Some(true) {
-        all.push(("Scans show no consumer".to_owned(), address(&Filter { consumers_moved: None, ..filter.clone() }, None)));
+        all.push((
+            "Scans show no consumer".to_owned(),
+            address(&Filter { consumers_moved: None, ..filter.clone() }, None),
+        ));
     }
     if filter.superseded == Some(true) {
         all.push(("Superseded too".to_owned(), address(&Filter { superseded: None, ..filter.clone() }, None)));

@@ -10,8 +10,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::{Extension, Json};
 use skein_protocol::api::{
-    ActionAnswer, ActionRequest, BulkAction, DecisionRequest, MAX_REFUSALS, Preview, PreviewRequest, Refusals,
-    SHOWN_DATASETS, Seen,
+    ActionAnswer, ActionRequest, BulkAction, DecisionRequest, Preview, PreviewRequest, Refusals, Seen,
 };
 use skein_protocol::ids::{MigrationId, TableName};
 use skein_protocol::ledger::entry::Request;
@@ -82,17 +81,18 @@ impl Examination<'_> {
             datasets: Vec::new(),
             refused: Vec::new(),
         };
+        let mut refused = BTreeMap::new();
         for id in ids {
             let policies = self.state.policies();
             let found = self.state.migration(*id).and_then(|found| Some((found, policies.get(&found.policy)?)));
             let Some((migration, record)) = found.filter(|(_, record)| sees_policy(&self.caller.rights, record)) else {
                 let problem =
                     Problem::new(Code::NotFound, "a migration", "no migration has this id", "list the migrations");
-                refuse(&mut preview.refused, problem, None);
+                refuse(&mut refused, problem, None);
                 continue;
             };
             if let Err(problem) = self.check(record, migration) {
-                refuse(&mut preview.refused, problem, Some(&migration.dataset));
+                refuse(&mut refused, problem, Some(&migration.dataset));
                 continue;
             }
             preview.seen.push(Seen::of(migration, self.action));
@@ -106,6 +106,7 @@ impl Examination<'_> {
                 preview.datasets.push(migration.dataset.clone());
             }
         }
+        preview.refused = refused.into_values().collect();
         preview.refused.sort_by_key(|refusals| std::cmp::Reverse(refusals.count));
         preview
     }
@@ -133,20 +134,13 @@ impl Examination<'_> {
 }
 
 /// Puts a refusal with those of the same reason.
-fn refuse(refused: &mut Vec<Refusals>, problem: Problem, dataset: Option<&TableName>) {
-    let same = |refusals: &Refusals| (refusals.problem.code, &refusals.problem.why) == (problem.code, &problem.why);
-    let place = refused.iter().position(same).or_else(|| (refused.len() >= MAX_REFUSALS).then_some(MAX_REFUSALS - 1));
-    let refusals = match place {
-        Some(place) => &mut refused[place],
-        None => {
-            // What concerns many is said of none of them.
-            let problem = Problem { dataset: None, ..problem };
-            refused.push(Refusals { count: 0, problem, datasets: Vec::new() });
-            refused.last_mut().expect("one was pushed")
-        }
-    };
+fn refuse(refused: &mut BTreeMap<(Code, String), Refusals>, problem: Problem, dataset: Option<&TableName>) {
+    let refusals = refused.entry((problem.code, problem.why.clone())).or_insert_with(|| {
+        // The problem stands for all tables of the group, so it names none.
+        Refusals { count: 0, problem: Problem { dataset: None, ..problem }, datasets: Vec::new() }
+    });
     refusals.count += 1;
-    refusals.datasets.extend(dataset.filter(|_| refusals.datasets.len() < SHOWN_DATASETS).cloned());
+    refusals.datasets.extend(dataset.cloned());
 }
 
 /// Does what a preview said, with what is still as it was then.

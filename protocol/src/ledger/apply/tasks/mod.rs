@@ -252,7 +252,14 @@ pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &Tas
     Ok(Answer::Applied)
 }
 
-pub(super) fn written_late(state: &mut State, stamp: Stamp<'_>, fence: Fence, late: u64, problem: &Problem, files: Option<&LateFiles>) -> Applied {
+pub(super) fn written_late(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    fence: Fence,
+    late: u64,
+    problem: &Problem,
+    files: Option<&LateFiles>,
+) -> Applied {
     let migration = state.fenced(fence)?;
     let is_news = migration.handover().is_some_and(|handover| handover.retired.is_none() && handover.late != late);
     if !is_news || migration.phase != Phase::Committed || migration.task().is_some_and(|task| *task != Task::Retire) {
