@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use arrow::array::{
+    new_null_array,
     ArrayRef, BinaryArray, BooleanArray, Decimal128Array, Float32Array, Float64Array, Int32Array, Int64Array,
     StringArray,
 };
 use arrow::compute::cast;
 use arrow::datatypes::DataType as ArrowType;
-use iceberg::spec::{NestedFieldRef, PrimitiveLiteral, PrimitiveType, Schema, TableMetadata, Transform, Type};
+use iceberg::spec::{NestedFieldRef, PartitionSpec, PrimitiveLiteral, PrimitiveType, Schema, TableMetadata, Transform, Type};
 use serde_json::{Value, json};
 use skein_model::data_plane::Failure;
 use skein_model::inspection::{AdoptedColumn, AdoptedLayout};
@@ -152,8 +153,15 @@ pub(super) fn statistics(rows: u64, columns: &[AdoptedColumn], layout: Option<&A
 pub(super) struct NameMapping {
     metadata: TableMetadata,
     mapping: Vec<Value>,
-    /// The partition of each live file, once one is needed.
-    partitions: Option<HashMap<String, Vec<Option<PrimitiveLiteral>>>>,
+    /// The partition of each listed file, once one is needed.
+    partitions: Option<HashMap<String, FilePartition>>,
+}
+
+/// A file's partition, under the spec that the file was written with.
+#[derive(Debug)]
+struct FilePartition {
+    spec: i32,
+    values: Vec<Option<PrimitiveLiteral>>,
 }
 
 impl NameMapping {
@@ -168,34 +176,38 @@ impl NameMapping {
         names.flatten().any(|known| known == name)
     }
 
-    /// One row with the value that the manifests give a column of a file, if the table is partitioned by it.
+    /// One row with the value that the manifests give a column of a file, if the file is partitioned by it.
     pub(super) fn constant(
         &mut self,
         files: &Files,
         location: &str,
         (id, wanted): (i32, &ArrowType),
     ) -> Result<Option<ArrayRef>, Failure> {
-        let fields = self.metadata.default_partition_spec().fields();
-        let Some(position) =
-            fields.iter().position(|field| field.source_id == id && field.transform == Transform::Identity)
-        else {
-            return Ok(None);
+        let position_in = |spec: &PartitionSpec| {
+            spec.fields().iter().position(|field| field.source_id == id && field.transform == Transform::Identity)
         };
+        if self.metadata.partition_specs_iter().all(|spec| position_in(spec).is_none()) {
+            return Ok(None);
+        }
         if self.partitions.is_none() {
             let mut all = HashMap::new();
             for manifest in manifests_of(files, &self.metadata, self.metadata.current_snapshot_id())? {
-                all.extend(
-                    entries_of(files, &manifest)?
-                        .iter()
-                        .map(|entry| (spelt(files, entry.file_path()), partition_of(entry))),
-                );
+                for entry in entries_of(files, &self.metadata, &manifest)? {
+                    let partition = FilePartition { spec: manifest.partition_spec_id, values: partition_of(&entry) };
+                    all.insert(spelt(files, entry.file_path()), partition);
+                }
             }
             self.partitions = Some(all);
         }
         let unlisted = || internal("reading an adopted file", format!("no manifest lists {location}"));
         let partition =
             self.partitions.as_ref().and_then(|all| all.get(&spelt(files, location))).ok_or_else(unlisted)?;
-        let array: ArrayRef = match partition.get(position).cloned().flatten() {
+        let Some(position) = self.metadata.partition_spec_by_id(partition.spec).and_then(|spec| position_in(spec))
+        else {
+            return Ok(None);
+        };
+        let array: ArrayRef = match partition.values.get(position).cloned().flatten() {
+            None => return Ok(Some(new_null_array(wanted, 1))),
             Some(PrimitiveLiteral::Boolean(value)) => Arc::new(BooleanArray::from(vec![value])),
             Some(PrimitiveLiteral::Int(value)) => Arc::new(Int32Array::from(vec![value])),
             Some(PrimitiveLiteral::Long(value)) => Arc::new(Int64Array::from(vec![value])),

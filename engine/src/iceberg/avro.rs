@@ -1,7 +1,7 @@
 //! Avro's binary encoding and container file: the little of it that manifests need.
 //!
 //! In: values in the order of a schema. Out: bytes, the same for the same values. Holds: [`Encoder`].
-//! Not here: the schemas (`manifest`), reading (iceberg-rust does that).
+//! Not here: the schemas (`manifest`), reading (`manifest_reader`).
 
 /// Sixteen bytes that mark the ends of a container's blocks.
 pub(super) type Marker = [u8; 16];

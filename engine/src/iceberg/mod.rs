@@ -3,14 +3,15 @@
 //! In: plans and staged Parquet files. Out: complete tables that nobody sees before they are registered.
 //! Not here: how Parquet files are written (`batch`), when something is published (the control plane).
 //!
-//! Metadata is written by code of our own and read back through iceberg-rust, so that the writer is not its own
-//! witness. It is byte for byte the same for the same request, which iceberg-rust's writers cannot promise (their
+//! Metadata is written by code of our own, and read back by code that shares nothing with the writer: iceberg-rust and
+//! `manifest_reader`. It is byte for byte the same for the same request, which iceberg-rust's writers cannot promise (their
 //! Avro files carry a random marker and maps in random order), and it is durable before it has a name.
 
 pub(crate) mod adopted;
 pub mod catalog;
 pub mod collect;
 pub mod lifecycle;
+pub(crate) mod manifest_reader;
 pub(crate) mod metadata;
 pub mod names;
 pub mod partition;

@@ -49,6 +49,7 @@ use description::metastore::{self, GlueTables, MetastoreTables};
 use description::{Description, TableDescription, table_reading};
 use findings::Findings;
 pub(crate) use footprint::ConnectionStorage;
+pub(crate) use formats::avro::{AvroFile, AvroRecord, AvroValue};
 pub(crate) use formats::parquet::audit::{Audited, AuditedFile};
 pub use iceberg::IcebergSource;
 use inspection::{avro_table, seen_files};

@@ -37,7 +37,7 @@ pub(super) fn publish(files: &Files, metadata: &TableMetadata, location: String)
     let mut uncounted = Vec::new();
     for manifest in manifests.iter().filter(|one| earlier.is_none() || one.added_snapshot_id == snapshot.snapshot_id())
     {
-        let live = entries_of(files, manifest)?.into_iter().filter(|entry| entry.is_alive());
+        let live = entries_of(files, metadata, manifest)?.into_iter().filter(|entry| entry.is_alive());
         let new = live.filter(|entry| earlier.is_none() || entry.status() == ManifestStatus::Added);
         uncounted.extend(new.map(|entry| spelt(files, entry.file_path())));
     }

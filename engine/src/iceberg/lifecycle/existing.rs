@@ -11,7 +11,7 @@ use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::change::{ExistingRequest, ExistingTable, TableDefinition, TableLayout};
 
 use super::survey::target_file;
-use super::{Head, entries_of, manifests_of, metadata_at, parse, read, spelt};
+use super::{Head, entries_of, manifests_of, metadata_at, parse, parse_for_reading, read, spelt};
 use crate::files::Files;
 use crate::iceberg::catalog::Catalog;
 use crate::iceberg::names::table_place;
@@ -34,7 +34,7 @@ pub fn existing_table(
         return Ok(None);
     };
     let bytes = read(files, &location)?;
-    let metadata: TableMetadata = parse(&location, &bytes)?;
+    let metadata = parse_for_reading(&location, &bytes)?;
     // The first format may lack fields of a head. Nothing is written to such a table.
     let head = match parse::<Head>(&location, &bytes) {
         Err(_) if metadata.format_version() as u8 == 1 => {
@@ -61,7 +61,7 @@ pub fn existing_table(
     let snapshot = metadata.current_snapshot_id().filter(|_| request.lists_files && table.layout.is_ok());
     for manifest in manifests_of(files, &metadata, snapshot)? {
         let is_current = manifest.partition_spec_id == metadata.default_partition_spec_id();
-        for entry in entries_of(files, &manifest)?.iter().filter(|entry| entry.is_alive()) {
+        for entry in entries_of(files, &metadata, &manifest)?.iter().filter(|entry| entry.is_alive()) {
             let (file, location) =
                 (is_current.then(|| target_file(entry, &kinds)).transpose()?, || entry.file_path().to_owned());
             match file {
@@ -106,7 +106,7 @@ fn files_of_snapshots(files: &Files, metadata: &TableMetadata) -> Result<Vec<Str
             manifests => manifests?,
         };
         for manifest in manifests.iter().filter(|manifest| seen.insert(manifest.manifest_path.clone())) {
-            let entries = entries_of(files, manifest)?;
+            let entries = entries_of(files, metadata, manifest)?;
             referenced
                 .extend(entries.iter().filter(|entry| entry.is_alive()).map(|entry| entry.file_path().to_owned()));
         }

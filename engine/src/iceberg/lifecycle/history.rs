@@ -75,7 +75,7 @@ impl<'a> History<'a> {
         for manifest in manifests_of(self.files, self.metadata, Some(id))? {
             let may_remove = manifest.content == ManifestContentType::Data && manifest.has_deleted_files();
             if manifest.added_snapshot_id == id && may_remove {
-                let entries = entries_of(self.files, &manifest)?;
+                let entries = entries_of(self.files, self.metadata, &manifest)?;
                 let deleted = entries.iter().filter(|entry| entry.status() == ManifestStatus::Deleted);
                 removed.extend(deleted.map(|entry| spelt(self.files, entry.file_path())));
             }

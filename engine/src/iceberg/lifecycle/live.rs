@@ -14,7 +14,7 @@ use skein_model::lifecycle::{
 use skein_model::plan::PlanTarget;
 
 use super::survey::{damaged, target_file};
-use super::{entries_of, manifests_of, metadata_at, parse, read, spelt, unreadable};
+use super::{entries_of, manifests_of, metadata_at, parse, parse_for_reading, read, spelt, unreadable};
 use crate::failure::of_io;
 use crate::files::{Files, table_bucket};
 use crate::iceberg::catalog::Catalog;
@@ -56,7 +56,7 @@ fn read_snapshot(files: &Files, location: &str, target: &PlanTarget, table: &mut
     let manifests = || manifests_of(files, &metadata, Some(snapshot.snapshot_id()));
     let mut live = Vec::new();
     for manifest in unless_damaged(files, snapshot.manifest_list(), manifests, table)? {
-        let entries = unless_damaged(files, &manifest.manifest_path, || entries_of(files, &manifest), table)?;
+        let entries = unless_damaged(files, &manifest.manifest_path, || entries_of(files, &metadata, &manifest), table)?;
         for entry in entries.iter().filter(|entry| entry.is_alive()) {
             if manifest.content == ManifestContentType::Data {
                 count_rows(table, entry, manifest.partition_spec_id == shape.spec.spec_id(), &kinds);
@@ -137,7 +137,7 @@ pub(crate) fn visit_locations(
 ) -> Result<Option<TableUuid>, Failure> {
     each(LocationUse::Files, location);
     let Some(bytes) = unless_absent(files, location, read(files, location))? else { return Ok(None) };
-    let metadata: TableMetadata = parse(location, &bytes)?;
+    let metadata = parse_for_reading(location, &bytes)?;
     each(LocationUse::Folder, metadata.location());
     let others: Vec<i64> = match snapshots {
         Snapshots::All => metadata.snapshots().map(|snapshot| snapshot.snapshot_id()).collect(),
@@ -155,7 +155,7 @@ pub(crate) fn visit_locations(
         let manifests = unless_absent(files, list, manifests_of(files, &metadata, Some(id)))?;
         for manifest in manifests.iter().flatten().filter(|manifest| seen.insert(manifest.manifest_path.clone())) {
             each(how, &manifest.manifest_path);
-            let entries = unless_absent(files, &manifest.manifest_path, entries_of(files, manifest))?;
+            let entries = unless_absent(files, &manifest.manifest_path, entries_of(files, &metadata, manifest))?;
             entries.iter().flatten().filter(|entry| entry.is_alive()).for_each(|entry| each(how, entry.file_path()));
         }
     }

@@ -15,12 +15,12 @@ use std::collections::BTreeMap;
 
 use iceberg::TableUpdate;
 use iceberg::spec::{
-    Manifest, ManifestEntry, ManifestFile, ManifestList, PrimitiveLiteral, Schema, TableMetadata,
+    ManifestEntry, ManifestFile, ManifestStatus, PrimitiveLiteral, Schema, TableMetadata,
     TableMetadataBuildResult,
 };
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
-use serde_json::Value;
+use serde_json::{Value, json};
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::lifecycle::{Ownership, TargetHead, TargetVersion};
@@ -36,6 +36,8 @@ pub use stage::stage_round;
 pub use survey::survey;
 
 use super::catalog::Catalog;
+use super::manifest_reader::{read_list, read_manifest};
+use super::metadata::specs;
 use super::names::table_place;
 use super::placed::{STAGED, known_uuid};
 use crate::failure;
@@ -107,6 +109,12 @@ fn parse<T: DeserializeOwned>(location: &str, bytes: &[u8]) -> Result<T, Failure
     super::metadata::file::parse(bytes).map_err(|error| unreadable(location, &error))
 }
 
+/// Parses the metadata of any writer's table. The result is only for reading.
+fn parse_for_reading(location: &str, bytes: &[u8]) -> Result<TableMetadata, Failure> {
+    let json = super::metadata::file::json(bytes).map_err(|error| unreadable(location, &error))?;
+    specs::parse_for_reading(&json).map_err(|error| unreadable(location, &error))
+}
+
 fn unreadable(location: &str, error: &dyn std::fmt::Display) -> Failure {
     let next = "Check the target's store, and that other engines can read the table; Skein retries automatically";
     Failure::transient(Problem::new(
@@ -131,15 +139,40 @@ pub(super) fn manifests_of(
     else {
         return Ok(Vec::new());
     };
-    let parsed = ManifestList::parse_with_version(&read(files, list)?, metadata.format_version());
-    Ok(parsed.map_err(|error| unreadable(list, &error))?.consume_entries().into_iter().collect())
+    let mut manifests = read_list(&read(files, list)?).map_err(|why| unreadable(list, &why))?;
+    for manifest in &mut manifests {
+        complete_counts(files, metadata, manifest)?;
+    }
+    Ok(manifests)
+}
+
+/// A list of format 1 may lack a manifest's counts. Without them, a commit would take the manifest for empty and drop it.
+fn complete_counts(files: &Files, metadata: &TableMetadata, manifest: &mut ManifestFile) -> Result<(), Failure> {
+    let file_counts = [manifest.added_files_count, manifest.existing_files_count, manifest.deleted_files_count];
+    let row_counts = [manifest.added_rows_count, manifest.existing_rows_count, manifest.deleted_rows_count];
+    if !file_counts.contains(&None) && !row_counts.contains(&None) {
+        return Ok(());
+    }
+    let entries = entries_of(files, metadata, manifest)?;
+    let count = |status: ManifestStatus| {
+        let rows = entries.iter().filter(|entry| entry.status == status).map(ManifestEntry::record_count);
+        (u32::try_from(rows.clone().count()).ok(), Some(rows.fold(0, u64::saturating_add)))
+    };
+    (manifest.added_files_count, manifest.added_rows_count) = count(ManifestStatus::Added);
+    (manifest.existing_files_count, manifest.existing_rows_count) = count(ManifestStatus::Existing);
+    (manifest.deleted_files_count, manifest.deleted_rows_count) = count(ManifestStatus::Deleted);
+    Ok(())
 }
 
 /// All entries of a manifest, those of deleted files too.
-pub(super) fn entries_of(files: &Files, manifest: &ManifestFile) -> Result<Vec<ManifestEntry>, Failure> {
+pub(super) fn entries_of(
+    files: &Files,
+    metadata: &TableMetadata,
+    manifest: &ManifestFile,
+) -> Result<Vec<ManifestEntry>, Failure> {
     let location = &manifest.manifest_path;
-    let parsed = Manifest::parse_avro(&read(files, location)?).map_err(|error| unreadable(location, &error))?;
-    Ok(parsed.into_parts().0.into_iter().map(std::sync::Arc::unwrap_or_clone).collect())
+    let parsed = read_manifest(&read(files, location)?, metadata, manifest);
+    Ok(parsed.map_err(|why| unreadable(location, &why))?.entries)
 }
 
 pub(super) fn partition_of(entry: &ManifestEntry) -> Vec<Option<PrimitiveLiteral>> {
@@ -184,6 +217,14 @@ pub(crate) fn updated(
     updates: &[Value],
 ) -> Result<TableMetadataBuildResult, Failure> {
     let refused = |error: &dyn std::fmt::Display| failure::internal("applying a commit", error.to_string());
+    if !specs::can_build(metadata) {
+        // No update of Skein's changes a spec, so the builder need not see this one.
+        let unpartitioned = specs::with_partition_fields(metadata, json!([])).map_err(|error| refused(&error))?;
+        let mut next = updated(&unpartitioned, location, updates)?;
+        let fields = json!(metadata.default_partition_spec().fields());
+        next.metadata = specs::with_partition_fields(&next.metadata, fields).map_err(|error| refused(&error))?;
+        return Ok(next);
+    }
     let mut builder = metadata.clone().into_builder(Some(location.to_owned()));
     for update in updates {
         let update = TableUpdate::deserialize(update).map_err(|error| refused(&error))?;

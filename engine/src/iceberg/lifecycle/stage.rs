@@ -167,17 +167,19 @@ fn rewrite(
     let mut wanted: BTreeSet<String> = removed.iter().map(|file| spelt(files, &file.location)).collect();
     let mut manifests = manifests_of(files, metadata, snapshot.header.parent)?;
     manifests.retain(|manifest| live_files(manifest) > 0);
-    let is_small = |manifest: &ManifestFile| live_files(manifest) < most / 2;
+    // The writer knows only data files of the planned spec. Delete manifests and those of other specs stay as they are.
+    let spec = snapshot.shape.spec.spec_id();
+    let is_writable =
+        |manifest: &ManifestFile| manifest.content == ManifestContentType::Data && manifest.partition_spec_id == spec;
+    let is_small = |manifest: &ManifestFile| is_writable(manifest) && live_files(manifest) < most / 2;
     let merges = may_merge && manifests.iter().filter(|manifest| is_small(manifest)).count() >= MERGED_FROM;
     let (mut reused, mut waiting) = (Vec::new(), Vec::new());
     for manifest in manifests {
         let summaries = manifest.partitions.as_deref().unwrap_or_default();
-        let is_own = manifest.content == ManifestContentType::Data
-            && manifest.partition_spec_id == snapshot.shape.spec.spec_id();
         let is_candidate =
-            is_own && !wanted.is_empty() && partitions.iter().any(|one| may_contain(summaries, &kinds, one));
+            is_writable(&manifest) && !wanted.is_empty() && partitions.iter().any(|one| may_contain(summaries, &kinds, one));
         let is_merged = merges && is_small(&manifest);
-        let entries = if is_candidate || is_merged { entries_of(files, &manifest)? } else { Vec::new() };
+        let entries = if is_candidate || is_merged { entries_of(files, metadata, &manifest)? } else { Vec::new() };
         let (mut next_row_id, before) = (manifest.first_row_id, wanted.len());
         let mut carried = Vec::new();
         for entry in entries.iter().filter(|entry| entry.is_alive()) {
@@ -242,6 +244,7 @@ fn carry(
             added_by: entry.snapshot_id.unwrap_or(manifest.added_snapshot_id),
             sequence: entry.sequence_number.unwrap_or(manifest.sequence_number),
             file_sequence: entry.file_sequence_number.unwrap_or(manifest.sequence_number),
+            format: file.file_format(),
             sort_order: file.sort_order_id(),
             first_row_id,
         }),

@@ -42,7 +42,7 @@ pub fn survey(files: &Files, request: &SurveyRequest) -> Result<Survey, Failure>
     let mut added_by: BTreeMap<i64, Vec<String>> = BTreeMap::new();
     for manifest in manifests_of(files, &metadata, metadata.current_snapshot_id())? {
         let has_planned_spec = manifest.partition_spec_id == shape.spec.spec_id();
-        for entry in entries_of(files, &manifest)?.iter().filter(|entry| entry.is_alive()) {
+        for entry in entries_of(files, &metadata, &manifest)?.iter().filter(|entry| entry.is_alive()) {
             let location = spelt(files, entry.file_path());
             if manifest.content != ManifestContentType::Data {
                 deletes.push(LiveEntry::of(entry, &manifest, has_planned_spec));

@@ -1,9 +1,9 @@
 //! Manifests and manifest lists of format versions 2 and 3, as bytes.
 //!
 //! In: data files with their statistics. Out: Avro files. Holds: their Avro schemas. Not here: names, the disk
-//! (`stage`), reading (`read`).
+//! (`stage`), reading (`manifest_reader`).
 
-use iceberg::spec::{ManifestContentType, ManifestFile, PrimitiveLiteral, PrimitiveType, Schema};
+use iceberg::spec::{DataFileFormat, ManifestContentType, ManifestFile, PrimitiveLiteral, PrimitiveType, Schema};
 use serde_json::{Value, json};
 
 use super::avro::{Encoder, Marker, container};
@@ -52,6 +52,8 @@ pub(super) struct EntryHistory {
     pub(super) added_by: i64,
     pub(super) sequence: i64,
     pub(super) file_sequence: i64,
+    /// Other writers may have added ORC or Avro files.
+    pub(super) format: DataFileFormat,
     pub(super) sort_order: Option<i32>,
     pub(super) first_row_id: Option<i64>,
 }
@@ -279,7 +281,8 @@ fn data_file(
     let statistics = &entry.statistics;
     encoder.long(DATA);
     encoder.string(&entry.location);
-    encoder.string("PARQUET");
+    let format = entry.history.map_or(DataFileFormat::Parquet, |history| history.format);
+    encoder.string(&format.to_string().to_ascii_uppercase());
     for (kind, value) in kinds.iter().zip(&entry.partition) {
         partition_value(encoder, kind, value.as_ref())?;
     }

@@ -4,6 +4,7 @@
 //! Not here: names and the disk (`stage`, `tombstone`), the catalog.
 
 pub(crate) mod file;
+pub(crate) mod specs;
 pub(crate) mod staging;
 
 use std::collections::BTreeMap;

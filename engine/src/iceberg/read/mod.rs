@@ -3,17 +3,18 @@
 //! In: a metadata location, the ledger's list of files. Out: what differs, rows. Holds: nothing.
 //! Not here: writing, judging (the control plane), row checksums (`batch`).
 //!
-//! Everything is parsed by iceberg-rust and by parquet, never by the code that wrote it.
+//! Everything is parsed by iceberg-rust, `manifest_reader` and parquet, never by the code that wrote it.
 
 use std::collections::HashMap;
 
 use iceberg::spec::{
-    DataContentType, FieldSummary, Manifest, ManifestContentType, ManifestList, PrimitiveLiteral, TableMetadata,
+    DataContentType, FieldSummary, ManifestContentType, ManifestFile, PrimitiveLiteral, TableMetadata,
 };
 use skein_model::data_plane::{Failure, ReadRequest, StagedFile, TableReading};
 use skein_model::hash::Hash256;
 use skein_model::problem::{Code, Problem};
 
+use super::manifest_reader::{read_list, read_manifest};
 use super::names::table_place;
 use super::schema::TableShape;
 use super::stage::partition_of;
@@ -89,9 +90,8 @@ impl Contents {
                 snapshot.summary().additional_properties.get("total-records").and_then(|total| total.parse().ok());
             summary_rows = total.ok_or_else(|| damaged(location, "its snapshot's summary has no total-records"))?;
             let list = snapshot.manifest_list();
-            let parsed = ManifestList::parse_with_version(&read_file(files, list)?, metadata.format_version());
-            for manifest in parsed.map_err(|error| damaged(list, &error.to_string()))?.consume_entries() {
-                manifests.push(ReadManifest::read(files, manifest)?);
+            for manifest in read_list(&read_file(files, list)?).map_err(|why| damaged(list, &why))? {
+                manifests.push(ReadManifest::read(files, &metadata, manifest)?);
             }
         }
         Ok(Self { metadata_hash: Hash256::of(&bytes), metadata, manifests, summary_rows })
@@ -104,8 +104,8 @@ impl Contents {
 }
 
 impl ReadManifest {
-    fn read(from: &Files, listed: iceberg::spec::ManifestFile) -> Result<Self, Failure> {
-        let location = listed.manifest_path;
+    fn read(from: &Files, metadata: &TableMetadata, listed: ManifestFile) -> Result<Self, Failure> {
+        let location = listed.manifest_path.clone();
         let bytes = read_file(from, &location)?;
         let promised = u64::try_from(listed.manifest_length).unwrap_or(0);
         if promised != bytes.len() as u64 {
@@ -117,9 +117,9 @@ impl ReadManifest {
         if listed.content != ManifestContentType::Data {
             return Err(damaged(&location, "it lists deletions, which a new table has none of"));
         }
-        let manifest = Manifest::parse_avro(&bytes).map_err(|error| damaged(&location, &error.to_string()))?;
-        let mut files = Vec::with_capacity(manifest.entries().len());
-        for entry in manifest.entries().iter().filter(|entry| entry.is_alive()) {
+        let manifest = read_manifest(&bytes, metadata, &listed).map_err(|why| damaged(&location, &why))?;
+        let mut files = Vec::with_capacity(manifest.entries.len());
+        for entry in manifest.entries.iter().filter(|entry| entry.is_alive()) {
             let file = entry.data_file();
             if file.content_type() != DataContentType::Data {
                 return Err(damaged(&location, &format!("{} is not a data file", file.file_path())));

@@ -34,14 +34,14 @@ pub fn read_round(from: &Files, request: &ReadRoundRequest) -> Result<TableReadi
     // The files of replaced manifests, each of which a new manifest must keep or delete.
     let mut carried: BTreeSet<(String, u64)> = BTreeSet::new();
     for manifest in before.iter().filter(|manifest| !after.contains(manifest)) {
-        let live = entries_of(from, manifest)?.into_iter().filter(|entry| entry.is_alive());
+        let live = entries_of(from, &metadata, manifest)?.into_iter().filter(|entry| entry.is_alive());
         carried.extend(live.map(|entry| (entry.file_path().to_owned(), entry.record_count())));
     }
     let mut removed: BTreeSet<String> = request.removed.iter().map(|file| spelt(from, &file.location)).collect();
     let mut manifests = Vec::new();
     for manifest in after.iter().filter(|manifest| !before.contains(manifest)) {
         let mut files = Vec::new();
-        for entry in entries_of(from, manifest)? {
+        for entry in entries_of(from, &metadata, manifest)? {
             let (location, rows) = (entry.file_path().to_owned(), entry.record_count());
             if entry.status == ManifestStatus::Added {
                 files.push(ListedFile {

@@ -133,8 +133,11 @@ impl Scan {
             self.mapping.as_mut().filter(|_| !stored.iter().any(|column| column.get_basic_info().has_id()))
         {
             for (at, (id, field)) in self.ids.iter().zip(self.schema.fields()).enumerate() {
-                roots[at] = stored.iter().position(|column| mapping.is_called(*id, column.name()));
+                // The partition's value outranks the file's own copy of the column.
                 constants[at] = mapping.constant(&self.from, &location, (*id, field.data_type()))?;
+                if constants[at].is_none() {
+                    roots[at] = stored.iter().position(|column| mapping.is_called(*id, column.name()));
+                }
             }
         }
         let mask = ProjectionMask::roots(builder.parquet_schema(), roots.iter().flatten().copied());

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use serde_json::Value;
+use iceberg::spec::PrimitiveLiteral;
 use skein_model::inspection::{IcebergFormat, SourceFile};
 use skein_model::problem::Code;
 
@@ -30,6 +30,8 @@ use crate::source::schema::reading::Reading;
 struct Absent {
     /// Column, what stands in its place: number of files, the first of them.
     told: BTreeMap<(String, String), (usize, String)>,
+    /// The same for partition columns that imported files store too, by whether the partition's value replaces the file's.
+    copies: BTreeMap<(String, bool), (usize, String)>,
 }
 
 /// Reads the footers of `files` and compares; `format` gets the values of partitions for columns that files lack.
@@ -42,7 +44,7 @@ pub(super) fn files(
 ) -> (Vec<SourceFile>, std::collections::BTreeMap<String, Vec<u32>>) {
     let listing = &files.listing;
     let tails = Tails::read(roots.places(), SelfDescribing::Parquet, listing, findings);
-    let mut met: HashMap<*const FileSchema, Option<Vec<i32>>> = HashMap::new();
+    let mut met: HashMap<(*const FileSchema, Vec<String>), Option<Vec<i32>>> = HashMap::new();
     let mut absent = Absent::default();
     let mut null_in = std::collections::BTreeMap::<String, Vec<u32>>::new();
     for (((found, promised), tail), position) in
@@ -51,15 +53,21 @@ pub(super) fn files(
         // One that cannot be read is a problem already.
         let Some(tail) = tail else { continue };
         compare_with_manifest(found, promised, tail, findings);
+        if by_id::is_imported(&tail.schema) {
+            imported(table, found, promised, &tail.schema, format, &mut absent);
+        }
+        let of_partition = by_id::partition_columns(format, &found.relative).into_iter().map(str::to_owned).collect();
         let missing = met
-            .entry(Arc::as_ptr(&tail.schema))
+            .entry((Arc::as_ptr(&tail.schema), of_partition))
             .or_insert_with(|| missing_in(table, format, found, &tail.schema, findings));
         for id in missing.iter().flatten() {
             lacks(table, *id, found, promised, format, &mut absent, findings);
             let is_null =
                 |field: &&skein_model::inspection::IcebergField| field.id == *id && field.initial_default.is_none();
             let column = table.fields.iter().zip(&table.columns).find(|(field, _)| is_null(field));
-            if let Some((_, column)) = column.filter(|_| !format.partition_values.contains_key(&found.relative)) {
+            if let Some((_, column)) = column
+                && !by_id::partition_columns(format, &found.relative).contains(&column.name.as_str())
+            {
                 null_in.entry(column.name.clone()).or_default().push(position);
             }
         }
@@ -67,6 +75,17 @@ pub(super) fn files(
     for ((name, what), (count, first)) in absent.told {
         findings.note(format!(
             "Column {name:?} is missing in {count} of {} files and {what} there ({first:?}).",
+            listing.files.len()
+        ));
+    }
+    for ((name, is_replaced), (count, first)) in absent.copies {
+        let outcome = if is_replaced {
+            "Skein copies the partition's value, as Spark reads it. DuckDB reads the files' own values, which can be outdated"
+        } else {
+            "Skein copies the files' own values. Spark reads the partition's value, which can differ"
+        };
+        findings.note(format!(
+            "Partition column {name:?} is also stored in {count} of {} files that were imported without field ids ({first:?}). {outcome}.",
             listing.files.len()
         ));
     }
@@ -95,7 +114,9 @@ fn missing_in(
     schema: &FileSchema,
     findings: &mut Findings,
 ) -> Option<Vec<i32>> {
-    let matched = by_id::matched(&table.columns, &format.fields, schema).map_err(DecodeFailure::Conflict);
+    let of_partition = by_id::partition_columns(format, &found.relative);
+    let matched =
+        by_id::matched_except(&table.columns, &format.fields, schema, &of_partition).map_err(DecodeFailure::Conflict);
     let adapted = matched.and_then(|matched| {
         Adapted::find(&table.columns, &matched.schema, &by_id::calendar(), Reading::default()).map(|_| matched.missing)
     });
@@ -113,6 +134,43 @@ fn missing_in(
     }
 }
 
+/// A partition's value as the text of the column at `position`, with `None` for null. An error if it has no such text.
+fn partition_text(table: &Table, position: usize, value: Option<&PrimitiveLiteral>) -> Result<Option<String>, String> {
+    let Some(value) = value else { return Ok(None) };
+    let field = table.metadata.current_schema().field_by_id(table.fields[position].id);
+    let kind = field.and_then(|field| field.field_type.as_primitive_type());
+    let text = kind.and_then(|kind| text::of_partition(value, kind, &table.columns[position].data_type));
+    text.map(Some).ok_or_else(|| "Skein cannot make a constant of it".to_owned())
+}
+
+/// In a file without field ids, the partition's value outranks the name mapping ("Column Projection" in the specification).
+/// Hive ignores a file's copy of a partition column, so that copy may be outdated or null.
+fn imported(
+    table: &Table,
+    found: &Found,
+    promised: &Promised,
+    schema: &FileSchema,
+    format: &mut IcebergFormat,
+    absent: &mut Absent,
+) {
+    for (id, value) in &promised.identity {
+        let Some(name) = table.metadata.current_schema().name_by_field_id(*id) else { continue };
+        let position = table.fields.iter().position(|field| field.id == *id);
+        let is_stored = |position: usize| {
+            schema.fields.iter().any(|stored| table.fields[position].names.contains(stored.name()))
+        };
+        if position.is_some_and(|position| !is_stored(position)) {
+            continue;
+        }
+        let text = position.and_then(|position| partition_text(table, position, value.as_ref()).ok());
+        let key = (name.to_owned(), text.is_some());
+        absent.copies.entry(key).or_insert_with(|| (0, found.relative.clone())).0 += 1;
+        if let Some(text) = text {
+            format.partition_values.entry(found.relative.clone()).or_default().insert(name.to_owned(), text);
+        }
+    }
+}
+
 /// What stands in a file for a field that it lacks.
 fn lacks(
     table: &Table,
@@ -126,15 +184,11 @@ fn lacks(
     let schema = table.metadata.current_schema();
     let name = schema.name_by_field_id(id).unwrap_or_default().to_owned();
     let position = table.fields.iter().position(|field| field.id == id);
-    let what = match (promised.value(id), position) {
+    let value = promised.identity.iter().find(|(source, _)| *source == id).map(|(_, value)| value.as_ref());
+    let what = match (value, position) {
         (Some(value), Some(position)) => {
             let column = &table.columns[position];
-            let text = match value {
-                Ok(Value::Null) => Ok(None),
-                Ok(value) => text::of_json(&value, &column.data_type).map(Some).ok_or_else(|| value.to_string()),
-                Err(why) => Err(why),
-            };
-            match text {
+            match partition_text(table, position, value) {
                 Ok(text) => {
                     let values = format.partition_values.entry(found.relative.clone()).or_default();
                     values.insert(column.name.clone(), text);

@@ -3,12 +3,11 @@
 //! In: a table's metadata. Out: [`DataFiles`]; what prevents reading them as problems. Not here: what is in them (`check`).
 
 use std::collections::HashMap;
-use std::io::{Error, ErrorKind};
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use iceberg::spec::{
-    DataContentType, DataFile, DataFileFormat, Literal, Manifest, ManifestContentType, ManifestList, SchemaRef,
+    DataContentType, DataFile, DataFileFormat, Literal, ManifestContentType, PrimitiveLiteral,
     Transform, Type,
 };
 use serde_json::Value;
@@ -16,8 +15,10 @@ use skein_model::inspection::{DeletedRows, SourceFile};
 use skein_model::lifecycle::{Partition, PartitionScope};
 use skein_model::problem::{Code, Problem};
 
+use super::counts;
 use super::deletes::{COMPACT, DeleteIndex, EntryFacts};
 use super::table::{Table, damaged, locate, read_file};
+use crate::iceberg::manifest_reader::{ManifestSpec, read_list, read_manifest};
 use crate::source::findings::Findings;
 use crate::source::inspection::seen_files::source_file;
 use crate::source::listing::{Found, Listing, MAX_FILES};
@@ -42,9 +43,7 @@ pub(super) struct Promised {
     pub(super) facts: EntryFacts,
     deleted: Option<Box<DeletedRows>>,
     /// Values that its partition has for whole columns, by the columns' ids.
-    identity: Vec<(i32, Option<Literal>)>,
-    /// The schema that the manifest was written with: it types these values.
-    schema: SchemaRef,
+    pub(super) identity: Vec<(i32, Option<PrimitiveLiteral>)>,
     /// Whether it was written under another spec than the default one.
     other_spec: bool,
 }
@@ -53,21 +52,6 @@ pub(super) struct Promised {
 struct Named {
     labels: Partition,
     promised: Promised,
-}
-
-impl Promised {
-    /// The partition's value of a column, in Iceberg's JSON form; none if the file is not partitioned by it as it is.
-    pub(super) fn value(&self, id: i32) -> Option<Result<Value, String>> {
-        let (_, value) = self.identity.iter().find(|(source, _)| *source == id)?;
-        Some(match value {
-            None => Ok(Value::Null),
-            Some(value) => {
-                let unknown = Type::Primitive(iceberg::spec::PrimitiveType::String);
-                let kind = self.schema.field_by_id(id).map_or(&unknown, |field| field.field_type.as_ref());
-                value.clone().try_into_json(kind).map_err(|error| error.to_string())
-            }
-        })
-    }
 }
 
 impl DataFiles {
@@ -198,9 +182,9 @@ fn named(
     let location = snapshot.manifest_list();
     let bytes = read_file(roots, location)?;
     findings.progress().reading(0, location);
-    let list = parsed(location, || ManifestList::parse_with_version(&bytes, metadata.format_version()))?;
+    let list = parsed(location, || read_list(&bytes))?;
     let mut named = Vec::new();
-    for listed in list.consume_entries() {
+    for listed in list {
         let location = &listed.manifest_path;
         let bytes = read_file(roots, location)?;
         if listed.key_metadata.is_some() {
@@ -208,11 +192,12 @@ fn named(
             continue;
         }
         findings.progress().reading(0, location);
-        let manifest = parsed(location, || Manifest::parse_avro(&bytes))?;
-        let alive = manifest.entries().iter().filter(|entry| entry.is_alive());
+        let manifest = parsed(location, || read_manifest(&bytes, metadata, &listed))?;
+        counts::check_manifest(&listed, &manifest.entries, findings);
+        let alive = manifest.entries.iter().filter(|entry| entry.is_alive());
         if listed.content == ManifestContentType::Deletes {
             for entry in alive {
-                deletes.add(&listed, &manifest, entry)?;
+                deletes.add(&listed, &manifest.spec, entry)?;
             }
             continue;
         }
@@ -228,8 +213,8 @@ fn named(
                 findings.add(problem);
                 continue;
             }
-            let promised = promised(&manifest, file, EntryFacts::of(&listed, entry)?, other_spec);
-            named.push(Named { labels: labels(&manifest, file), promised });
+            let promised = promised(&manifest.spec, file, EntryFacts::of(&listed, entry)?, other_spec);
+            named.push(Named { labels: parsed(location, || Ok(labels(&manifest.spec, file)))?, promised });
         }
     }
     deletes.finish();
@@ -265,45 +250,31 @@ pub(super) fn encrypted(location: &str) -> Problem {
 }
 
 /// A file's partition under its own spec, so that it keeps its labels for life.
-fn labels(manifest: &Manifest, file: &DataFile) -> Partition {
-    let spec = manifest.metadata().partition_spec();
-    let Ok(types) = spec.partition_type(manifest.metadata().schema()) else { return Vec::new() };
-    let label = |(field, value): (&iceberg::spec::NestedFieldRef, Option<&Literal>)| {
-        let json = value.map(|value| value.clone().try_into_json(&field.field_type));
-        let value = match json {
-            None => Value::Null.to_string(),
+fn labels(spec: &ManifestSpec, file: &DataFile) -> Partition {
+    let mut labels = Vec::with_capacity(spec.fields.len());
+    for (one, value) in spec.fields.iter().zip(file.partition().iter()) {
+        let json = value.zip(one.kind.clone()).map(|(value, kind)| value.clone().try_into_json(&Type::Primitive(kind)));
+        let shown = match json {
+            _ if value.is_none() => Value::Null.to_string(),
             Some(Ok(Value::String(text))) => text,
             Some(Ok(other)) => other.to_string(),
-            Some(Err(_)) => format!("{value:?}"),
+            Some(Err(_)) | None => format!("{value:?}"),
         };
-        Some(format!("{}={value}", field.name))
-    };
-    types.fields().iter().zip(file.partition().iter()).map(label).collect()
+        labels.push(Some(format!("{}={shown}", one.field.name)));
+    }
+    labels
 }
 
-fn promised(manifest: &Manifest, file: &DataFile, facts: EntryFacts, other_spec: bool) -> Promised {
-    let fields = manifest.metadata().partition_spec().fields().iter();
-    let identity = fields
-        .zip(file.partition().iter())
-        .filter(|(field, _)| field.transform == Transform::Identity)
-        .map(|(field, value)| (field.source_id, value.cloned()))
+fn promised(spec: &ManifestSpec, file: &DataFile, facts: EntryFacts, other_spec: bool) -> Promised {
+    let values = spec.fields.iter().zip(file.partition().iter());
+    let identity = values
+        .filter(|(one, _)| one.field.transform == Transform::Identity)
+        .map(|(one, value)| (one.field.source_id, value.and_then(Literal::as_primitive_literal)))
         .collect();
-    Promised {
-        rows: file.record_count(),
-        bytes: file.file_size_in_bytes(),
-        facts,
-        deleted: None,
-        identity,
-        schema: Arc::clone(manifest.metadata().schema()),
-        other_spec,
-    }
+    Promised { rows: file.record_count(), bytes: file.file_size_in_bytes(), facts, deleted: None, identity, other_spec }
 }
 
 /// Parses metadata behind a wall: a damaged file that makes the parser panic is damaged, not our end.
-fn parsed<T>(location: &str, parse: impl FnOnce() -> iceberg::Result<T>) -> Result<T, Problem> {
-    let parse = || parse().map_err(|error| DecodeFailure::Damaged(error.to_string()));
-    guarded(parse).map_err(|failure| match failure {
-        DecodeFailure::Io(error) => unreadable(Path::new(location), &Error::from(error.kind())),
-        other => damaged(location, &other.to_string()),
-    })
+fn parsed<T>(location: &str, parse: impl FnOnce() -> Result<T, String>) -> Result<T, Problem> {
+    guarded(|| parse().map_err(DecodeFailure::Damaged)).map_err(|failure| damaged(location, &failure.to_string()))
 }

@@ -3,9 +3,10 @@
 //! In: a catalog, metadata files, manifests. Out: names, inspections, listings. Holds: [`IcebergSource`]. Not here: catalogs themselves
 //! (`crate::iceberg::catalog`), reading rows (`read`, which finds columns by `by_id`).
 //!
-//! What is read is the current snapshot of the main branch. Everything is parsed by iceberg-rust; nothing is ever written.
+//! What is read is the current snapshot of the main branch. Nothing is ever written.
 
 mod check;
+mod counts;
 mod data_files;
 mod deletes;
 mod raw;

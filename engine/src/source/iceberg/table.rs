@@ -19,6 +19,7 @@ use skein_model::problem::{Code, Problem};
 
 use super::{raw, text};
 use crate::iceberg::metadata::file::{self as metadata_file, MAX_METADATA_BYTES};
+use crate::iceberg::metadata::specs::parse_for_reading;
 use crate::iceberg::schema::plan_type;
 use crate::source::findings::Findings;
 use crate::source::location::places::object;
@@ -99,7 +100,7 @@ impl Table {
             return None;
         }
         drop(value);
-        match serde_json::from_slice::<TableMetadata>(&bytes) {
+        match parse_for_reading(&bytes) {
             Ok(metadata) => Self::of(roots, metadata, &defaults, findings),
             Err(error) => {
                 findings.add(damaged(location, &error.to_string()));
@@ -242,10 +243,28 @@ fn has_fixed(kind: &Type) -> bool {
     }
 }
 
+/// Whether both are time transforms, and `one` has the shorter period. A table can gain a second time transform of one column,
+/// but a new table cannot be created with both.
+fn is_finer(one: Transform, other: Transform) -> bool {
+    let rank = |transform: Transform| {
+        [Transform::Year, Transform::Month, Transform::Day, Transform::Hour].iter().position(|time| *time == transform)
+    };
+    rank(one).zip(rank(other)).is_some_and(|(one, other)| one > other)
+}
+
 /// The fields of the default spec. A field over a part of a column has the part's path for its column.
 fn partitioning(metadata: &TableMetadata, findings: &mut Findings) -> Vec<PartitionField> {
     let mut kept = Vec::new();
-    for field in metadata.default_partition_spec().fields() {
+    let fields = metadata.default_partition_spec().fields();
+    for field in fields {
+        let mut of_same_column = fields.iter().filter(|other| other.source_id == field.source_id);
+        if let Some(finer) = of_same_column.find(|other| is_finer(other.transform, field.transform)) {
+            findings.note(format!(
+                "Partition field {:?} is left out, because {:?} splits the same column more finely.",
+                field.name, finer.name
+            ));
+            continue;
+        }
         let transform = match field.transform {
             Transform::Identity => partitioning::Transform::Identity,
             Transform::Year => partitioning::Transform::Year,

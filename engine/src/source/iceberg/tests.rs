@@ -1,4 +1,5 @@
 mod deletes;
+mod partitions;
 
 use std::path::PathBuf;
 

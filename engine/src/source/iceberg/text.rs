@@ -2,9 +2,11 @@
 //!
 //! In: JSON values, types. Out: texts that `partitions::constant` reads as the same value. Not here: where they come from.
 
+use iceberg::spec::{PrimitiveLiteral, PrimitiveType};
 use serde_json::Value;
 use skein_model::types::DataType;
 
+use crate::iceberg::value;
 use crate::source::schema::partitions::is_valid;
 
 /// The text of a value; none if there is none that means the same.
@@ -20,6 +22,18 @@ pub(super) fn of_json(value: &Value, data_type: &DataType) -> Option<String> {
         }
         // Texts of floating-point numbers and of bytes do not always mean the same value again.
         _ => return None,
+    };
+    is_valid(Some(&text), data_type).then_some(text)
+}
+
+/// The text of a partition's value of the type `kind`; none if there is none that means the same.
+pub(super) fn of_partition(literal: &PrimitiveLiteral, kind: &PrimitiveType, data_type: &DataType) -> Option<String> {
+    let text = match literal {
+        // Rust prints the shortest digits that are read as the same number.
+        PrimitiveLiteral::Float(number) => number.0.to_string().replace("inf", "Infinity"),
+        PrimitiveLiteral::Double(number) => number.0.to_string().replace("inf", "Infinity"),
+        PrimitiveLiteral::Binary(bytes) => String::from_utf8(bytes.clone()).ok()?,
+        other => return of_json(&value::to_json(kind, Some(other)).ok()?, data_type),
     };
     is_valid(Some(&text), data_type).then_some(text)
 }

@@ -55,6 +55,8 @@ pub(crate) struct Record {
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Field {
     pub(crate) name: String,
+    /// The `field-id` that Iceberg's writers add.
+    pub(crate) id: Option<i32>,
     /// Names that it had before.
     pub(crate) aliases: Vec<String>,
     /// Its value in files that lack it.
@@ -242,6 +244,7 @@ impl Names {
         let of = field.get("type").ok_or_else(|| damaged(format!("field {name:?} has no type")))?;
         Ok(Field {
             name: name.to_owned(),
+            id: field.get("field-id").and_then(Value::as_i64).and_then(|id| i32::try_from(id).ok()),
             aliases: texts(field.get("aliases").and_then(Value::as_array)),
             default: field.get("default").cloned(),
             of: self.read(of, space, depth + 1)?,

@@ -53,8 +53,8 @@ pub(super) struct Block {
 }
 
 /// The blocks of a file, one after the other.
-pub(super) struct Blocks {
-    stream: Counted<BufReader<From>>,
+pub(super) struct Blocks<R = BufReader<From>> {
+    stream: Counted<R>,
     codec: Codec,
     sync: [u8; SYNC_BYTES],
     start: u64,
@@ -67,7 +67,18 @@ impl Blocks {
         let stream = Counted::new(BufReader::with_capacity(READ_BYTES, watched.from(header.end)));
         Self { stream, codec: header.codec, sync: header.sync, start: header.end, end: watched.length() }
     }
+}
 
+impl<'a> Blocks<&'a [u8]> {
+    /// The blocks of the file `bytes`, whose header is `header`.
+    pub(super) fn in_memory(bytes: &'a [u8], header: &Header) -> Self {
+        let blocks = usize::try_from(header.end).ok().and_then(|start| bytes.get(start..)).unwrap_or_default();
+        let end = bytes.len() as u64;
+        Self { stream: Counted::new(blocks), codec: header.codec, sync: header.sync, start: header.end, end }
+    }
+}
+
+impl<R: Read> Blocks<R> {
     /// The next block; none at the end.
     pub(super) fn next_block(&mut self) -> Result<Option<Block>, DecodeFailure> {
         let at = self.start + self.stream.position();

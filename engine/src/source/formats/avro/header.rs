@@ -26,6 +26,8 @@ pub(super) struct Header {
     pub(super) sync: [u8; SYNC_BYTES],
     /// The writer's calendar and zone.
     pub(super) calendar: WriterCalendar,
+    /// The keys that the writer has added, with their values.
+    pub(super) properties: Vec<(String, String)>,
     /// Where the first block starts.
     pub(super) end: u64,
 }
@@ -65,7 +67,8 @@ impl Header {
         }
         let mut sync = [0; SYNC_BYTES];
         stream.fill(&mut sync)?;
-        Ok(Self { schema, codec: Codec::of(&codec)?, sync, calendar: WriterCalendar::of_avro(&keys), end: stream.read })
+        let calendar = WriterCalendar::of_avro(&keys);
+        Ok(Self { schema, codec: Codec::of(&codec)?, sync, calendar, properties: keys, end: stream.read })
     }
 }
 

@@ -18,9 +18,11 @@ mod table;
 #[cfg(test)]
 mod tests;
 mod types;
+mod values;
 
 pub(crate) use crate::source::schema::avro_schema::Type;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use reader::counted_and_given;
 pub(crate) use reader::{AvroReader, tail};
 pub(crate) use table::TableSchema;
+pub(crate) use values::{AvroFile, AvroRecord, AvroValue};

@@ -73,19 +73,19 @@ impl<'a> Rest<'a> {
         self.items
     }
 
-    fn take(&mut self, length: usize) -> Result<&'a [u8], DecodeFailure> {
+    pub(super) fn take(&mut self, length: usize) -> Result<&'a [u8], DecodeFailure> {
         let (taken, rest) = self.bytes.split_at_checked(length).ok_or_else(cut_off)?;
         self.bytes = rest;
         Ok(taken)
     }
 
-    fn array<const N: usize>(&mut self) -> Result<[u8; N], DecodeFailure> {
+    pub(super) fn array<const N: usize>(&mut self) -> Result<[u8; N], DecodeFailure> {
         let (taken, rest) = self.bytes.split_first_chunk().ok_or_else(cut_off)?;
         self.bytes = rest;
         Ok(*taken)
     }
 
-    fn long(&mut self) -> Result<i64, DecodeFailure> {
+    pub(super) fn long(&mut self) -> Result<i64, DecodeFailure> {
         let mut value = 0_u64;
         for shift in (0..64).step_by(7) {
             let [byte] = self.array()?;
@@ -98,17 +98,17 @@ impl<'a> Rest<'a> {
     }
 
     /// A number that is none if it is negative.
-    fn index(&mut self) -> Result<usize, DecodeFailure> {
+    pub(super) fn index(&mut self) -> Result<usize, DecodeFailure> {
         usize::try_from(self.long()?).map_err(|_| DecodeFailure::Damaged("a length is negative".to_owned()))
     }
 
-    fn bytes(&mut self) -> Result<&'a [u8], DecodeFailure> {
+    pub(super) fn bytes(&mut self) -> Result<&'a [u8], DecodeFailure> {
         let length = self.index()?;
         self.take(length)
     }
 
     /// The number of items that come next; 0 at their end.
-    fn count(&mut self) -> Result<u64, DecodeFailure> {
+    pub(super) fn count(&mut self) -> Result<u64, DecodeFailure> {
         let count = self.long()?;
         if count < 0 {
             // Their bytes, for whoever wants to pass over them.

@@ -139,6 +139,7 @@ impl Type {
     pub(super) fn of_columns<'a>(columns: impl Iterator<Item = (&'a str, &'a DataType)>) -> Self {
         let field = |(name, data_type)| Field {
             name: String::from(name),
+            id: None,
             aliases: Vec::new(),
             default: Some(Value::Null),
             of: Arc::new(Self::nullable(data_type)),

@@ -6,7 +6,7 @@ mod matching;
 use std::collections::HashMap;
 
 use iceberg::spec::{
-    DataContentType, DataFileFormat, Literal, Manifest, ManifestEntry, ManifestFile, ManifestStatus, PrimitiveLiteral,
+    DataContentType, DataFileFormat, Literal, ManifestEntry, ManifestFile, ManifestStatus, PrimitiveLiteral,
 };
 use skein_model::hash::Hash256;
 use skein_model::inspection::{DeletedRows, DeletionVector};
@@ -14,6 +14,7 @@ use skein_model::problem::{Code, Problem};
 
 use super::data_files::{encrypted, relative};
 use super::table::{Table, damaged, locate};
+use crate::iceberg::manifest_reader::ManifestSpec;
 use crate::source::formats::vector::FRAME_BYTES;
 use crate::source::location::Roots;
 pub(super) use matching::DeleteMatcher;
@@ -47,7 +48,7 @@ impl EntryFacts {
             None if entry.status() == ManifestStatus::Added || listed.sequence_number == 0 => listed.sequence_number,
             None => return Err(damaged(&listed.manifest_path, &format!("{location} has no sequence number"))),
         };
-        let values = entry.data_file().partition().iter().map(|value| value.map(widened)).collect();
+        let values = entry.data_file().partition().iter().map(|value| value.map(comparable)).collect();
         Ok(Self { location, partition: DeleteScope::Partition { spec: listed.partition_spec_id, values }, sequence })
     }
 
@@ -56,13 +57,15 @@ impl EntryFacts {
     }
 }
 
-/// A partition stays the same when the type of its column is promoted.
-fn widened(value: &Literal) -> Literal {
-    match value {
-        Literal::Primitive(PrimitiveLiteral::Int(number)) => Literal::long(*number),
-        Literal::Primitive(PrimitiveLiteral::Float(number)) => Literal::double(number.0),
-        other => other.clone(),
-    }
+/// Iceberg compares floating-point partition values by their bits, so -0.0 and 0.0 are two partitions. All NaNs are one.
+fn comparable(value: &Literal) -> Literal {
+    let number = match value {
+        Literal::Primitive(PrimitiveLiteral::Float(number)) => f64::from(number.0),
+        Literal::Primitive(PrimitiveLiteral::Double(number)) => number.0,
+        other => return other.clone(),
+    };
+    let number = if number.is_nan() { f64::NAN } else { number };
+    Literal::long(number.to_bits().cast_signed())
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -108,7 +111,7 @@ impl DeleteIndex {
     pub(super) fn add(
         &mut self,
         listed: &ManifestFile,
-        manifest: &Manifest,
+        spec: &ManifestSpec,
         entry: &ManifestEntry,
     ) -> Result<(), Problem> {
         let file = entry.data_file();
@@ -130,8 +133,7 @@ impl DeleteIndex {
                 let mut ids = ids.ok_or_else(|| invalid("has no equality_ids"))?;
                 ids.sort_unstable();
                 ids.dedup();
-                let is_global = manifest.metadata().partition_spec().is_unpartitioned();
-                (if is_global { DeleteScope::Table } else { facts.partition }, DeleteKind::Equality(ids))
+                (if spec.is_unpartitioned() { DeleteScope::Table } else { facts.partition }, DeleteKind::Equality(ids))
             }
             (_, format) => {
                 let what = format!("{} is a delete file in {format}", facts.location);

@@ -60,12 +60,32 @@ pub(crate) fn values(format: &IcebergFormat, columns: &[SourceColumn], path: &st
 
 /// Finds the table's columns in a file; an error says why they cannot be told.
 pub(crate) fn matched(columns: &[SourceColumn], fields: &[IcebergField], file: &FileSchema) -> Result<Matched, String> {
-    let by = if file.fields.iter().any(has_ids) { By::Ids } else { By::Names };
+    matched_except(columns, fields, file, &[])
+}
+
+/// Whether a file has no field ids, as after `add_files`, `snapshot` or `migrate`.
+pub(crate) fn is_imported(file: &FileSchema) -> bool {
+    !file.fields.iter().any(has_ids)
+}
+
+/// The columns of the file called `path` whose values its partition gives.
+pub(crate) fn partition_columns<'a>(format: &'a IcebergFormat, path: &str) -> Vec<&'a str> {
+    format.partition_values.get(path).into_iter().flatten().map(|(name, _)| name.as_str()).collect()
+}
+
+/// As [`matched`], but the file's own copies of the `ignored` columns are never read, and are not reported as missing.
+pub(crate) fn matched_except(
+    columns: &[SourceColumn],
+    fields: &[IcebergField],
+    file: &FileSchema,
+    ignored: &[&str],
+) -> Result<Matched, String> {
+    let by = if is_imported(file) { By::Names } else { By::Ids };
     if by == By::Names && !fields.iter().any(|field| !field.names.is_empty()) && !file.fields.is_empty() {
         return Err("its columns have no field ids, and the table has no name mapping that could tell them".to_owned());
     }
-    let described: Vec<(&IcebergField, &str, &DataType)> =
-        fields.iter().zip(columns).map(|(field, column)| (field, column.name.as_str(), &column.data_type)).collect();
+    let stored = fields.iter().zip(columns).filter(|(_, column)| !ignored.contains(&column.name.as_str()));
+    let described: Vec<_> = stored.map(|(field, column)| (field, column.name.as_str(), &column.data_type)).collect();
     let mut finding = Finding { by, int96: false, missing: Vec::new() };
     let mut next = 0;
     let renamed = finding.children(&file.fields, &described, |finding| {
