@@ -405,6 +405,10 @@ impl TargetStore for PacedPlane {
         unsupported("read_round")
     }
 
+    async fn cover_folder(&self, _: TombstoneRequest) -> Result<(), Failure> {
+        Ok(())
+    }
+
     async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
         self.call(about("stage_tombstone", &request.plan), move |parts| {
             let plan = &request.plan;

@@ -44,7 +44,7 @@ use crate::iceberg::catalog::{self, Catalog};
 use crate::iceberg::names::BESIDE;
 use crate::iceberg::placed::FolderKind;
 use crate::iceberg::read;
-use crate::iceberg::{collect, stage, tombstone};
+use crate::iceberg::{collect, folder, stage, tombstone};
 use crate::io_runtime::IoRuntime;
 use crate::metrics::EngineMetrics;
 use crate::progress::ReadProgress;
@@ -412,6 +412,8 @@ impl SourceReader for Engine {
 impl TargetStore for Engine {
     async fn stage(&self, mut request: StageRequest) -> Result<StagedTable, Failure> {
         self.check_placed_files(&request).await?;
+        // A catalog that places its tables writes and numbers their metadata files itself.
+        request.is_draft &= !is_placed(&request.plan.target.location);
         self.locate_target(&mut request.plan, FolderKind::Metadata).await?;
         let files = self.validating.clone();
         blocking("staging a table", move |_| stage::stage(&files, &request)).await
@@ -438,6 +440,11 @@ impl TargetStore for Engine {
     async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
         let files = self.files.clone();
         blocking("staging a tombstone", move |_| tombstone::stage_tombstone(&files, &request)).await
+    }
+
+    async fn cover_folder(&self, request: TombstoneRequest) -> Result<(), Failure> {
+        let files = self.files.clone();
+        blocking("covering a table's folder", move |_| folder::cover(&files, &request)).await
     }
 
     async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure> {

@@ -16,6 +16,14 @@ use super::{Engine, folder_with_credentials, in_catalog, unclear};
 use crate::blocking::blocking;
 use crate::iceberg::lifecycle;
 
+impl Engine {
+    async fn reveal(&self, location: String) -> Result<(), Failure> {
+        let files = self.files.clone();
+        let reveal = move |_: &_| crate::iceberg::folder::reveal(&files, &location);
+        crate::blocking::blocking("publishing a table's metadata file", reveal).await
+    }
+}
+
 #[async_trait]
 impl TargetCatalog for Engine {
     async fn load(&self, connection: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
@@ -75,11 +83,15 @@ impl TargetCatalog for Engine {
 
     async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
         let target = self.target(&request.connection)?;
+        self.reveal(request.metadata_location.clone()).await?;
         unclear(in_catalog("registering a table", move |_| target.catalog.register(&request)).await)
     }
 
     async fn replace(&self, request: ReplaceRequest) -> Result<Replaced, Failure> {
         let target = self.target(&request.connection)?;
+        if let Some(replacement) = &request.replacement {
+            self.reveal(replacement.clone()).await?;
+        }
         unclear(in_catalog("replacing a table's metadata", move |_| target.catalog.replace(&request)).await)
     }
 

@@ -98,6 +98,7 @@ async fn a_table_goes_from_its_source_to_the_catalog_and_back() {
         uuid,
         at_millis: 1_700_000_000_000,
         summary: BTreeMap::new(),
+        is_draft: false,
     };
     let table = engine.stage(stage).await.unwrap();
     let read =

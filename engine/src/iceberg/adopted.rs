@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use arrow::array::{
-    new_null_array,
     ArrayRef, BinaryArray, BooleanArray, Decimal128Array, Float32Array, Float64Array, Int32Array, Int64Array,
-    StringArray,
+    StringArray, new_null_array,
 };
 use arrow::compute::cast;
 use arrow::datatypes::DataType as ArrowType;
-use iceberg::spec::{NestedFieldRef, PartitionSpec, PrimitiveLiteral, PrimitiveType, Schema, TableMetadata, Transform, Type};
+use iceberg::spec::{
+    NestedFieldRef, PartitionSpec, PrimitiveLiteral, PrimitiveType, Schema, TableMetadata, Transform, Type,
+};
 use serde_json::{Value, json};
 use skein_model::data_plane::Failure;
 use skein_model::inspection::{AdoptedColumn, AdoptedLayout};

@@ -271,5 +271,6 @@ pub(crate) fn stage_request(plan: &Arc<Plan>, files: Vec<StagedFile>) -> StageRe
         uuid: TableUuid::derive(plan.migration, Run(1), &Hash256::of(b"plan")),
         at_millis: 1_700_000_000_000,
         summary: [("skein.migration".to_owned(), plan.migration.to_string())].into(),
+        is_draft: false,
     }
 }

@@ -10,6 +10,7 @@
 pub(crate) mod adopted;
 pub mod catalog;
 pub mod collect;
+pub(crate) mod folder;
 pub mod lifecycle;
 pub(crate) mod manifest_reader;
 pub(crate) mod metadata;

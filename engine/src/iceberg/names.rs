@@ -4,7 +4,7 @@
 //!
 //! ```text
 //! <location>/data/<migration>/<run>/<epoch>-<stage>.<batch>-<attempt>-<n>.parquet
-//! <location>/metadata/00000-<uuid>.metadata.json, snap-<snapshot>-0-<uuid>.avro, <uuid>-m<n>.avro
+//! <location>/metadata/<version>-<uuid>.metadata.json, snap-<snapshot>-0-<uuid>.avro, <uuid>-m<n>.avro
 //! ```
 
 use skein_model::connection::{is_hdfs, is_object};
@@ -144,10 +144,22 @@ impl MetadataNames {
         format!("{}/{METADATA_FOLDER}/{name}", self.place)
     }
 
-    /// The metadata file.
+    /// The metadata file, as the first of its folder.
     #[must_use]
     pub fn metadata(&self) -> String {
-        self.in_metadata(&format!("00000-{}.metadata.json", self.uuid))
+        self.numbered_metadata(0)
+    }
+
+    /// The metadata file with this version number.
+    #[must_use]
+    pub fn numbered_metadata(&self, version: u64) -> String {
+        self.in_metadata(&format!("{version:05}-{}.metadata.json", self.uuid))
+    }
+
+    /// Whether a file of this name belongs to this try.
+    #[must_use]
+    pub fn is_own(&self, name: &str) -> bool {
+        name.contains(&self.uuid.to_string())
     }
 
     /// The snapshot's manifest list.

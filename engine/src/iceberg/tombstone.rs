@@ -17,7 +17,6 @@ use crate::files::Files;
 /// When the disk refuses.
 pub fn stage_tombstone(files: &Files, request: &TombstoneRequest) -> Result<String, Failure> {
     let (plan, target) = (&request.plan, &request.plan.target);
-    let shape = TableShape::of(target)?;
     let names = MetadataNames::of(
         files,
         &target.location,
@@ -27,18 +26,24 @@ pub fn stage_tombstone(files: &Files, request: &TombstoneRequest) -> Result<Stri
         request.epoch,
         request.attempt,
     )?;
+    write_metadata_files(files, &[(names.metadata(), metadata(request, names.place())?)])?;
+    Ok(names.metadata())
+}
+
+/// The metadata of an empty table in the folder `location`, marked as a tombstone.
+pub(super) fn metadata(request: &TombstoneRequest, location: &str) -> Result<Vec<u8>, Failure> {
+    let shape = TableShape::of(&request.plan.target)?;
     let at_millis = i64::try_from(request.at_millis)
         .map_err(|_| failure::internal("writing a tombstone", "a time is beyond 63 bits"))?;
     let part = MetadataPart {
-        plan,
+        plan: &request.plan,
         run: request.run,
-        location: names.place(),
+        location,
         shape: &shape,
         uuid: request.uuid,
         at_millis,
         snapshot: None,
         tombstone: true,
     };
-    write_metadata_files(files, &[(names.metadata(), document(&part))])?;
-    Ok(names.metadata())
+    Ok(document(&part))
 }

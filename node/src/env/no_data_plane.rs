@@ -123,6 +123,10 @@ impl TargetStore for NoDataPlane {
         refused()
     }
 
+    async fn cover_folder(&self, _: TombstoneRequest) -> Result<(), Failure> {
+        refused()
+    }
+
     async fn stage_tombstone(&self, _: TombstoneRequest) -> Result<String, Failure> {
         refused()
     }

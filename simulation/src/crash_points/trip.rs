@@ -237,6 +237,10 @@ impl TargetStore for Tripwire {
         self.pass(Call::ReadStaged, self.inner.read_round(request)).await
     }
 
+    async fn cover_folder(&self, request: TombstoneRequest) -> Result<(), Failure> {
+        self.inner.cover_folder(request).await
+    }
+
     async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
         self.pass(Call::StageTombstone, self.inner.stage_tombstone(request)).await
     }

@@ -138,6 +138,7 @@ impl Lake {
             uuid: TableUuid::derive(self.plan.migration, Run(1), &self.plan.hash()),
             at_millis: AT_MILLIS,
             summary: BTreeMap::new(),
+            is_draft: false,
         };
         self.runtime.block_on(self.engine.stage(request))
     }

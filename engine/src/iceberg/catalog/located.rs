@@ -86,15 +86,11 @@ fn name_of(path: &Path) -> String {
 }
 
 fn is_metadata(path: &Path) -> bool {
-    let name = name_of(path);
-    !name.starts_with('.') && name.trim_end_matches(".gz").ends_with(".metadata.json")
+    crate::iceberg::folder::is_metadata(&name_of(path))
 }
 
-/// The number in `v3.metadata.json` or `00003-UUID.metadata.json`. A Hadoop catalog's unfinished commit is `UUID.metadata.json`.
 fn version(path: &Path) -> Option<u64> {
-    let name = name_of(path);
-    let stem = name.split('.').next().filter(|stem| uuid::Uuid::try_parse(stem).is_err())?;
-    stem.trim_start_matches('v').split('-').next()?.parse().ok()
+    crate::iceberg::folder::version_of(&name_of(path))
 }
 
 impl Catalog for LocatedTables {

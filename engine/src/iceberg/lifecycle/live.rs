@@ -56,7 +56,8 @@ fn read_snapshot(files: &Files, location: &str, target: &PlanTarget, table: &mut
     let manifests = || manifests_of(files, &metadata, Some(snapshot.snapshot_id()));
     let mut live = Vec::new();
     for manifest in unless_damaged(files, snapshot.manifest_list(), manifests, table)? {
-        let entries = unless_damaged(files, &manifest.manifest_path, || entries_of(files, &metadata, &manifest), table)?;
+        let entries =
+            unless_damaged(files, &manifest.manifest_path, || entries_of(files, &metadata, &manifest), table)?;
         for entry in entries.iter().filter(|entry| entry.is_alive()) {
             if manifest.content == ManifestContentType::Data {
                 count_rows(table, entry, manifest.partition_spec_id == shape.spec.spec_id(), &kinds);

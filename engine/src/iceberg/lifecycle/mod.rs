@@ -15,8 +15,7 @@ use std::collections::BTreeMap;
 
 use iceberg::TableUpdate;
 use iceberg::spec::{
-    ManifestEntry, ManifestFile, ManifestStatus, PrimitiveLiteral, Schema, TableMetadata,
-    TableMetadataBuildResult,
+    ManifestEntry, ManifestFile, ManifestStatus, PrimitiveLiteral, Schema, TableMetadata, TableMetadataBuildResult,
 };
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -102,7 +101,7 @@ pub fn head(files: &Files, catalog: &dyn Catalog, name: &TableName) -> Result<Op
 
 /// Reads a file of a published table. Its owners may have expired it a moment ago, so a missing one is worth another try.
 fn read(files: &Files, location: &str) -> Result<Vec<u8>, Failure> {
-    files.read(&table_place(location)?).map_err(|error| unreadable(location, &error))
+    super::folder::read(files, &table_place(location)?).map_err(|error| unreadable(location, &error))
 }
 
 fn parse<T: DeserializeOwned>(location: &str, bytes: &[u8]) -> Result<T, Failure> {

@@ -176,8 +176,9 @@ fn rewrite(
     let (mut reused, mut waiting) = (Vec::new(), Vec::new());
     for manifest in manifests {
         let summaries = manifest.partitions.as_deref().unwrap_or_default();
-        let is_candidate =
-            is_writable(&manifest) && !wanted.is_empty() && partitions.iter().any(|one| may_contain(summaries, &kinds, one));
+        let is_candidate = is_writable(&manifest)
+            && !wanted.is_empty()
+            && partitions.iter().any(|one| may_contain(summaries, &kinds, one));
         let is_merged = merges && is_small(&manifest);
         let entries = if is_candidate || is_merged { entries_of(files, metadata, &manifest)? } else { Vec::new() };
         let (mut next_row_id, before) = (manifest.first_row_id, wanted.len());

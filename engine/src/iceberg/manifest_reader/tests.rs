@@ -113,10 +113,14 @@ fn a_field_without_an_id_is_found_by_name_and_a_missing_one_is_never_null() {
 
 #[test]
 fn values_of_an_earlier_spec_get_the_last_types_of_their_columns() {
-    let old = json!([column(1, "n", "int"), column(2, "f", "float"), column(3, "d", "decimal(4,2)"), column(4, "x", "date")]);
+    let old =
+        json!([column(1, "n", "int"), column(2, "f", "float"), column(3, "d", "decimal(4,2)"), column(4, "x", "date")]);
     let new = json!([column(1, "n", "long"), column(2, "f", "double"), column(3, "d", "decimal(30,2)")]);
-    let spec: Value =
-        ["n", "f", "d", "x"].iter().zip(1..).map(|(name, id)| partition_field(999 + id, name, "identity", id)).collect();
+    let spec: Value = ["n", "f", "d", "x"]
+        .iter()
+        .zip(1..)
+        .map(|(name, id)| partition_field(999 + id, name, "identity", id))
+        .collect();
     let fields = json!([
         avro_field(1000, "n", json!("int")),
         avro_field(1001, "f", json!("float")),
@@ -213,7 +217,8 @@ fn plain_names_are_read_as_iceberg_rust_reads_them() {
                     let bytes = bounds.iter().map(|(id, bound)| (*id, bound.to_bytes().unwrap().into_vec()));
                     bytes.collect::<std::collections::BTreeMap<_, _>>()
                 });
-                let counts = [file.column_sizes(), file.value_counts(), file.null_value_counts(), file.nan_value_counts()];
+                let counts =
+                    [file.column_sizes(), file.value_counts(), file.null_value_counts(), file.nan_value_counts()];
                 (
                     (entry.status, entry.snapshot_id, entry.sequence_number, file.split_offsets().map(<[i64]>::to_vec)),
                     (file.file_path().to_owned(), file.record_count(), file.file_size_in_bytes(), partition_of(entry)),
@@ -244,7 +249,8 @@ fn damaged_bytes_never_panic_and_a_cut_block_is_refused() {
             let position = below(changed.len());
             changed[position] = u8::try_from(below(256)).unwrap();
         }
-        refused += usize::from(read_list(&list).is_err()) + usize::from(read_manifest(&bytes, &table, &listed).is_err());
+        refused +=
+            usize::from(read_list(&list).is_err()) + usize::from(read_manifest(&bytes, &table, &listed).is_err());
     }
     assert!(refused > 0);
     for missing in 1..100 {

@@ -287,7 +287,7 @@ fn compare_with_disk(from: &Files, file: &StagedFile, content: bool) -> Result<O
 }
 
 fn read_file(files: &Files, location: &str) -> Result<Vec<u8>, Failure> {
-    files.read(location).map_err(|error| match error.kind() {
+    super::folder::read(files, location).map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => damaged(location, "it is missing"),
         std::io::ErrorKind::InvalidInput => damaged(location, &error.to_string()),
         _ => failure::of_io("reading table metadata", location, &error),

@@ -13,6 +13,7 @@ use skein_model::plan::Plan;
 use skein_model::plan::write_properties::WriteProperties;
 use skein_model::problem::{Code, Problem};
 
+use super::folder::{self, Version};
 use super::manifest::{self, Entry, Listed};
 use super::metadata::{FIRST_SEQUENCE_NUMBER, MetadataPart, SnapshotPart, document};
 use super::names::{MetadataNames, table_place};
@@ -98,9 +99,17 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedTable, Failu
         metadata = with_distinct_counts(files, &metadata, names.statistics())?;
     }
     let metadata_hash = Hash256::of(&metadata);
-    pending.add(names.metadata(), metadata)?;
+    let version = if request.is_draft { folder::next_version(files, &names)? } else { None };
+    let (metadata_location, draft) = match version {
+        Some(Version::Free(version) | Version::Own(version)) => {
+            let location = names.numbered_metadata(version);
+            let draft = folder::draft_of(&location);
+            (location, draft)
+        }
+        None => (names.metadata(), None),
+    };
+    pending.add(draft.unwrap_or_else(|| metadata_location.clone()), metadata)?;
     pending.write()?;
-    let metadata_location = names.metadata();
     Ok(StagedTable {
         metadata_location,
         metadata_hash,

@@ -156,9 +156,8 @@ fn imported(
     for (id, value) in &promised.identity {
         let Some(name) = table.metadata.current_schema().name_by_field_id(*id) else { continue };
         let position = table.fields.iter().position(|field| field.id == *id);
-        let is_stored = |position: usize| {
-            schema.fields.iter().any(|stored| table.fields[position].names.contains(stored.name()))
-        };
+        let is_stored =
+            |position: usize| schema.fields.iter().any(|stored| table.fields[position].names.contains(stored.name()));
         if position.is_some_and(|position| !is_stored(position)) {
             continue;
         }

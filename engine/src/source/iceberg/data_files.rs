@@ -7,8 +7,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use iceberg::spec::{
-    DataContentType, DataFile, DataFileFormat, Literal, ManifestContentType, PrimitiveLiteral,
-    Transform, Type,
+    DataContentType, DataFile, DataFileFormat, Literal, ManifestContentType, PrimitiveLiteral, Transform, Type,
 };
 use serde_json::Value;
 use skein_model::inspection::{DeletedRows, SourceFile};

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use skein_protocol::data_plane::{Failure, ReadRequest, StageRequest, StagedFile, StagedTable, TableReading};
 use skein_protocol::defects::{self, Defect};
 use skein_protocol::ids::TableUuid;
+use skein_protocol::ledger::fold::Fold;
 use skein_protocol::lifecycle::others::JudgedTable;
 use skein_protocol::lifecycle::{
     FileDelta, LocationKey, Output, ReadRoundRequest, RoundOutcome, StageRoundRequest, StagedRound, Survey, TargetFile,
@@ -14,6 +15,7 @@ use skein_protocol::lifecycle::{
 use skein_protocol::plan::rejects::PlannedRejects;
 use skein_protocol::plan::{Plan, PlanTarget};
 use skein_protocol::problem::{Code, Problem};
+use skein_protocol::wire::Format;
 
 use super::Worker;
 
@@ -46,6 +48,11 @@ impl Staged {
 }
 
 impl Worker {
+    /// Whether every node can publish a draft of a metadata file, and numbers a new one above a cover.
+    pub(super) fn hides_metadata(&self) -> bool {
+        self.core.ledger.read(Fold::format) >= Format::WHOLE_SOURCE
+    }
+
     fn stage_request(&self, plan: &Arc<Plan>, files: Vec<StagedFile>, uuid: TableUuid, at_millis: u64) -> StageRequest {
         let fence = self.context.fence;
         let mut summary = BTreeMap::from([
@@ -66,6 +73,7 @@ impl Worker {
             uuid,
             at_millis,
             summary,
+            is_draft: self.hides_metadata(),
         }
     }
 

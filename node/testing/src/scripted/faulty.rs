@@ -298,6 +298,10 @@ impl<P: DataPlane> TargetStore for Faulty<P> {
         Ok(self.call(Call::ReadStaged, Some(&dataset), self.inner.read_round(request)).await?.0)
     }
 
+    async fn cover_folder(&self, request: TombstoneRequest) -> Result<(), Failure> {
+        self.inner.cover_folder(request).await
+    }
+
     async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
         let dataset = request.plan.source.dataset.clone();
         Ok(self.call(Call::StageTombstone, Some(&dataset), self.inner.stage_tombstone(request)).await?.0)

@@ -383,6 +383,11 @@ impl TargetStore for ScriptedPlane {
         self.read_staged(request.added).await
     }
 
+    async fn cover_folder(&self, _: TombstoneRequest) -> Result<(), Failure> {
+        // Scripted tables have no readers but those of the catalog.
+        Ok(())
+    }
+
     async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
         let plan = request.plan.clone();
         let stage = |inner: &mut Inner, _: Option<&Strike>| Ok(tables::stage_tombstone(inner, self.machine, &request));

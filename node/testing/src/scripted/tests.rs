@@ -74,6 +74,7 @@ impl Hand {
             uuid: TableUuid::derive(self.plan.migration, Run(run), &self.plan.hash()),
             at_millis: 1,
             summary: BTreeMap::new(),
+            is_draft: false,
         };
         self.plane.stage(request).await.unwrap()
     }
@@ -272,6 +273,7 @@ fn a_second_publication_of_one_run_and_one_that_just_goes_are_violations() {
             uuid: table.uuid,
             at_millis: 1,
             summary: BTreeMap::new(),
+            is_draft: false,
         };
         let second = hand.plane.stage(request).await.unwrap();
         hand.register(&second.metadata_location).await;

@@ -235,6 +235,9 @@ pub struct StageRequest {
     pub at_millis: u64,
     /// Goes into the snapshot's summary.
     pub summary: BTreeMap<String, String>,
+    /// Whether a new table's metadata file gets its name only when it is registered, so that readers of the folder never see
+    /// unproved rows. Nodes of format 8 cannot register such a file.
+    pub is_draft: bool,
 }
 
 /// A complete table that nobody can see yet.

@@ -113,6 +113,9 @@ pub trait TargetStore: Send + Sync + 'static {
     /// Writes a tombstone's metadata file, durable when it returns; its location.
     async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure>;
 
+    /// Makes the folder of a table that was rolled back look empty to readers that have no catalog. It can be repeated.
+    async fn cover_folder(&self, request: TombstoneRequest) -> Result<(), Failure>;
+
     /// Compares a published table's live files, schema and partitioning with what is known of it.
     async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure>;
 

@@ -113,7 +113,8 @@ impl ParquetReader {
         let metadata = guarded(|| load(watched.file()))?;
         let file_schema = guarded(|| FileSchema::of(metadata.file_metadata().schema_descr()))?;
         let of_partition = by_id::partition_columns(format, path);
-        let matched = by_id::matched_except(columns, &format.fields, &file_schema, &of_partition).map_err(DecodeFailure::Conflict)?;
+        let matched = by_id::matched_except(columns, &format.fields, &file_schema, &of_partition)
+            .map_err(DecodeFailure::Conflict)?;
         let (adapted, positions) = Adapted::find(columns, &matched.schema, &by_id::calendar(), Reading::default())?;
         let adapted = adapted.with_defaults(columns, &by_id::values(format, columns, path))?;
         Self::of(watched, metadata, &file_schema, (adapted, positions), row_groups, batch_rows, texts)

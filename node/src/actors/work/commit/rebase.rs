@@ -62,6 +62,7 @@ impl Worker {
             uuid: intent.table.uuid,
             at_millis: self.context.staged_at,
             summary: std::collections::BTreeMap::new(),
+            is_draft: false,
         };
         let table = match self.core.act(|plane| plane.stage(request)).await {
             Ok(table) => table,

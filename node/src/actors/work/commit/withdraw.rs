@@ -1,6 +1,8 @@
 //! Rolls a whole migration back. A table that Skein created gets a tombstone under its name, so that nothing of it is visible and
 //! nothing late becomes so. One that its catalog placed is only dropped, because a late commit requires that table's uuid.
 
+use std::sync::Arc;
+
 use skein_protocol::data_plane::{Failure, RegisterRequest, ReplaceRequest, TombstoneRequest, is_placed};
 use skein_protocol::defects::{self, Defect};
 use skein_protocol::ids::TableUuid;
@@ -13,6 +15,7 @@ use skein_protocol::machine::publishing::{
     WithdrawVerdict, may_be_ours, tombstone_until, unreadable, withdraw_verdict,
 };
 use skein_protocol::machine::reserving::{drop_verdict, unmarked};
+use skein_protocol::plan::Plan;
 use skein_protocol::problem::Problem;
 
 use super::undo::Undone;
@@ -39,7 +42,47 @@ impl Worker {
         if let Entry::Withdrawn { .. } = entry {
             self.remove_rejects().await?;
         }
+        if matches!(entry, Entry::Withdrawn { tombstone: true, .. }) && !self.context.is_change {
+            self.cover_folders().await?;
+        }
         Ok(entry)
+    }
+
+    /// Hides the rolled-back rows from readers that open a folder without the catalog.
+    async fn cover_folders(&self) -> Result<(), WorkError> {
+        let plan = self.load_plan().await?;
+        if !self.hides_metadata() || is_placed(&plan.target.location) {
+            return Ok(());
+        }
+        let mut tables = vec![plan.clone()];
+        if let Some(rejects) = plan.of_rejects() {
+            let (connection, name) = (rejects.target.connection.clone(), rejects.target.name.clone());
+            // A table of rejects that others have changed stays.
+            if self.core.act(|plane| plane.load(connection, name)).await?.is_none() {
+                tables.push(Arc::new(rejects));
+            }
+        }
+        for table in tables {
+            let request = self.tombstone_request(table);
+            // The table is gone, and its catalog may have revoked the access to its folder. That must not hold up the rollback.
+            if let Err(failure) = self.core.act(|plane| plane.cover_folder(request)).await {
+                let problem = failure.problem;
+                tracing::warn!(table = %self.context.target, %problem, "readers of the folder still see rolled-back rows");
+            }
+        }
+        Ok(())
+    }
+
+    fn tombstone_request(&self, plan: Arc<Plan>) -> TombstoneRequest {
+        let fence = self.context.fence;
+        TombstoneRequest {
+            plan,
+            run: fence.run,
+            epoch: fence.epoch,
+            attempt: self.attempt,
+            uuid: TableUuid::tombstone(fence.migration, fence.run),
+            at_millis: self.context.changed_at,
+        }
     }
 
     /// Writes the tombstone's metadata file, unless an earlier try has, and records where it is.
@@ -49,16 +92,7 @@ impl Worker {
         let location = match &self.context.tombstone {
             Some(tombstone) => tombstone.location.clone(),
             None => {
-                let plan = self.load_plan().await?;
-                let at_millis = self.context.changed_at;
-                let request = TombstoneRequest {
-                    plan,
-                    run: fence.run,
-                    epoch: fence.epoch,
-                    attempt: self.attempt,
-                    uuid,
-                    at_millis,
-                };
+                let request = self.tombstone_request(self.load_plan().await?);
                 if is_placed(&request.plan.target.location) {
                     request.plan.target.location.clone()
                 } else {

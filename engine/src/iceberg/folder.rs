@@ -1,0 +1,238 @@
+//! Keeps a table's `metadata` folder right for readers that have no catalog, such as ClickHouse's `iceberg` functions. They
+//! open the `.metadata.json` file with the highest version number.
+//!
+//! * A new table's metadata file is a draft, under a name that such readers ignore, until the table is registered.
+//! * After a rollback, the metadata file of an empty table covers the folder.
+//! * Drafts and covers are numbered above every file that the folder has, drafts too. A late writer of an earlier run can
+//!   therefore only reveal a file that is already outnumbered.
+//!
+//! No metadata file is removed, because a catalog may still point to it.
+
+use std::io::{self, ErrorKind};
+
+use skein_model::connection::is_object;
+use skein_model::data_plane::{Failure, TombstoneRequest};
+use skein_model::ids::{Attempt, Epoch};
+use uuid::Uuid;
+
+use super::names::{METADATA_FOLDER, MetadataNames};
+use super::stage::write_metadata_files;
+use super::tombstone;
+use crate::failure::of_io;
+use crate::files::{Files, path_of};
+
+const PUBLISHED: &str = ".metadata.json";
+const DRAFT: &str = ".staged.json";
+
+/// Where the metadata file `location` is stored until it is registered.
+pub(super) fn draft_of(location: &str) -> Option<String> {
+    Some(format!("{}{DRAFT}", location.strip_suffix(PUBLISHED)?))
+}
+
+/// Reads a file of a table, or its draft.
+pub(super) fn read(files: &Files, location: &str) -> io::Result<Vec<u8>> {
+    files.read(location).or_else(|error| match draft_of(location) {
+        Some(draft) if error.kind() == ErrorKind::NotFound => {
+            files.read(&draft).map_err(|other| if other.kind() == ErrorKind::NotFound { error } else { other })
+        }
+        _ => Err(error),
+    })
+}
+
+/// Gives a draft its real name, before a catalog is told that name. It can be repeated.
+///
+/// # Errors
+/// When the store refuses. The catalog must not be told then.
+pub(crate) fn reveal(files: &Files, location: &str) -> Result<(), Failure> {
+    let Some(draft) = draft_of(location) else { return Ok(()) };
+    let failed = |error: io::Error| of_io("publishing a table's metadata file", location, &error);
+    match files.length(location) {
+        Ok(_) => return Ok(()),
+        Err(error) if error.kind() == ErrorKind::NotFound => {}
+        Err(error) => return Err(failed(error)),
+    }
+    let bytes = match files.read(&draft) {
+        Ok(bytes) => bytes,
+        // Another call has just revealed it, or there never was a draft.
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+        Err(error) => return Err(failed(error)),
+    };
+    write_metadata_files(files, &[(location.to_owned(), bytes)])?;
+    // A draft that stays does no harm, and a store may allow writing but not deleting.
+    if let Err(error) = files.remove(&draft) {
+        tracing::warn!(draft, %error, "the draft of a published metadata file was not removed");
+    }
+    Ok(())
+}
+
+/// Covers the folder of a table that was rolled back.
+///
+/// A run has one cover, and the next run starts after it is written. A late call therefore finds that cover, or has listed
+/// the folder before the next run wrote to it: it never outnumbers the next table.
+///
+/// # Errors
+/// When the store refuses.
+pub(crate) fn cover(files: &Files, request: &TombstoneRequest) -> Result<(), Failure> {
+    let (plan, run) = (&request.plan, request.run);
+    let names = MetadataNames::of(files, &plan.target.location, "cover", plan.migration, run, Epoch(0), Attempt(0))?;
+    match next_version(files, &names)? {
+        Some(Version::Free(version @ 1..)) => {
+            let document = tombstone::metadata(request, names.place())?;
+            write_metadata_files(files, &[(names.numbered_metadata(version), document)])
+        }
+        // The folder is covered, or has no table.
+        _ => Ok(()),
+    }
+}
+
+/// The version number of a metadata file that is to be written.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Version {
+    /// One above all others.
+    Free(u64),
+    /// The number that an earlier call gave to the same file.
+    Own(u64),
+}
+
+/// The version for the metadata file of `names`. `None` if the store does not allow listing the folder.
+pub(super) fn next_version(files: &Files, names: &MetadataNames) -> Result<Option<Version>, Failure> {
+    let folder = format!("{}/{METADATA_FOLDER}", names.place());
+    let listed = match names_in(files, &folder) {
+        Ok(listed) => listed,
+        Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => return Ok(None),
+        Err(error) => return Err(of_io("listing a table's metadata files", &folder, &error)),
+    };
+    let mut next = 0;
+    for name in listed.iter().filter(|name| is_metadata(name) || name.ends_with(DRAFT)) {
+        let Some(version) = version_of(name) else { continue };
+        if names.is_own(name) {
+            return Ok(Some(Version::Own(version)));
+        }
+        next = version.saturating_add(1).max(next);
+    }
+    Ok(Some(Version::Free(next)))
+}
+
+fn names_in(files: &Files, folder: &str) -> io::Result<Vec<String>> {
+    if is_object(folder) {
+        return Ok(files.list_objects(folder)?.into_iter().map(|object| object.name).collect());
+    }
+    let path = path_of(folder).map_err(|error| io::Error::new(ErrorKind::InvalidInput, error.to_string()))?;
+    std::fs::read_dir(path)?.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()
+}
+
+/// Whether a file of this name is a table's metadata file.
+pub(super) fn is_metadata(name: &str) -> bool {
+    !name.starts_with('.') && name.trim_end_matches(".gz").ends_with(PUBLISHED)
+}
+
+/// The number in `v3.metadata.json` or `00003-UUID.metadata.json`. A Hadoop catalog's unfinished commit is `UUID.metadata.json`.
+pub(super) fn version_of(name: &str) -> Option<u64> {
+    let stem = name.split('.').next().filter(|stem| Uuid::try_parse(stem).is_err())?;
+    stem.trim_start_matches('v').split('-').next()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use skein_model::data_plane::StageRequest;
+    use skein_model::ids::{Run, TableUuid};
+    use skein_model::plan::Plan;
+
+    use super::*;
+    use crate::iceberg::read::Contents;
+    use crate::iceberg::{fixture, stage};
+
+    struct Lake {
+        _folder: tempfile::TempDir,
+        files: Files,
+        plan: Arc<Plan>,
+    }
+
+    impl Lake {
+        fn new() -> Self {
+            let folder = tempfile::tempdir().unwrap();
+            let plan = Arc::new(fixture::plan(fixture::target(&[("a", "int")]), folder.path()));
+            Self { _folder: folder, files: fixture::files(), plan }
+        }
+
+        /// Stages the table of a run, with as many rows as the run's number.
+        fn stage(&self, run: u32) -> StageRequest {
+            let written = fixture::write(&self.files, &self.plan, run, &fixture::rows(&self.plan, 0, run.into()));
+            let request = fixture::stage_request(&self.plan, written);
+            let request = StageRequest { run: Run(run), is_draft: true, ..request };
+            stage::stage(&self.files, &request).unwrap();
+            request
+        }
+
+        fn reveal(&self, request: &StageRequest) {
+            let location = stage::stage(&self.files, request).unwrap().metadata_location;
+            reveal(&self.files, &location).unwrap();
+        }
+
+        fn cover(&self, run: u32, epoch: u64) {
+            let request = TombstoneRequest {
+                plan: self.plan.clone(),
+                run: Run(run),
+                epoch: Epoch(epoch),
+                attempt: Attempt(1),
+                uuid: TableUuid::tombstone(self.plan.migration, Run(run)),
+                at_millis: epoch,
+            };
+            cover(&self.files, &request).unwrap();
+        }
+
+        /// The rows that a reader of the folder finds; `None` without a table.
+        fn rows(&self) -> Option<u64> {
+            let folder = format!("{}/{METADATA_FOLDER}", self.plan.target.location);
+            let mut names = names_in(&self.files, &folder).unwrap_or_default();
+            names.retain(|name| is_metadata(name));
+            let newest = names.iter().max_by_key(|name| version_of(name))?;
+            assert_eq!(names.iter().filter(|name| version_of(name) == version_of(newest)).count(), 1, "{names:?}");
+            Some(Contents::read(&self.files, &format!("{folder}/{newest}")).unwrap().summary_rows)
+        }
+    }
+
+    #[test]
+    fn a_staged_table_can_be_validated_and_is_invisible_until_it_is_registered() {
+        let lake = Lake::new();
+        let request = lake.stage(1);
+        let location = stage::stage(&lake.files, &request).unwrap().metadata_location;
+        assert_eq!(Contents::read(&lake.files, &location).unwrap().summary_rows, 1);
+        assert_eq!(lake.rows(), None);
+        for _ in 0..2 {
+            reveal(&lake.files, &location).unwrap();
+            assert_eq!(lake.rows(), Some(1));
+        }
+    }
+
+    #[test]
+    fn a_rollback_hides_the_rows_and_the_next_copy_shows_its_own() {
+        let lake = Lake::new();
+        lake.cover(1, 1);
+        assert_eq!(lake.rows(), None, "a folder without a table needs no cover");
+        let first = lake.stage(2);
+        lake.reveal(&first);
+        lake.cover(2, 1);
+        assert_eq!(lake.rows(), Some(0));
+        let second = lake.stage(3);
+        assert_eq!(lake.rows(), Some(0));
+        lake.reveal(&second);
+        assert_eq!(lake.rows(), Some(3));
+    }
+
+    #[test]
+    fn late_writers_of_an_earlier_run_change_nothing() {
+        let lake = Lake::new();
+        let withdrawn = lake.stage(1);
+        lake.cover(1, 2);
+        lake.reveal(&withdrawn);
+        assert_eq!(lake.rows(), Some(0));
+        lake.reveal(&lake.stage(2));
+        lake.cover(1, 1);
+        lake.reveal(&withdrawn);
+        assert_eq!(lake.rows(), Some(2));
+    }
+}
