@@ -250,6 +250,14 @@ catalogue! {
     RollbackKeepsFiles "cutover-rollback-keeps-files"
         "A partition's earlier files are added without removing its present ones.", seen by "visible partitions equal the source's";
 
+    // Late writes and the guard.
+    LateRemovalPlanned "late-removal-planned"
+        "A copy of late writes takes every changed partition, also those that have lost rows.",
+        seen by "the guard refuses no commit";
+    GuardSkipped "guard-skipped"
+        "A copy of late writes takes every changed partition, and no guard stops its commit.",
+        seen by "no row is removed after a cut-over";
+
     // Existing tables and rejects.
     GuestMarkerIgnored "lifecycle-marker-ignored"
         "A change of an existing table is taken for applied as soon as the table has any marker of its migration.",

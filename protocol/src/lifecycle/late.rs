@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::verify::target_name;
 use super::{FileDelta, FileId, Fingerprint, Output, Partition, SourceListing, Survey, TableIndex, TargetFile};
+use crate::defects::{self, Defect};
 use crate::ledger::entry::RulesApproval;
 use crate::plan::change::ChangeMode;
 use crate::plan::{Plan, Rule};
@@ -14,6 +15,20 @@ use crate::problem::{Code, Problem};
 use crate::shown;
 
 const BY_HAND: &str = "the table stays as it is. Write the missing rows to it yourself, then resume";
+
+/// How a partition of the old table may have lost rows that were copied.
+#[derive(Debug, Clone, Copy)]
+enum Loss {
+    /// A file is gone, or has other deletes than it had.
+    Files,
+    /// Its files are read in another way, as after a `DELETE` or `UPDATE` in a transactional Hive table.
+    Rows,
+}
+
+/// Whether a known-bad variant plans removals, for the guard to stop.
+fn copies_removals() -> bool {
+    defects::is(Defect::LateRemovalPlanned) || defects::is(Defect::GuardSkipped)
+}
 
 /// The refusal of a copy of late writes.
 #[must_use]
@@ -30,13 +45,23 @@ pub fn partitions(
     listing: &SourceListing,
     names: &[String],
 ) -> Result<BTreeMap<Partition, Fingerprint>, Problem> {
+    if copies_removals() {
+        return Ok(index.changed(listing));
+    }
     let sources = index.groups.iter().flat_map(|group| &group.sources);
     let copied: BTreeSet<&FileId> = sources.clone().flat_map(|source| &source.files).collect();
     let new = listing.files.iter().filter(|file| !copied.contains(&file.id()));
     let written: BTreeSet<&Partition> = new.map(|file| &file.partition).collect();
-    let present: BTreeSet<FileId> = listing.files.iter().map(|file| file.id()).collect();
-    let shrunk = sources.filter(|source| source.files.iter().any(|file| !present.contains(file)));
-    let shrunk: BTreeSet<String> = shrunk.map(|source| index.name(&source.partition)).collect();
+    let listed = listing.partitions();
+    let mut shrunk: BTreeMap<String, Loss> = BTreeMap::new();
+    for source in sources {
+        let now = listed.get(&source.partition);
+        if now.is_none_or(|now| source.files.iter().any(|file| !now.files.contains(file))) {
+            shrunk.insert(index.name(&source.partition), Loss::Files);
+        } else if now.is_some_and(|now| now.context != source.context) {
+            shrunk.entry(index.name(&source.partition)).or_insert(Loss::Rows);
+        }
+    }
     let mut late = index.changed(listing);
     late.retain(|partition, _| {
         written.contains(partition) && (names.is_empty() || names.contains(&index.name(partition)))
@@ -56,21 +81,25 @@ pub fn partitions(
 fn removal(
     index: &TableIndex,
     late: &BTreeSet<String>,
-    shrunk: &BTreeSet<String>,
+    shrunk: &BTreeMap<String, Loss>,
     names: &[String],
 ) -> Option<Problem> {
-    if let Some(name) = late.intersection(shrunk).next() {
-        return Some(partial_refusal(if index.rules.sources().iter().any(|table| table.format.is_opaque()) {
-            format!("{name} has changed, and Spark reads it only as a whole, so a copy could remove rows")
-        } else {
-            format!("files of {name} were replaced or removed, so a copy would remove their rows")
+    if let Some((name, loss)) = shrunk.iter().find(|(name, _)| late.contains(*name)) {
+        let is_opaque = index.rules.sources().iter().any(|table| table.format.is_opaque());
+        return Some(partial_refusal(match loss {
+            _ if is_opaque => format!("{name} has changed, and Spark reads it only as a whole, so a copy could remove rows"),
+            Loss::Files => format!("files of {name} were replaced or removed, so a copy would remove their rows"),
+            Loss::Rows => format!("rows of {name} were deleted or updated, or its format changed, so a copy could remove rows"),
         }));
     }
-    let name = shrunk.first().filter(|_| names.is_empty())?;
-    Some(Problem {
-        next: "name the partitions whose rows are new with `--partition`".to_owned(),
-        ..refusal(format!("files of {name} are gone, and late files may have the same rows"))
-    })
+    if !names.is_empty() {
+        return None;
+    }
+    let why = match shrunk.first_key_value()? {
+        (name, Loss::Files) => format!("files of {name} are gone, and late files may have the same rows"),
+        (name, Loss::Rows) => format!("rows of {name} may have been deleted, and late files may have the same rows"),
+    };
+    Some(Problem { next: "name the partitions whose rows are new with `--partition`".to_owned(), ..refusal(why) })
 }
 
 fn partial_refusal(why: String) -> Problem {

@@ -122,6 +122,23 @@ fn a_late_write_pauses_a_table_that_is_handed_over_and_is_not_copied() {
 }
 
 #[test]
+fn a_late_overwrite_is_never_copied() {
+    simulate(async {
+        let site = followed(ground(2)).await;
+        begin(&site).await;
+        site.until("it is done", |state| state.cutovers()[&1].step.is_end()).await;
+        let handed_over = site.world.visible(&table("a"));
+        site.world.change(&table("a"), &Change::Replace);
+        site.post("/v1/late", json!({ "migrations": [site.id("a")] }).to_string()).await;
+        sleep(60 * MINUTE).await;
+        assert_eq!(site.world.violations(), Vec::<String>::new());
+        assert_eq!(site.world.visible(&table("a")), handed_over);
+        let status = site.get("/v1/migrations/db.a").await;
+        assert_eq!(status["row"]["follow"]["taskProblem"]["code"], "LATE_WRITE", "{status:#}");
+    });
+}
+
+#[test]
 fn after_a_timeout_the_table_is_followed_again() {
     simulate(async {
         let site = followed(ground(2)).await;

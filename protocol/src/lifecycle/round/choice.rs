@@ -42,7 +42,8 @@ impl RoundPlanner {
     ) -> BTreeSet<Partition> {
         let coupling = self.coupling();
         let mut mixed = self.index.groups.iter().filter(|group| group.sources.len() > 1).peekable();
-        if coupling.is_none() && mixed.peek().is_none() {
+        // Without a rule that ties partitions, late rows are only added, and no shared data file is replaced.
+        if coupling.is_none() && (self.is_late || mixed.peek().is_none()) {
             return seeds.cloned().collect();
         }
         let mut sets = Sets::new();
@@ -81,7 +82,11 @@ impl RoundPlanner {
         let is_ready = |partition: &Partition, fingerprint: Fingerprint| {
             let is_settled = self.settled.as_ref().map(|settled| settled.get(partition) == Some(&fingerprint));
             let is_written = hold(listing, (partition, fingerprint), &follow, self.now, is_settled.is_none()).is_some();
-            listing.is_atomic || is_settled.unwrap_or(true) && !is_written
+            if listing.is_atomic {
+                !self.is_late || is_settled == Some(true)
+            } else {
+                is_settled.unwrap_or(true) && !is_written
+            }
         };
         let all = known.keys().chain(differing.keys());
         let by_held = self.linked(held.iter().filter(|one| known.contains_key(*one)), all.clone());

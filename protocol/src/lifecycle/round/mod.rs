@@ -52,6 +52,8 @@ pub struct RoundPlanner {
     pub is_always_recorded: bool,
     /// The partitions that the round may take, if they still have these fingerprints. A sync takes all that no job is writing.
     pub settled: Option<BTreeMap<Partition, Fingerprint>>,
+    /// Whether it copies late writes. It then takes only `settled`, even from a source whose writes are atomic.
+    pub is_late: bool,
     /// Partitions that were behind when the round began.
     pub behind: u32,
     /// Groups that a repair replaces, all or none.
@@ -319,7 +321,9 @@ impl RoundPlanner {
             let read = inspection.files.iter().filter(|file| !blocked.contains(&file.partition));
             let seen =
                 SourceListing { files: read.chain(unread).cloned().collect(), acid: acid.cloned(), ..listing.clone() };
-            return Some((seen, BTreeSet::new()));
+            // The inspection lacks the delete files of blocked partitions, so `seen` can show such a partition as unchanged.
+            let stay_blocked = if self.is_late { blocked } else { BTreeSet::new() };
+            return Some((seen, stay_blocked));
         }
         let (listed, inspected) = (listing.partitions(), PartitionFiles::of(&inspection.files, acid, &listing.formats));
         let choice = self.choose(listing, known, &BTreeSet::new());

@@ -5,8 +5,9 @@ use super::RoundPlanner;
 use crate::ids::Generation;
 use crate::lifecycle::fixture::{head, index, plan};
 use crate::lifecycle::rules::RulesChange;
-use crate::lifecycle::{GroupChange, GroupId, GroupKind, GroupSource, SourceListing};
+use crate::lifecycle::{GroupChange, GroupId, GroupKind, GroupSource, SourceListing, late};
 use crate::plan::change::ChangeMode;
+use crate::transactional::AcidSnapshot;
 
 /// An upsert whose source is unchanged. Its rows are in one group, and its rejects in another.
 fn upsert_with_rejects() -> (RoundPlanner, SourceListing) {
@@ -28,6 +29,7 @@ fn upsert_with_rejects() -> (RoundPlanner, SourceListing) {
         last_rejects_field: 0,
         is_always_recorded: false,
         settled: None,
+        is_late: false,
         behind: 0,
         broken: BTreeSet::new(),
         now: 0,
@@ -52,4 +54,49 @@ fn a_round_may_leave_out_only_those_files_of_a_replaced_group_that_have_left_the
     assert_eq!(planner.forgotten_file(&replaced, &files, &files), None);
     assert_eq!(planner.forgotten_file(&replaced, &files[1..], &files[1..]), None);
     assert_eq!(planner.forgotten_file(&replaced, &files, &files[1..]), files.first());
+}
+
+/// A table with the two days of the sample, whose data file has rows of both, and the listing of a source with atomic writes.
+fn copied_from_atomic_source() -> (RoundPlanner, SourceListing) {
+    let (mut planner, listing) = upsert_with_rejects();
+    let sources = planner.index.groups[0].sources.clone();
+    planner.index = index(None, &[(GroupKind::Copied, "a1")]);
+    planner.index.groups[0].sources = sources;
+    (planner, SourceListing { is_atomic: true, ..listing })
+}
+
+fn add_late_file(listing: &mut SourceListing, beside: usize) {
+    let mut file = listing.files[beside].clone();
+    file.path.push_str("-late");
+    listing.files.push(file);
+}
+
+#[test]
+fn a_late_round_takes_only_the_named_partition_of_a_source_with_atomic_writes() {
+    let (mut planner, mut listing) = copied_from_atomic_source();
+    listing.files[0].version = "rewritten by a delete".to_owned();
+    add_late_file(&mut listing, 1);
+    let named = late::partitions(&planner.index, &listing, &["dt=2024-01-02".to_owned()]).unwrap();
+    planner.settled = Some(named.clone());
+    planner.is_late = true;
+    let choice = planner.choose(&listing, &planner.index.partitions(), &BTreeSet::new());
+    assert_eq!(choice.ready, named);
+    let (replaced, _) = planner.replaced(&choice, &listing.partitions(), &RulesChange::default(), None);
+    assert_eq!(replaced, BTreeSet::new());
+}
+
+#[test]
+fn a_late_update_in_a_transactional_table_is_refused_although_no_data_file_is_gone() {
+    let (planner, mut listing) = copied_from_atomic_source();
+    let mut delete_file = listing.files[0].clone();
+    delete_file.path = "dt=2024-01-01/delete_delta_0000002_0000002_0000/bucket_00000".to_owned();
+    listing.acid =
+        Some(AcidSnapshot { state: Default::default(), delete_files: vec![delete_file], deletions: Default::default() });
+    add_late_file(&mut listing, 0);
+    add_late_file(&mut listing, 1);
+    let copy = |names: &[String]| late::partitions(&planner.index, &listing, names);
+    for names in [vec![], vec!["dt=2024-01-01".to_owned()]] {
+        assert!(copy(&names).unwrap_err().why.contains("rows of dt=2024-01-01 were deleted or updated"));
+    }
+    assert_eq!(copy(&["dt=2024-01-02".to_owned()]).unwrap().len(), 1);
 }

@@ -39,7 +39,7 @@ impl Worker {
             Err(problem) => return Ok(self.task_refused(problem)),
         }
         let wanted = planner.settled.as_ref().map_or(0, |partitions| partitions.len());
-        let is_whole = |round: &PlannedRound| round.partitions.count() >= wanted;
+        let is_whole = |round: &PlannedRound| round.partitions.count() == wanted;
         let problem = match self.plan_from_source(migration, published, planner).await? {
             RoundPlanning::Ready(plan, approval) if plan.round().is_some_and(is_whole) => {
                 match late::beyond_late_rows(&plan, &approval) {
