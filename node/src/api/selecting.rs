@@ -2,7 +2,7 @@
 //!
 //! In: a policy. Out: the selected datasets with their targets' names, or why the policy cannot be applied here.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_protocol::connection::Connection;
 use skein_protocol::data_plane::SelectRequest;
@@ -14,6 +14,7 @@ use skein_protocol::problem::{Code, Problem};
 
 use crate::config::Config;
 use crate::core::Core;
+use crate::lifecycle::selection::without_outputs;
 
 /// Kinds of connections that datasets come from.
 pub(super) const SOURCE_KINDS: [&str; 4] = ["hive-files", "hive-metastore", "glue", "iceberg"];
@@ -59,6 +60,15 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
                 Some(first) => format!("look at include and exclude; patterns are over database.table, as in {first}"),
                 None => format!("check the connection with `skein connections check {source}`"),
             }),
+        ));
+    }
+    let selected = without_outputs(core, policy, selected, &BTreeSet::new()).await?;
+    if selected.is_empty() {
+        return Err(Problem::new(
+            Code::NothingSelected,
+            format!("the selection of policy {}", policy.metadata.name),
+            "its patterns match only tables that the policy itself writes",
+            "include the tables that it should read",
         ));
     }
     let (included, selected) = (selected.len(), crate::lifecycle::matching::matching(core, policy, selected).await?);

@@ -98,10 +98,12 @@ pub(crate) async fn missing_from_merge(
 async fn selected(core: &Core, policy: &Policy, all: &[TableName]) -> Result<Vec<TableName>, Problem> {
     let rules = core.config.rules_of(&policy.spec.source.connection);
     let allowed = planner::selected(policy, all).into_iter().filter(|table| rules.allow(&policy.metadata.owner, table));
-    let (mut selected, new): (Vec<_>, Vec<_>) = core.ledger.read(|state| {
-        let known = state.policies().get(&policy.metadata.name).map(|record| state.datasets_of(record));
-        allowed.partition(|table| known.as_ref().is_some_and(|known| known.contains(table)))
+    let allowed: Vec<TableName> = allowed.collect();
+    let known = core.ledger.read(|state| {
+        state.policies().get(&policy.metadata.name).map(|record| state.datasets_of(record)).unwrap_or_default()
     });
+    let sources = super::selection::without_outputs(core, policy, allowed, &known).await?;
+    let (mut selected, new): (Vec<_>, Vec<_>) = sources.into_iter().partition(|table| known.contains(table));
     selected.extend(super::matching::matching(core, policy, new).await?);
     selected.sort();
     Ok(selected)
@@ -128,14 +130,14 @@ fn new_tables<'a>(
     if datasets.is_empty() {
         return None;
     }
-    // A source may list the policy's own targets. And without access rules, a table belongs to the team that migrates it.
+    // Without access rules, a table belongs to the team that migrates it.
     let migrations =
         |record: &'_ PolicyRecord| record.migrations.clone().into_iter().filter_map(|id| state.migration(id));
-    let mut taken: BTreeSet<&TableName> = migrations(record).map(|migration| &migration.target).collect();
     let is_foreign =
         |other: &&PolicyRecord| other.policy.owner != *team && other.policy.source_connection == *connection;
     let foreign = state.policies().values().filter(is_foreign).filter(|_| rules.access.is_none()).flat_map(migrations);
-    taken.extend(foreign.filter(|migration| migration.phase != Phase::Cancelled).map(|migration| &migration.dataset));
+    let taken: BTreeSet<&TableName> =
+        foreign.filter(|migration| migration.phase != Phase::Cancelled).map(|migration| &migration.dataset).collect();
     datasets.retain(|(table, _)| !taken.contains(table));
     Some((record, datasets))
 }

@@ -19,6 +19,7 @@ pub mod late;
 pub mod missing_rows;
 pub mod others;
 mod outcome;
+pub mod outputs;
 pub mod owners;
 mod poll;
 mod record;

@@ -1,0 +1,73 @@
+//! Narrows the tables that a policy's patterns match to its sources. `apply`, `plan` and the search for new tables all ask here.
+
+use std::collections::BTreeSet;
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use skein_protocol::connection::Connection;
+use skein_protocol::data_plane::{Class, Failure};
+use skein_protocol::ids::{ConnectionName, TableName, TableUuid};
+use skein_protocol::lifecycle::outputs::PolicyOutputs;
+use skein_protocol::policy::Policy;
+use skein_protocol::problem::{Code, Problem};
+
+use crate::core::Core;
+
+const LOADED_AT_ONCE: usize = 8;
+
+/// The tables of `included` that are not the policy's own outputs. Those in `known` are taken as sources without a question.
+pub(crate) async fn without_outputs(
+    core: &Core,
+    policy: &Policy,
+    included: Vec<TableName>,
+    known: &BTreeSet<TableName>,
+) -> Result<Vec<TableName>, Problem> {
+    // The guard keeps outputs out of a warehouse of folders.
+    if matches!(core.config.connections.get(&policy.spec.source.connection), Some(Connection::HiveFiles(_))) {
+        return Ok(included);
+    }
+    let outputs = &core.ledger.read(|state| PolicyOutputs::of(state, policy, &included));
+    let judged = stream::iter(included).map(|table| async move {
+        let is_source = known.contains(&table) || !is_output(core, policy, outputs, &table).await?;
+        Ok::<_, Failure>(is_source.then_some(table))
+    });
+    let sources: Vec<Option<TableName>> =
+        judged.buffered(LOADED_AT_ONCE).try_collect().await.map_err(|failure| failure.problem)?;
+    Ok(sources.into_iter().flatten().collect())
+}
+
+async fn is_output(core: &Core, policy: &Policy, outputs: &PolicyOutputs, table: &TableName) -> Result<bool, Failure> {
+    let source = &policy.spec.source.connection;
+    let target = &policy.spec.target.connection;
+    let has_name_of_output = outputs.names.contains(table);
+    let was_planned = outputs.planned.contains(table);
+    if has_name_of_output && source == target {
+        return Ok(true);
+    }
+    if !matches!(core.config.connections.get(source), Some(Connection::Iceberg(_))) {
+        return Ok(has_name_of_output && !was_planned && is_of_other_format(core, source, table).await?);
+    }
+    if !has_name_of_output && (was_planned || outputs.uuids.is_empty()) {
+        return Ok(false);
+    }
+    let Some(uuid) = uuid_of(core, source, table).await? else { return Ok(false) };
+    Ok(outputs.uuids.contains(&uuid) || has_name_of_output && uuid_of(core, target, table).await? == Some(uuid))
+}
+
+/// A metastore that is also the target's catalog lists the new Iceberg tables, and tells neither their uuid nor their location.
+async fn is_of_other_format(core: &Core, connection: &ConnectionName, table: &TableName) -> Result<bool, Failure> {
+    let inspection = readable(core.act(|plane| plane.inspect_alone(connection.clone(), table.clone())).await)?;
+    Ok(inspection.is_some_and(|found| found.problems.iter().any(|problem| problem.code == Code::FormatUnsupported)))
+}
+
+async fn uuid_of(core: &Core, connection: &ConnectionName, table: &TableName) -> Result<Option<TableUuid>, Failure> {
+    let loaded = readable(core.act(|plane| plane.load(connection.clone(), table.clone())).await)?;
+    Ok(loaded.flatten().map(|found| found.uuid).filter(|uuid| !uuid.0.is_nil()))
+}
+
+/// A table that cannot be read stays selected. Its own plan then reports the failure, and the other tables go on.
+fn readable<T>(answer: Result<T, Failure>) -> Result<Option<T>, Failure> {
+    match answer {
+        Err(failure) if failure.class == Class::Permanent => Ok(None),
+        answer => answer.map(Some),
+    }
+}

@@ -1,0 +1,59 @@
+//! The tables that a policy writes. Its selection leaves them out, so that its patterns may match them.
+
+use std::collections::BTreeSet;
+
+use crate::ids::{TableName, TableUuid};
+use crate::ledger::State;
+use crate::plan::rejects::PlannedRejects;
+use crate::policy::{Policy, Strategy};
+
+/// The targets and tables of rejects of a policy.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct PolicyOutputs {
+    /// Their names in the target's catalog. A source table of such a name is an output only if it is the same table.
+    pub names: BTreeSet<TableName>,
+    /// Their uuids, as far as the ledger knows them. These find an output under any name.
+    pub uuids: BTreeSet<TableUuid>,
+    /// The source tables that have been planned, and so were no outputs under another name.
+    pub planned: BTreeSet<TableName>,
+}
+
+impl PolicyOutputs {
+    /// The outputs that the policy has, and the existing tables that it would change for the `selected` sources.
+    ///
+    /// A target with the name of its only source is not among them. It is usually in another catalog, and otherwise its plan is
+    /// refused, which tells the user more than an empty selection.
+    #[must_use]
+    pub fn of(state: &State, policy: &Policy, selected: &[TableName]) -> Self {
+        let mut outputs = Self::default();
+        if policy.spec.strategy == Strategy::Compare {
+            return outputs;
+        }
+        let ids = state.policies().get(&policy.metadata.name).into_iter().flat_map(|record| &record.migrations);
+        for migration in ids.filter_map(|id| state.migration(*id)) {
+            outputs.uuids.insert(PlannedRejects::uuid(migration.id));
+            // Without a plan, the table under the target's name may be a stranger's.
+            let is_planned = migration.claims_target() && migration.first_plan().is_some();
+            if is_planned {
+                outputs.planned.extend(migration.datasets().cloned());
+                let intent = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref());
+                outputs.uuids.extend(intent.map(|intent| intent.table.uuid));
+            }
+            if is_planned || migration.tombstone.is_some() {
+                if migration.datasets().any(|source| *source != migration.target) {
+                    outputs.names.insert(migration.target.clone());
+                }
+                outputs.names.extend(policy.spec.rejects.iter().map(|rejects| rejects.name_for(&migration.target)));
+            }
+        }
+        if policy.spec.target.change_mode().is_some() {
+            for source in selected {
+                let target = policy.spec.target.name.render(source);
+                if target != *source {
+                    outputs.names.insert(target);
+                }
+            }
+        }
+        outputs
+    }
+}
