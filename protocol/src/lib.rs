@@ -15,6 +15,7 @@ pub mod events;
 pub mod fleet;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzzing;
+pub mod guard;
 pub mod invariant;
 pub mod judge;
 pub mod ledger;

@@ -10,7 +10,9 @@ use std::time::Duration;
 use skein_node::ledger::Applied;
 use skein_protocol::hash::Hash256;
 use skein_protocol::invariant::{Fed, Follower, Violation};
+use skein_protocol::ledger::tasks::TaskEnd;
 use skein_protocol::ledger::{Entry, State};
+use skein_protocol::problem::Code;
 use tokio::time::Instant;
 
 use crate::marks;
@@ -93,6 +95,7 @@ impl Tape {
         match inner.follower.feed(index, proposal, &applied.answer) {
             Fed::Checked(violations) => {
                 inner.violated(violations);
+                inner.violations.extend(refusal_of_guard(&proposal.entry));
                 if let Entry::PolicyApplied { key: Some(key), .. } = &proposal.entry
                     && !inner.keys.insert(key.key.clone())
                 {
@@ -181,6 +184,19 @@ impl Tape {
     fn lock(&self) -> MutexGuard<'_, Inner> {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// The guard only ever stops the mistakes of a planner, so a seed in which it refuses a commit has found one.
+fn refusal_of_guard(entry: &Entry) -> Option<String> {
+    let problem = match entry {
+        Entry::Differs { problem, .. } => problem,
+        Entry::TaskEnded { end, .. } => match &**end {
+            TaskEnd::Refused(problem) => problem,
+            _ => return None,
+        },
+        _ => return None,
+    };
+    (problem.code == Code::InvariantBroken).then(|| format!("guard-refuses-nothing: {}", problem.why))
 }
 
 impl Inner {

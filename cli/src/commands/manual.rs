@@ -51,6 +51,7 @@ pub(crate) const PAGES: &[(&str, &str)] = &[
     ("follow", include_str!("../../../docs/follow.md")),
     ("managed-tables", include_str!("../../../docs/clouds/managed-tables.md")),
     ("glue", include_str!("../../../docs/clouds/glue.md")),
+    ("guard", include_str!("../../../docs/proof/guard.md")),
     ("hadoop", include_str!("../../../docs/hadoop.md")),
     ("certificates", include_str!("../../../docs/clouds/certificates.md")),
     ("identity", include_str!("../../../docs/clouds/identity.md")),

@@ -10,6 +10,7 @@ pub(crate) mod membership;
 mod poll_times;
 mod readiness_cache;
 pub(crate) mod supervisor;
+mod surroundings;
 mod table_access;
 mod waiting;
 
@@ -353,8 +354,12 @@ impl Core {
         }
     }
 
-    /// Refuses a plan that some node of the fleet would not understand.
+    /// Refuses a plan that some node of the fleet would not understand, or whose commit the guard would refuse for its locations.
     pub(crate) fn admit_plan(&self, mut planned: Planned) -> Planned {
+        if let Planned::Ready(plan) = &planned {
+            let surroundings = self.surroundings(plan);
+            planned = skein_protocol::guard::admit(planned, &surroundings);
+        }
         if let Planned::Ready(plan) = &mut planned
             && self.may_pack()
         {

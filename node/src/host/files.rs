@@ -51,6 +51,9 @@ pub trait NodeFiles: Debug + Send + Sync + 'static {
     /// When it cannot be read, or is longer than [`MAX_NODE_FILE_BYTES`].
     fn read_given(&self, path: &str) -> io::Result<Vec<u8>>;
 
+    /// Where an absolute path of others leads when links are followed. The part that does not exist yet stays as it is.
+    fn resolve_given(&self, path: &str) -> String;
+
     /// Removes `name`; whether it was there. Durable when it returns.
     ///
     /// # Errors

@@ -173,6 +173,13 @@ impl Published {
         core.compute(move || Rollback::of(&index, &accepted, &records, &wanted)).await
     }
 
+    /// The names of the partitions that a round has added, changed or dropped. Empty if its record is no longer kept.
+    pub(crate) async fn partitions_of_round(&self, core: &Core, number: u64) -> Result<Vec<String>, DocumentError> {
+        let records: Vec<RoundRecord> = documents(core, "a round's record", self.records.clone()).await?;
+        let of_round = records.iter().filter(|record| record.number == number);
+        Ok(of_round.flat_map(|record| record.partitions.each()).map(|(_, name)| name.to_owned()).collect())
+    }
+
     /// Lists the whole source for `team`, and counts the partitions that differ from the table.
     pub(crate) async fn behind(&self, core: &Core, team: &str) -> Result<usize, FollowError> {
         let index = self.index(core).await?;

@@ -87,9 +87,13 @@ fn removal(
     if let Some((name, loss)) = shrunk.iter().find(|(name, _)| late.contains(*name)) {
         let is_opaque = index.rules.sources().iter().any(|table| table.format.is_opaque());
         return Some(partial_refusal(match loss {
-            _ if is_opaque => format!("{name} has changed, and Spark reads it only as a whole, so a copy could remove rows"),
+            _ if is_opaque => {
+                format!("{name} has changed, and Spark reads it only as a whole, so a copy could remove rows")
+            }
             Loss::Files => format!("files of {name} were replaced or removed, so a copy would remove their rows"),
-            Loss::Rows => format!("rows of {name} were deleted or updated, or its format changed, so a copy could remove rows"),
+            Loss::Rows => {
+                format!("rows of {name} were deleted or updated, or its format changed, so a copy could remove rows")
+            }
         }));
     }
     if !names.is_empty() {

@@ -13,6 +13,7 @@ use crate::anomaly::{self, PartitionProfile, Pattern, ScoredTable, Scoring, hist
 use crate::data_plane::{BatchResult, StagedFile, TableReading};
 use crate::defects::{self, Defect};
 use crate::evidence::{BatchEvidence, RowSum, RuleCheck, SourceEvidence, Sum128, TableEvidence};
+use crate::guard::FinishedChange;
 use crate::ids::{Run, TableUuid};
 use crate::ledger::following::{OpenRound, TableState};
 use crate::plan::change::{ChangeEvidence, ChangeMode};
@@ -44,6 +45,8 @@ pub struct RoundOutcome {
     /// A published file that a compaction has found damaged.
     pub damage: Option<String>,
     change: GroupChange,
+    /// The groups that `change` removes.
+    removed_groups: Vec<FileGroup>,
     undo: Option<Vec<GroupChange>>,
     lost_in_packing: Vec<String>,
     has_new_rules: bool,
@@ -128,6 +131,7 @@ impl RoundOutcome {
         let last_written = std::mem::replace(&mut *index.rules, rules).target;
         let totals = index.totals();
         let undo = vec![index.change_undoably(&change), ungrouped];
+        let removed_groups = undo[0].added.clone();
         let (rewrites, copies): (Vec<_>, Vec<_>) = results.into_iter().partition(|result| result.replaced.is_some());
         let carried_rows = rewrites.iter().map(|result| result.evidence.kept.rows).sum();
         Self {
@@ -143,6 +147,7 @@ impl RoundOutcome {
             rejected_rows,
             damage,
             change,
+            removed_groups,
             undo: has_same_rows.then_some(undo),
             lost_in_packing,
             has_new_rules,
@@ -151,6 +156,19 @@ impl RoundOutcome {
             known_rows,
             changed_profiles,
             aggregates: BTreeMap::new(),
+        }
+    }
+
+    /// The change as the guard sees it.
+    #[must_use]
+    pub fn finished<'a>(&'a self, plan: &'a Plan) -> FinishedChange<'a> {
+        FinishedChange {
+            plan,
+            index: &self.index,
+            removed: &self.removed_groups,
+            added: &self.change.added,
+            target: &self.target,
+            rejects: &self.rejects,
         }
     }
 

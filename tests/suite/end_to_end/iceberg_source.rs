@@ -106,6 +106,29 @@ fn a_table_moves_to_another_name_of_its_own_catalog_and_never_to_its_own() {
 }
 
 #[test]
+fn a_policy_never_reads_the_tables_that_it_writes() {
+    let site = Site::new();
+    let cli = &site.node.cli;
+    let within_source = |name: &str, include: &str, target: &str, more: &str| {
+        policy(name, include, more).replace("connection: lake", &format!("connection: legacy, {target}"))
+    };
+    let rules = "strategy: merge\nvalidate: { rows: [{ sql: id > 0 }] }\nrejects: { maxPercent: 1 }";
+    let merge = within_source("merge", "music.play*", "name: music.plays_all", rules);
+    cli.migrate(&merge);
+    cli.apply(&merge);
+    cli.run(&["sync", "--policy", "merge", "--wait"]).ended_with(0);
+    let shown = cli.show("music.plays");
+    assert_eq!(shown["merged"], json!(["music.plays"]), "{shown:#}");
+    assert_eq!(shown["row"]["follow"]["rows"], 197, "one row is rejected: {shown:#}");
+
+    cli.apply(&within_source("append", "music.imported", "ifExists: append", ""));
+    cli.apply(&within_source("compare", "music.songs", "name: music.songs", "strategy: compare"));
+    cli.rest();
+    cli.expect("music.songs", "quarantined", "TARGET_COLLISION");
+    cli.expect("music.imported", "quarantined", "TARGET_COLLISION");
+}
+
+#[test]
 fn a_new_snapshot_of_a_followed_source_is_one_round() {
     let site = Site::new();
     site.node.cli.migrate(&policy("albums", "music.plays", "follow: { every: 1s, settle: 1h }"));

@@ -7,6 +7,7 @@ mod batch;
 mod commit;
 mod elsewhere;
 mod error;
+mod guard;
 mod guest;
 mod lifecycle;
 mod prepare;

@@ -75,6 +75,10 @@ impl Worker {
         if let Some(why) = outcome.damage.take() {
             return self.damaged("a data file that a compaction must read", why);
         }
+        let mut outcome = match Box::pin(self.guarded(&plan, outcome)).await? {
+            Ok(outcome) => outcome,
+            Err(entry) => return Ok(entry),
+        };
         // A table without rows has had no batch.
         self.reserve_tables(&plan).await?;
         let Some(rejects) = self.stage_rejects(&plan, &outcome).await? else {

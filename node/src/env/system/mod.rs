@@ -208,6 +208,13 @@ impl NodeFiles for Folder {
         read(Path::new(path), path)
     }
 
+    fn resolve_given(&self, path: &str) -> String {
+        let given = Path::new(path);
+        let real =
+            given.ancestors().find_map(|start| Some(start.canonicalize().ok()?.join(given.strip_prefix(start).ok()?)));
+        real.map_or_else(|| path.to_owned(), |real| real.to_string_lossy().into_owned())
+    }
+
     fn write(&self, name: &str, bytes: &[u8], mode: FileMode) -> io::Result<()> {
         check_name(name)?;
         check_length(name, bytes.len())?;

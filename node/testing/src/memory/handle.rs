@@ -96,6 +96,10 @@ impl NodeFiles for Handle {
         core.given.get(path).cloned().ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 
+    fn resolve_given(&self, path: &str) -> String {
+        path.to_owned()
+    }
+
     fn write(&self, name: &str, bytes: &[u8], _mode: FileMode) -> io::Result<()> {
         check_name(name)?;
         check_length(name, bytes.len())?;

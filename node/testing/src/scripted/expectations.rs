@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_protocol::ids::TableName;
+use skein_protocol::lifecycle::{HANDOVER_REVERTED, handover_property};
 use skein_protocol::plan::change::{ChangeMode, marker_property};
 
 use super::data::cells::{self, Cell};
@@ -55,6 +56,12 @@ pub(super) struct Expectations {
 pub(super) fn is_undo(table: &Metadata) -> bool {
     let marker = table.author.and_then(|author| table.history.properties.get(&marker_property(author.migration)));
     marker.is_some_and(|marker| marker.ends_with("rolled back"))
+}
+
+/// Whether a table shows that the author of its last commit has cut it over.
+fn is_cut_over(table: &Metadata) -> bool {
+    let names = [handover_property(None), handover_property(table.author.map(|author| author.migration))];
+    names.iter().filter_map(|name| table.history.properties.get(name)).any(|value| value != HANDOVER_REVERTED)
 }
 
 /// The rows of `all` that `some` does not have as often.
@@ -155,6 +162,14 @@ impl Expectations {
             return Some(harm);
         }
         let mut rest = split(after).1;
+        // Where one row of each key stays, a late row may take the place of an earlier one.
+        let replaces_by_key = expected.iter().any(|one| one.recipe.keep_one || one.is_upsert());
+        if is_cut_over(table)
+            && !replaces_by_key
+            && let Some(row) = without(&split(before).1, &rest).first()
+        {
+            return Some(format!("has lost a row after its cut-over: {row:?}"));
+        }
         if !table.history.is_followed {
             return differs(&expected, table, &rest, sources.get(dataset).zip(*version));
         }

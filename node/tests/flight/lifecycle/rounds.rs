@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use axum::http::Method;
 use serde_json::{Value, json};
+use skein_protocol::connection::{Connection, HiveFiles};
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ledger::Phase;
 use skein_protocol::problem::Code;
@@ -41,6 +42,19 @@ async fn status(site: &Site) -> Value {
 async fn metric(site: &Site, name: &str) -> u64 {
     let (_, text) = site.call(Method::GET, "/metrics", "").await;
     text.lines().find(|line| line.starts_with(name)).unwrap().rsplit(' ').next().unwrap().parse().unwrap()
+}
+
+#[test]
+fn a_table_whose_folder_would_be_in_a_source_is_refused_before_its_first_file() {
+    simulate(async {
+        let mut ground = ground(2);
+        ground.config.connections.insert("legacy".into(), Connection::HiveFiles(HiveFiles::at("/lake/db")));
+        let site = ground.start(DAWN).await.unwrap();
+        site.apply(&policy(FOLLOW)).await;
+        site.until_phase("a", Phase::Quarantined).await;
+        assert_eq!(site.problem("a"), "LOCATION_FORBIDDEN");
+        assert_eq!(site.world.objects(), Vec::<String>::new());
+    });
 }
 
 #[test]

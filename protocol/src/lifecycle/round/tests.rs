@@ -90,8 +90,11 @@ fn a_late_update_in_a_transactional_table_is_refused_although_no_data_file_is_go
     let (planner, mut listing) = copied_from_atomic_source();
     let mut delete_file = listing.files[0].clone();
     delete_file.path = "dt=2024-01-01/delete_delta_0000002_0000002_0000/bucket_00000".to_owned();
-    listing.acid =
-        Some(AcidSnapshot { state: Default::default(), delete_files: vec![delete_file], deletions: Default::default() });
+    listing.acid = Some(AcidSnapshot {
+        state: Default::default(),
+        delete_files: vec![delete_file],
+        deletions: Default::default(),
+    });
     add_late_file(&mut listing, 0);
     add_late_file(&mut listing, 1);
     let copy = |names: &[String]| late::partitions(&planner.index, &listing, names);
