@@ -118,7 +118,8 @@ fn sample(work: &Work<'_>, transform: &mut Transform, scan: &Scan) -> Result<Tri
     let (files, needed) = sampled_files(plan, scan);
     let (mut result, mut rows) = (TrialResult { is_whole: true, ..TrialResult::default() }, Vec::new());
     for (number, file) in files.into_iter().enumerate() {
-        if number >= needed && (result.read >= scan.rows || result.broken >= MAX_BROKEN || number >= MAX_FILES) {
+        let has_enough_files = number >= MAX_FILES && scan.rows != Scan::ALL_ROWS;
+        if number >= needed && (result.read >= scan.rows || result.broken >= MAX_BROKEN || has_enough_files) {
             result.is_whole = false;
             break;
         }

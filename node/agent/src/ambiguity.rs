@@ -57,6 +57,19 @@ impl Ambiguity {
         values.iter().map(|value| self.clue(value)).max().unwrap_or(Clue::SameInBoth)
     }
 
+    /// A file in which every value has two meanings or says nothing, while another file shows a notation.
+    pub(crate) fn unclear_file<'a>(self, sample: &'a Sample, column: &str) -> Option<&'a str> {
+        let at = sample.plan.source.columns.iter().position(|one| same_name(&one.name, column))?;
+        let mut clues: BTreeMap<&str, Clue> = BTreeMap::new();
+        for row in &sample.result.rows {
+            let clue = clues.entry(&row.file).or_insert(Clue::SameInBoth);
+            *clue = self.clue(row.before[at].as_deref().unwrap_or_default()).max(*clue);
+        }
+        let (file, _) = clues.iter().find(|(_, clue)| **clue == Clue::TwoMeanings)?;
+        let file: &'a str = file;
+        clues.values().any(|clue| *clue == Clue::FitsOnlyOne).then(|| sample.shown_path(file))
+    }
+
     /// A doubt, unless each file of the table and each large group of the sample's rows shows its own notation.
     pub(crate) fn doubt(self, sample: &Sample, column: &str) -> Option<String> {
         let source = &sample.plan.source;

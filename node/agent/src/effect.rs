@@ -5,7 +5,7 @@ use skein_protocol::ledger::proposals::ProposalEffect::{self, ChangesValues, Los
 use skein_protocol::policy::{PolicyEdit, SchemaRules};
 use skein_protocol::types::DataType;
 
-use crate::values::{find, is_string, same_name};
+use crate::values::{find, is_string, is_time, same_name};
 
 /// The effect of an edit on a table with these columns and, so far, these rules.
 pub(crate) fn of(edit: &PolicyEdit, columns: &[SourceColumn], rules: &SchemaRules) -> ProposalEffect {
@@ -24,11 +24,10 @@ pub(crate) fn of(edit: &PolicyEdit, columns: &[SourceColumn], rules: &SchemaRule
             Lossless
         }
         E::Cast { column, data_type, .. } => {
-            let earlier = rules.cast.iter().find(|rule| same_name(&rule.column, column)).map(|rule| &rule.data_type);
             let (from, to) =
                 (find(columns, column).map(|column| &column.data_type), data_type.parse::<DataType>().ok());
             let is_computed = rules.compute.iter().any(|rule| same_name(&rule.name, column));
-            if !is_computed && from.zip(to).is_some_and(|(from, to)| is_exact(from, earlier, &to)) {
+            if !is_computed && from.zip(to).is_some_and(|(from, to)| is_exact(from, &to)) {
                 Lossless
             } else {
                 ChangesValues
@@ -41,15 +40,31 @@ pub(crate) fn of(edit: &PolicyEdit, columns: &[SourceColumn], rules: &SchemaRule
     }
 }
 
-/// Whether a cast refuses every value that it would change. A string of digits loses its leading zeros as a number, so that counts
-/// only where the policy casts it to one already.
-fn is_exact(from: &DataType, earlier: Option<&DataType>, to: &DataType) -> bool {
-    use DataType as T;
-    let is_integer = |one: &T| matches!(one, T::TinyInt | T::SmallInt | T::Int | T::BigInt);
-    let is_number = |one: &T| is_integer(one) || matches!(one, T::Decimal { .. });
-    match to {
-        T::Date | T::Timestamp => is_string(from) || is_integer(from),
-        _ if is_number(to) => is_integer(from) || is_string(from) && earlier.is_some_and(is_number),
-        _ => false,
+/// Whether a cast keeps different values different, whatever the rows are. A string can spell one value in several ways, so its
+/// cast needs a proof on the rows.
+fn is_exact(from: &DataType, to: &DataType) -> bool {
+    is_integer(from) && (is_integer(to) || matches!(to, DataType::Decimal { .. }))
+}
+
+fn is_integer(data_type: &DataType) -> bool {
+    matches!(data_type, DataType::TinyInt | DataType::SmallInt | DataType::Int | DataType::BigInt)
+}
+
+/// What happens to the values of a column that an edit parses as another type.
+pub(crate) fn of_parsing(edit: &PolicyEdit, columns: &[SourceColumn]) -> Option<String> {
+    let (PolicyEdit::Cast { column, data_type, .. } | PolicyEdit::Compute { column, data_type, .. }) = edit else {
+        return None;
+    };
+    if !is_string(&find(columns, column)?.data_type) {
+        return None;
     }
+    let to = data_type.parse::<DataType>().ok()?;
+    let example = match to {
+        _ if is_integer(&to) => "0123 and 123",
+        _ if is_time(&to) => "2024-1-2 and 2024-01-02",
+        DataType::Decimal { .. } | DataType::Float | DataType::Double => "0123 and 123, or 2.1 and 2.10,",
+        DataType::Boolean => "Y and yes",
+        _ => return None,
+    };
+    Some(format!("column {column} loses its spelling as {to}: for example, {example} become the same value"))
 }

@@ -101,7 +101,7 @@ async fn verified(
 ) -> Result<Advice, Setback> {
     let changed = verify::lint(policy, &change)?;
     let sample = verify::check(bench, Arc::new(changed.policy.clone()), &Focus::on(table, false)).await?;
-    Ok(verify::passed(&policy.policy, change, &changed, &[sample])?)
+    Ok(verify::passed(&policy.policy, change, &changed, &[sample], &[])?)
 }
 
 fn ideas(policy: &Policy, table: &TableName, sample: &Sample) -> Vec<Idea> {
@@ -163,11 +163,8 @@ fn typed(column: &SourceColumn, sample: &Sample) -> Option<Idea> {
         return None;
     }
     // Postal codes and account numbers begin with zeros, which a number would lose.
-    let is_code = all.iter().any(|value| {
-        value.starts_with('+')
-            || value.strip_prefix('0').is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
-    });
-    let fits = |reading: &values::Reading| reading.misfits.is_empty();
+    let is_code = all.iter().any(|value| value.starts_with('+') || values::spelling::has_leading_zero(value));
+    let fits = |reading: &values::Reading| reading.misfits.is_empty() && reading.two_notations.is_none();
     let time = values::read(column, &all, &DataType::Date, None)
         .filter(|reading| fits(reading) && !reading.what.contains("since 1970") && !reading.what.ends_with("yyyyMM"));
     let reading = time

@@ -12,7 +12,8 @@ use skein_protocol::plan::trial::{RowFate, Scan, Trial, TrialResult, TrialRow};
 use skein_protocol::plan::{Origin, Plan, Planned};
 use skein_protocol::planner::trial;
 use skein_protocol::policy::{
-    ChangedPolicy, IfMissing, Partitioning, PartitioningMode, Policy, PolicyChange, PolicyError, SchemaRules, Strategy,
+    ChangedPolicy, IfMissing, Partitioning, PartitioningMode, Policy, PolicyChange, PolicyEdit, PolicyError,
+    SchemaRules, Strategy,
 };
 use skein_protocol::problem::{Code, Problem};
 use skein_protocol::shown::number;
@@ -149,6 +150,8 @@ pub(crate) struct Focus {
     pub(crate) table: TableName,
     /// Whether all partitions are planned, and many rows read.
     pub(crate) is_whole: bool,
+    /// Whether the table is read to its end.
+    pub(crate) reads_all_rows: bool,
     /// A message that may name a file, which is then read to its end.
     pub(crate) hint: String,
     /// Rows that must be in the sample.
@@ -157,7 +160,7 @@ pub(crate) struct Focus {
 
 impl Focus {
     pub(crate) fn on(table: &TableName, is_whole: bool) -> Self {
-        Self { table: table.clone(), is_whole, hint: String::new(), wanted: Vec::new() }
+        Self { table: table.clone(), is_whole, reads_all_rows: false, hint: String::new(), wanted: Vec::new() }
     }
 }
 
@@ -208,7 +211,12 @@ pub(crate) async fn check(bench: &dyn Workbench, policy: Arc<Policy>, focus: &Fo
         Planned::Refused(mut refusal) => return Err(obstacle(refusal.problems.swap_remove(0), None)),
     };
     let named = plan.source.files.iter().map(|file| &file.path).filter(|path| focus.hint.contains(*path));
-    let (whole, rows) = (named.max_by_key(|path| path.len()).cloned(), if focus.is_whole { SCANNED_ROWS } else { 0 });
+    let whole = named.max_by_key(|path| path.len()).cloned();
+    let rows = match (focus.reads_all_rows, focus.is_whole) {
+        (true, _) => Scan::ALL_ROWS,
+        (false, true) => SCANNED_ROWS,
+        (false, false) => 0,
+    };
     let scan = Scan { shown: SEEN_ROWS, rows, whole, wanted: focus.wanted.clone() };
     let sample = Sample { result: bench.try_plan(plan.clone(), Trial::Scan(scan)).await?, plan };
     let is_tolerated =
@@ -235,11 +243,13 @@ pub(crate) async fn raw_sample(bench: &dyn Workbench, policy: &Policy, focus: &F
 }
 
 /// The advice for a change that has passed on these samples. It still fails if it empties a table or a column.
+/// `proved` are the edits that were found lossless on all rows.
 pub(crate) fn passed(
     before: &Policy,
     change: PolicyChange,
     changed: &ChangedPolicy,
     samples: &[Sample],
+    proved: &[PolicyEdit],
 ) -> Result<Advice, Problem> {
     let (mut advice, mut effects) = (Advice { summary: change.summary(), ..Advice::default() }, Vec::new());
     let body = &mut advice.body;
@@ -249,7 +259,15 @@ pub(crate) fn passed(
         let (table, result) = (&sample.plan.source.dataset, &sample.result);
         let unfit = |why: String| Problem::new(Code::RuleInapplicable, "the change", why, "correct the expression");
         let rules = &before.spec.schema_of(table);
-        effects.extend(change.edits.iter().map(|edit| effect::of(edit, &sample.plan.source.columns, rules)));
+        for edit in &change.edits {
+            let columns = &sample.plan.source.columns;
+            if proved.contains(edit) {
+                effects.push(ProposalEffect::Lossless);
+            } else {
+                effects.push(effect::of(edit, columns, rules));
+                body.findings.extend(effect::of_parsing(edit, columns).map(|change| format!("{table}: {change}.")));
+            }
+        }
         let is_edited = |name: &str| {
             !rules
                 .compute

@@ -10,6 +10,7 @@ use skein_protocol::shown::number;
 use skein_protocol::types::DataType;
 
 use super::rules::{Evidence, Fix};
+use crate::ambiguity::Ambiguity;
 use crate::values::{self, Reading, find, same_name};
 use crate::verify::Sample;
 
@@ -104,6 +105,20 @@ impl Evidence<'_> {
             rules.cast.iter().find(|rule| same_name(&rule.column, name)).and_then(|rule| rule.format.as_deref());
         let all = seen.values(name);
         let Some(mut reading) = values::read(column, &all, wanted, stated) else { return Ok(None) };
+        if let Some(notations) = &reading.two_notations {
+            return Ok(Some(uncast(column, wanted, format!("column {name} has two notations: {notations}"))));
+        }
+        // Rewriting the separators of a file that does not show its notation could change its values a thousandfold.
+        if reading.ambiguity == Some(Ambiguity::Separator)
+            && reading.rewrites_separators
+            && !reading.is_contested
+            && let Some(file) = Ambiguity::Separator.unclear_file(&seen, name)
+        {
+            let meanings = Ambiguity::Separator.meanings();
+            let finding =
+                format!("column {name} may have another notation in {file} than in other files, so {meanings}");
+            return Ok(Some(uncast(column, wanted, finding)));
+        }
         if let Some(ambiguity) = reading.ambiguity
             && reading.is_contested
         {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use skein_protocol::ledger::proposals::ProposalEffect;
 use skein_protocol::plan::trial::{RowFate, TrialRow};
 use skein_protocol::policy::{CleanRule, KeepOne, Policy, PolicyEdit};
 
@@ -103,7 +104,13 @@ fn examine_rule(rule: &KeepOne, sample: &Sample, percent: f64, mut tolerate: Fix
             "the key {key_name} would remove {}. Rows that differ in {added} are taken for different rows; if they are versions of one, dismiss this and raise the tolerance",
             tolerate.finding
         );
-        let fix = Fix::new(PolicyEdit::ExtendKey { key: rule.key.clone(), with: names(&more) }, finding);
+        let mut fix = Fix::new(PolicyEdit::ExtendKey { key: rule.key.clone(), with: names(&more) }, finding);
+        let has_all_rows = sample.result.is_whole && sample.result.read == sample.result.rows.len() as u64;
+        if !has_all_rows || longer < different || !sample.plan.masking.is_empty() {
+            fix = fix
+                .unless("keepOne still removes rows that share the longer key, even if they differ in other columns");
+            fix.least_effect = Some(ProposalEffect::Loses);
+        }
         return fix
             .unless(meaning)
             .unless(format!("the key holds for all tables of the policy, so each needs {added}"))

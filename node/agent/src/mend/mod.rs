@@ -1,9 +1,12 @@
 //! Proposals for a table that is stuck. A fix may uncover the next problem, so fixes are added until the table passes.
 
+mod alike;
 mod casts;
 mod keys;
+mod lossless;
 mod names;
 mod people;
+mod personal;
 mod risks;
 mod rules;
 
@@ -13,12 +16,14 @@ use std::sync::Arc;
 use skein_protocol::data_plane::Failure;
 use skein_protocol::ids::TableName;
 use skein_protocol::ledger::proposals::ProposalEffect;
-use skein_protocol::policy::{EditScope, PolicyChange, PolicyEdit};
+use skein_protocol::policy::{ChangedPolicy, EditScope, PolicyChange, PolicyEdit};
 use skein_protocol::problem::{Code, Problem};
 
 use crate::model::{Question, without_values};
+use crate::values::same_name;
 use crate::verify::{self, Focus, Obstacle, Sample, Setback};
-use crate::{Advice, Model, PolicyText, Workbench};
+use crate::{Advice, Model, PolicyText, Workbench, effect};
+use lossless::{CastProof, TriedChange};
 pub use people::advise;
 use rules::{Cure, Evidence, Fix};
 
@@ -140,14 +145,11 @@ pub async fn mend(bench: &dyn Workbench, policy: &PolicyText, stuck: &Stuck) -> 
                     let next = "if the folder is a copy, move it out of the table; if not, set subfolders in source.read of the policy";
                     return Ok(ask(policy, problem, cause, next.to_owned()));
                 }
-                let risks = risks::of(&change.edits, &sample);
-                let Ok(mut advice) = verify::passed(&policy.policy, change, &changed, std::slice::from_ref(&sample))
-                else {
-                    break;
-                };
-                explain(&mut advice, fixes.into_values(), &sample);
-                advice.body.doubts.extend(risks);
-                return Ok(finish(advice, stuck, focus));
+                let fixes = std::mem::take(&mut fixes).into_values().collect();
+                match conclude(bench, policy, &focus, change, changed, fixes, sample).await? {
+                    Some(advice) => return Ok(finish(advice, stuck, focus)),
+                    None => break,
+                }
             }
             // Only the whole table shows the problem, and its counts are in the message.
             (Ok(sample), None) => evidence.fix_by_counts(&problem, &sample).await?,
@@ -170,6 +172,61 @@ pub async fn mend(bench: &dyn Workbench, policy: &PolicyText, stuck: &Stuck) -> 
     Ok(Advice { wants_model: is_about_rules(problem.code), ..advise(&policy.policy, problem) })
 }
 
+/// The casts that only a proof on the rows can make lossless. Empty if the change would not be lossless with that proof either.
+fn casts_to_prove(policy: &PolicyText, fixes: &[Fix], sample: &Sample) -> Vec<PolicyEdit> {
+    let source = &sample.plan.source;
+    let rules = policy.policy.spec.schema_of(&source.dataset);
+    let edits = fixes.iter().map(|fix| &fix.edit);
+    let unproved: Vec<PolicyEdit> =
+        edits.filter(|edit| effect::of(edit, &source.columns, &rules) != ProposalEffect::Lossless).cloned().collect();
+    // The cast of a computed column reads the expression's result, and the strict form would replace that expression.
+    let is_plain_cast = |edit: &PolicyEdit| match edit {
+        PolicyEdit::Cast { column, .. } => !rules.compute.iter().any(|rule| same_name(&rule.name, column)),
+        _ => false,
+    };
+    let is_harmless =
+        sample.result.broken == 0 && fixes.iter().all(|fix| fix.least_effect.is_none() && fix.loss.is_none());
+    if is_harmless && unproved.iter().all(is_plain_cast) { unproved } else { Vec::new() }
+}
+
+/// The advice for fixes that have passed on a sample. `None` if they empty a column.
+async fn conclude(
+    bench: &dyn Workbench,
+    policy: &PolicyText,
+    focus: &Focus,
+    change: PolicyChange,
+    changed: ChangedPolicy,
+    fixes: Vec<Fix>,
+    sample: Sample,
+) -> Result<Option<Advice>, Failure> {
+    // The strict form of a cast is a long expression, so the summary names the plain cast.
+    let summary = change.summary();
+    let mut risks = risks::of(&change.edits, &sample);
+    let casts = casts_to_prove(policy, &fixes, &sample);
+    let mut proposed = TriedChange { change, changed, strict_casts: Vec::new(), sample };
+    if !casts.is_empty() {
+        match lossless::prove(bench, policy, focus, &proposed.change, &casts, &proposed.sample).await? {
+            CastProof::Holds(proved) => proposed = *proved,
+            CastProof::Fails(why) => risks.push(sentence(&why)),
+        }
+    }
+    let TriedChange { change, changed, strict_casts, sample } = proposed;
+    let Ok(mut advice) = verify::passed(&policy.policy, change, &changed, std::slice::from_ref(&sample), &strict_casts)
+    else {
+        return Ok(None);
+    };
+    advice.summary = summary;
+    if !strict_casts.is_empty() {
+        advice.body.verified.push(format!(
+            "Different values stay different in all rows of {}. The new rule refuses any other spelling, also in later rows.",
+            focus.table
+        ));
+    }
+    explain(&mut advice, fixes, &sample);
+    advice.body.doubts.extend(risks);
+    Ok(Some(advice))
+}
+
 pub(crate) fn sentence(clause: &str) -> String {
     let mut chars = clause.trim_end_matches('.').chars();
     format!("{}{}.", chars.next().map(|first| first.to_uppercase().to_string()).unwrap_or_default(), chars.as_str())
@@ -185,7 +242,7 @@ async fn verified(
     let change = stuck.change(edits);
     let changed = verify::lint(policy, &change)?;
     let sample = verify::check(bench, Arc::new(changed.policy.clone()), focus).await?;
-    let mut advice = verify::passed(&policy.policy, change, &changed, std::slice::from_ref(&sample))?;
+    let mut advice = verify::passed(&policy.policy, change, &changed, std::slice::from_ref(&sample), &[])?;
     explain(&mut advice, [], &sample);
     Ok(finish(advice, stuck, focus.clone()))
 }

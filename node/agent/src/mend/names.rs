@@ -8,49 +8,30 @@ use skein_protocol::policy::{CleanRule, PolicyEdit};
 use skein_protocol::problem::Problem;
 use skein_protocol::types::DataType;
 
+use super::alike::{contradict, have_synonyms, initials, is_other_spelling};
+use super::personal::{PersonalKind, could_hold};
 use super::risks::{Loss, some_of};
 use super::rules::{Cure, Evidence, Fix, sampled};
 use crate::suggest::personal_sign;
-use crate::values::{find, is_among, same_name, words};
+use crate::values::{find, same_name, words};
 use crate::verify;
-
-const SYNONYMS: [&str; 11] = [
-    "email mail eml",
-    "phone telephone tel mobile cell msisdn",
-    "dob birth birthday birthdate born",
-    "ssn socialsecurity nationalid taxid",
-    "surname lastname familyname lname",
-    "firstname givenname forename fname",
-    "zip zipcode postcode postal",
-    "card creditcard pan cc",
-    "password passwd pwd",
-    "amount amt",
-    "quantity qty",
-];
 
 /// Whether one name is a slip, a longer or shorter form, the initials or a synonym of the other.
 fn are_related(one: &str, other: &str) -> bool {
     let is_slip = nearest(one, [other]).is_some();
     let one = words(one);
     let other = words(other);
-    let has_any = |name: &[String], list: &str| {
-        name.iter().any(|word| is_among(list, word)) || name.windows(2).any(|pair| is_among(list, &pair.concat()))
-    };
     // Many tables have an `id`, which is no `customer_id`.
     let is_shorter = other != ["id"] && is_short_for(&other, &one);
-    is_slip
-        || is_shorter
-        || is_short_for(&one, &other)
-        || SYNONYMS.iter().any(|list| has_any(&one, list) && has_any(&other, list))
+    is_slip || is_shorter || is_short_for(&one, &other) || have_synonyms(&one, &other)
 }
 
 fn is_short_for(short: &[String], long: &[String]) -> bool {
     let joined = short.concat();
-    let initials: String = long.iter().filter_map(|word| word.chars().next()).collect();
     let is_in_long = |word: &String| long.iter().any(|own| own == word || word.len() >= 3 && own.starts_with(word));
     !short.is_empty() && short.iter().all(is_in_long)
         || joined.len() >= 5 && long.concat().contains(&joined)
-        || joined.len() >= 3 && joined == initials
+        || joined.len() >= 3 && joined == initials(long)
 }
 
 fn related<'a>(name: &str, columns: &'a [SourceColumn]) -> Vec<&'a str> {
@@ -143,10 +124,11 @@ impl Evidence<'_> {
             "cast" => !rules.cast.iter().any(|one| same_name(&one.column, name)),
             _ => true,
         });
-        match (nearest(column, candidates.iter().copied()), candidates.as_slice()) {
-            (Some(to), _) | (None, &[to]) => repoint(rule, column, to),
-            (None, []) => skip(rule, column).into(),
-            (None, _) => question(&format!("the rule {rule}"), column, &candidates),
+        let spellings: Vec<&str> = candidates.iter().copied().filter(|name| is_other_spelling(column, name)).collect();
+        match (spellings.as_slice(), candidates.as_slice()) {
+            (&[to], _) | (_, &[to]) if !contradict(column, to) => repoint(rule, column, to),
+            (_, []) => skip(rule, column).into(),
+            _ => question(&format!("the rule {rule}"), column, &candidates),
         }
     }
 
@@ -157,16 +139,25 @@ impl Evidence<'_> {
         let covered = rules.mask.iter().map(|one| &one.column).chain(rules.drop.iter().map(|one| &one.column));
         let published = columns.iter().filter(|one| !covered.clone().any(|name| same_name(name, &one.name)));
         let field = column.rsplit('.').next().unwrap_or(column);
-        let is_personal = rule == "mask" || personal_sign(field, &[]).is_some();
+        let kind = PersonalKind::of_name(field);
+        let is_personal = rule == "mask" || kind.is_some() || personal_sign(field, &[]).is_some();
+        let values_of = |name: &str| {
+            let mut values = sample.as_ref().map(|sample| sample.values(name)).unwrap_or_default();
+            values.retain(|value| !value.is_empty());
+            values
+        };
         let is_suspect = |one: &&SourceColumn| {
-            let values = sample.as_ref().map(|sample| sample.values(&one.name)).unwrap_or_default();
-            let values: Vec<&str> = values.into_iter().filter(|value| !value.is_empty()).collect();
+            let values = values_of(&one.name);
             let has_field = !one.data_type.is_primitive() && are_related(field, &one.data_type.to_string());
             let has_name = one.data_type != DataType::Boolean && are_related(field, &one.name);
             let is_slip = nearest(column, [one.name.as_str()]).is_some();
             is_slip || has_name || has_field || is_personal && personal_sign("", &values).is_some()
         };
-        let suspects: Vec<&str> = published.clone().filter(is_suspect).map(|one| one.name.as_str()).collect();
+        let mut suspects: Vec<&str> = published.clone().filter(is_suspect).map(|one| one.name.as_str()).collect();
+        if suspects.is_empty() && is_personal {
+            let possible = published.clone().filter(|one| could_hold(kind, one, &values_of(&one.name)));
+            suspects.extend(possible.map(|one| one.name.as_str()));
+        }
         Ok(match suspects[..] {
             [] => {
                 let names: Vec<&str> = published.map(|one| one.name.as_str()).collect();
@@ -174,7 +165,7 @@ impl Evidence<'_> {
                     format!("if one of its other columns has these values, they are published: {}", some_of(&names));
                 Fix { loss: Some(Loss { what: format!("the {rule} of {column}"), which }), ..skip(rule, column) }.into()
             }
-            [to] if nearest(column, [to]).is_some() => repoint(rule, column, to),
+            [to] if is_other_spelling(column, to) => repoint(rule, column, to),
             _ => question(&format!("the rule {rule}"), column, &suspects),
         })
     }

@@ -1,6 +1,7 @@
 //! Finds out from sample values what a column of strings holds: times in some format, numbers in some notation, or booleans.
 
 mod numbers;
+pub(crate) mod spelling;
 #[cfg(test)]
 mod tests;
 mod times;
@@ -97,6 +98,10 @@ pub(crate) struct Reading {
     pub(crate) ambiguity: Option<Ambiguity>,
     /// Whether some values fit only the opposite notation, so that those which fit both cannot be trusted.
     pub(crate) is_contested: bool,
+    /// Whether it removes separators of thousands, or reads a decimal comma.
+    pub(crate) rewrites_separators: bool,
+    /// Describes notations whose values are on different scales, if the column has such. No cast is right then.
+    pub(crate) two_notations: Option<String>,
     /// Whether some values become null.
     pub(crate) has_markers: bool,
 }
@@ -112,6 +117,8 @@ impl Reading {
             doubt: None,
             ambiguity: None,
             is_contested: false,
+            rewrites_separators: false,
+            two_notations: None,
             has_markers: false,
         }
     }
@@ -182,7 +189,8 @@ pub(crate) fn read_by_partition(
     let read_part = |is_odd: bool, wanted: &DataType| {
         let part = rows.iter().filter(|(key, _)| odd.contains(key) == is_odd);
         let values: Vec<&str> = part.map(|(_, value)| *value).collect();
-        read(column, &values, wanted, None).filter(|reading| reading.misfits.is_empty())
+        read(column, &values, wanted, None)
+            .filter(|reading| reading.misfits.is_empty() && reading.two_notations.is_none())
     };
     let usual = read_part(false, wanted)?;
     let other = read_part(true, &usual.data_type)?;

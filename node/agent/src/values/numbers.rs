@@ -6,6 +6,7 @@ use skein_protocol::expr::quote_text;
 use skein_protocol::types::DataType;
 
 use super::Reading;
+use super::spelling::has_leading_zero;
 use crate::ambiguity::{Ambiguity, Clue};
 
 const UNITS: [&str; 13] = ["R$", "US$", "$", "€", "£", "¥", "₹", "USD", "EUR", "GBP", "CHF", "kr", "%"];
@@ -75,11 +76,18 @@ struct Stripped {
 }
 
 impl Stripped {
-    /// Takes a step if some value needs it. `change` does what replacing `pattern` does.
+    /// Takes a step if it leaves some value without letters.
     fn step(&mut self, name: &str, pattern: &str, replacement: &str, change: impl Fn(&str) -> Option<String>) {
+        self.rewrite(name, pattern, replacement, |value| {
+            change(value).filter(|changed| !changed.contains(char::is_alphabetic))
+        });
+    }
+
+    /// Takes a step if some value needs it. `change` does what replacing `pattern` does.
+    fn rewrite(&mut self, name: &str, pattern: &str, replacement: &str, change: impl Fn(&str) -> Option<String>) {
         let mut is_needed = false;
         for value in &mut self.values {
-            if let Some(changed) = change(value).filter(|changed| !changed.contains(char::is_alphabetic)) {
+            if let Some(changed) = change(value) {
                 *value = changed;
                 is_needed = true;
             }
@@ -94,10 +102,31 @@ impl Stripped {
         let has_hard_space = self.values.iter().any(|value| value.contains(SPACES[1]));
         let space = if has_hard_space { "[ \u{a0}]*" } else { " *" };
         let pattern = format!("{space}{}{space}", unit.replace('$', "[$]"));
-        self.step(&format!("the sign {unit}"), &pattern, "", |value| {
+        let some = if self.values.iter().all(|value| value.contains(unit)) { "" } else { " on some of them" };
+        self.step(&format!("the sign {unit}{some}"), &pattern, "", |value| {
             let (before, after) = value.split_once(unit)?;
             Some([before.trim_end_matches(SPACES), after.trim_start_matches(SPACES)].concat())
         });
+    }
+
+    /// Reads the marks of credits and debits as signs, and returns the doubt about which of them is negative.
+    fn credits_and_debits(&mut self) -> Option<String> {
+        let has_credits = self.values.iter().any(|value| without_mark(value, "CR").is_some());
+        let known_traits = self.traits.len();
+        // Amounts without a mark are the opposite of the only mark that occurs.
+        let debit_sign = if has_credits { "" } else { "-" };
+        for (mark, sign) in [("CR", "-"), ("DR", debit_sign), ("DB", debit_sign)] {
+            let letters: String =
+                mark.chars().map(|letter| format!("[{letter}{}]", letter.to_ascii_lowercase())).collect();
+            let pattern = format!("^(.*[^A-Za-z ]) *{letters}[.]?$");
+            self.rewrite(&format!("the mark {mark}"), &pattern, &format!("{sign}$1"), |value| {
+                Some(format!("{sign}{}", without_mark(value, mark)?))
+            });
+        }
+        let negative = if has_credits { "credits (CR)" } else { "debits (DR)" };
+        (self.traits.len() > known_traits).then(|| {
+            format!("{negative} are read as negative and all other amounts as positive; your accounts may use the opposite signs")
+        })
     }
 
     fn signs(&mut self) {
@@ -141,14 +170,36 @@ impl Stripped {
     }
 }
 
+/// The amount before a mark such as `CR` or `Cr.`. After a letter, the mark is the end of a word such as the currency `IDR`.
+fn without_mark<'a>(value: &'a str, mark: &str) -> Option<&'a str> {
+    let value = value.strip_suffix('.').unwrap_or(value);
+    let (amount, end) = value.split_at_checked(value.len().checked_sub(mark.len())?)?;
+    let amount = amount.trim_end_matches(' ');
+    (end.eq_ignore_ascii_case(mark) && amount.ends_with(|c: char| !c.is_ascii_alphabetic())).then_some(amount)
+}
+
+/// `2%` beside `0.12` are a percentage and a fraction. Zero is the same in both.
+fn percent_beside_fractions(values: &[&str]) -> Option<String> {
+    let is_bare = |value: &&&str| {
+        value.contains(|c: char| matches!(c, '1'..='9')) && Separators::all().any(|one| one.digits(value).is_some())
+    };
+    let percentages = values.iter().filter(|value| value.contains('%')).count();
+    let bare = values.iter().filter(is_bare).count();
+    (percentages > 0 && bare > 0).then(|| {
+        format!("{percentages} distinct sampled values have % and {bare} do not, so a value like 0.12 is 12% or 0.12%")
+    })
+}
+
 pub(super) fn read(text: &str, values: &[&str], wanted: &DataType) -> Option<Reading> {
     let owned = values.iter().map(|value| (*value).to_owned()).collect();
     let mut bare = Stripped { values: owned, sql: text.to_owned(), traits: Vec::new() };
     // Only one unit goes: amounts in two currencies are not one column of numbers.
     let with_unit = |unit: &str| values.iter().filter(|value| value.contains(unit)).count();
     let unit = UNITS.into_iter().min_by_key(|unit| Reverse(with_unit(unit)))?;
+    let sign_doubt = bare.credits_and_debits();
+    let known_traits = bare.traits.len();
     bare.unit(unit);
-    let unit_doubt = if bare.traits.is_empty() {
+    let unit_doubt = if bare.traits.len() == known_traits {
         None
     } else if unit == "%" {
         Some("12% is read as 12, and could also mean 0.12".to_owned())
@@ -177,6 +228,11 @@ pub(super) fn read(text: &str, values: &[&str], wanted: &DataType) -> Option<Rea
     let is_open = has_two_meanings && (should_be_whole || bare.numbers(rival).len() == numbers.len());
     let doubt = is_open.then(|| both_meanings(best, &rival.sql(&bare.sql)));
 
+    let zero_doubt = bare.values.iter().any(|value| has_leading_zero(value)).then(|| {
+        "leading zeros are removed, so 0123 and 123 become the same number; if the values are codes, keep the strings".to_owned()
+    });
+    let doubts: Vec<String> = [doubt, unit_doubt, sign_doubt, zero_doubt].into_iter().flatten().collect();
+
     bare.traits.extend(best.thousands.map(|separator| format!("\"{separator}\" between thousands")));
     bare.traits.extend((best.point == ',').then(|| "a decimal comma".to_owned()));
     let what = if bare.traits.is_empty() {
@@ -186,7 +242,9 @@ pub(super) fn read(text: &str, values: &[&str], wanted: &DataType) -> Option<Rea
     };
     Some(Reading {
         format: bare.traits.is_empty().then(String::new),
-        doubt: doubt.or(unit_doubt),
+        doubt: (!doubts.is_empty()).then(|| doubts.join("; ")),
+        rewrites_separators: best.thousands.is_some() || best.point == ',',
+        two_notations: percent_beside_fractions(values),
         ambiguity: bare.values.iter().any(|value| value.contains([',', '.'])).then_some(Ambiguity::Separator),
         is_contested,
         ..Reading::new(best.sql(&bare.sql), data_type, what, &misfits)

@@ -62,6 +62,27 @@ fn a_separator_before_three_digits_is_a_doubt_unless_other_values_explain_it() {
 }
 
 #[test]
+fn leading_zeros_are_a_doubt() {
+    for values in [["00123", "4000000006"], ["$007.50", "$1.50"]] {
+        assert!(reading(&values, &DataType::Int).doubt.unwrap().contains("leading zeros"), "{values:?}");
+    }
+}
+
+#[test]
+fn percentages_beside_bare_numbers_are_two_notations() {
+    assert!(reading(&["2%", "0.12"], &MONEY).two_notations.is_some());
+    assert_eq!(reading(&["2%", "12.5 %", "0"], &MONEY).two_notations, None);
+}
+
+#[test]
+fn marks_of_credits_and_debits_are_signs() {
+    let credits = reading(&["7.50", "100.25 CR", "$1,100.25Cr.", "3.00 DR"], &MONEY);
+    assert!(credits.misfits.is_empty() && credits.doubt.unwrap().contains("credits (CR) are read as negative"));
+    assert!(reading(&["7.50", "3.00 DR"], &MONEY).doubt.unwrap().contains("debits (DR) are read as negative"));
+    assert_eq!(reading(&["7.50", "3.00 IDR"], &MONEY).misfits.len(), 1);
+}
+
+#[test]
 fn a_marker_is_never_a_value_of_the_wanted_type() {
     for marker in ["\\N", "NULL", "(null)", "#N/A", "n.a.", "-", "", "0", "0000-00-00 00:00:00.0", "00/00/0000"] {
         assert!(is_marker(marker, &DataType::Date), "{marker}");
@@ -75,7 +96,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(38), ..ProptestConfig::default() })]
 
     #[test]
-    fn any_strings_give_valid_sql_or_no_reading(values in prop::collection::vec("[-+0-9.,/: €aP()'−]{0,9}", 0..6)) {
+    fn any_strings_give_valid_sql_or_no_reading(values in prop::collection::vec("[-+0-9.,/: €aPCR%()'−]{0,9}", 0..6)) {
         use skein_protocol::expr::{Expression, Kind};
         let values: Vec<&str> = values.iter().map(String::as_str).collect();
         for found in [DataType::Date, DataType::Int, DataType::Boolean].iter().filter_map(|wanted| try_reading(&values, wanted)) {

@@ -173,7 +173,7 @@ async fn verified(
         )
     };
     let reaches_others = !tables.is_named || change.edits.iter().any(is_general);
-    let mut advice = verify::passed(&policy.policy, change, &changed, &samples)?;
+    let mut advice = verify::passed(&policy.policy, change, &changed, &samples, &[])?;
     if reaches_others && tables.selected > samples.len() {
         advice.body.unverified.insert(
             0,

@@ -43,6 +43,11 @@ pub struct Scan {
     pub wanted: Vec<(String, u64)>,
 }
 
+impl Scan {
+    /// The value of `rows` with which every file is read to its end, unless many rows break a rule.
+    pub const ALL_ROWS: u64 = u64::MAX;
+}
+
 /// An example of a policy, with columns as the plan names them. Values are strings, as a cast reads them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExampleRow {

@@ -17,7 +17,7 @@ const CHANGES: &str = "changesValues";
 const LOSES: &str = "loses";
 
 /// The database, its tables' columns beside `id`, the rules, the proposal's effect, and the columns that the new tables must have.
-const CAUSES: [(&str, &str, &str, &str, &str); 33] = [
+const CAUSES: [(&str, &str, &str, &str, &str); 35] = [
     ("european", "strftime(DAY, '%d/%m/%Y') AS x ROWS", TO_DATE, LOSSLESS, "DAY ROWS"),
     ("american", "strftime(DAY, '%-m/%-d/%Y') AS x ROWS", TO_DATE, LOSSLESS, "DAY ROWS"),
     (
@@ -65,6 +65,20 @@ const CAUSES: [(&str, &str, &str, &str, &str); 33] = [
         TO_MONEY,
         CHANGES,
         "(if(i IN (7, 8), -1, 1) * (i + 0.5))::DECIMAL(12,2) ROWS",
+    ),
+    (
+        "credits",
+        "i || if(i % 25 = 0, '.25 CR', '.25') AS x ROWS",
+        TO_MONEY,
+        CHANGES,
+        "(if(i % 25 = 0, -1, 1) * (i + 0.25))::DECIMAL(12,2) ROWS",
+    ),
+    (
+        "percent",
+        "if(i % 2 = 0, i || '%', '0.12') AS x ROWS",
+        TO_MONEY,
+        LOSSLESS,
+        "if(i % 2 = 0, i || '%', '0.12') ROWS",
     ),
     ("weblog", "strftime(DAY, '%d/%b/%Y:02:00:00 +0200') AS x ROWS", TO_DATE, CHANGES, "DAY::TIMESTAMP ROWS"),
     (
@@ -243,6 +257,11 @@ fn without_a_model_ordinary_causes_get_proposals_that_migrate_their_tables_right
         assert_eq!(sorted(format!("{database}.{table}")), sorted(format!("expected.{database}")), "{database}");
     }
     assert_eq!(proposals(cli, tables.len())[0]["policy"], "damaged");
+
+    // A lossless cast stays lossless: 01.125 would become equal to the published 1.125.
+    world.write(&[("cents.db/t0/part-1", &query("'01.125' AS x FROM range(1) t(i)"))]);
+    assert_ne!(cli.run(&["sync", "cents.t0"]).code, 0);
+    assert!(cli.show("cents.t0").to_string().contains("unexpected spelling"));
 }
 
 #[test]
@@ -317,6 +336,13 @@ fn what_the_data_cannot_decide_is_never_accepted_unattended() {
         ("partial.db/t/second/a", "i AS x FROM range(50) t(i)"),
         ("backup.db/t/dt=1/a", "i AS x ROWS"),
         ("backup.db/t/dt=1/bak/a", "i AS x ROWS"),
+        ("versions.db/t/a", "['2.1', '2.10'][i % 2 + 1] AS x ROWS"),
+        ("accounts.db/t/a", "['00123', '123', '4000000006'][i % 3 + 1] AS x ROWS"),
+        ("unsampled.db/t/a", "(4000000000 + i)::VARCHAR AS x ROWS"),
+        ("unsampled.db/t/b", "if(i = 59999, '0123', i::VARCHAR) AS x FROM range(60000) t(i)"),
+        ("dollars.db/t/a", "i AS amount_usd ROWS"),
+        ("addresses.db/t/a", "'street ' || i AS address_line2 ROWS"),
+        ("birthdays.db/t/a", "DAY AS geburtstag ROWS"),
     ];
     let cases = [
         ("thousands", TO_INT, "is read as 1147"),
@@ -330,6 +356,12 @@ fn what_the_data_cannot_decide_is_never_accepted_unattended() {
         ("contact", "schema: { mask: [{ column: email, with: redact }] }", "may be called contact"),
         ("partial", "", "50 of its 50 sampled rows"),
         ("backup", "", "may double rows"),
+        ("versions", TO_INT, "can merge different values"),
+        ("accounts", TO_INT, "zeros are removed"),
+        ("unsampled", TO_INT, "row 60000 of b"),
+        ("dollars", "schema: { rename: [{ from: amount_eur, to: revenue_eur }] }", "may be called amount_usd"),
+        ("addresses", "schema: { drop: [address_line1] }", "may be called address_line2"),
+        ("birthdays", "schema: { mask: [{ column: date_of_birth, with: redact }] }", "may be called geburtstag"),
     ];
     let files = files.map(|(path, columns)| (path, query(columns)));
     let world = World::with(&files.each_ref().map(|(path, sql)| (*path, sql.as_str())));

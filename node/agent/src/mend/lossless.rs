@@ -1,0 +1,93 @@
+//! Proves on all rows of a table that a proposal's casts keep different source values different.
+//!
+//! Each cast is replaced by its [strict form](crate::values::spelling), and the whole table is read under the changed policy. If no
+//! row is refused, the strict forms are proposed, so the migration enforces the same condition on rows that arrive later.
+
+use std::sync::Arc;
+
+use skein_protocol::data_plane::Failure;
+use skein_protocol::policy::{ChangedPolicy, PolicyChange, PolicyEdit};
+use skein_protocol::shown::bytes;
+use skein_protocol::types::DataType;
+
+use super::risks::places;
+use crate::values::{find, spelling};
+use crate::verify::{self, Focus, Sample, Setback};
+use crate::{PolicyText, Workbench};
+
+/// The agent works on one table at a time, so it does not read a larger one to its end.
+const MAX_PROVED_BYTES: u64 = 2 << 30;
+
+/// A change with the rows on which it has passed.
+pub(super) struct TriedChange {
+    pub(super) change: PolicyChange,
+    pub(super) changed: ChangedPolicy,
+    /// The edits that replace its casts. Empty unless they have passed on all rows.
+    pub(super) strict_casts: Vec<PolicyEdit>,
+    pub(super) sample: Sample,
+}
+
+pub(super) enum CastProof {
+    Holds(Box<TriedChange>),
+    /// The reason, for the person who decides.
+    Fails(String),
+}
+
+/// Tries to prove the `casts` among the edits of a change that has passed on `sample`.
+pub(super) async fn prove(
+    bench: &dyn Workbench,
+    policy: &PolicyText,
+    focus: &Focus,
+    change: &PolicyChange,
+    casts: &[PolicyEdit],
+    sample: &Sample,
+) -> Result<CastProof, Failure> {
+    let (mut change, mut strict_casts) = (change.clone(), Vec::new());
+    for edit in change.edits.iter_mut().filter(|edit| casts.contains(edit)) {
+        let Some(strict) = strict_form(edit, sample) else {
+            let why = format!(
+                "\"{edit}\" can merge different values or remove leading zeros: the values have no uniform, plain spelling"
+            );
+            return Ok(CastProof::Fails(why));
+        };
+        strict_casts.push(strict.clone());
+        *edit = strict;
+    }
+    let unproved =
+        |why: &str| Ok(CastProof::Fails(format!("it is not proved that different values stay different: {why}")));
+    if sample.plan.source_bytes() > MAX_PROVED_BYTES {
+        return unproved(&format!("the agent reads all rows only of tables up to {}", bytes(MAX_PROVED_BYTES)));
+    }
+    let changed = match verify::lint(policy, &change) {
+        Ok(changed) => changed,
+        Err(problem) => return unproved(&problem.why),
+    };
+    let focus = Focus { reads_all_rows: true, ..focus.clone() };
+    let scanned = match verify::check(bench, Arc::new(changed.policy.clone()), &focus).await {
+        Ok(scanned) => scanned,
+        Err(Setback::Away(failure)) => return Err(failure),
+        Err(Setback::Obstacle(obstacle)) => match obstacle.sample {
+            Some(scanned) => scanned,
+            // The problem's text may quote a value, and a proposal is stored.
+            None => {
+                return unproved(&format!("reading all rows with a strict cast ends with {}", obstacle.problem.code));
+            }
+        },
+    };
+    if scanned.result.broken > 0 {
+        let rows = places(&scanned, scanned.offenders());
+        return unproved(&format!(
+            "these rows break a rule or spell a value differently, for example with a leading zero: {rows}"
+        ));
+    }
+    if !scanned.result.is_whole {
+        return unproved("not all rows were read");
+    }
+    Ok(CastProof::Holds(Box::new(TriedChange { change, changed, strict_casts, sample: scanned })))
+}
+
+fn strict_form(edit: &PolicyEdit, sample: &Sample) -> Option<PolicyEdit> {
+    let PolicyEdit::Cast { column, data_type, format } = edit else { return None };
+    let source = find(&sample.plan.source.columns, column)?;
+    spelling::strict_cast(source, &data_type.parse::<DataType>().ok()?, format, &sample.values(column))
+}
