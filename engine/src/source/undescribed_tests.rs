@@ -1,6 +1,15 @@
 //! Tests that no guess about files without a description is made in silence.
 
-use skein_model::inspection::column_notes;
+use std::fs::File;
+use std::sync::Arc;
+
+use arrow::array::{ArrayRef, Int32Array, NullArray, RecordBatch};
+use parquet::arrow::ArrowWriter;
+use skein_model::ids::TableName;
+use skein_model::inspection::{
+    Inspection, InspectionPurpose, KnownColumns, ReadOptions, SourceColumn, TargetState, column_notes,
+};
+use skein_model::lifecycle::PartitionScope;
 
 use super::tests::Warehouse;
 
@@ -59,4 +68,106 @@ fn one_json_object_of_columns_gets_a_hint() {
     {
         assert_eq!(said_of(&[("a.json", text)]).contains("lines=True"), is_table, "{text}");
     }
+}
+
+fn inspect_knowing(warehouse: &Warehouse, columns: &[SourceColumn], purpose: InspectionPurpose) -> Inspection {
+    let known = Some(Box::new(KnownColumns { columns: columns.to_vec(), purpose }));
+    let reading = ReadOptions { known, ..ReadOptions::default() };
+    let target = TargetState { location: "/lake".to_owned(), occupied_by: None };
+    warehouse.source().inspect_part(&TableName::new("music", "t"), target, (&PartitionScope::All, &reading)).unwrap()
+}
+
+/// Checks that a table keeps its columns after the file `dt=1/NAME` is removed.
+fn assert_columns_outlive(warehouse: &Warehouse, name: &str) {
+    let published = warehouse.inspect("t");
+    assert_eq!(published.problems, []);
+    std::fs::remove_file(warehouse.path(&format!("t/dt=1/{name}"))).unwrap();
+    assert_ne!(warehouse.inspect("t").columns, published.columns);
+    for purpose in [InspectionPurpose::Round, InspectionPurpose::Verification] {
+        let found = inspect_knowing(warehouse, &published.columns, purpose);
+        assert_eq!(found.problems, []);
+        assert_eq!(found.columns, published.columns);
+    }
+}
+
+#[test]
+fn published_columns_outlive_the_widest_partition() {
+    let csv = Warehouse::new(None);
+    csv.text("t/dt=1/a.csv", "id,price,note\n1,12.5,x\n");
+    csv.text("t/dt=2/a.csv", "id,price\n2,12\n");
+    csv.text("t/dt=3/a.csv", "note,id\n7,3\n");
+    assert_columns_outlive(&csv, "a.csv");
+
+    let json = Warehouse::new(None);
+    json.text("t/dt=1/a.jsonl", r#"{"id": 1, "extra": "x", "at": {"x": 1, "y": 2}}"#);
+    json.text("t/dt=2/a.jsonl", r#"{"id": 2, "at": {"y": null}}"#);
+    assert_columns_outlive(&json, "a.jsonl");
+
+    let parquet = Warehouse::new(None);
+    parquet.parquet("t/dt=1/a", 1);
+    let columns: [(&str, ArrayRef); 1] = [("i", Arc::new(NullArray::new(1)))];
+    write_parquet(&parquet, "t/dt=2/a", columns);
+    assert_columns_outlive(&parquet, "a");
+}
+
+fn write_parquet<const N: usize>(warehouse: &Warehouse, path: &str, columns: [(&str, ArrayRef); N]) {
+    let batch = RecordBatch::try_from_iter(columns).unwrap();
+    let mut writer = ArrowWriter::try_new(File::create(warehouse.path(path)).unwrap(), batch.schema(), None).unwrap();
+    writer.write(&batch).unwrap();
+    writer.close().unwrap();
+}
+
+#[test]
+fn a_comparison_gives_the_tables_type_only_to_a_parquet_column_of_nulls() {
+    let warehouse = Warehouse::new(None);
+    let columns: [(&str, ArrayRef); 2] = [("i", Arc::new(Int32Array::from(vec![1]))), ("n", Arc::new(NullArray::new(1)))];
+    write_parquet(&warehouse, "t/a", columns);
+    let date = |name: &str| SourceColumn { name: name.to_owned(), data_type: "date".parse().unwrap(), partition: false };
+    let found = inspect_knowing(&warehouse, &["i", "n", "more"].map(date), InspectionPurpose::Comparison);
+    let types: Vec<String> = found.columns.iter().map(|column| column.data_type.to_string()).collect();
+    assert_eq!(types, ["int", "date"]);
+}
+
+/// A table of two files with these settings in its description.
+fn described(settings: &str, files: [&str; 2]) -> Inspection {
+    let entry = format!(r#""t": {{{settings}}}"#);
+    let warehouse = Warehouse::new((!settings.is_empty()).then_some(entry.as_str()));
+    warehouse.text("t/a.csv", files[0]);
+    warehouse.text("t/b.csv", files[1]);
+    warehouse.inspect("t")
+}
+
+const NAME_AND_EMAIL: &str = r#""columns": [{"name": "name", "type": "string"}, {"name": "email", "type": "string"}]"#;
+
+#[test]
+fn a_file_that_does_not_name_the_columns_is_refused_without_its_values() {
+    let with_columns = format!(r#""csv": {{"separator": ",", "header": true, "encoding": "UTF-8"}}, {NAME_AND_EMAIL}"#);
+    let good = "name,email\nAnna,a@x\n";
+    for settings in [with_columns.as_str(), r#""csv": {"separator": ","}"#, ""] {
+        for bad in ["Bo,secret@x\nCy,c@x\n", "Bo,secret@x\n", "name,secret@x\n", "nom;secret\nBo;b@x\n"] {
+            for files in [[good, bad], [bad, good]] {
+                let found = described(settings, files);
+                let said = format!("{:?} {:?}", found.problems, found.notes);
+                assert!(found.problems.len() == 1 && found.problems[0].what.contains(".csv"), "{settings}: {said}");
+                assert!(!said.contains("secret"), "{settings}: {said}");
+            }
+        }
+    }
+    let json = described(&format!(r#""jsonl": {{}}, {NAME_AND_EMAIL}"#), [r#"{"name": "a"}"#, r#"{"other": 1}"#]);
+    assert!(json.problems[0].what.contains("b.csv"), "{:?}", json.problems);
+}
+
+#[test]
+fn columns_and_fields_that_a_description_leaves_out_are_omissions() {
+    let left_out = |found: Inspection| -> Vec<String> {
+        assert_eq!(found.problems, []);
+        found.omissions.entries().iter().filter_map(|omission| omission.column.clone()).collect()
+    };
+    let csv = described(&format!(r#""csv": {{}}, {NAME_AND_EMAIL}"#), ["name\nAnna\n", "email,name,phone\nb@x,Bo,x\n"]);
+    assert_eq!(left_out(csv), ["phone"]);
+
+    let settings = r#""jsonl": {"encoding": "UTF-8"}, "columns": [{"name": "who", "type": "struct<name:string>"}]"#;
+    let usual = "{\"who\": {\"name\": \"a\"}}\n";
+    let late = usual.repeat(200) + r#"{"who": {"phone": 1}, "late": 1}"#;
+    assert_eq!(left_out(described(settings, [usual, &late])), ["late", "who.phone"]);
 }

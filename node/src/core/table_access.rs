@@ -50,6 +50,7 @@ impl Core {
             .and_then(|()| self.check_table(team, &request.target_connection, &request.target))
             .map_err(Failure::permanent)?;
         let mut reading = request.reading.clone();
+        reading.known = None;
         let mut inspection = self.act(|plane| plane.inspect(request)).await?;
         reading
             .dropped

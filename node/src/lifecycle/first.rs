@@ -16,7 +16,7 @@ use skein_protocol::policy::{Policy, Strategy};
 use skein_protocol::problem::Code;
 
 use super::FollowError;
-use super::inputs::{Reach, Subject, tried};
+use super::inputs::{Known, Reach, Subject, tried};
 use crate::core::Core;
 
 /// The outcome of planning a first copy.
@@ -98,7 +98,7 @@ async fn plan_knowing(
         None => BTreeSet::new(),
     };
     let inspection =
-        subject.inspect_sources(core, &policy, Reach::Scope(sources.scope(first::scope(&busy))), opaque).await?;
+        subject.inspect_sources(core, &policy, Reach::Scope(sources.scope(first::scope(&busy))), Known::Opaque(opaque)).await?;
     let found = inspection.opaque_tables();
     if found.len() > opaque.len() {
         return Box::pin(plan_knowing(core, policy, (subject, generation), since, &found)).await;
@@ -130,7 +130,7 @@ async fn comparison(
     subject: &Subject,
     generation: Generation,
 ) -> Result<Planned, FollowError> {
-    let Subject { id, dataset, target, .. } = subject.clone();
+    let Subject { dataset, target, .. } = subject.clone();
     let connection = &policy.spec.target.connection;
     planner::check_target_name(&dataset, &target)
         .and_then(|()| core.check_table(&policy.metadata.owner, connection, &target))
@@ -139,14 +139,34 @@ async fn comparison(
         return Ok(planner::comparison::missing(&dataset, &target));
     }
     let table = core.act(|plane| plane.inspect_alone(connection.clone(), target.clone())).await?;
-    let mut source = subject.inspect(core, &policy, false).await?;
+    let known = planner::comparison::known_columns(&policy, &dataset, &table.columns);
+    let (mut copy, mut source) = copy_to_compare(core, &policy, subject, generation, Known::Compared(&known)).await?;
+    // A filter or a computed column may fit only the types that a copy would infer.
+    if matches!(copy, Planned::Refused(_)) && source.problems.is_empty() {
+        (copy, source) = copy_to_compare(core, &policy, subject, generation, Known::Opaque(&[])).await?;
+    }
     let scratch = match core.config.connections.get(connection) {
         Some(Connection::Iceberg(lake)) => lake.comparison_scratch(),
         _ => None,
     };
+    Ok(core.compute(move || planner::comparison::plan(copy, &source, table, scratch)).await?)
+}
+
+/// The plan of the copy whose rows a comparison expects, and its inspection without the files.
+async fn copy_to_compare(
+    core: &Core,
+    policy: &Arc<Policy>,
+    subject: &Subject,
+    generation: Generation,
+    start: Known<'_>,
+) -> Result<(Planned, Inspection), FollowError> {
+    let source = subject.inspect_sources(core, policy, Reach::Scope(PartitionScope::All), start).await?;
+    let mut source = subject.with_targets(core, policy, source, false).await?;
+    let Subject { id, target, .. } = subject.clone();
+    let policy = policy.clone();
     let plan = move || {
         let copy = planner::plan_taking_files(&policy, id, generation, &target, &mut source);
-        planner::comparison::plan(copy, &source, table, scratch)
+        (copy, source)
     };
     Ok(core.compute(plan).await?)
 }
@@ -160,7 +180,7 @@ async fn list(
 ) -> Result<(SourceTables, SourceListing), FollowError> {
     let mut sources = SourceTables::of_table(policy, &subject.dataset, subject.keeps_labels(core, policy));
     if !subject.merged.is_empty() {
-        let union = subject.inspect_sources(core, policy, Reach::Sample, opaque).await?;
+        let union = subject.inspect_sources(core, policy, Reach::Sample, Known::Opaque(opaque)).await?;
         if let Some(problem) = union.problems.first() {
             return Err(Failure::permanent(problem.clone()).into());
         }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use skein_protocol::data_plane::{Class, Failure, InspectRequest};
 use skein_protocol::ids::{ConnectionName, MigrationId, PolicyName, TableName};
-use skein_protocol::inspection::{Inspection, LET_SPARK_READ, TargetState};
+use skein_protocol::inspection::{Inspection, InspectionPurpose, KnownColumns, LET_SPARK_READ, TargetState};
 use skein_protocol::ledger::{Migration, State};
 use skein_protocol::lifecycle::{ListRequest, PartitionScope, TargetFile, original_name, staging};
 use skein_protocol::plan::change::{ChangeMode, ExistingRequest, ExistingTable};
@@ -30,6 +30,26 @@ pub(crate) enum Reach {
     Scope(PartitionScope),
     /// A few, which tell its columns.
     Sample,
+}
+
+/// Knowledge about the tables that an inspection starts from.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Known<'a> {
+    /// Nothing, except that only Spark reads these tables.
+    Opaque(&'a [PlanSource]),
+    /// The tables as they were published.
+    Published(&'a [PlanSource], InspectionPurpose),
+    /// The columns of the table that they are compared with.
+    Compared(&'a KnownColumns),
+}
+
+impl<'a> Known<'a> {
+    fn tables(self) -> &'a [PlanSource] {
+        match self {
+            Self::Opaque(tables) | Self::Published(tables, _) => tables,
+            Self::Compared(_) => &[],
+        }
+    }
 }
 
 /// The tables of one migration.
@@ -61,18 +81,18 @@ impl Subject {
         is_preview: bool,
     ) -> Result<Inspection, FollowError> {
         let reach = if is_preview { Reach::Sample } else { Reach::Scope(PartitionScope::All) };
-        let inspection = self.inspect_sources(core, policy, reach, &[]).await?;
+        let inspection = self.inspect_sources(core, policy, reach, Known::Opaque(&[])).await?;
         self.with_targets(core, policy, inspection, is_preview).await
     }
 
-    /// Inspects its tables as one source. Each of `known` stays with the engine that has read it, and in a merge keeps its columns
-    /// if it has neither files nor a description.
+    /// Inspects its tables as one source. Each known table stays with the engine that has read it, and in a merge keeps its
+    /// columns if it has neither files nor a description.
     pub(crate) async fn inspect_sources(
         &self,
         core: &Core,
         policy: &Arc<Policy>,
         reach: Reach,
-        known: &[PlanSource],
+        start: Known<'_>,
     ) -> Result<Inspection, FollowError> {
         let reach = &reach;
         let inspect = |dataset: TableName| async move {
@@ -81,11 +101,16 @@ impl Subject {
                 Reach::Sample => few_partitions(core, policy, &dataset).await,
             };
             let name = original_name(&dataset);
-            let known = known.iter().find(|table| table.dataset == dataset || table.dataset == name);
+            let known = start.tables().iter().find(|table| table.dataset == dataset || table.dataset == name);
             let mut reading = policy.spec.reading_of(&name);
             if let Some(table) = known {
                 reading.spark = table.reading.spark;
             }
+            reading.known = match (start, known) {
+                (Known::Published(_, purpose), Some(table)) => KnownColumns::published(table, &reading, purpose).map(Box::new),
+                (Known::Compared(columns), _) => Some(Box::new(columns.clone())),
+                _ => None,
+            };
             let request = InspectRequest {
                 connection: policy.spec.source.connection.clone(),
                 reading,

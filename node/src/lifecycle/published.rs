@@ -6,6 +6,7 @@ use futures::stream::{self, StreamExt, TryStreamExt};
 use skein_protocol::data_plane::{BatchResult, Failure};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{ConnectionName, MigrationId, Run, TableName, TableUuid};
+use skein_protocol::inspection::InspectionPurpose;
 use skein_protocol::ledger::Migration;
 use skein_protocol::ledger::tasks::Restore;
 use skein_protocol::lifecycle::commit::{CommitVerdict, GuestMarker, GuestState, commit_verdict};
@@ -19,7 +20,7 @@ use skein_protocol::policy::Policy;
 use skein_protocol::problem::Problem;
 
 use super::FollowError;
-use super::inputs::{Reach, Subject};
+use super::inputs::{Known, Reach, Subject};
 use crate::core::{Core, DocumentError};
 
 const READS_AT_ONCE: usize = 16;
@@ -152,7 +153,8 @@ impl Published {
         if sources.joining().is_empty() {
             return Ok(Ok(sources));
         }
-        let union = Subject::of(migration).inspect_sources(core, policy, Reach::Sample, &index.rules.merged).await?;
+        let known = Known::Published(&index.rules.merged, InspectionPurpose::Round);
+        let union = Subject::of(migration).inspect_sources(core, policy, Reach::Sample, known).await?;
         if union.problems.is_empty() {
             return Ok(Ok(sources.as_inspected(&union)));
         }

@@ -121,6 +121,7 @@ impl Source {
             instants: false,
             spark: SparkReading::Never,
             dropped: Vec::new(),
+            known: None,
             file_types: rules().find_map(|rule| rule.file_types).unwrap_or_default(),
         }
     }

@@ -7,8 +7,10 @@ pub(crate) mod avro_table;
 mod column_order;
 pub(crate) mod columns;
 mod folder_values;
+mod known_columns;
 mod misfits;
 mod other_formats;
+mod plain_names;
 mod plain_table;
 mod record_table;
 pub(crate) mod seen_files;
@@ -524,7 +526,11 @@ impl Inspector<'_> {
         if format == SelfDescribing::Parquet && !by_position {
             unread.extend(columns::parquet_types::unreadable(&self.reading.dropped, &tails.known, findings));
         }
-        let columns = columns::from_tails(format, &unread, &tails.known, &paths, reading, findings);
+        let mut columns = columns::from_tails(format, &unread, &tails.known, &paths, reading, findings);
+        // Renamed columns are read by position, so the files decide which columns there are.
+        if let Some(known) = self.reading.known.as_deref().filter(|_| !by_position) {
+            columns = known_columns::complete(columns, known, &unread, &tails.known, findings);
+        }
         let writer_time_zone = self.writer_zone(&columns);
         let keeps_instants = self.keeps_instants(&columns, &tails);
         seen.format = Some(match format {
@@ -547,7 +553,10 @@ impl Inspector<'_> {
             |file, key| columns::parquet_types::in_file(by_file[file]?, key),
             findings,
         );
-        let keys = columns::parquet_types::of_partitions(&listing.keys, &tails.known, &seen.files, typing, findings);
+        let mut keys = columns::parquet_types::of_partitions(&listing.keys, &tails.known, &seen.files, typing, findings);
+        if let Some(known) = self.reading.known.as_deref().filter(|_| typing == Typing::FileTypes) {
+            known_columns::keep_partition_types(&mut keys, known, &seen.files);
+        }
         seen.absent_columns = tails.absent(columns.iter().map(|(name, _)| name.as_str()));
         seen.misread =
             columns::adoption::misread(seen.format.as_ref(), (&columns, &listing.keys), &seen.files, by_file);

@@ -1,31 +1,29 @@
 //! Inspects a table of CSV or JSON lines that is not Hive's: surveys its files, and says how they were understood.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 
-use skein_model::inspection::{OtherFormat, PlainFormat, SourceColumn, SourceFile, SourceFormat};
+use skein_model::inspection::{InspectionPurpose, KnownColumns, OtherFormat, PlainFormat, SourceColumn, SourceFile, SourceFormat};
+use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
+use skein_model::types::StructField;
 
+use super::plain_names::{ColumnNames, DESCRIBE, EarlierFiles, MAX_NOTED, SPLIT, check_described, listed};
 use super::seen_files::source_file;
 use super::text_table::Columns;
-use super::{Inspector, Seen};
+use super::{Inspector, Seen, known_columns};
 use crate::source::findings::Findings;
 use crate::source::formats::tails::beside_each_other_numbered;
 use crate::source::formats::text::TextError;
-use crate::source::formats::text::plain::{self, FileSurvey, PlainSettings, SeenFields, SurveyError};
+use crate::source::formats::text::plain::{self, FileSurvey, KnownTypes, PlainSettings, SeenFields, SurveyError};
 use crate::source::listing::{Found, Listing};
 use crate::source::read::failures::decode_failure;
 
-/// Rows of each file that are read where the description leaves nothing to infer.
+/// Rows of each CSV file that are read where the description leaves nothing to infer.
 const SAMPLED_ROWS: u64 = 100;
 /// Files whose surveys are held at once.
 const FILES_AT_ONCE: usize = 256;
-/// Most columns that notes name.
-const MAX_NOTED: usize = 50;
-const DESCRIBE: &str = "describe the table in a description file (--description, or `description` of the connection); \
-                        `skein docs csv` has examples";
 const NO_HEADER: &str = "If it is data, add --header false (a connection's `csvHeader`, a description's `header`)";
-const SPLIT: &str = "If only the first part of a split file has the header, join the parts with `cat`";
 
 /// The surveys of all files, merged.
 #[derive(Default)]
@@ -54,32 +52,38 @@ impl Inspector<'_> {
         let encoding = self.reading.encoding.clone().or_else(|| settings.encoding.clone());
         let header = settings.header.or(self.source.csv_header());
         let settings = PlainSettings { encoding, header, ..settings.clone() };
-        let most_rows = if described.is_empty() || settings.encoding.is_none() { u64::MAX } else { SAMPLED_ROWS };
         // An assessment counts the files of a refused table, too.
         seen.files = listing.files.iter().map(|found| source_file(found, None)).collect();
-        let survey =
-            self.survey(&settings, most_rows, listing, findings).map_err(|problem| findings.add(problem)).ok()?;
-        if described.is_empty() && survey.fields.names().is_empty() {
-            let next = format!("Leave it out, or {DESCRIBE}");
-            findings.problem(Code::NoSchema, "Nothing describes the table's columns", "its files are blank", next);
-            return None;
+        let survey = self.survey(&settings, &described, listing, findings);
+        let survey = survey.map_err(|problem| findings.add(problem)).ok()?;
+        for (format, files) in &survey.formats {
+            findings.note(in_words(format, files.len()));
         }
-        let mut notes: Vec<String> =
-            survey.formats.iter().map(|(format, files)| in_words(format, files.len())).collect();
-        let is_csv = survey.formats.iter().any(|(format, _)| format.csv.is_some());
-        if is_csv && described.is_empty() && header.is_none() && !survey.has_evident_header {
-            findings.first_note(format!("Skein CANNOT TELL whether the first row is a header, and takes it as the columns' names: {}. {NO_HEADER}, and --anew if the table is published. --header true confirms the names.", listed(survey.fields.names())));
-        }
+        let known = self.reading.known.as_deref();
         let columns = if described.is_empty() {
-            inferred(&survey.fields, &listing.keys, &mut notes)
+            let is_published = known.is_some_and(|known| known.purpose != InspectionPurpose::Comparison);
+            if survey.fields.names().is_empty() && !is_published {
+                let next = format!("Leave it out, or {DESCRIBE}");
+                findings.problem(Code::NoSchema, "Nothing describes the table's columns", "its files are blank", next);
+                return None;
+            }
+            // A first row that has only the known table's names is a header.
+            let known_names = self.known_names();
+            let is_first_row_known = survey.fields.names().iter().all(|name| known_names.has(name));
+            let is_doubtful = survey.is_csv() && header.is_none() && !survey.has_evident_header;
+            if is_doubtful && !is_first_row_known {
+                findings.first_note(format!("Skein CANNOT TELL whether the first row is a header, and takes it as the columns' names: {}. {NO_HEADER}, and --anew if the table is published. --header true confirms the names.", listed(survey.fields.names())));
+            }
+            inferred(&survey, known, &listing.keys, findings)
         } else {
             if settings.header != Some(false) && !survey.fields.names().is_empty() {
-                compare_names(&described, &survey.fields, &listing.keys, findings);
+                note_missing(&described, &survey.fields, findings);
             }
             described
         };
-        notes.extend(survey.remarks.iter().map(|(remark, file)| format!("At least one file ({file}) {remark}.")));
-        notes.into_iter().for_each(|note| findings.note(note));
+        for (remark, file) in &survey.remarks {
+            findings.note(format!("At least one file ({file}) {remark}."));
+        }
         let mut formats = survey
             .formats
             .into_iter()
@@ -97,13 +101,24 @@ impl Inspector<'_> {
         Some(columns)
     }
 
+    fn known_names(&self) -> ColumnNames {
+        ColumnNames::of(self.reading.known.iter().flat_map(|known| &known.columns).map(|column| &column.name))
+    }
+
     fn survey(
         &self,
         settings: &PlainSettings,
-        most_rows: u64,
+        described: &Columns,
         listing: &Listing,
-        findings: &Findings,
+        findings: &mut Findings,
     ) -> Result<TableSurvey, Problem> {
+        // Any row of JSON can have a key that the description lacks.
+        let is_sampled = !described.is_empty() && settings.encoding.is_some() && settings.is_json == Some(false);
+        let most_rows = if is_sampled { SAMPLED_ROWS } else { u64::MAX };
+        let described_names: Vec<String> = described.iter().map(|(name, _)| name.clone()).collect();
+        let described_fields = as_fields(described);
+        let known_names = self.known_names();
+        let keys = ColumnNames::of(&listing.keys);
         let places = self.roots.places();
         let mut table = TableSurvey::default();
         for files in listing.files.chunks(FILES_AT_ONCE) {
@@ -131,8 +146,15 @@ impl Inspector<'_> {
                 let survey = outcome
                     .map_err(|failure| decode_failure(failure, places, &found.path, &file, self.dataset).problem)?
                     .map_err(|error| refusal(found, &error))?;
-                if settings.is_json.is_none() {
-                    table.check_related(found, &survey)?;
+                if described.is_empty() {
+                    if let Some(earlier) = table.earlier_files(settings.is_json.is_some()) {
+                        earlier.check_related(&file.path, &survey, &known_names, &keys)?;
+                    }
+                } else if survey.format.csv.as_ref().is_none_or(|dialect| dialect.header) {
+                    check_described(&file.path, &survey, &described_names, &keys)?;
+                    for column in survey.fields.left_out(&described_fields).iter().filter(|name| !keys.has(name)) {
+                        findings.omit(Omission::missing_column(column, "the description leaves it out").in_file(&file.path));
+                    }
                 }
                 table.stored_keys.push(stored_keys(&survey.fields, &listing.keys));
                 table.add(SourceFile { rows: (survey.rows < most_rows).then_some(survey.rows), ..file }, survey);
@@ -143,28 +165,15 @@ impl Inspector<'_> {
 }
 
 impl TableSurvey {
-    /// Files of one table may gain columns over time, and JSON may leave out keys.
-    fn check_related(&self, found: &Found, file: &FileSurvey) -> Result<(), Problem> {
-        let names = file.fields.names();
-        let shared = names.iter().filter(|name| self.fields.has(name)).count();
-        let fewer = names.len().min(self.fields.names().len());
-        let needed = if file.format.csv.is_some() { fewer } else { fewer / 2 + 1 };
-        let why = match self.formats.first() {
-            _ if fewer == 0 => return Ok(()),
-            Some((format, _)) if format.name() != file.format.name() => {
-                format!("it is {}, and they are {}", file.format.name(), format.name())
-            }
-            _ if shared < needed => format!("it has {}, and they have {}", listed(names), listed(self.fields.names())),
-            _ => return Ok(()),
-        };
-        Err(Problem::new(
-            Code::SchemaConflict,
-            format!("{:?} does not look like the same table as the files before it", found.relative),
-            why,
-            format!(
-                "If each file is a table, copy their folder with --layout database. If none has a header, add --header false. {SPLIT}. Otherwise {DESCRIBE}"
-            ),
-        ))
+    fn is_csv(&self) -> bool {
+        self.formats.iter().any(|(format, _)| format.csv.is_some())
+    }
+
+    /// `None` until a file has shown a format.
+    fn earlier_files(&self, are_described: bool) -> Option<EarlierFiles<'_>> {
+        let (format, positions) = self.formats.first()?;
+        let first_path = &self.files[*positions.first()? as usize].path;
+        Some(EarlierFiles { first_path, format: format.name(), names: self.fields.names(), are_described })
     }
 
     fn add(&mut self, file: SourceFile, mut survey: FileSurvey) {
@@ -216,13 +225,6 @@ fn stored_keys(fields: &SeenFields, keys: &[String]) -> Vec<SourceColumn> {
     stored.map(|(name, data_type)| SourceColumn { name, data_type, partition: false }).collect()
 }
 
-fn listed(names: &[String]) -> String {
-    match names.len().saturating_sub(MAX_NOTED) {
-        0 => names.join(", "),
-        more => format!("{} and {more} more", names[..MAX_NOTED].join(", ")),
-    }
-}
-
 fn in_words(format: &PlainFormat, files: usize) -> String {
     let subject = if files == 1 { "1 file is".to_owned() } else { format!("{files} files are") };
     let encoding = &format.encoding;
@@ -233,42 +235,56 @@ fn in_words(format: &PlainFormat, files: usize) -> String {
     format!("{subject} read as CSV in {encoding}, with {header}{mark} and {separator:?} between fields.")
 }
 
-fn inferred(fields: &SeenFields, keys: &[String], notes: &mut Vec<String>) -> Columns {
+fn as_fields(columns: &Columns) -> Vec<StructField> {
+    columns.iter().map(|(name, data_type)| StructField { name: name.clone(), data_type: data_type.clone() }).collect()
+}
+
+/// The known columns that the files are read with; none if the files have none of them, and so are another table.
+fn known_fields(known: &KnownColumns, survey: &TableSurvey, keys: &[String]) -> Vec<StructField> {
+    let mut stored = known_columns::stored(known, keys);
+    if !survey.fields.names().is_empty() && !stored.iter().any(|column| survey.fields.has(&column.name)) {
+        return Vec::new();
+    }
+    // Writers of JSON leave out nulls. A header names every column, so the lack of one is a difference.
+    if known.purpose == InspectionPurpose::Comparison && survey.is_csv() {
+        stored.retain(|column| survey.fields.has(&column.name));
+    }
+    let field = |column: &SourceColumn| StructField { name: column.name.clone(), data_type: column.data_type.clone() };
+    stored.into_iter().map(field).collect()
+}
+
+fn inferred(survey: &TableSurvey, known: Option<&KnownColumns>, keys: &[String], findings: &mut Findings) -> Columns {
     let mut doubts = Vec::new();
-    let is_key = |(name, _): &(String, _)| keys.iter().any(|key| key.eq_ignore_ascii_case(name));
-    let columns: Columns = fields.columns(&mut doubts).into_iter().filter(|column| !is_key(column)).collect();
+    let start = known.map(|known| known_fields(known, survey, keys)).unwrap_or_default();
+    let (mut columns, origin): (Columns, &str) = match known.filter(|_| !start.is_empty()) {
+        None => (survey.fields.columns(&mut doubts), "Types are inferred from every row"),
+        Some(known) => {
+            let fields = KnownTypes { purpose: known.purpose, notes: &mut doubts }.columns(&survey.fields, &start);
+            let columns = fields.into_iter().map(|field| (field.name, field.data_type)).collect();
+            (columns, "Types are those of the table where they hold every value, and are inferred otherwise")
+        }
+    };
+    columns.retain(|(name, _)| !keys.iter().any(|key| key.eq_ignore_ascii_case(name)));
     let typed: Vec<String> = columns.iter().map(|(name, data_type)| format!("{name} {data_type}")).collect();
-    notes.push(format!(
-        "Types are inferred from every row: {}. To change them, edit the file that `skein copy --save-description FILE` writes.",
+    findings.note(format!(
+        "{origin}: {}. To change them, edit the file that `skein copy --save-description FILE` writes.",
         listed(&typed)
     ));
     if doubts.len() > MAX_NOTED {
         let more = doubts.split_off(MAX_NOTED).len();
         doubts.push(format!("{more} more columns stay strings for such reasons."));
     }
-    notes.extend(doubts);
+    doubts.into_iter().for_each(|doubt| findings.note(doubt));
+    let absent: Vec<&str> = start.iter().map(|field| field.name.as_str()).filter(|name| !survey.fields.has(name)).collect();
+    known_columns::note_absent(&absent, findings);
     columns
 }
 
-/// Tells of columns that only the description has, or only the files.
-fn compare_names(described: &Columns, fields: &SeenFields, keys: &[String], findings: &mut Findings) {
+/// Tells of columns that only the description has.
+fn note_missing(described: &Columns, fields: &SeenFields, findings: &mut Findings) {
     let names = described.iter().map(|(name, _)| name);
-    let missing: Vec<String> = names.clone().filter(|name| !fields.has(name)).cloned().collect();
-    let known: BTreeSet<String> = names.chain(keys).map(|name| name.to_lowercase()).collect();
-    let others: Vec<String> =
-        fields.names().iter().filter(|name| !known.contains(&name.to_lowercase())).cloned().collect();
-    if missing.len() == described.len() {
-        return findings.problem(
-            Code::SchemaConflict,
-            "The files name none of the described columns",
-            format!("the description has {}", listed(&missing)),
-            "Use the files' names, or set `header` to false if a CSV file has none",
-        );
-    }
+    let missing: Vec<String> = names.filter(|name| !fields.has(name)).cloned().collect();
     if !missing.is_empty() {
         findings.note(format!("Described, not found in the files, and null where they lack it: {}.", listed(&missing)));
-    }
-    if !others.is_empty() {
-        findings.note(format!("In the files, not described, and not migrated: {}.", listed(&others)));
     }
 }

@@ -7,6 +7,7 @@ pub use adoption::{ADOPTION_RULE, Adoptability, AdoptedColumn, AdoptedLayout};
 
 mod deletes;
 mod delta;
+mod known;
 mod lines;
 mod opaque;
 mod plain;
@@ -30,6 +31,7 @@ use crate::transactional::AcidSnapshot;
 use crate::types::DataType;
 pub use deletes::{DeletedRows, DeletionVector};
 pub use delta::DeltaFormat;
+pub use known::{InspectionPurpose, KnownColumns};
 pub use lines::{LineReader, LinesFormat, OpenXOptions, RegexOptions, SparkCsvOptions, SparkTimePatterns};
 pub use opaque::{LET_SPARK_READ, OpaqueFormat, SparkReading};
 pub use plain::{CsvDialect, PlainFormat};

@@ -27,6 +27,10 @@ pub struct ReadOptions {
     /// Dropped columns, which need not be readable. An inspection and a plan keep only those that are not.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub dropped: Vec<String>,
+    /// The columns that inference starts from. Only the request for an inspection has them, and no plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub known: Option<Box<super::KnownColumns>>,
 }
 
 /// Notes on values that files have and no batch reads. Stored plans are judged by them, so their first words never change.

@@ -1,6 +1,7 @@
 //! `strategy: compare`: turns the plan of a copy into one that reads an existing table, and writes nothing.
 
 mod columns;
+mod known;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -11,6 +12,8 @@ use crate::partitioning::{PartitionField, Transform};
 use crate::plan::comparison::{ComparedColumn, PlannedComparison};
 use crate::plan::{Batch, Origin, Plan, PlanSource, Planned, Refusal, Strategy, StrategyKind};
 use crate::problem::{Code, Problem};
+
+pub use known::known_columns;
 
 /// The beginning of the note that names the metadata file.
 pub const METADATA_NOTE: &str = "the table is read through";

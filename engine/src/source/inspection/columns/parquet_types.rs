@@ -35,7 +35,7 @@ pub(super) fn of_column(
     }
     for leaf in leaves(&field) {
         let note = match leaf.data_type() {
-            ArrowType::Null => "has nulls or empty lists whose type no file tells: string is taken".to_owned(),
+            ArrowType::Null => "has nulls or empty lists whose type no file tells: string is taken, unless the table has a type for them".to_owned(),
             ArrowType::UInt64 => "has unsigned 64-bit integers: decimal(20,0) holds them all".to_owned(),
             ArrowType::Time32(_) | ArrowType::Time64(_) => {
                 "has times of day. Spark cannot read a table with the type time: for it, use schema.cast to string"
@@ -91,6 +91,43 @@ fn filled(own: &FieldRef, other: &FieldRef) -> FieldRef {
         _ => return Arc::clone(own),
     };
     Arc::new(Field::clone(own).with_data_type(data_type))
+}
+
+/// `own`, with the type of the `known` column for the parts that hold only nulls in every file.
+pub(crate) fn with_known_nulls(own: DataType, known: &SourceColumn, tails: &[Tail]) -> DataType {
+    if own == known.data_type {
+        return own;
+    }
+    match fields_called(&known.name, &alike(tails)).into_iter().reduce(|own, other| filled(&own, &other)) {
+        Some(field) => known_for_nulls(own, field.data_type(), &known.data_type),
+        None => own,
+    }
+}
+
+fn known_for_nulls(own: DataType, stored: &ArrowType, known: &DataType) -> DataType {
+    match (own, stored, known) {
+        (_, ArrowType::Null, _) => known.clone(),
+        (DataType::Array(own), ArrowType::List(stored), DataType::Array(known)) => {
+            DataType::Array(Box::new(known_for_nulls(*own, stored.data_type(), known)))
+        }
+        (DataType::Map(key, own), ArrowType::Map(entries, _), DataType::Map(_, known)) => match entries.data_type() {
+            ArrowType::Struct(parts) if parts.len() == 2 => {
+                DataType::Map(key, Box::new(known_for_nulls(*own, parts[1].data_type(), known)))
+            }
+            _ => DataType::Map(key, own),
+        },
+        (DataType::Struct(own), ArrowType::Struct(stored), DataType::Struct(known)) => {
+            let part = |StructField { name, data_type }: StructField| {
+                let data_type = match (stored.find(&name), known.iter().find(|one| is_same_name(&one.name, &name))) {
+                    (Some((_, stored)), Some(known)) => known_for_nulls(data_type, stored.data_type(), &known.data_type),
+                    _ => data_type,
+                };
+                StructField { name, data_type }
+            };
+            DataType::Struct(own.into_iter().map(part).collect())
+        }
+        (own, ..) => own,
+    }
 }
 
 fn of_field(field: &Field, typing: Typing) -> Result<DataType, String> {

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use skein_protocol::data_plane::Failure;
-use skein_protocol::inspection::Inspection;
+use skein_protocol::inspection::{Inspection, InspectionPurpose};
 use skein_protocol::lifecycle::{PartitionScope, RoundPlanner, SourceListing, SourceTables, backup_name};
 use skein_protocol::problem::Code;
 
 use crate::actors::work::{WorkError, Worker};
-use crate::lifecycle::inputs::{Reach, Subject, inspect_rivals, moving_target};
+use crate::lifecycle::inputs::{Known, Reach, Subject, inspect_rivals, moving_target};
 
 impl Worker {
     /// Inspects these partitions of the tables that `sources` lists, and whatever else the round's plan depends on.
@@ -17,13 +17,15 @@ impl Worker {
         planner: &RoundPlanner,
         sources: &SourceTables,
         scope: PartitionScope,
+        purpose: InspectionPurpose,
     ) -> Result<Inspection, WorkError> {
         let (core, policy, context) = (&self.core, &planner.policy, &self.context);
         let merged = if sources.is_merge() { sources.datasets().cloned().collect() } else { Vec::new() };
         let dataset = if context.has_swapped_names { backup_name(&context.dataset) } else { context.dataset.clone() };
         let subject = Subject { id: context.id, dataset, merged, target: planner.index.rules.target.name.clone() };
         let reach = Reach::Scope(sources.scope(scope));
-        let mut inspection = subject.inspect_sources(core, policy, reach, planner.index.rules.sources()).await?;
+        let known = Known::Published(planner.index.rules.sources(), purpose);
+        let mut inspection = subject.inspect_sources(core, policy, reach, known).await?;
         inspection.dataset.clone_from(&context.dataset);
         if !sources.keeps_labels() {
             inspection.remove_labels();

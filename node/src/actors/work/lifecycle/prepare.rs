@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use skein_protocol::data_plane::Failure;
+use skein_protocol::inspection::InspectionPurpose;
 use skein_protocol::ledger::following::Lag;
 use skein_protocol::ledger::tasks::Task;
 use skein_protocol::ledger::{Entry, Migration};
@@ -138,7 +139,7 @@ impl Worker {
             }
             let mut inspection = None;
             if let Some(scope) = inspected {
-                let found = self.inspect(&planner, sources, scope.clone()).await?;
+                let found = self.inspect(&planner, sources, scope.clone(), InspectionPurpose::Round).await?;
                 // A file that a writer removed meanwhile is no problem of the table.
                 if !found.problems.is_empty()
                     && within(&*self.list(&planner, sources, scope.clone()).await?, &scope) != within(&listing, &scope)

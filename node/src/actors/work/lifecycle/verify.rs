@@ -7,6 +7,7 @@ use skein_protocol::data_plane::{Class, Failure};
 use skein_protocol::evidence::RuleCheck;
 use skein_protocol::ids::StageNo;
 use skein_protocol::ledger::tasks::{Comparison, Depth, TaskEnd, Verified};
+use skein_protocol::inspection::InspectionPurpose;
 use skein_protocol::ledger::{Entry, Migration};
 use skein_protocol::lifecycle::compaction::Occasion;
 use skein_protocol::lifecycle::verify::{self, Findings, Verification};
@@ -267,7 +268,7 @@ impl Worker {
                 )
             })
             .await?;
-        let inspection = match self.inspect(planner, sources, scope).await {
+        let inspection = match self.inspect(planner, sources, scope, InspectionPurpose::Verification).await {
             Err(WorkError::Failed(failure)) => return Ok(Err(unreadable_source(migration, failure)?)),
             outcome => outcome?,
         };

@@ -1,7 +1,8 @@
 //! Puts the members of JSON objects into columns, by their keys.
 
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 use skein_model::evidence::ColumnReading;
+use skein_model::shown::form;
 use skein_model::types::DataType;
 
 use super::decoded::DecodedText;
@@ -28,7 +29,7 @@ pub(super) fn next_object(text: &mut DecodedText) -> Result<Option<(u64, Members
 }
 
 pub(super) fn repeated_key(key: &str) -> String {
-    format!("an object has the key {key:?} twice, or in both upper and lower case")
+    format!("an object has a key such as {key:?} twice, or in both upper and lower case")
 }
 
 /// Finds the members that belong to a table's columns, or to the fields of a struct.
@@ -57,7 +58,7 @@ impl KeyPositions {
     fn within(data_type: &DataType) -> Self {
         match data_type {
             DataType::Struct(fields) => Self::new(fields.iter().map(|field| (&field.name, &field.data_type))),
-            DataType::Array(inner) => Self::within(inner),
+            DataType::Array(inner) | DataType::Map(_, inner) => Self::within(inner),
             _ => Self::default(),
         }
     }
@@ -121,6 +122,22 @@ impl KeyPositions {
                 for (index, (field, child)) in fields.iter().zip(children).enumerate() {
                     self.push_field(index, members, child, &field.data_type, tally)?;
                 }
+                parts.nulls.append_non_null();
+            }
+            (Json::Object(members), DataType::Map(key_type, value_type), Values::Map(parts, children)) => {
+                let [keys, items] = &mut **children;
+                let mut earlier: HashSet<&str> = HashSet::new();
+                for (key, item) in members.iter() {
+                    if !earlier.insert(&**key) {
+                        return Err(repeated_key(&form(key)));
+                    }
+                    if key.is_empty() && **key_type != DataType::String {
+                        return Err(format!("an empty key cannot be read as {key_type}"));
+                    }
+                    values::push(keys, key, key_type, b'.', tally)?;
+                    self.push(item, items, value_type, tally)?;
+                }
+                parts.close(Some(members.len()));
                 parts.nulls.append_non_null();
             }
             _ => values::push(column, &value.compact(&str::to_owned), data_type, b'.', tally)?,

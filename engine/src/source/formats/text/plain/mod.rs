@@ -21,7 +21,7 @@ use crate::source::formats::magic::{UTF_16, first_bytes, packing};
 use csv::CsvRows;
 use decoded::DecodedText;
 pub(crate) use detection::{PlainSettings, detect};
-pub(crate) use inference::SeenFields;
+pub(crate) use inference::{KnownTypes, SeenFields};
 use json::KeyPositions;
 pub(crate) use survey::{FileSurvey, SurveyError, survey};
 

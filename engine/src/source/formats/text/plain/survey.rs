@@ -8,7 +8,7 @@ use skein_model::inspection::{CsvDialect, PlainFormat};
 use super::csv::{CsvRows, column_names};
 use super::decoded::DecodedText;
 use super::detection::{PlainSettings, detect};
-use super::inference::{MAX_COLUMNS, SeenFields, SeenValues};
+use super::inference::{MAX_COLUMNS, RepeatedKey, SeenFields, SeenValues};
 use super::{invalid, json};
 use crate::source::formats::text::TextError;
 
@@ -135,7 +135,7 @@ impl FileSurvey {
     fn read_json(&mut self, text: &mut DecodedText, most_rows: u64) -> Result<(), TextError> {
         while self.rows < most_rows {
             let Some((line, members)) = json::next_object(text)? else { break };
-            self.fields.add_object(&members).map_err(|why| invalid(line, why))?;
+            self.fields.add_object(&members).map_err(|RepeatedKey(key)| invalid(line, json::repeated_key(&key)))?;
             if self.fields.names().len() > MAX_COLUMNS {
                 return Err(invalid(line, format!("the objects have more than {MAX_COLUMNS} different keys")));
             }

@@ -1,10 +1,10 @@
 use std::io::{Cursor, Read};
 
 use arrow::util::display::{ArrayFormatter, FormatOptions};
-use skein_model::inspection::SourceColumn;
-use skein_model::types::DataType;
+use skein_model::inspection::{InspectionPurpose, SourceColumn};
+use skein_model::types::{DataType, StructField};
 
-use super::{PlainReader, PlainSettings, detect, survey};
+use super::{KnownTypes, PlainReader, PlainSettings, SeenFields, detect, survey};
 
 fn stream(bytes: &[u8]) -> Box<dyn Read + Send> {
     Box::new(Cursor::new(bytes.to_vec()))
@@ -127,4 +127,87 @@ fn a_value_that_does_not_fit_its_described_type_is_an_error() {
     let format = detect(bytes, &PlainSettings::default()).unwrap();
     let error = PlainReader::new(stream(bytes), &columns, &format).unwrap().next_batch(9).unwrap_err();
     assert_eq!(error.to_string(), "line 3: column \"B\": a value of the form \"9.9\" cannot be read as int");
+}
+
+/// The files' columns as `name type`, starting from the `known` ones, which are written as the fields of a struct.
+fn typed(files: &[&str], known: &str, purpose: InspectionPurpose) -> String {
+    let known = if known.is_empty() { DataType::Struct(Vec::new()) } else { format!("struct<{known}>").parse().unwrap() };
+    let DataType::Struct(known) = known else { panic!("not a struct") };
+    let surveyed = |text: &str| survey(&|| Ok(stream(text.as_bytes())), "a.csv", &PlainSettings::default(), u64::MAX).unwrap();
+    let mut seen = SeenFields::default();
+    files.iter().for_each(|text| seen.merge(surveyed(text).fields));
+    let fields = KnownTypes { purpose, notes: &mut Vec::new() }.columns(&seen, &known);
+    let column = |field: StructField| SourceColumn { name: field.name, data_type: field.data_type, partition: false };
+    let columns: Vec<SourceColumn> = fields.into_iter().map(column).collect();
+    for text in files {
+        let mut reader = PlainReader::new(stream(text.as_bytes()), &columns, &surveyed(text).format).unwrap();
+        reader.next_batch(usize::MAX).expect("the types hold every value");
+    }
+    columns.iter().map(|column| format!("{}:{}", column.name, column.data_type)).collect::<Vec<_>>().join(",")
+}
+
+#[test]
+fn a_decimal_mark_is_no_evidence_for_the_other_mark() {
+    let [comma, point, grouped] = ["id;v\n1;12,5\n", "id;v\n1;12.5\n", "id;v\n1;1.234\n2;17\n"];
+    let cases: [(&[&str], &str); 7] = [
+        (&[comma, grouped], "string"),
+        (&[grouped, comma], "string"),
+        (&[comma, grouped, point], "string"),
+        (&["id;v\n1;NaN\n2;1e-3\n", grouped], "string"),
+        (&[point, grouped], "double"),
+        (&[comma, point], "double"),
+        (&["id;v\n1;12,5\n2;1,234\n", point], "double"),
+    ];
+    for (files, data_type) in cases {
+        assert_eq!(typed(files, "", InspectionPurpose::Round), format!("id:bigint,v:{data_type}"), "{files:?}");
+    }
+    assert_eq!(typed(&[grouped], "v:double", InspectionPurpose::Round), "v:string,id:bigint");
+    assert_eq!(typed(&[grouped], "v:double", InspectionPurpose::Verification), "v:double,id:bigint");
+}
+
+#[test]
+fn published_columns_are_widened_and_never_narrowed() {
+    for (text, published, expected) in [
+        ("b,a\n1,2\n", "a:double,gone:date,b:string", "a:double,gone:date,b:string"),
+        ("a,b\n,2024-01-01\n", "a:bigint,b:timestamp", "a:bigint,b:timestamp"),
+        ("a,b\n1.5,1.234\n", "a:decimal(38,2),b:decimal(38,2)", "a:decimal(38,2),b:double"),
+        ("a,new\n1.5,1\n", "a:bigint", "a:double,new:bigint"),
+        ("a\n9007199254740993\n", "a:double", "a:bigint"),
+        (r#"{"s": {"y": 1, "z": 1}, "l": []}"#, "s:struct<x:date,y:double>,l:array<bigint>", "s:struct<x:date,y:double,z:bigint>,l:array<bigint>"),
+        (r#"{"s": {"x": 1}}"#, "s:string", "s:string"),
+        (r#"{"s": {"x-y": 1}}"#, "s:struct<x:bigint>", "s:string"),
+    ] {
+        assert_eq!(typed(&[text], published, InspectionPurpose::Round), expected, "{text}");
+    }
+}
+
+#[test]
+fn a_comparison_takes_the_tables_types_unless_they_would_hide_a_difference() {
+    let many_keys: Vec<String> = (0..600).map(|key| format!("\"k-{key}\": {key}")).collect();
+    let many_keys = format!("{{\"v\": {{{}}}}}\n{{\"v\": {{\"a\": 0.5}}}}", many_keys.join(", "));
+    for (text, in_table, expected) in [
+        ("v\n12.50\n", "decimal(10,1)", "decimal(10,1)"),
+        ("v\n12.505\n", "decimal(10,2)", "decimal(5,3)"),
+        ("v\n3.0\n", "int", "bigint"),
+        ("v\n3.5\n", "int", "decimal(2,1)"),
+        ("v\n007\n", "int", "string"),
+        ("v\n0.1\n", "float", "float"),
+        ("v\n1e-7\n1e+300\n", "float", "double"),
+        ("v\nTRUE\n", "string", "string"),
+        ("v\n\n", "date", "date"),
+        ("v\n\n", "uuid", "string"),
+        (r#"{"v": {"a-b": 1, "c": null}}"#, "map<string,double>", "map<string,double>"),
+        (r#"{"v": {"1": {"x": 1}}}"#, "map<bigint,struct<x:double>>", "map<bigint,struct<x:double>>"),
+        (r#"{"v": {"": "x"}}"#, "map<bigint,bigint>", "map<string,string>"),
+        (many_keys.as_str(), "map<string,bigint>", "map<string,decimal(4,1)>"),
+    ] {
+        let found = typed(&[text], &format!("v:{in_table}"), InspectionPurpose::Comparison);
+        assert_eq!(found, format!("v:{expected}"), "{text}");
+    }
+}
+
+#[test]
+fn a_repeated_key_within_a_value_is_shown_only_by_its_form() {
+    let why = read(r#"{"by": {"ann@x": 1, "Ann@x": 2}}"#).unwrap_err();
+    assert!(why.contains("Aaa@a") && !why.contains("nn@x"), "{why}");
 }

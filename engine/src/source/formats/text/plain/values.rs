@@ -105,7 +105,7 @@ fn double(text: &str, mark: u8) -> Option<f64> {
     with_point(text, mark)?.parse().ok().filter(|number: &f64| number.is_finite() || is_not_finite(text))
 }
 
-fn float(text: &str, mark: u8) -> Option<f32> {
+pub(super) fn float(text: &str, mark: u8) -> Option<f32> {
     with_point(text, mark)?.parse().ok().filter(|number: &f32| number.is_finite() || is_not_finite(text))
 }
 

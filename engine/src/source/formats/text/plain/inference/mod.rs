@@ -1,12 +1,14 @@
 //! Chooses for each column a type that holds every one of its values.
 
+mod known;
+
 use hashbrown::HashMap;
 use skein_model::shown::form;
 use skein_model::types::{DataType, MAX_DECIMAL_PRECISION, MAX_TYPE_DEPTH, StructField};
 
-use super::json::repeated_key;
 use super::values::{self, Numeral};
 use crate::source::formats::text::json_tree::{Json, Members};
+pub(crate) use known::KnownTypes;
 
 /// An object with more keys has data in them, and is no struct.
 const MAX_FIELDS: usize = 500;
@@ -17,34 +19,64 @@ const BOOLEAN: u16 = 1;
 const INTEGER: u16 = 1 << 1;
 const HUGE_INTEGER: u16 = 1 << 2;
 const FRACTION: u16 = 1 << 3;
-/// Such as 1.234, in a file whose writer may group thousands with that mark.
-const FRACTION_OR_GROUPED: u16 = 1 << 4;
 /// With an exponent, or not finite.
-const FLOATING: u16 = 1 << 5;
-const DATE: u16 = 1 << 6;
-const WALL_CLOCK: u16 = 1 << 7;
-const INSTANT: u16 = 1 << 8;
-const STRING: u16 = 1 << 9;
-const ARRAY: u16 = 1 << 10;
-const OBJECT: u16 = 1 << 11;
-const IRREGULAR_OBJECT: u16 = 1 << 12;
-const NUMBERS: u16 = INTEGER | HUGE_INTEGER | FRACTION | FRACTION_OR_GROUPED | FLOATING;
+const FLOATING: u16 = 1 << 4;
+const DATE: u16 = 1 << 5;
+const WALL_CLOCK: u16 = 1 << 6;
+const INSTANT: u16 = 1 << 7;
+const STRING: u16 = 1 << 8;
+const ARRAY: u16 = 1 << 9;
+const OBJECT: u16 = 1 << 10;
+const IRREGULAR_OBJECT: u16 = 1 << 11;
+const NUMBERS: u16 = INTEGER | HUGE_INTEGER | FRACTION | FLOATING;
+
+// Decimal marks, as bits of a set.
+const POINT: u8 = 1;
+const COMMA: u8 = 1 << 1;
 
 /// A summary of the values of one column or field.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(super) struct SeenValues {
     kinds: u16,
     whole_digits: usize,
     fraction_digits: usize,
+    /// The most digits of a fraction without the zeros at its end.
+    needed_scale: usize,
     exceeds_double: bool,
+    exceeds_float: bool,
+    /// The marks that certainly begin a fraction in some value.
+    decimal_marks: u8,
+    /// The marks in values such as 1.234, in a file whose writer may group thousands.
+    doubtful_marks: u8,
     /// The form of the first string. Notes never show values.
     string_form: Option<String>,
     items: Option<Box<Self>>,
     fields: SeenFields,
+    /// The members of objects that have too many keys for `fields`.
+    entries: Option<Box<SeenEntries>>,
 }
 
+/// The same for the keys and values of objects that are taken as maps.
+#[derive(Debug, Default, Clone)]
+struct SeenEntries {
+    keys: SeenValues,
+    values: SeenValues,
+}
+
+impl SeenEntries {
+    fn add_fields(&mut self, fields: SeenFields) {
+        for (name, values) in fields.names.iter().zip(fields.values) {
+            self.keys.add_field(name, b'.', false);
+            self.values.merge(values);
+        }
+    }
+}
+
+/// A key that an object has twice.
+pub(super) struct RepeatedKey(pub(super) String);
+
 /// The same for the columns of a table or the fields of a struct, in the order of their first appearance.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(crate) struct SeenFields {
     names: Vec<String>,
     by_lower_name: HashMap<String, usize>,
@@ -76,11 +108,25 @@ impl SeenValues {
             Numeral { exponent: [_, ..], .. } => FLOATING,
             Numeral { fraction: [], whole, .. } if whole.len() < 19 || text.parse::<i64>().is_ok() => INTEGER,
             Numeral { fraction: [], .. } => HUGE_INTEGER,
-            Numeral { fraction: [_, _, _], whole, .. } if may_group && whole.len() <= 3 && whole[0] != b'0' => {
-                FRACTION_OR_GROUPED
-            }
             _ => FRACTION,
         };
+        let mark_bit = if mark == b',' { COMMA } else { POINT };
+        match numeral {
+            Numeral { fraction: [], .. } => {}
+            Numeral { fraction: [_, _, _], whole, exponent: [], .. }
+                if may_group && whole.len() <= 3 && whole[0] != b'0' =>
+            {
+                self.doubtful_marks |= mark_bit;
+            }
+            _ => self.decimal_marks |= mark_bit,
+        }
+        if numeral.fraction.len() > self.needed_scale {
+            let scale = numeral.fraction.iter().rposition(|digit| *digit != b'0').map_or(0, |last| last + 1);
+            self.needed_scale = self.needed_scale.max(scale);
+        }
+        if !numeral.exponent.is_empty() || numeral.whole.len() > usize::from(MAX_DECIMAL_PRECISION) {
+            self.exceeds_float = self.exceeds_float || values::float(text, mark).is_none();
+        }
         self.whole_digits = self.whole_digits.max(numeral.whole.len());
         self.fraction_digits = self.fraction_digits.max(numeral.fraction.len());
         self.exceeds_double = self.exceeds_double || !numeral.fits_double(text, mark);
@@ -98,7 +144,7 @@ impl SeenValues {
         };
     }
 
-    fn add_json(&mut self, value: &Json<'_>) -> Result<(), String> {
+    fn add_json(&mut self, value: &Json<'_>) -> Result<(), RepeatedKey> {
         match value {
             Json::Null => {}
             Json::Bool(_) => self.kinds |= BOOLEAN,
@@ -112,10 +158,20 @@ impl SeenValues {
                 let seen = self.items.get_or_insert_default();
                 items.iter().try_for_each(|item| seen.add_json(item))?;
             }
-            Json::Object(_) if self.kinds & IRREGULAR_OBJECT != 0 => {}
+            Json::Object(members) if self.kinds & IRREGULAR_OBJECT != 0 => {
+                let entries = self.entries.get_or_insert_default();
+                for (key, value) in members.iter() {
+                    entries.keys.add_field(key, b'.', false);
+                    // An object with a repeated key is no struct, but its text can be kept in a string.
+                    if entries.values.add_json(value).is_err() {
+                        entries.values.kinds |= STRING;
+                    }
+                }
+            }
             Json::Object(members) => {
                 self.kinds |= OBJECT;
-                self.fields.add_object(members)?;
+                // The keys of a nested object can be data, which a policy may mask.
+                self.fields.add_object(members).map_err(|RepeatedKey(key)| RepeatedKey(form(&key)))?;
                 self.bound_fields();
             }
         }
@@ -125,18 +181,41 @@ impl SeenValues {
     fn bound_fields(&mut self) {
         if self.fields.names.len() > MAX_FIELDS {
             self.kinds |= IRREGULAR_OBJECT;
-            self.fields = SeenFields::default();
+            self.entries.get_or_insert_default().add_fields(std::mem::take(&mut self.fields));
         }
+    }
+
+    /// The keys and values of all objects.
+    fn as_entries(&self) -> SeenEntries {
+        let mut entries = self.entries.as_deref().cloned().unwrap_or_default();
+        entries.add_fields(self.fields.clone());
+        entries
+    }
+
+    /// Whether a value such as 1.234 may mean 1234. Other values settle that only if they have the same mark, and no other.
+    fn may_group_thousands(&self) -> bool {
+        self.doubtful_marks != 0 && (self.doubtful_marks != self.decimal_marks || self.decimal_marks == POINT | COMMA)
     }
 
     fn merge(&mut self, other: Self) {
         self.kinds |= other.kinds;
         self.whole_digits = self.whole_digits.max(other.whole_digits);
         self.fraction_digits = self.fraction_digits.max(other.fraction_digits);
+        self.needed_scale = self.needed_scale.max(other.needed_scale);
         self.exceeds_double |= other.exceeds_double;
+        self.exceeds_float |= other.exceeds_float;
+        self.decimal_marks |= other.decimal_marks;
+        // A file has one decimal mark, so its own fractions settle its doubts.
+        self.doubtful_marks |= other.doubtful_marks & !other.decimal_marks;
         self.string_form = self.string_form.take().or(other.string_form);
         if let Some(items) = other.items {
             self.items.get_or_insert_default().merge(*items);
+        }
+        if let Some(entries) = other.entries {
+            let SeenEntries { keys, values } = *entries;
+            let own = self.entries.get_or_insert_default();
+            own.keys.merge(keys);
+            own.values.merge(values);
         }
         self.fields.merge(other.fields);
         self.bound_fields();
@@ -196,7 +275,7 @@ impl SeenValues {
     }
 
     fn number_type(&self) -> Result<DataType, String> {
-        if self.has_only(INTEGER | FRACTION_OR_GROUPED) {
+        if self.may_group_thousands() {
             return Err("the mark before its last three digits may begin a fraction or group thousands".to_owned());
         }
         if !self.exceeds_double {
@@ -234,13 +313,13 @@ impl SeenFields {
         position
     }
 
-    pub(super) fn add_object(&mut self, members: &Members<'_>) -> Result<(), String> {
+    pub(super) fn add_object(&mut self, members: &Members<'_>) -> Result<(), RepeatedKey> {
         self.objects += 1;
         for (index, (key, value)) in members.iter().enumerate() {
             let is_in_place = self.names.get(index).is_some_and(|name| name == key);
             let position = if is_in_place { index } else { self.position(key) };
             if std::mem::replace(&mut self.last_objects[position], self.objects) == self.objects {
-                return Err(repeated_key(key));
+                return Err(RepeatedKey(key.to_string()));
             }
             self.values[position].add_json(value)?;
         }
@@ -254,17 +333,18 @@ impl SeenFields {
         }
     }
 
-    /// Whether the names can be written in the text of a struct's type.
     fn are_identifiers(&self) -> bool {
-        let is_identifier = |name: &String| {
-            name.starts_with(|first: char| !first.is_ascii_digit())
-                && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
-        };
-        !self.names.is_empty() && self.names.iter().all(is_identifier)
+        !self.names.is_empty() && self.names.iter().all(|name| is_identifier(name))
     }
 
     /// The columns. Each that stays a string although it may be something else gets a note.
     pub(crate) fn columns(&self, notes: &mut Vec<String>) -> Vec<(String, DataType)> {
         self.names.iter().zip(&self.values).map(|(name, seen)| (name.clone(), seen.data_type(name, 0, notes))).collect()
     }
+}
+
+/// Whether the name can be written in the text of a struct's type.
+fn is_identifier(name: &str) -> bool {
+    name.starts_with(|first: char| !first.is_ascii_digit())
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
 }

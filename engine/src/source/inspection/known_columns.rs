@@ -1,0 +1,76 @@
+//! Starts the columns of a table without a description from those that are published, or that a compared table has.
+
+use skein_model::inspection::{InspectionPurpose, KnownColumns, SourceColumn, SourceFile};
+use skein_model::types::DataType;
+
+use super::columns::parquet_types;
+use super::text_table::Columns;
+use crate::source::findings::Findings;
+use crate::source::formats::tail::Tail;
+use crate::source::schema::partitions::is_valid;
+use crate::types::is_same_name;
+
+/// The known columns that the files may hold. `unread` are the names of the partition keys and of other columns that are
+/// not read from files.
+pub(super) fn stored<'a>(known: &'a KnownColumns, unread: &[String]) -> Vec<&'a SourceColumn> {
+    let is_unread = |column: &SourceColumn| unread.iter().any(|name| is_same_name(name, &column.name));
+    known.columns.iter().filter(|column| !column.partition && !is_unread(column)).collect()
+}
+
+/// Tells of known columns that none of the inspected files has.
+pub(super) fn note_absent(names: &[&str], findings: &mut Findings) {
+    if !names.is_empty() {
+        findings.note(format!(
+            "The files that were read lack these columns of the table, and give nulls for them: {}.",
+            names.join(", ")
+        ));
+    }
+}
+
+/// Completes the columns that were `found` in footers. Footers state types, so a known type only fills in where they state
+/// none: in a column that no file has, or that holds only nulls.
+pub(super) fn complete(
+    mut found: Columns,
+    known: &KnownColumns,
+    unread: &[String],
+    tails: &[Tail],
+    findings: &mut Findings,
+) -> Columns {
+    let stored = stored(known, unread);
+    let position = |found: &Columns, name: &str| found.iter().position(|(other, _)| is_same_name(other, name));
+    // Files that have none of the columns are another table, and a person must approve that.
+    if stored.iter().all(|column| position(&found, &column.name).is_none()) {
+        return found;
+    }
+    let mut columns = Vec::new();
+    let mut absent = Vec::new();
+    for column in stored {
+        match position(&found, &column.name) {
+            Some(position) => {
+                let (_, own) = found.remove(position);
+                columns.push((column.name.clone(), parquet_types::with_known_nulls(own, column, tails)));
+            }
+            None if known.purpose == InspectionPurpose::Comparison => {}
+            None => {
+                absent.push(column.name.as_str());
+                columns.push((column.name.clone(), column.data_type.clone()));
+            }
+        }
+    }
+    note_absent(&absent, findings);
+    columns.append(&mut found);
+    columns
+}
+
+/// Gives partition columns their published types, as long as the name of every folder fits.
+pub(super) fn keep_partition_types(keys: &mut [(String, DataType)], known: &KnownColumns, files: &[SourceFile]) {
+    for (level, (key, data_type)) in keys.iter_mut().enumerate() {
+        let Some(column) = known.columns.iter().find(|column| column.partition && column.name == *key) else {
+            continue;
+        };
+        let mut values = files.iter().filter_map(|file| file.partition.get(level)?.as_deref());
+        if values.all(|value| is_valid(Some(value), &column.data_type)) {
+            data_type.clone_from(&column.data_type);
+        }
+    }
+}
