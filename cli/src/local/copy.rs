@@ -16,6 +16,7 @@ use skein_protocol::policy::Policy;
 use super::connections::{absolute, lake, legacy, warehouse_below};
 use super::recheck::{self, Checked, Rechecks};
 use super::rules::{PolicyArguments, policy_of};
+use super::table_paths::TablePaths;
 use super::{OwnNode, advice, anew, earlier, on_interrupt, scratch, understood, write};
 use crate::args::{CopyArgs, Format};
 use crate::client::Client;
@@ -66,6 +67,8 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
     let mut connections = json!({ "legacy": legacy(&source, &reading)?, "lake": lake(&target, arguments.catalog.as_deref(), &state, &reading)? });
     let is_layout_told = reading.layout.is_some() || !reading.folder_columns.is_empty();
     earlier::keep_layout(&folder, &mut connections["legacy"], is_layout_told)?;
+    let mut paths = TablePaths::load(&folder, &connections["legacy"])?;
+    paths.add_to(&mut connections["legacy"])?;
     if let Some(file) = &arguments.save_description {
         if Path::new(&absolute(&file.to_string_lossy())?).starts_with(&source) {
             bail!("{} is inside the source, which is never written to\nnext: name a file beside it", file.display());
@@ -77,13 +80,21 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
         let folder = scratch()?;
         return dry_run(&OwnNode::start(folder.path(), &connections)?.client, &arguments.source, &document, format);
     }
-    let node = OwnNode::start(&folder, &connections)?;
+    let mut node = OwnNode::start(&folder, &connections)?;
     on_interrupt(if arguments.anew {
         "interrupted: the same command without --anew goes on, and repeats no finished batch"
     } else {
         "interrupted: the same command goes on, and repeats no finished batch"
     })?;
+    discard_stopped_rounds(&node.client, &policy)?;
     let published: Vec<_> = selected(&node.client, &policy)?.into_iter().filter(is_published).collect();
+    // An earlier release, or a command that was interrupted, has not recorded the paths of its tables.
+    let unrecorded: Vec<_> = published.iter().filter(|row| !paths.has(&row.dataset)).collect();
+    if paths.record(&node.client, unrecorded.into_iter())? {
+        node.stop()?;
+        paths.add_to(&mut connections["legacy"])?;
+        node = OwnNode::start(&folder, &connections)?;
+    }
     if arguments.anew && !published.is_empty() {
         anew::check_sources(&published, &connections, &document)?;
         anew::roll_back(&node.client, &published, "copying anew")?;
@@ -109,7 +120,9 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
         let kept: BTreeSet<_> = kept.iter().map(|row| row.id).collect();
         rechecks.retain(|id, _| kept.contains(id));
     }
-    let exit = conclude(&node.client, &folder, &selected(&node.client, &policy)?, &rechecks, format)?;
+    let rows = selected(&node.client, &policy)?;
+    paths.record(&node.client, rows.iter().filter(|row| !rechecks.contains_key(&row.id)))?;
+    let exit = conclude(&node.client, &folder, &rows, &rechecks, format)?;
     node.stop().map(|()| exit)
 }
 
@@ -155,6 +168,16 @@ pub(super) fn selected(client: &Client, policy: &Policy) -> Result<Vec<Migration
     rows.sort_by_key(|row| (row.dataset.clone(), row.phase == Phase::RolledBack, std::cmp::Reverse(row.generation)));
     rows.dedup_by(|later, first| later.dataset == first.dataset && later.phase == Phase::RolledBack);
     Ok(rows)
+}
+
+/// Discards the rounds that an earlier command left stopped or waiting for an approval: the source may have changed since.
+fn discard_stopped_rounds(client: &Client, policy: &Policy) -> Result<()> {
+    let mut rows = selected(client, policy)?;
+    rows.retain(|row| is_published(row) && matches!(row.phase, Phase::Approval | Phase::Paused | Phase::Quarantined));
+    let refused: BTreeSet<_> = anew::act(client, Action::Cancel, &rows)?.refused.iter().map(|one| one.migration).collect();
+    // A round whose commit may have been applied cannot be discarded. If it cannot go on either, its problem is shown at the end.
+    rows.retain(|row| refused.contains(&row.id));
+    anew::act(client, Action::Resume, &rows).map(drop)
 }
 
 /// Copies the tables that are not published yet, and returns the others.

@@ -7,6 +7,7 @@ use anyhow::{Context, Result, bail};
 use serde_json::Value;
 use skein_protocol::api::{MigrationRow, PlannedDataset};
 use skein_protocol::inspection::{DescribedBy, SourceFormat};
+use skein_protocol::ledger::Phase;
 use skein_protocol::plan::{PlanSource, Planned};
 use skein_protocol::policy::Policy;
 
@@ -43,7 +44,7 @@ pub(super) fn check_reading(
     let has_flags = ["description", "csvHeader"].iter().any(|key| !connections["legacy"][key].is_null());
     let mut before = BTreeMap::new();
     for row in published {
-        for source in sources(&client.get(&format!("/v1/migrations/{}/plan", row.id), &[])?) {
+        for source in published_sources(client, row)? {
             let has_encoding = policy.spec.source.reading_of(&source.dataset).encoding.is_some();
             if is_text(&source.format) && (has_flags || has_encoding || had_settings(&source)) {
                 before.insert(source.dataset.clone(), source);
@@ -67,6 +68,14 @@ pub(super) fn check_reading(
         );
     }
     Ok(())
+}
+
+/// The tables that a published table was copied from. A round that is still stopped hides them, and may have no plan.
+pub(super) fn published_sources(client: &Client, row: &MigrationRow) -> Result<Vec<PlanSource>> {
+    if row.phase != Phase::Committed {
+        return Ok(Vec::new());
+    }
+    Ok(sources(&client.get(&format!("/v1/migrations/{}/plan", row.id), &[])?))
 }
 
 fn sources(one: &PlannedDataset) -> Vec<PlanSource> {

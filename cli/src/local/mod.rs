@@ -11,6 +11,7 @@ mod earlier;
 pub(crate) mod init;
 mod recheck;
 mod rules;
+mod table_paths;
 mod understood;
 
 use std::fs::{DirBuilder, File};

@@ -158,7 +158,7 @@ impl HiveSource {
             // A description may be of a whole warehouse, of which this folder is a part.
             names.clear();
         }
-        names.extend(layout.tables(&self.places, warehouse).map_err(failed)?);
+        names.extend(layout.tables(&self.places, warehouse, &config.table_paths).map_err(failed)?);
         Ok(names.into_iter().collect())
     }
 
@@ -476,7 +476,7 @@ impl HiveSource {
             ));
         };
         let warehouse = Path::new(&config.warehouse);
-        let folder = self.layout(config).and_then(|layout| layout.folder_of(roots.places(), warehouse, dataset));
+        let folder = self.layout(config).and_then(|layout| layout.folder_of(roots.places(), warehouse, &config.table_paths, dataset));
         match folder.map_err(|error| unreadable(warehouse, &error))? {
             Some(folder) => {
                 let mut located = roots.resolve(&folder)?;

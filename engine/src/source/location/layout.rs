@@ -12,6 +12,9 @@ use super::places::{Entry, Places};
 use super::tables::{self, DATABASE_ENDING, DEFAULT_DATABASE};
 use super::unrelated;
 
+/// Tables that keep their names, with the paths of their files or folders: a connection's `tablePaths`.
+pub(crate) type TablePaths = BTreeMap<TableName, String>;
+
 /// The contents of a connection's path.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum FolderLayout {
@@ -82,15 +85,15 @@ impl FolderLayout {
         })
     }
 
-    pub(crate) fn tables(&self, places: &Places, root: &Path) -> io::Result<BTreeSet<TableName>> {
+    pub(crate) fn tables(&self, places: &Places, root: &Path, kept: &TablePaths) -> io::Result<BTreeSet<TableName>> {
         match self {
             Self::Hive => tables::found(places, root),
-            _ => Ok(self.paths(places, root, None)?.into_keys().collect()),
+            _ => Ok(self.paths(places, root, kept, None)?.into_keys().collect()),
         }
     }
 
     /// The folder of `table`, or its only file.
-    pub(crate) fn folder_of(&self, places: &Places, root: &Path, table: &TableName) -> io::Result<Option<PathBuf>> {
+    pub(crate) fn folder_of(&self, places: &Places, root: &Path, kept: &TablePaths, table: &TableName) -> io::Result<Option<PathBuf>> {
         // The usual spellings are tried before thousands of names are listed.
         let databases = match self {
             Self::Hive => return tables::folder_of(places, root, table),
@@ -100,9 +103,14 @@ impl FolderLayout {
             Self::Database { name, .. } if *name == table.database => vec![root.to_owned()],
             Self::Database { .. } | Self::Table(_) => Vec::new(),
         };
-        match databases.iter().map(|database| database.join(&table.table)).find(|usual| places.is_folder(usual)) {
+        let has_this_name = |usual: &PathBuf| match kept.get(table) {
+            Some(path) => Path::new(path) == usual.as_path(),
+            None => kept.values().all(|path| Path::new(path) != usual.as_path()),
+        };
+        let mut usual = databases.iter().map(|database| database.join(&table.table));
+        match usual.find(|usual| has_this_name(usual) && places.is_folder(usual)) {
             Some(usual) => Ok(Some(usual)),
-            None => Ok(self.paths(places, root, Some(table))?.remove(table)),
+            None => Ok(self.paths(places, root, kept, Some(table))?.remove(table)),
         }
     }
 
@@ -111,6 +119,7 @@ impl FolderLayout {
         &self,
         places: &Places,
         root: &Path,
+        kept: &TablePaths,
         wanted: Option<&TableName>,
     ) -> io::Result<BTreeMap<TableName, PathBuf>> {
         let mut found = BTreeMap::new();
@@ -139,8 +148,28 @@ impl FolderLayout {
                 add_folders(&mut found, DEFAULT_DATABASE, loose);
             }
         }
-        Ok(found)
+        Ok(with_kept_names(found, kept))
     }
+}
+
+/// Gives each path in `kept` its name. A table that was `found` under such a name gets a number.
+fn with_kept_names(found: BTreeMap<TableName, PathBuf>, kept: &TablePaths) -> BTreeMap<TableName, PathBuf> {
+    let names: BTreeMap<&Path, &TableName> = kept.iter().map(|(name, path)| (Path::new(path), name)).collect();
+    let mut tables = BTreeMap::new();
+    let mut others = Vec::new();
+    for (name, path) in found {
+        match names.get(path.as_path()).filter(|kept| kept.database == name.database) {
+            Some(kept) => _ = tables.insert(TableName::clone(kept), path),
+            None => others.push((name, path)),
+        }
+    }
+    let (displaced, free): (Vec<_>, Vec<_>) = others.into_iter().partition(|(name, _)| tables.contains_key(name));
+    tables.extend(free);
+    for (name, path) in displaced {
+        let own = name_of(&path);
+        add(&mut tables, &name.database, data_stem(&own).unwrap_or(&own), path);
+    }
+    tables
 }
 
 /// Adds the folders, and the files that are tables.
@@ -246,6 +275,11 @@ mod tests {
     }
 
     fn tables_by(told: Option<FolderKind>, files: &[&str]) -> Vec<String> {
+        found_with(told, files, &[]).into_iter().map(|(table, _)| table).collect()
+    }
+
+    /// The tables with their paths. `kept` has tables of the database `shop` with theirs.
+    fn found_with(told: Option<FolderKind>, files: &[&str], kept: &[(&str, &str)]) -> Vec<(String, String)> {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path().join("shop");
         for file in files {
@@ -255,11 +289,30 @@ mod tests {
         }
         let places = Places::local();
         let layout = FolderLayout::detect(&places, &root, told, |_| false).unwrap();
-        let paths = layout.paths(&places, &root, None).unwrap();
+        let kept: TablePaths =
+            kept.iter().map(|(name, path)| (TableName::new("shop", *name), root.join(path).display().to_string())).collect();
+        let paths = layout.paths(&places, &root, &kept, None).unwrap();
         for (table, path) in paths.iter().filter(|_| layout != FolderLayout::Hive) {
-            assert_eq!(layout.folder_of(&places, &root, table).unwrap().as_ref(), Some(path));
+            assert_eq!(layout.folder_of(&places, &root, &kept, table).unwrap().as_ref(), Some(path));
         }
-        layout.tables(&places, &root).unwrap().iter().map(ToString::to_string).collect()
+        let file_name = |path: &PathBuf| path.file_name().unwrap().to_string_lossy().into_owned();
+        let with_path = |table: &TableName| (table.to_string(), paths.get(table).map(file_name).unwrap_or_default());
+        layout.tables(&places, &root, &kept).unwrap().iter().map(with_path).collect()
+    }
+
+    #[test]
+    fn a_new_file_or_folder_with_a_like_name_gets_the_number() {
+        let found = |files: &[&str], kept: &[(&str, &str)]| -> Vec<String> {
+            let found = found_with(Some(FolderKind::Database), files, kept);
+            found.into_iter().map(|(table, path)| format!("{table} {path}")).collect()
+        };
+        let kept = [("orders", "orders.jsonl")];
+        for (new, path) in [("Orders.csv", "Orders.csv"), ("orders.csv", "orders.csv"), ("orders/a.csv", "orders")] {
+            let expected = ["shop.orders orders.jsonl".to_owned(), format!("shop.orders_2 {path}")];
+            assert_eq!(found(&["orders.jsonl", new], &kept), expected);
+        }
+        assert_eq!(found(&["orders.csv"], &[("orders_2", "orders.csv")]), ["shop.orders_2 orders.csv"]);
+        assert_eq!(found(&["orders.csv"], &kept), ["shop.orders orders.csv"]);
     }
 
     #[test]

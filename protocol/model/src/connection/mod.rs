@@ -108,6 +108,10 @@ pub struct HiveFiles {
     /// Whether the first row of CSV files is a header, where no description says it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub csv_header: Option<bool>,
+    /// Files and folders that keep their table's name when another one has a name like theirs, such as `Orders.csv` beside
+    /// `orders.csv`. It applies with `layout` or `detectLayout`.
+    #[serde(default, skip_serializing_if = "std::collections::BTreeMap::is_empty")]
+    pub table_paths: std::collections::BTreeMap<crate::ids::TableName, String>,
 }
 
 /// The contents of a folder.
@@ -149,6 +153,7 @@ impl HiveFiles {
             layout: None,
             folder_columns: Vec::new(),
             csv_header: None,
+            table_paths: Default::default(),
         }
     }
 

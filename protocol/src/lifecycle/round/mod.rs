@@ -2,6 +2,7 @@
 
 mod choice;
 mod guest;
+mod relocation;
 mod replacement;
 #[cfg(test)]
 mod tests;
@@ -365,7 +366,12 @@ impl RoundPlanner {
     ) -> Result<RulesChange, Box<Refusal>> {
         let mut plan = self.planned(inspection)?;
         rules::mark(&mut plan, &self.policy, listing, &BTreeMap::new());
-        rules::compare(&self.index.rules, &plan, is_complete).map_err(|why| {
+        let relocation = self.relocation(&plan, listing);
+        let with_relocation = |change: RulesChange| match relocation {
+            None => change,
+            of_source => RulesChange { outdated: Outdated::Everything, of_source, is_rebuilt: false, ..change },
+        };
+        rules::compare(&self.index.rules, &plan, is_complete).map(with_relocation).map_err(|why| {
             let next = "undo that change and retry, or roll the table back and retry: that migrates it again";
             let problem = Problem::new(Code::RuleInapplicable, "the round", why, next).of(&plan.source.dataset);
             let (dataset, target) = (plan.source.dataset, Some(plan.target.name));

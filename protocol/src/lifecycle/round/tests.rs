@@ -103,3 +103,16 @@ fn a_late_update_in_a_transactional_table_is_refused_although_no_data_file_is_go
     }
     assert_eq!(copy(&["dt=2024-01-02".to_owned()]).unwrap().len(), 1);
 }
+
+#[test]
+fn another_folder_under_the_name_needs_an_approval_unless_it_has_the_copied_files() {
+    let (planner, mut listing) = upsert_with_rejects();
+    let mut new = plan(None);
+    new.source.described_by = crate::inspection::DescribedBy::Footers;
+    new.source.location.push_str("_other");
+    assert_eq!(planner.relocation(&new, &listing), None);
+    listing.files.iter_mut().for_each(|file| file.bytes += 1);
+    assert!(planner.relocation(&new, &listing).unwrap().contains("_other"));
+    new.source.location.clone_from(&planner.index.rules.source.location);
+    assert_eq!(planner.relocation(&new, &listing), None);
+}

@@ -235,3 +235,22 @@ fn a_later_run_takes_reordered_columns_prints_notes_and_refuses_another_reading(
     assert!(said.contains("and has 2") && said.contains("merged into ONE table"), "{said}");
     assert!(run("skein copy t new --header false --anew", 0).contains("4 rows read"));
 }
+
+#[test]
+fn a_later_run_plans_from_the_source_as_it_is_and_keeps_each_table_with_its_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let copy = |before: &str, code| {
+        let answer = shell(folder.path(), &format!("{before}; skein copy shop.db lake --verify")).ended_with(code);
+        format!("{} {}", answer.stdout, answer.stderr).split_whitespace().collect::<Vec<_>>().join(" ")
+    };
+    copy(
+        r"mkdir -p shop.db/t/dt={1,2,3}; printf 'id,price\n1,12\n' | tee shop.db/orders.csv shop.db/t/dt={2,3}/a.csv
+          printf 'id,price,note\n1,12.5,x\n' > shop.db/t/dt=1/a.csv",
+        0,
+    );
+    let said = copy("mv shop.db/orders.csv shop.db/t/dt={1,2} .", 3);
+    assert!(said.contains("2 of 3 partitions are gone"), "{said}");
+    let said = copy(r"mv orders.csv shop.db; mv dt=2 shop.db/t; printf 'id\n7\n8\n' > shop.db/Orders.csv", 0);
+    assert!(said.contains("shop.orders 1 ") && said.contains("shop.orders_2 2 "), "{said}");
+    assert!(said.contains("dropped dt=1") && said.contains("equals its source"), "{said}");
+}
