@@ -174,7 +174,8 @@ pub(super) fn selected(client: &Client, policy: &Policy) -> Result<Vec<Migration
 fn discard_stopped_rounds(client: &Client, policy: &Policy) -> Result<()> {
     let mut rows = selected(client, policy)?;
     rows.retain(|row| is_published(row) && matches!(row.phase, Phase::Approval | Phase::Paused | Phase::Quarantined));
-    let refused: BTreeSet<_> = anew::act(client, Action::Cancel, &rows)?.refused.iter().map(|one| one.migration).collect();
+    let refused: BTreeSet<_> =
+        anew::act(client, Action::Cancel, &rows)?.refused.iter().map(|one| one.migration).collect();
     // A round whose commit may have been applied cannot be discarded. If it cannot go on either, its problem is shown at the end.
     rows.retain(|row| refused.contains(&row.id));
     anew::act(client, Action::Resume, &rows).map(drop)

@@ -476,7 +476,9 @@ impl HiveSource {
             ));
         };
         let warehouse = Path::new(&config.warehouse);
-        let folder = self.layout(config).and_then(|layout| layout.folder_of(roots.places(), warehouse, &config.table_paths, dataset));
+        let folder = self
+            .layout(config)
+            .and_then(|layout| layout.folder_of(roots.places(), warehouse, &config.table_paths, dataset));
         match folder.map_err(|error| unreadable(warehouse, &error))? {
             Some(folder) => {
                 let mut located = roots.resolve(&folder)?;

@@ -120,9 +120,11 @@ fn write_parquet<const N: usize>(warehouse: &Warehouse, path: &str, columns: [(&
 #[test]
 fn a_comparison_gives_the_tables_type_only_to_a_parquet_column_of_nulls() {
     let warehouse = Warehouse::new(None);
-    let columns: [(&str, ArrayRef); 2] = [("i", Arc::new(Int32Array::from(vec![1]))), ("n", Arc::new(NullArray::new(1)))];
+    let columns: [(&str, ArrayRef); 2] =
+        [("i", Arc::new(Int32Array::from(vec![1]))), ("n", Arc::new(NullArray::new(1)))];
     write_parquet(&warehouse, "t/a", columns);
-    let date = |name: &str| SourceColumn { name: name.to_owned(), data_type: "date".parse().unwrap(), partition: false };
+    let date =
+        |name: &str| SourceColumn { name: name.to_owned(), data_type: "date".parse().unwrap(), partition: false };
     let found = inspect_knowing(&warehouse, &["i", "n", "more"].map(date), InspectionPurpose::Comparison);
     let types: Vec<String> = found.columns.iter().map(|column| column.data_type.to_string()).collect();
     assert_eq!(types, ["int", "date"]);

@@ -97,8 +97,9 @@ async fn plan_knowing(
         Some(Readiness::Without(busy)) => busy,
         None => BTreeSet::new(),
     };
-    let inspection =
-        subject.inspect_sources(core, &policy, Reach::Scope(sources.scope(first::scope(&busy))), Known::Opaque(opaque)).await?;
+    let inspection = subject
+        .inspect_sources(core, &policy, Reach::Scope(sources.scope(first::scope(&busy))), Known::Opaque(opaque))
+        .await?;
     let found = inspection.opaque_tables();
     if found.len() > opaque.len() {
         return Box::pin(plan_knowing(core, policy, (subject, generation), since, &found)).await;

@@ -107,7 +107,9 @@ impl Subject {
                 reading.spark = table.reading.spark;
             }
             reading.known = match (start, known) {
-                (Known::Published(_, purpose), Some(table)) => KnownColumns::published(table, &reading, purpose).map(Box::new),
+                (Known::Published(_, purpose), Some(table)) => {
+                    KnownColumns::published(table, &reading, purpose).map(Box::new)
+                }
                 (Known::Compared(columns), _) => Some(Box::new(columns.clone())),
                 _ => None,
             };

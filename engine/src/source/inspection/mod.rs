@@ -553,7 +553,8 @@ impl Inspector<'_> {
             |file, key| columns::parquet_types::in_file(by_file[file]?, key),
             findings,
         );
-        let mut keys = columns::parquet_types::of_partitions(&listing.keys, &tails.known, &seen.files, typing, findings);
+        let mut keys =
+            columns::parquet_types::of_partitions(&listing.keys, &tails.known, &seen.files, typing, findings);
         if let Some(known) = self.reading.known.as_deref().filter(|_| typing == Typing::FileTypes) {
             known_columns::keep_partition_types(&mut keys, known, &seen.files);
         }

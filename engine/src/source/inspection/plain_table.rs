@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use skein_model::inspection::{InspectionPurpose, KnownColumns, OtherFormat, PlainFormat, SourceColumn, SourceFile, SourceFormat};
+use skein_model::inspection::{
+    InspectionPurpose, KnownColumns, OtherFormat, PlainFormat, SourceColumn, SourceFile, SourceFormat,
+};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::types::StructField;
@@ -153,7 +155,9 @@ impl Inspector<'_> {
                 } else if survey.format.csv.as_ref().is_none_or(|dialect| dialect.header) {
                     check_described(&file.path, &survey, &described_names, &keys)?;
                     for column in survey.fields.left_out(&described_fields).iter().filter(|name| !keys.has(name)) {
-                        findings.omit(Omission::missing_column(column, "the description leaves it out").in_file(&file.path));
+                        findings.omit(
+                            Omission::missing_column(column, "the description leaves it out").in_file(&file.path),
+                        );
                     }
                 }
                 table.stored_keys.push(stored_keys(&survey.fields, &listing.keys));
@@ -275,7 +279,8 @@ fn inferred(survey: &TableSurvey, known: Option<&KnownColumns>, keys: &[String],
         doubts.push(format!("{more} more columns stay strings for such reasons."));
     }
     doubts.into_iter().for_each(|doubt| findings.note(doubt));
-    let absent: Vec<&str> = start.iter().map(|field| field.name.as_str()).filter(|name| !survey.fields.has(name)).collect();
+    let absent: Vec<&str> =
+        start.iter().map(|field| field.name.as_str()).filter(|name| !survey.fields.has(name)).collect();
     known_columns::note_absent(&absent, findings);
     columns
 }

@@ -93,7 +93,13 @@ impl FolderLayout {
     }
 
     /// The folder of `table`, or its only file.
-    pub(crate) fn folder_of(&self, places: &Places, root: &Path, kept: &TablePaths, table: &TableName) -> io::Result<Option<PathBuf>> {
+    pub(crate) fn folder_of(
+        &self,
+        places: &Places,
+        root: &Path,
+        kept: &TablePaths,
+        table: &TableName,
+    ) -> io::Result<Option<PathBuf>> {
         // The usual spellings are tried before thousands of names are listed.
         let databases = match self {
             Self::Hive => return tables::folder_of(places, root, table),
@@ -289,8 +295,10 @@ mod tests {
         }
         let places = Places::local();
         let layout = FolderLayout::detect(&places, &root, told, |_| false).unwrap();
-        let kept: TablePaths =
-            kept.iter().map(|(name, path)| (TableName::new("shop", *name), root.join(path).display().to_string())).collect();
+        let kept: TablePaths = kept
+            .iter()
+            .map(|(name, path)| (TableName::new("shop", *name), root.join(path).display().to_string()))
+            .collect();
         let paths = layout.paths(&places, &root, &kept, None).unwrap();
         for (table, path) in paths.iter().filter(|_| layout != FolderLayout::Hive) {
             assert_eq!(layout.folder_of(&places, &root, &kept, table).unwrap().as_ref(), Some(path));

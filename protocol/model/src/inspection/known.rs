@@ -20,10 +20,12 @@ impl KnownColumns {
     /// The columns of a published table, if they may have been inferred and the policy still reads the files in the same way.
     #[must_use]
     pub fn published(table: &PlanSource, reading: &ReadOptions, purpose: InspectionPurpose) -> Option<Self> {
-        let may_be_inferred = table.described_by == DescribedBy::Footers || matches!(table.format, SourceFormat::Plain(_));
+        let may_be_inferred =
+            table.described_by == DescribedBy::Footers || matches!(table.format, SourceFormat::Plain(_));
         let before = &table.reading;
-        let is_read_alike =
-            before.names == reading.names && before.encoding == reading.encoding && before.file_types == reading.file_types;
+        let is_read_alike = before.names == reading.names
+            && before.encoding == reading.encoding
+            && before.file_types == reading.file_types;
         (may_be_inferred && is_read_alike).then(|| Self { columns: table.columns.clone(), purpose })
     }
 }

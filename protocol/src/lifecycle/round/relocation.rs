@@ -23,7 +23,10 @@ impl RoundPlanner {
                 after.described_by == DescribedBy::Footers || matches!(after.format, SourceFormat::Plain(_));
             let is_another = is_named_by_path && after.location != before.location && !has_copied_file(after);
             is_another.then(|| {
-                format!("{} was copied from {}, and that name now leads to {}", before.dataset, before.location, after.location)
+                format!(
+                    "{} was copied from {}, and that name now leads to {}",
+                    before.dataset, before.location, after.location
+                )
             })
         })
     }

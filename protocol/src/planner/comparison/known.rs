@@ -22,7 +22,8 @@ pub fn known_columns(policy: &Policy, dataset: &TableName, table: &[SourceColumn
     let is_origin = |name: &str| policy.spec.target.origin_column.as_ref().is_some_and(|own| same_name(own, name));
     let mut columns = Vec::new();
     for column in table {
-        let name = match schema.rename.iter().find(|rule| !rule.from.contains('.') && same_name(&rule.to, &column.name)) {
+        let name = match schema.rename.iter().find(|rule| !rule.from.contains('.') && same_name(&rule.to, &column.name))
+        {
             Some(rule) => &rule.from,
             None if schema.rename.iter().any(|rule| same_name(&rule.from, &column.name)) => continue,
             None => &column.name,

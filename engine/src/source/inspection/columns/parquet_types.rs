@@ -119,7 +119,9 @@ fn known_for_nulls(own: DataType, stored: &ArrowType, known: &DataType) -> DataT
         (DataType::Struct(own), ArrowType::Struct(stored), DataType::Struct(known)) => {
             let part = |StructField { name, data_type }: StructField| {
                 let data_type = match (stored.find(&name), known.iter().find(|one| is_same_name(&one.name, &name))) {
-                    (Some((_, stored)), Some(known)) => known_for_nulls(data_type, stored.data_type(), &known.data_type),
+                    (Some((_, stored)), Some(known)) => {
+                        known_for_nulls(data_type, stored.data_type(), &known.data_type)
+                    }
                     _ => data_type,
                 };
                 StructField { name, data_type }

@@ -131,9 +131,11 @@ fn a_value_that_does_not_fit_its_described_type_is_an_error() {
 
 /// The files' columns as `name type`, starting from the `known` ones, which are written as the fields of a struct.
 fn typed(files: &[&str], known: &str, purpose: InspectionPurpose) -> String {
-    let known = if known.is_empty() { DataType::Struct(Vec::new()) } else { format!("struct<{known}>").parse().unwrap() };
+    let known =
+        if known.is_empty() { DataType::Struct(Vec::new()) } else { format!("struct<{known}>").parse().unwrap() };
     let DataType::Struct(known) = known else { panic!("not a struct") };
-    let surveyed = |text: &str| survey(&|| Ok(stream(text.as_bytes())), "a.csv", &PlainSettings::default(), u64::MAX).unwrap();
+    let surveyed =
+        |text: &str| survey(&|| Ok(stream(text.as_bytes())), "a.csv", &PlainSettings::default(), u64::MAX).unwrap();
     let mut seen = SeenFields::default();
     files.iter().for_each(|text| seen.merge(surveyed(text).fields));
     let fields = KnownTypes { purpose, notes: &mut Vec::new() }.columns(&seen, &known);
@@ -173,7 +175,11 @@ fn published_columns_are_widened_and_never_narrowed() {
         ("a,b\n1.5,1.234\n", "a:decimal(38,2),b:decimal(38,2)", "a:decimal(38,2),b:double"),
         ("a,new\n1.5,1\n", "a:bigint", "a:double,new:bigint"),
         ("a\n9007199254740993\n", "a:double", "a:bigint"),
-        (r#"{"s": {"y": 1, "z": 1}, "l": []}"#, "s:struct<x:date,y:double>,l:array<bigint>", "s:struct<x:date,y:double,z:bigint>,l:array<bigint>"),
+        (
+            r#"{"s": {"y": 1, "z": 1}, "l": []}"#,
+            "s:struct<x:date,y:double>,l:array<bigint>",
+            "s:struct<x:date,y:double,z:bigint>,l:array<bigint>",
+        ),
         (r#"{"s": {"x": 1}}"#, "s:string", "s:string"),
         (r#"{"s": {"x-y": 1}}"#, "s:struct<x:bigint>", "s:string"),
     ] {

@@ -115,10 +115,7 @@ impl SeenFields {
     }
 
     /// The fields that are not among the `known` ones.
-    fn without<'a>(
-        &'a self,
-        known: &[StructField],
-    ) -> impl Iterator<Item = (&'a String, &'a SeenValues)> + use<'a> {
+    fn without<'a>(&'a self, known: &[StructField]) -> impl Iterator<Item = (&'a String, &'a SeenValues)> + use<'a> {
         let known: hashbrown::HashSet<String> = known.iter().map(|field| field.name.to_lowercase()).collect();
         self.names.iter().zip(&self.values).filter(move |(name, _)| !known.contains(&name.to_lowercase()))
     }
