@@ -292,7 +292,7 @@ pub(crate) enum Command {
         #[arg(long, requires = "number")]
         wait: bool,
     },
-    /// End the probation of tables that are handed over, and print the statements that free their sources' space.
+    /// End the probation of tables that are handed over, and print how to set their sources aside and delete them later.
     Retire(RetireArgs),
     /// Copy what has changed in the sources of published tables now (`skein docs follow`).
     Sync {

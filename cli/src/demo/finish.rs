@@ -81,7 +81,10 @@ pub(super) fn retire(client: &Client, policy: &str) -> Result<()> {
     let sources = read_advice(client, &outcome.done)?;
     let bytes = sources.iter().filter(|source| source.withheld.is_empty()).map(|source| source.bytes).sum();
     let retired = counted(sources.len() as u64, "source is", "sources are");
-    output::say(&format!("{retired} retired; {} can be freed, and Skein deletes no file\n", output::bytes(bytes)))
+    output::say(&format!(
+        "{retired} retired; {} can be set aside now and deleted later, and Skein deletes no file\n",
+        output::bytes(bytes)
+    ))
 }
 
 pub(super) fn show_programme(client: &Client) -> Result<()> {

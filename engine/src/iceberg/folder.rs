@@ -123,12 +123,12 @@ fn names_in(files: &Files, folder: &str) -> io::Result<Vec<String>> {
 }
 
 /// Whether a file of this name is a table's metadata file.
-pub(super) fn is_metadata(name: &str) -> bool {
+pub(crate) fn is_metadata(name: &str) -> bool {
     !name.starts_with('.') && name.trim_end_matches(".gz").ends_with(PUBLISHED)
 }
 
 /// The number in `v3.metadata.json` or `00003-UUID.metadata.json`. A Hadoop catalog's unfinished commit is `UUID.metadata.json`.
-pub(super) fn version_of(name: &str) -> Option<u64> {
+pub(crate) fn version_of(name: &str) -> Option<u64> {
     let stem = name.split('.').next().filter(|stem| Uuid::try_parse(stem).is_err())?;
     stem.trim_start_matches('v').split('-').next()?.parse().ok()
 }

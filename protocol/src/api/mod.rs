@@ -61,6 +61,7 @@ pub use migrations::cutover::{
     HandoverStatus, Retirement, RetirementQuery,
 };
 pub use migrations::missing_rows::MissingRows;
+pub use migrations::removal::{NOT_RETIRED, RemovalStatements, RemovalStep};
 pub use migrations::rounds::{
     BehindTable, FollowStatus, LateRequest, PlanQuery, RoundRow, RoundsQuery, SyncRequest, partitions,
 };

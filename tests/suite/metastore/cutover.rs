@@ -195,7 +195,8 @@ fn a_metastores_tables_survive_the_retirement_of_their_neighbours_and_of_the_sta
         Some(node.cli.run(&["retire", "--policy", "ret", "--yes"])).filter(|one| !one.stderr.contains("probation"))
     });
     let printed = retired.ended_with(0).stdout;
-    let removed = ["elsewhere", "t_sound"].map(|name| format!("rm -r '{}/{name}'\n", folder.replace("file:", "")));
+    let removed =
+        ["elsewhere", "t_sound"].map(|name| format!("rm -r '{}/.{name}.skein-retired'\n", folder.replace("file:", "")));
     assert!(printed.ends_with(&format!("in a shell\n{}", removed.concat())), "{printed}");
     assert!(printed.contains("ret.owner") && printed.contains("ret.kept") && !printed.contains("DROP"), "{printed}");
     assert_eq!(printed.matches("its entry is dropped").count(), 1, "{printed}");

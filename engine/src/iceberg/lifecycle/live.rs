@@ -61,6 +61,10 @@ fn read_snapshot(files: &Files, location: &str, target: &PlanTarget, table: &mut
         for entry in entries.iter().filter(|entry| entry.is_alive()) {
             if manifest.content == ManifestContentType::Data {
                 count_rows(table, entry, manifest.partition_spec_id == shape.spec.spec_id(), &kinds);
+            } else {
+                let has_planned_spec = manifest.partition_spec_id == shape.spec.spec_id();
+                let placed = target_file(entry, &kinds).ok().filter(|_| has_planned_spec);
+                table.partitions_with_deletes.insert(placed.map(|file| file.partition));
             }
             live.push(target_file(entry, &[])?);
         }

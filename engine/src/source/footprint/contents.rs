@@ -1,4 +1,5 @@
-//! Lists the folders of a Hive table as a recursive removal would: hidden files too, and no link is followed.
+//! Lists the folders of a Hive table as a recursive removal would: hidden files too, and no link is followed. A folder that
+//! is set aside is listed where it is now, and its files keep their ids.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
@@ -7,7 +8,9 @@ use std::{fs, io};
 
 use skein_model::data_plane::Failure;
 use skein_model::inspection::SourceFile;
-use skein_model::lifecycle::{ContentsRequest, PartitionScope, SourceContents, SourceFolder, StoredFile};
+use skein_model::lifecycle::{
+    ContentsRequest, FileId, PartitionScope, SourceContents, SourceFolder, StoredFile, set_aside_folder,
+};
 use skein_model::problem::{Code, Problem};
 
 use super::hive::{DeclaredFolder, METADATA_LOCATION, TableLocator};
@@ -18,7 +21,7 @@ use crate::source::delta::footprint::LoggedFiles;
 use crate::source::listing::MAX_FILES;
 use crate::source::location::fingerprint::Identity;
 use crate::source::location::places::{self, Places};
-use crate::source::location::{self, forbidden, unreadable};
+use crate::source::location::{self, Roots, forbidden, unreadable};
 use crate::source::opaque::OpaqueTable;
 
 /// Each data file may have a checksum file and a marker beside it.
@@ -85,31 +88,93 @@ fn list(
         if !is_absent && !locator.roots.hold(&folder) {
             return Err(forbidden(&folder));
         }
-        let key = storage.key(&folder);
-        let exists = places.exists(&folder).map_err(failed)?;
-        let found = if exists { files_below(places, &folder).map_err(failed)? } else { Vec::new() };
-        let log_folder = folder.join(LOG_FOLDER);
+        let exists = is_present(places, &folder).map_err(failed)?;
+        let hidden = existing_set_aside_folder(&locator.roots, &folder).map_err(failed)?;
+        let stored_at =
+            if exists { Some(folder.clone()) } else { moved_to(&locator.roots, &folder).map_err(failed)? };
+        let is_file = stored_at.as_deref().is_some_and(|place| places.single_file(place).is_some());
+        let mut found = Vec::new();
+        for place in outermost(stored_at.iter().chain(&hidden).cloned().collect()) {
+            if is_file && stored_at.as_ref() == Some(&place) {
+                found.push(WalkedFile::at(place.clone(), places.identity(&place).map_err(failed)?));
+            } else {
+                found.extend(files_below(places, &place).map_err(failed)?);
+            }
+        }
+        let stored_at = stored_at.unwrap_or_else(|| folder.clone());
+        let log_folder = stored_at.join(LOG_FOLDER);
         let has_log = !request.is_opaque && found.iter().any(|file| file.path.starts_with(&log_folder));
-        let logged = if has_log { LoggedFiles::read(&locator.roots, &folder)? } else { None };
+        let logged = if has_log { LoggedFiles::read(&locator.roots, &stored_at)? } else { None };
+        let mut single_file = None;
         for file in found {
-            let path = file.path.strip_prefix(&folder).unwrap_or(&file.path).to_string_lossy().into_owned();
-            let listed_as = [&current, &planned].into_iter().find_map(|root| file.path.strip_prefix(root).ok());
-            let may_be_manifest = file.path.ancestors().find_map(|above| has_manifests.get(above)) == Some(&true);
+            // `original` is where the table has the file, and `path` is how a message names it.
+            let (original, path) = match file.path.strip_prefix(&stored_at) {
+                Ok(_) if is_file => (folder.clone(), folder.as_path()),
+                Ok(below) => (folder.join(below), below),
+                Err(_) => (file.path.clone(), file.path.as_path()),
+            };
+            let path = path.to_string_lossy().into_owned();
+            let listed_as = if is_file && original == folder {
+                single_file = Some(file.id_across_renames(&folder));
+                None
+            } else {
+                [&current, &planned].into_iter().find_map(|root| original.strip_prefix(root).ok())
+            };
+            let may_be_manifest = original.ancestors().find_map(|above| has_manifests.get(above)) == Some(&true);
             let deleted = logged.as_ref().and_then(|logged| logged.deleted_rows(&path));
             let is_auxiliary = logged.as_ref().is_some_and(|logged| logged.is_auxiliary(&path));
             contents.files.push(StoredFile {
-                key: key.join(&path),
+                key: storage.key(&file.path),
                 path,
-                id: SourceFile { deleted, ..file.as_listed(listed_as.unwrap_or(&file.path)) }.id(),
+                id: SourceFile { deleted, ..file.as_listed(listed_as.unwrap_or(&original)) }.id(),
                 bytes: file.identity.bytes,
                 changed_at: file.changed_at,
                 is_manifest: is_auxiliary || may_be_manifest && is_manifest(locator, &file.path),
             });
         }
-        contents.folders.push(SourceFolder { location: folder.to_string_lossy().into_owned(), key, exists });
+        contents.folders.push(SourceFolder {
+            location: folder.to_string_lossy().into_owned(),
+            key: storage.key(&folder),
+            exists,
+            is_set_aside: hidden.is_some(),
+            single_file,
+        });
     }
     contents.files.sort_by(|one, other| one.key.cmp(&other.key));
     Ok(contents)
+}
+
+/// Whether a folder or a file is at `place`.
+fn is_present(places: &Places, place: &Path) -> io::Result<bool> {
+    Ok(places.exists(place)? || places.single_file(place).is_some())
+}
+
+/// The hidden folder in which `place` is set aside, if there is one that the connection may read.
+fn existing_set_aside_folder(roots: &Roots, place: &Path) -> io::Result<Option<PathBuf>> {
+    match set_aside_folder(&place.to_string_lossy()).map(PathBuf::from) {
+        Some(hidden) if roots.hold(&hidden) && !hidden.is_symlink() && roots.places().exists(&hidden)? => {
+            Ok(Some(hidden))
+        }
+        _ => Ok(None),
+    }
+}
+
+/// Where the missing `place` is now, if it was set aside by itself or with a folder around it.
+fn moved_to(roots: &Roots, place: &Path) -> io::Result<Option<PathBuf>> {
+    let can_be_set_aside = set_aside_folder(&place.to_string_lossy()).is_some();
+    let (Some(parent), Some(name)) = (place.parent(), place.file_name()) else { return Ok(None) };
+    if !can_be_set_aside || !roots.hold(parent) {
+        return Ok(None);
+    }
+    let parent = if roots.places().exists(parent)? { Some(parent.to_owned()) } else { moved_to(roots, parent)? };
+    let Some(beside) = parent.map(|parent| parent.join(name)) else { return Ok(None) };
+    let hidden = existing_set_aside_folder(roots, &beside)?.map(|hidden| hidden.join(name));
+    for candidate in hidden.into_iter().chain([beside]) {
+        if !candidate.is_symlink() && is_present(roots.places(), &candidate)? {
+            return Ok(Some(candidate));
+        }
+    }
+    Ok(None)
 }
 
 /// Whether a file names nothing but locations that the connection reads. Any other file may hold rows.
@@ -119,6 +184,19 @@ fn is_manifest(locator: &TableLocator<'_>, file: &Path) -> bool {
 }
 
 impl WalkedFile {
+    fn at(path: PathBuf, identity: Identity) -> Self {
+        Self { path, changed_at: identity.modified_nanos / NANOS_PER_MILLI, identity }
+    }
+
+    /// A rename changes the status time of a local file, which follows the inode number in its version.
+    fn id_across_renames(&self, path: &Path) -> FileId {
+        let mut file = self.as_listed(path);
+        if path.is_absolute() {
+            file.version.truncate(file.version.find('-').unwrap_or(0));
+        }
+        file.id()
+    }
+
     fn as_listed(&self, path: &Path) -> SourceFile {
         SourceFile {
             path: path.to_string_lossy().into_owned(),
@@ -137,12 +215,8 @@ fn files_below(places: &Places, folder: &Path) -> io::Result<Vec<WalkedFile>> {
     if places::object(folder).is_none() {
         return places::complete(files_on_disk(folder)?, MAX_ENTRIES);
     }
-    let file = |(path, identity): (PathBuf, Identity)| WalkedFile {
-        path,
-        changed_at: identity.modified_nanos / NANOS_PER_MILLI,
-        identity,
-    };
-    Ok(places.all_objects_below(folder, MAX_ENTRIES)?.into_iter().map(file).collect())
+    let objects = places.all_objects_below(folder, MAX_ENTRIES)?;
+    Ok(objects.into_iter().map(|(path, identity)| WalkedFile::at(path, identity)).collect())
 }
 
 fn files_on_disk(folder: &Path) -> io::Result<Vec<WalkedFile>> {

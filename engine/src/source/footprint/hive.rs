@@ -1,4 +1,5 @@
-//! The locations of Hive tables: their folders and partitions, and what links and symlink manifests in those lead to.
+//! The locations of Hive tables: their folders and partitions, and what links, symlink manifests and the
+//! metadata of table formats in those lead to.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -10,10 +11,10 @@ use skein_model::lifecycle::{LocationUse, TableFootprint};
 use skein_model::problem::Problem;
 
 use super::links::is_absent;
+use super::table_formats::{self, ICEBERG_METADATA};
 use super::{ConnectionStorage, UsedPaths};
 use crate::batch::Cancel;
 use crate::iceberg::lifecycle::Snapshots;
-use crate::source::delta::footprint::used_files;
 use crate::source::description::known::classes;
 use crate::source::description::{TableDescription, projection};
 use crate::source::listing::manifest_text;
@@ -32,6 +33,17 @@ pub(super) struct DeclaredFolder {
     pub(super) original: Option<String>,
     /// Whether its files are symlink manifests.
     pub(super) has_manifests: bool,
+}
+
+/// Why a folder is listed. Local folders always are, because they may have links. A listing in a store costs a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum FolderSearch {
+    /// The folder has data files, by a description or a manifest.
+    LocalOnly,
+    /// Nothing says what the folder has, or it has a Delta table.
+    TableFormats,
+    /// Its files are symlink manifests.
+    Manifests,
 }
 
 pub(super) fn footprints(
@@ -137,13 +149,21 @@ impl<'a> TableLocator<'a> {
                 used.paths.insert((LocationUse::Folder, original.into()));
             }
             let real = used.add(LocationUse::Folder, &folder.path);
-            if described.is_none_or(TableDescription::is_delta) {
-                match used_files(&self.roots, &real) {
-                    Ok(files) => files.iter().for_each(|file| used.add_file(LocationUse::Files, file)),
-                    Err(problem) => used.fail(problem),
-                }
+            if used.own_folder.is_none() {
+                used.own_folder = Some(real.clone());
             }
-            if let Err(problem) = self.walk(real, folder.has_manifests, &mut walked, &mut used) {
+            let search = if folder.has_manifests {
+                FolderSearch::Manifests
+            } else if described.is_none_or(TableDescription::is_delta) {
+                FolderSearch::TableFormats
+            } else {
+                FolderSearch::LocalOnly
+            };
+            if described.is_some_and(|table| table.properties.contains_key(METADATA_LOCATION)) {
+                // The entry names the current metadata file, so there is no need to guess it from the folder.
+                walked.insert((real.join(ICEBERG_METADATA), search));
+            }
+            if let Err(problem) = self.walk(real, search, storage, &mut walked, &mut used) {
                 used.fail(problem);
             }
         }
@@ -152,7 +172,7 @@ impl<'a> TableLocator<'a> {
                 used.add_file(LocationUse::Files, &self.path_of(schema));
             }
             if let Some(metadata) = table.properties.get(METADATA_LOCATION) {
-                used.add_iceberg_table(storage, metadata, Snapshots::Named);
+                used.uuid = used.add_iceberg_table(storage, metadata, Snapshots::Named);
             }
         }
         let is_only_a_folder = described.is_none() && !folders.iter().any(|folder| folder.path.is_symlink());
@@ -168,24 +188,31 @@ impl<'a> TableLocator<'a> {
         }
     }
 
-    /// Adds what the links and manifests below a folder lead to. A store has no links, so only manifests are listed there.
+    /// Adds what the links, manifests and table formats below a folder lead to.
     fn walk(
         &self,
         folder: PathBuf,
-        has_manifests: bool,
-        walked: &mut BTreeSet<(PathBuf, bool)>,
+        search: FolderSearch,
+        storage: &ConnectionStorage,
+        walked: &mut BTreeSet<(PathBuf, FolderSearch)>,
         used: &mut UsedPaths,
     ) -> Result<(), Problem> {
+        let has_manifests = search == FolderSearch::Manifests;
         let mut open = vec![folder];
         while let Some(folder) = open.pop() {
-            let may_lead_on = self.roots.hold(&folder) && (has_manifests || folder.is_absolute());
-            if !may_lead_on || !walked.insert((folder.clone(), has_manifests)) {
+            let is_local = folder.is_absolute();
+            let may_lead_on = self.roots.hold(&folder) && (is_local || search != FolderSearch::LocalOnly);
+            if !may_lead_on || !walked.insert((folder.clone(), search)) {
                 continue;
             }
             let entries = match self.roots.places().entries(&folder) {
                 Err(error) if is_absent(&error) => continue,
                 listed => listed.map_err(|error| unreadable(&folder, &error))?,
             };
+            if let Err(problem) = table_formats::add_used_files(&self.roots, storage, &folder, &entries, used) {
+                used.fail(problem);
+            }
+            let entries = if is_local || has_manifests { entries } else { table_formats::without_data(entries) };
             for entry in entries {
                 let name = entry.name.to_string_lossy();
                 if name.starts_with(['.', '_']) && !name.contains('=') {
@@ -197,7 +224,7 @@ impl<'a> TableLocator<'a> {
                 } else if has_manifests && self.roots.hold(&path) {
                     for named in self.named_by_manifest(&path)? {
                         let real = used.add(LocationUse::Link, &named);
-                        self.walk(real, false, walked, used)?;
+                        self.walk(real, FolderSearch::LocalOnly, storage, walked, used)?;
                     }
                 }
             }

@@ -1,14 +1,16 @@
 //! The locations of Iceberg tables, from their manifests.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use skein_model::data_plane::Failure;
+use skein_model::ids::TableUuid;
 use skein_model::lifecycle::{ContentsRequest, LocationUse, SourceContents, SourceFolder, TableFootprint};
 
-use super::{ConnectionStorage, UsedPaths, outermost};
+use super::{ConnectionStorage, UsedPaths, links, outermost};
 use crate::batch::Cancel;
 use crate::iceberg::catalog::Listed;
-use crate::iceberg::lifecycle::{Snapshots, visit_locations};
+use crate::iceberg::lifecycle::{Snapshots, metadata_at, visit_locations};
 use crate::source::{IcebergSource, location};
 
 /// Threads that read tables. They mostly wait for the store.
@@ -25,7 +27,7 @@ pub(super) fn footprints(
         // The list may be minutes old by now, and the metadata file that it names expired.
         match source.catalog.load(&listed.name) {
             Ok(Some(table)) if !table.tombstone => {
-                used.add_iceberg_table(storage, &table.metadata_location, Snapshots::Named);
+                used.uuid = used.add_iceberg_table(storage, &table.metadata_location, Snapshots::Named);
             }
             Ok(_) => {}
             Err(failure) => used.fail(failure.problem),
@@ -58,27 +60,54 @@ pub(super) fn contents(
     if let Some(problem) = used.problem {
         return Err(location::failure(problem));
     }
+    let own: BTreeSet<PathBuf> =
+        used.paths.iter().filter(|(how, _)| *how == LocationUse::Folder).map(|(_, path)| path.clone()).collect();
     let paths = used.paths.into_iter().filter(|(how, _)| *how != LocationUse::Link).map(|(_, path)| path);
-    let folder =
-        |path: &PathBuf| SourceFolder { location: path.display().to_string(), key: storage.key(path), exists: true };
-    let folders = outermost(paths.collect()).iter().map(folder).collect();
-    Ok(SourceContents { has_table: true, folders, ..SourceContents::default() })
+    let mut contents = SourceContents { has_table: true, ..SourceContents::default() };
+    for path in outermost(paths.collect()) {
+        let location = path.display().to_string();
+        if !own.contains(&path) {
+            contents.outside_folders.push(location.clone());
+        }
+        contents.folders.push(SourceFolder::existing(location, storage.key(&path)));
+    }
+    // A table whose metadata file is missing has no location of its own, and no properties.
+    if !own.is_empty() {
+        let metadata = metadata_at(&storage.files, &table.metadata_location)?;
+        // Java reads every value but `true` as false.
+        let gc_enabled = metadata.properties().get("gc.enabled");
+        contents.is_gc_disabled = gc_enabled.is_some_and(|value| !value.eq_ignore_ascii_case("true"));
+    }
+    Ok(contents)
+}
+
+/// A location that cannot be read can still be compared.
+fn comparable_path(location: &str) -> PathBuf {
+    location::path_of(location, Path::new("/")).unwrap_or_else(|_| location.into())
 }
 
 impl UsedPaths {
-    pub(super) fn add_iceberg_table(&mut self, storage: &ConnectionStorage, metadata: &str, snapshots: Snapshots) {
+    /// Adds the locations that the metadata file at `metadata` leads to, and returns the table's uuid.
+    pub(super) fn add_iceberg_table(
+        &mut self,
+        storage: &ConnectionStorage,
+        metadata: &str,
+        snapshots: Snapshots,
+    ) -> Option<TableUuid> {
+        let file = comparable_path(metadata);
+        // If a link cannot be resolved, the visit below records the problem.
+        self.metadata_files.insert(links::resolve(&file).map_or(file, |resolved| resolved.path));
         let visited = visit_locations(&storage.files, metadata, snapshots, &mut |how, named| {
-            // A location that cannot be read can still be compared.
-            let path = location::path_of(named, Path::new("/")).unwrap_or_else(|_| named.into());
+            let path = comparable_path(named);
             if how == LocationUse::Folder {
                 self.add(how, &path);
             } else {
                 self.add_file(how, &path);
             }
         });
-        match visited {
-            Ok(uuid) => self.uuid = uuid,
-            Err(failure) => self.fail(failure.problem),
-        }
+        visited.unwrap_or_else(|failure| {
+            self.fail(failure.problem);
+            None
+        })
     }
 }

@@ -5,6 +5,9 @@ mod contents;
 mod hive;
 mod iceberg;
 mod links;
+mod table_formats;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -73,6 +76,8 @@ struct UsedPaths {
     /// Folders of files as they were named, so that each is resolved once.
     named: BTreeSet<(LocationUse, PathBuf)>,
     uuid: Option<TableUuid>,
+    own_folder: Option<PathBuf>,
+    metadata_files: BTreeSet<PathBuf>,
     /// The first thing that could not be read.
     problem: Option<Problem>,
 }
@@ -116,7 +121,9 @@ impl UsedPaths {
             self.paths.iter().filter(|(how, _)| *how == LocationUse::Folder).map(|(_, path)| path.as_path()).collect();
         let outer = self.paths.iter().filter(|(_, path)| !path.ancestors().skip(1).any(|up| folders.contains(up)));
         let uses = outer.map(|(how, path)| (*how, storage.key(path))).collect();
-        TableFootprint { name, catalog, uuid: self.uuid, uses, problem: self.problem }
+        let folder = self.own_folder.as_deref().map(|path| storage.key(path));
+        let metadata_files = self.metadata_files.iter().map(|path| storage.key(path)).collect();
+        TableFootprint { name, catalog, uuid: self.uuid, folder, metadata_files, uses, problem: self.problem }
     }
 }
 

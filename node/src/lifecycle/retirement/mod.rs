@@ -7,9 +7,9 @@ use skein_protocol::access::Rights;
 use skein_protocol::connection::{Connection, HiveMetastore};
 use skein_protocol::data_plane::{Class, Failure};
 use skein_protocol::evidence::TableEvidence;
-use skein_protocol::ids::TableName;
+use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::ledger::Migration;
-use skein_protocol::lifecycle::retire::{self, HandoverFacts, Inventory, RetirementRecord};
+use skein_protocol::lifecycle::retire::{self, EntryNaming, HandoverFacts, Inventory, RetirementRecord};
 use skein_protocol::lifecycle::{
     ContentsRequest, EntryChange, EntryRequest, FileReading, FileReadings, HiddenValues, ListRequest, PartitionScope,
     SourceContents, SourceEntry, backup_name,
@@ -30,6 +30,16 @@ fn source_name(table: &Migration, dataset: &TableName) -> TableName {
 
 fn is_renamed(table: &Migration) -> bool {
     table.handover().is_some_and(|handover| handover.is_renamed)
+}
+
+fn entry_naming(core: &Core, table: &Migration, connection: &ConnectionName) -> EntryNaming {
+    match core.config.connections.get(connection) {
+        _ if is_renamed(table) => EntryNaming::RenamedByCutover,
+        Some(Connection::HiveMetastore(_)) => EntryNaming::Original,
+        Some(Connection::Iceberg(catalog)) if catalog.tables_at.is_none() => EntryNaming::Original,
+        Some(Connection::Glue(_)) => EntryNaming::Glue,
+        _ => EntryNaming::NoCatalog,
+    }
 }
 
 /// The team of a table's policy.
@@ -71,6 +81,7 @@ pub(crate) async fn facts(
             uuid: published.uuid,
             source_name: source_name(table, &source.dataset),
             entry: SourceEntry::Missing,
+            naming: entry_naming(core, table, &source.connection),
             is_dropped: table.handover().is_some_and(|handover| handover.is_dropped),
             contents: SourceContents::default(),
             listing: None,
@@ -82,11 +93,26 @@ pub(crate) async fn facts(
             dataset: facts.source_name.clone(),
             location: source.location.clone(),
             is_opaque: source.format.is_opaque(),
-            folders: folders.into_iter().map(|folder| folder.location).collect(),
+            folders: folders.iter().map(|folder| folder.location.clone()).collect(),
         };
-        match read_source(core, &team_of(core, table), contents, usual, &mut facts).await {
+        let team = team_of(core, table);
+        match read_source(core, &team, contents.clone(), usual.clone(), &mut facts).await {
             Err(failure) if failure.class == Class::Permanent => facts.unreadable = Some(failure.problem),
             outcome => outcome?,
+        }
+        let is_entry_gone = !facts.contents.has_table && !facts.is_dropped && facts.unreadable.is_none();
+        if is_entry_gone && facts.naming == EntryNaming::Original && !folders.is_empty() {
+            // The first step of the removal renames the entry of a retired source.
+            let source_name = backup_name(&source.dataset);
+            let contents = ContentsRequest { dataset: source_name.clone(), ..contents };
+            let mut renamed = HandoverFacts { source_name, naming: EntryNaming::SetAside, ..facts.clone() };
+            match read_source(core, &team, contents, usual, &mut renamed).await {
+                Err(failure) if failure.class == Class::Permanent => renamed.unreadable = Some(failure.problem),
+                outcome => outcome?,
+            }
+            if renamed.is_renamed_source(&folders) {
+                facts = renamed;
+            }
         }
         if !sources.is_merge() {
             facts.listing = facts.listing.map(|listing| sources.unite(vec![listing]));
@@ -108,7 +134,7 @@ async fn read_source(
     core.check_table(team, &usual.connection, &usual.dataset).map_err(Failure::permanent)?;
     facts.entry = change_entry(core, facts, EntryChange::Read).await?;
     facts.contents = core.act(|plane| plane.source_contents(contents)).await?;
-    if facts.contents.has_table {
+    if facts.contents.has_table && !facts.contents.is_set_aside() {
         let request = ListRequest { dataset: facts.source_name.clone(), may_be_missing: true, ..usual };
         facts.listing = Some(super::list(core, team, request).await?);
     }

@@ -5,11 +5,10 @@ use std::collections::BTreeSet;
 use skein_protocol::access::Rights;
 use skein_protocol::ids::{ConnectionName, MigrationId, TableName};
 use skein_protocol::ledger::{Migration, Phase, State};
-use skein_protocol::lifecycle::BACKUP_SUFFIX;
 use skein_protocol::lifecycle::retire::{HandoverFacts, Inventory, RetiredNeighbour, Surroundings};
+use skein_protocol::lifecycle::{backup_name, original_name};
 use skein_protocol::problem::Problem;
 
-use super::source_name;
 use crate::core::Core;
 use crate::lifecycle::published::Published;
 
@@ -24,6 +23,9 @@ pub(super) async fn of(
 ) -> Surroundings {
     let wording = Wording { core, rights };
     let mut found = Surroundings { unknown: wording.gaps(inventory), ..Surroundings::default() };
+    let source = &facts.index.rules.source;
+    found.is_backup_name_taken = inventory.has_table(&source.connection, &backup_name(&source.dataset));
+    let mut others = Vec::new();
     let mut retired: BTreeSet<MigrationId> = inventory.retired_in(&facts.contents.folder_keys()).collect();
     for overlap in inventory.overlaps(facts) {
         let name = &overlap.table.name;
@@ -32,24 +34,17 @@ pub(super) async fn of(
             continue;
         }
         let label = wording.table(overlap.connection, name);
-        // In a Hive connection, an Iceberg table is no migration's source, even under a source's name.
-        let is_catalog = core.config.connections.get(overlap.connection).is_some_and(|one| one.kind() == "iceberg");
-        let may_be_source = is_catalog || overlap.table.uuid.is_none();
-        let mut is_given_up = overlap.is_source;
         core.ledger.read(|state| {
             for other in migrations_of(state, overlap.connection, name).filter(|other| other.id != table.id) {
                 if other.handover().is_some_and(|handover| handover.retired.is_some()) {
-                    is_given_up |=
-                        may_be_source && other.datasets().any(|dataset| source_name(other, dataset) == *name);
                     retired.insert(other.id);
                 } else if needs_source(state, other) {
                     found.users.push(format!("{} still needs {label}", wording.migration(state, other)));
                 }
             }
         });
-        if !is_given_up {
-            found.users.push(format!("{label} {}", overlap.how));
-            found.foreign_folders.extend(overlap.inner_folders);
+        if !overlap.is_source {
+            others.push(overlap);
         }
     }
     retired.remove(&table.id);
@@ -57,6 +52,19 @@ pub(super) async fn of(
         match retired_neighbours(&wording, id).await {
             Ok(neighbours) => found.retired.extend(neighbours),
             Err(why) => found.unknown.push(format!("a retired table that uses its folders cannot be checked: {why}")),
+        }
+    }
+    for overlap in others {
+        // In a Hive connection, an Iceberg table is no migration's source, even under a source's name.
+        let is_catalog = core.config.connections.get(overlap.connection).is_some_and(|one| one.kind() == "iceberg");
+        let may_be_source = is_catalog || overlap.table.uuid.is_none();
+        let is_retired = found.retired.iter().any(|other| {
+            other.facts.index.rules.source.connection == *overlap.connection
+                && other.facts.source_name == overlap.table.name
+        });
+        if !(may_be_source && is_retired) {
+            found.users.push(format!("{} {}", wording.table(overlap.connection, &overlap.table.name), overlap.how));
+            found.foreign_folders.extend(overlap.inner_folders);
         }
     }
     found.users.sort();
@@ -76,11 +84,6 @@ async fn retired_neighbours(wording: &Wording<'_>, id: MigrationId) -> Result<Ve
         RetiredNeighbour { label: wording.table(&source.connection, &source.dataset), facts }
     };
     Ok(tables.into_iter().map(neighbour).collect())
-}
-
-/// The name of a table before it was renamed aside.
-fn original_name(name: &TableName) -> TableName {
-    TableName::new(name.database.clone(), name.table.strip_suffix(BACKUP_SUFFIX).unwrap_or(&name.table))
 }
 
 /// The migrations that read a table.

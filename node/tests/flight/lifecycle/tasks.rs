@@ -205,9 +205,12 @@ fn the_console_rolls_back_a_partition_and_hands_over_with_another_persons_approv
         olga.act("retire", "a").await;
         sleep(MINUTE).await;
         let advice = olga.page(&format!("{page}/retirement")).await;
-        assert!(advice.contains("never migrated: 1 file") && !advice.contains("rm -r"), "{advice}");
+        assert!(advice.contains("never migrated: 1 file") && !advice.contains("skein-retired"), "{advice}");
         site.world.change(&table("a"), &Change::RemoveFile);
-        assert!(olga.page(&format!("{page}/retirement")).await.contains("rm -r '/legacy/db.db/a'"));
+        let advice = olga.page(&format!("{page}/retirement")).await;
+        let steps = ["mv '/legacy/db.db/a'", "bring the old data back", "rm -r '/legacy/db.db/.a.skein-retired'"];
+        let places = steps.map(|step| advice.find(step));
+        assert!(places[0].is_some() && places.is_sorted(), "{advice}");
         assert_eq!(site.get("/v1/reports").await["programme"]["all"]["retired"]["tables"], 1);
     });
 }

@@ -5,8 +5,28 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::FileId;
+use crate::connection::{is_hdfs, is_object};
 use crate::ids::{ConnectionName, TableName, TableUuid};
 use crate::problem::Problem;
+
+/// The longest name of a folder on a disk or on HDFS.
+const MAX_NAME_BYTES: usize = 255;
+
+/// The hidden folder into which the folder or file at `location` is moved when it is set aside. Both have the same parent, so
+/// the move is one rename. `None` for an object store, which cannot rename, and for a root or a name that is too long.
+#[must_use]
+pub fn set_aside_folder(location: &str) -> Option<String> {
+    let (parent, name) = location.trim_end_matches('/').rsplit_once('/')?;
+    let hidden = set_aside_name(name);
+    let can_rename = is_hdfs(location) || !is_object(location);
+    let is_root = parent.ends_with(":/");
+    (can_rename && !is_root && hidden.len() <= MAX_NAME_BYTES).then(|| format!("{parent}/{hidden}"))
+}
+
+/// Hive, Spark, Trino and Skein skip a name that begins with a dot. Without `=`, no tool takes the folder for a partition.
+fn set_aside_name(name: &str) -> String {
+    format!(".{}.skein-retired", name.replace('=', "_"))
+}
 
 /// A location in the form in which two are compared. Locations that may be the same have the same key: it leaves out
 /// HDFS's name node and Azure's account, because each has several spellings. Links are resolved before a key is made.
@@ -110,25 +130,51 @@ pub struct SourceContents {
     pub files: Vec<StoredFile>,
     /// For each pseudo file, the stored files that are known to be the table's. It may stand for further ones.
     pub members: BTreeMap<FileId, Vec<FileId>>,
+    /// Of an Iceberg table: the `folders` that are outside of the table's own location.
+    pub outside_folders: Vec<String>,
+    /// Whether it is an Iceberg table with `gc.enabled=false`, which declares that its files may belong to other tables.
+    pub is_gc_disabled: bool,
 }
 
 impl SourceContents {
-    /// The keys of its folders.
+    /// The keys of its folders, and of the hidden folders in which they are set aside.
     #[must_use]
     pub fn folder_keys(&self) -> BTreeSet<LocationKey> {
-        self.folders.iter().map(|folder| folder.key.clone()).collect()
+        let set_aside = self.folders.iter().filter(|folder| folder.is_set_aside);
+        let hidden = set_aside.map(|folder| folder.key.parent().join(&set_aside_name(folder.key.name())));
+        self.folders.iter().map(|folder| folder.key.clone()).chain(hidden).collect()
+    }
+
+    /// Whether a folder is set aside and no folder is in its place, so that the table's readers find no files.
+    #[must_use]
+    pub fn is_set_aside(&self) -> bool {
+        self.folders.iter().any(|folder| folder.is_set_aside) && !self.folders.iter().any(|folder| folder.exists)
     }
 }
 
-/// A folder that was listed.
+/// A folder that was listed, or the only file of a table.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SourceFolder {
     /// Its location, links resolved.
     pub location: String,
     /// Its key.
     pub key: LocationKey,
-    /// Whether there is anything to remove.
+    /// Whether there is anything at `location`.
     pub exists: bool,
+    /// Whether its [`set_aside_folder`] exists. The files in there are listed too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_set_aside: bool,
+    /// If the location is one file: an id that the file keeps when it is renamed, unlike its [`StoredFile::id`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub single_file: Option<FileId>,
+}
+
+impl SourceFolder {
+    /// A folder that is in its place.
+    #[must_use]
+    pub fn existing(location: String, key: LocationKey) -> Self {
+        Self { location, key, exists: true, is_set_aside: false, single_file: None }
+    }
 }
 
 /// A file in a source's folder.
@@ -170,6 +216,10 @@ pub struct TableFootprint {
     pub catalog: Option<String>,
     /// Its uuid, if it is an Iceberg table.
     pub uuid: Option<TableUuid>,
+    /// Its own folder, if the connection is a folder, a metastore or Glue.
+    pub folder: Option<LocationKey>,
+    /// The Iceberg metadata files that are current, or may be.
+    pub metadata_files: BTreeSet<LocationKey>,
     /// The locations.
     pub uses: BTreeSet<(LocationUse, LocationKey)>,
     /// Why there may be further ones.
@@ -188,6 +238,9 @@ pub struct LiveTable {
     /// The rows of its data files by [partition](super::TargetFile::partition). Absent if some have another partitioning
     /// than Skein gave the table.
     pub partitions: Option<BTreeMap<String, u64>>,
+    /// The partitions that have delete files, and so fewer rows than `partitions` says. `None` stands for delete files
+    /// of another partition spec, which may apply to any partition.
+    pub partitions_with_deletes: BTreeSet<Option<String>>,
     /// Its files that are missing or have another length, and its metadata that cannot be parsed.
     pub damaged: Vec<String>,
     /// Whether its current snapshot is known not to descend from the one that was handed over.
@@ -203,6 +256,7 @@ impl LiveTable {
             columns: BTreeSet::new(),
             files: Vec::new(),
             partitions: None,
+            partitions_with_deletes: BTreeSet::new(),
             damaged: Vec::new(),
             is_rolled_back: false,
         }

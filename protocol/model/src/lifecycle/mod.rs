@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 pub use checks::{Aggregates, CheckAnswer, CheckPart, CheckRequest};
 pub use footprint::{
     ContentsRequest, LiveTable, LocationKey, LocationUse, SourceContents, SourceFolder, StoredFile, TableFootprint,
+    set_aside_folder,
 };
 pub use handover::{
     BACKUP_SUFFIX, EntryChange, EntryFacts, EntryRequest, HANDOVER_PROPERTY, HANDOVER_REVERTED,

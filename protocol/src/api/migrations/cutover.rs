@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::removal::RemovalStatements;
 use crate::ids::{MigrationId, PolicyName, TableName};
 use crate::ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use crate::ledger::{Migration, Phase, State};
@@ -258,8 +259,17 @@ pub struct Retirement {
     pub bytes: u64,
     /// The SQL that drops its entry, if it has one. Without `commands`, this deletes its files too.
     pub drop: Option<String>,
-    /// The shell commands that delete its folders.
+    /// The shell commands that delete its folders, where they are now.
     pub commands: Vec<String>,
+    /// The same removal as `drop` and `commands` in two steps, of which the first can be undone. Prefer these statements.
+    #[serde(default)]
+    pub statements: Vec<RemovalStatements>,
+    /// The limits of the first step, for example that the store has no cheap way to set files aside.
+    #[serde(default)]
+    pub set_aside_limits: Vec<String>,
+    /// Why the statements must not be run yet.
+    #[serde(default)]
+    pub warning: Option<String>,
     /// Files of it that the new table may still read, because it has adopted them. With any, there are no commands.
     #[serde(default)]
     pub shared_files: u64,
@@ -297,6 +307,9 @@ impl Retirement {
             bytes: 0,
             drop: None,
             commands: Vec::new(),
+            statements: Vec::new(),
+            set_aside_limits: Vec::new(),
+            warning: None,
             shared_files: 0,
             retired_at: None,
             is_dropped: false,
@@ -307,6 +320,12 @@ impl Retirement {
             since: None,
             is_pending: false,
         }
+    }
+
+    /// Whether it has statements that remove something, although the table is not retired.
+    #[must_use]
+    pub fn is_premature(&self) -> bool {
+        self.retired_at.is_none() && (self.drop.is_some() || !self.commands.is_empty())
     }
 
     /// Its findings under their headings, as people are shown them.

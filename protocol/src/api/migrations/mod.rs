@@ -3,6 +3,7 @@
 pub(super) mod anomalies;
 pub(super) mod cutover;
 pub(super) mod missing_rows;
+pub(super) mod removal;
 pub(super) mod rounds;
 pub(super) mod verification;
 

@@ -6,8 +6,8 @@ use super::{files, listed};
 use crate::ids::{TableName, TableUuid};
 use crate::inspection::{DescribedBy, SourceFile};
 use crate::lifecycle::{
-    FileId, LiveTable, LocationKey, Output, SourceContents, SourceEntry, SourceListing, StoredFile, TableIndex,
-    TargetFile,
+    FileId, LiveTable, LocationKey, Output, SourceContents, SourceEntry, SourceFolder, SourceListing, StoredFile,
+    TableIndex, TargetFile,
 };
 use crate::problem::{Code, Problem};
 use crate::transactional::Folder;
@@ -21,6 +21,21 @@ const MARKERS: [&str; 6] =
 const MARKER_PREFIXES: [&str; 3] = ["_committed_", "_committed_vacuum", "_started_"];
 const MARKER_SUFFIXES: [&str; 2] = [".crc", ".avsc"];
 const STREAMING_LOG: &str = "_spark_metadata/";
+
+/// Whether the entry of a source can be set aside by giving it its [backup name](crate::lifecycle::backup_name).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EntryNaming {
+    /// The connection is a folder or has `tablesAt`, so no catalog has an entry.
+    NoCatalog,
+    /// The entry is a Hive table in Glue, which cannot rename it.
+    Glue,
+    /// The entry has its original name, and can be renamed.
+    Original,
+    /// The cut-over has renamed the entry, and has given its name to the new table.
+    RenamedByCutover,
+    /// The entry was renamed after the retirement.
+    SetAside,
+}
 
 /// A table that was handed over, as it was just read.
 #[derive(Debug, Clone)]
@@ -37,6 +52,8 @@ pub struct HandoverFacts {
     pub source_name: TableName,
     /// The entry of that name.
     pub entry: SourceEntry,
+    /// Whether that entry is renamed, or can be.
+    pub naming: EntryNaming,
     /// Whether Skein has dropped the source's entry.
     pub is_dropped: bool,
     /// The source's folders.
@@ -46,7 +63,7 @@ pub struct HandoverFacts {
     /// Why the source cannot be listed.
     pub unreadable: Option<Problem>,
     /// Files that its retirement found to have no rows of their own: symlink manifests, and the delete files and superseded
-    /// files of a transactional table. Also the files behind a migrated pseudo file.
+    /// files of a transactional table. Also the files behind a migrated pseudo file, and the lasting id of a migrated single file.
     pub auxiliary: BTreeSet<FileId>,
 }
 
@@ -114,7 +131,40 @@ impl HandoverFacts {
     }
 
     fn migrated(&self) -> BTreeSet<FileId> {
-        self.index.groups.iter().flat_map(|group| &group.sources).flat_map(|source| &source.files).copied().collect()
+        let sources = self.index.groups.iter().flat_map(|group| &group.sources);
+        let mut migrated: BTreeSet<FileId> = sources.flat_map(|source| &source.files).copied().collect();
+        // A single file gets another id when it is set aside or brought back.
+        if let Some((file, lasting_id)) = self.single_file()
+            && self.auxiliary.contains(&lasting_id)
+        {
+            migrated.insert(file.id);
+        }
+        migrated
+    }
+
+    /// The only file of a source that is no folder, and the id that the file keeps when it is renamed.
+    fn single_file(&self) -> Option<(&StoredFile, FileId)> {
+        match (self.contents.folders.as_slice(), self.contents.files.as_slice()) {
+            ([folder], [file]) => Some((file, folder.single_file?)),
+            _ => None,
+        }
+    }
+
+    /// The lasting id of the source's only file, if that file was migrated.
+    pub(super) fn migrated_single_file(&self) -> Option<FileId> {
+        let (file, lasting_id) = self.single_file()?;
+        self.migrated().contains(&file.id).then_some(lasting_id)
+    }
+
+    /// Whether the table that was read under the source's backup name is the source: it has the folders that the retirement
+    /// `recorded`, or it has only migrated files, because Hive moves the folder of a managed table with its name.
+    #[must_use]
+    pub fn is_renamed_source(&self, recorded: &[SourceFolder]) -> bool {
+        let has_same_folders = self.contents.folders.iter().map(|one| &one.key).eq(recorded.iter().map(|one| &one.key));
+        let migrated = self.migrated();
+        let has_same_files =
+            self.listed_files().next().is_some() && self.listed_files().all(|file| migrated.contains(&file.id()));
+        self.contents.has_table && (has_same_folders || has_same_files)
     }
 
     pub(super) fn listed_files(&self) -> impl Iterator<Item = &SourceFile> {

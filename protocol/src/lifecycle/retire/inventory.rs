@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::HandoverFacts;
-use crate::ids::{ConnectionName, MigrationId};
+use crate::ids::{ConnectionName, MigrationId, TableName};
 use crate::lifecycle::{LocationKey, LocationUse, TableFootprint};
 use crate::problem::Problem;
 
@@ -41,9 +41,22 @@ impl Inventory {
     #[must_use]
     pub fn overlaps(&self, facts: &HandoverFacts) -> Vec<Overlap<'_>> {
         let folders = facts.contents.folder_keys();
+        let present = facts.contents.folders.iter().filter(|folder| folder.exists);
+        let visible: BTreeSet<LocationKey> = present.clone().map(|folder| folder.key.clone()).collect();
+        // A footprint has the folders of a table's files, and not each file.
+        let around_files: BTreeSet<LocationKey> =
+            present.filter(|folder| folder.single_file.is_some()).map(|folder| folder.key.parent()).collect();
+        let how_it_uses = |(how, key): &(LocationUse, LocationKey)| match how {
+            // The readers of an outer folder do not see the hidden folder in which a source is set aside.
+            LocationUse::Folder if !key.is_within(&folders) && !key.encloses_any(&visible) => None,
+            LocationUse::Files | LocationUse::Reference if around_files.contains(key) => {
+                Some("refers to files in the folder of its only file")
+            }
+            _ => overlap(*how, key, &folders),
+        };
         let mut overlaps = Vec::new();
         for (connection, table) in self.tables() {
-            let Some(how) = table.uses.iter().find_map(|(how, key)| overlap(*how, key, &folders)) else { continue };
+            let Some(how) = table.uses.iter().find_map(how_it_uses) else { continue };
             let inner =
                 table.uses.iter().filter(|(how, key)| *how == LocationUse::Folder && key.parent().is_within(&folders));
             let inner_folders = inner.map(|(_, key)| key.clone()).collect();
@@ -58,21 +71,34 @@ impl Inventory {
         self.retired.iter().filter(move |(_, keys)| keys.iter().flatten().any(overlaps)).map(|(id, _)| *id)
     }
 
+    /// Whether the connection has a table of this name.
+    #[must_use]
+    pub fn has_table(&self, connection: &ConnectionName, name: &TableName) -> bool {
+        self.table(connection, name).is_some()
+    }
+
+    fn table(&self, connection: &ConnectionName, name: &TableName) -> Option<&TableFootprint> {
+        self.connections.get(connection)?.iter().flatten().find(|table| table.name == *name)
+    }
+
+    /// A name proves nothing: a clone or a second registration may have it too. In doubt, a table is another user.
     fn is_source(&self, table: &TableFootprint, facts: &HandoverFacts) -> bool {
         let source = &facts.index.rules.source;
+        let own = self.table(&source.connection, &facts.source_name);
+        let has_same_metadata = own.is_some_and(|own| own.metadata_files == table.metadata_files);
         if table.catalog.is_none() {
+            let has_name = table.name == source.dataset || table.name == facts.source_name;
             // The other folders of an Iceberg source hold adopted files, which belong to the table that is found there.
-            let mut folders = facts.contents.folder_keys();
-            folders.retain(|key| !facts.is_iceberg_source() || *key == LocationKey::of(&source.location));
-            return table.name == source.dataset && table.uses.iter().any(|(_, key)| folders.contains(key));
+            let mut own_folders =
+                facts.contents.folders.iter().filter(|one| !facts.contents.outside_folders.contains(&one.location));
+            let has_folder = own_folders.any(|folder| Some(&folder.key) == table.folder.as_ref());
+            return has_name && has_folder && (has_same_metadata || !facts.is_iceberg_source());
         }
-        let is_same_entry = |(connection, own): (&ConnectionName, &TableFootprint)| {
-            let is_same = own.catalog == table.catalog || own.uuid.is_some() && own.uuid == table.uuid;
-            *connection == source.connection && own.name == table.name && is_same
-        };
-        table.name == facts.source_name
-            && table.uuid.is_some() == facts.is_iceberg_source()
-            && self.tables().any(is_same_entry)
+        let Some(own) = own.filter(|_| table.name == facts.source_name) else { return false };
+        if facts.is_iceberg_source() {
+            return table.uuid.is_some() && own.uuid == table.uuid && has_same_metadata;
+        }
+        table.uuid.is_none() && own.catalog == table.catalog && own.folder == table.folder
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{HandoverFacts, RetirementRecord};
+use crate::api::RemovalStatements;
 use crate::ids::Run;
 use crate::lifecycle::sources::identity_of;
 use crate::lifecycle::{FileGroup, FileId, GroupId, GroupKind, GroupSource, Partition, SourceTables, TableIndex};
@@ -85,10 +86,16 @@ pub fn advice_for_all(mut records: Vec<RetirementRecord>) -> RetirementRecord {
         add_new(&mut advice.only_in_source, &own.only_in_source);
         add_new(&mut advice.notes, &own.notes);
     }
+    let statements = records.iter().flat_map(|record| &record.advice.statements);
     if advice.withheld.is_empty() {
+        advice.statements = RemovalStatements::joined(statements);
+        records.iter().for_each(|record| add_new(&mut advice.set_aside_limits, &record.advice.set_aside_limits));
         advice.commands = records.iter().flat_map(|record| record.advice.commands.clone()).collect();
         let drops: Vec<&str> = records.iter().filter_map(|record| record.advice.drop.as_deref()).collect();
         advice.drop = (!drops.is_empty()).then(|| drops.join("\n"));
+    } else {
+        let undone: Vec<RemovalStatements> = statements.cloned().filter_map(RemovalStatements::withheld).collect();
+        advice.statements = RemovalStatements::joined(&undone);
     }
     RetirementRecord { merged: records, ..all }
 }

@@ -8,6 +8,7 @@ mod inventory;
 mod merge;
 mod only_in_source;
 mod probation;
+mod set_aside;
 mod statements;
 #[cfg(test)]
 mod tests;
@@ -17,9 +18,9 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{FileId, LocationKey, SourceEntry, SourceFolder};
-use crate::api::Retirement;
+use crate::api::{RemovalStatements, Retirement};
 use crate::shown;
-pub use facts::{HandoverFacts, NOT_INTACT};
+pub use facts::{EntryNaming, HandoverFacts, NOT_INTACT};
 pub use inventory::{Inventory, Overlap};
 pub use merge::{advice_for_all, facts_of_merge};
 pub use probation::{alert, new_strays, vanished_partitions};
@@ -40,6 +41,8 @@ pub struct Surroundings {
     pub retired: Vec<RetiredNeighbour>,
     /// The folders of `users` inside the source's. Messages name no file in them.
     pub foreign_folders: BTreeSet<LocationKey>,
+    /// Whether the source's connection has a table with the name that its entry would get when it is set aside.
+    pub is_backup_name_taken: bool,
 }
 
 /// A retired table whose source loses files with the removal.
@@ -82,17 +85,24 @@ pub fn advise(facts: &HandoverFacts, surroundings: &Surroundings) -> RetirementR
     if advice.shared_files > 0 {
         adoption = Some(format!("the new table reads {} in its folders", files(advice.shared_files)));
     }
+    let removal = set_aside::two_steps(facts, surroundings);
     if advice.withheld.is_empty() && adoption.is_none() {
+        advice.statements = removal.statements;
+        advice.set_aside_limits = removal.limits;
         advice.drop = statements::drop_table(facts);
         advice.commands = statements::removals(facts);
         let shared = |other: &RetiredNeighbour| format!("this also removes files of {}, which is retired", other.label);
         advice.notes.extend(surroundings.retired.iter().map(shared));
-    } else if advice.withheld.is_empty() && facts.entry == SourceEntry::KeepsFiles {
-        // The files stay for the new table, which does not need the entry.
-        advice.drop = statements::drop_table(facts);
+    } else {
+        advice.statements = removal.statements.into_iter().filter_map(RemovalStatements::withheld).collect();
+        if advice.withheld.is_empty() && facts.entry == SourceEntry::KeepsFiles {
+            // The files stay for the new table, which does not need the entry.
+            advice.drop = statements::drop_table(facts);
+        }
     }
     advice.withheld.extend(adoption);
     let mut auxiliary = facts.auxiliary_files();
+    auxiliary.extend(facts.migrated_single_file());
     // Only a listing relates the files of a merged table to the index, and a dropped table has none.
     if !facts.index.rules.merged.is_empty() {
         auxiliary.extend(facts.accounted_files().map(|file| file.id));
@@ -103,6 +113,7 @@ pub fn advise(facts: &HandoverFacts, surroundings: &Surroundings) -> RetirementR
 fn obstacles(facts: &HandoverFacts, surroundings: &Surroundings) -> Vec<String> {
     let mut obstacles = facts.doubts();
     obstacles.extend(statements::obstacle(facts));
+    obstacles.extend(set_aside::obstacles(facts));
     obstacles.extend(bounded(&surroundings.users));
     obstacles.extend(bounded(&surroundings.unknown));
 

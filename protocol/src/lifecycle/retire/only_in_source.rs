@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{HandoverFacts, listed};
 use crate::lifecycle::verify::target_name;
-use crate::lifecycle::{HiddenValues, Output, TableIndex};
+use crate::lifecycle::{HiddenValues, LiveTable, Output, TableIndex};
 use crate::plan::{Conversion, Origin, Plan, Rule};
 
 pub(super) fn of(facts: &HandoverFacts) -> Vec<String> {
@@ -33,6 +33,7 @@ pub(super) fn of(facts: &HandoverFacts) -> Vec<String> {
     lost.extend(gone_partitions(facts));
     let shrunk = partitions_where(facts, |before, now| (1..before).contains(&now));
     lost.extend(named("rows of partitions that have fewer than at the hand-over", &shrunk));
+    lost.extend(by_delete_files(facts, table));
     if table.partitions.is_none() {
         lost.push(
             "perhaps partitions: the new table's partitioning has changed, so they cannot be compared".to_owned(),
@@ -75,6 +76,15 @@ fn by_rules(plan: &Plan) -> Vec<String> {
         Rule::KeepOne { key, .. } | Rule::Upsert { key, .. } => format!("further rows of each ({})", key.join(", ")),
     }));
     lost
+}
+
+/// Manifests do not say how many rows a delete file removes, or whether those rows came from the source.
+fn by_delete_files(facts: &HandoverFacts, table: &LiveTable) -> Option<String> {
+    let deletes = &table.partitions_with_deletes;
+    let mut copied: BTreeSet<&String> = facts.index.copied_files().map(|file| &file.partition).collect();
+    copied.retain(|partition| deletes.contains(&None) || deletes.contains(&Some(String::clone(partition))));
+    let names: Vec<String> = copied.into_iter().map(|partition| target_name(&facts.index, partition)).collect();
+    named("rows that delete files of the new table may have removed, which Skein has not counted, in", &names)
 }
 
 pub(super) fn gone_partitions(facts: &HandoverFacts) -> Option<String> {

@@ -2,13 +2,26 @@
 
 use std::collections::BTreeSet;
 
-use super::{HandoverFacts, files};
+use super::{HandoverFacts, files, listed};
+use crate::ids::TableName;
 use crate::inspection::SourceFormat;
-use crate::lifecycle::{FileId, SourceEntry, staging};
+use crate::lifecycle::{FileId, SourceEntry, SourceFolder, set_aside_folder, staging};
+
+pub(super) fn quoted_table(name: &TableName) -> String {
+    [&name.database, &name.table].map(|part| format!("`{}`", part.replace('`', "``"))).join(".")
+}
+
+pub(super) fn quoted_path(path: &str) -> String {
+    format!("'{}'", path.replace('\'', r"'\''"))
+}
 
 pub(super) fn drop_table(facts: &HandoverFacts) -> Option<String> {
-    let name = &facts.source_name;
-    let table = [&name.database, &name.table].map(|part| format!("`{}`", part.replace('`', "``"))).join(".");
+    drop_table_named(facts, &facts.source_name)
+}
+
+/// The statement that drops the source's entry once it has this name.
+pub(super) fn drop_table_named(facts: &HandoverFacts, name: &TableName) -> Option<String> {
+    let table = quoted_table(name);
     match facts.entry {
         _ if !facts.contents.has_table => None,
         _ if facts.is_iceberg_source() => Some(format!("DROP TABLE {table} PURGE;")),
@@ -18,15 +31,21 @@ pub(super) fn drop_table(facts: &HandoverFacts) -> Option<String> {
 }
 
 /// The folders that remain after the entry is dropped.
-fn remaining_folders(facts: &HandoverFacts) -> Vec<&str> {
-    if facts.is_iceberg_source() || facts.entry == SourceEntry::OwnsFiles {
-        return Vec::new();
-    }
-    facts.contents.folders.iter().filter(|folder| folder.exists).map(|folder| folder.location.as_str()).collect()
+pub(super) fn remaining_folders(facts: &HandoverFacts) -> Vec<&SourceFolder> {
+    let are_dropped = facts.is_iceberg_source() || facts.entry == SourceEntry::OwnsFiles;
+    facts.contents.folders.iter().filter(|folder| folder.is_set_aside || (folder.exists && !are_dropped)).collect()
 }
 
 pub(super) fn removals(facts: &HandoverFacts) -> Vec<String> {
-    remaining_folders(facts).into_iter().filter_map(removal).collect()
+    remaining_folders(facts).into_iter().filter_map(removal_in_place).collect()
+}
+
+/// The command that removes a folder or a single file where it is now.
+pub(super) fn removal_in_place(folder: &SourceFolder) -> Option<String> {
+    if folder.is_set_aside {
+        return removal(&set_aside_folder(&folder.location)?);
+    }
+    if folder.single_file.is_some() { file_removal(&folder.location) } else { removal(&folder.location) }
 }
 
 /// Why a statement would delete something else than what was listed.
@@ -34,8 +53,14 @@ pub(super) fn obstacle(facts: &HandoverFacts) -> Option<String> {
     if facts.entry == SourceEntry::OwnsFiles && facts.contents.is_relocated {
         return Some("it was read from a copy, and DROP TABLE deletes the original, which was never listed".to_owned());
     }
-    let folder = remaining_folders(facts).into_iter().find(|folder| removal(folder).is_none())?;
-    Some(format!("no command can name {folder:?} safely: it has wildcards or control characters"))
+    if facts.contents.is_gc_disabled && !facts.contents.outside_folders.is_empty() {
+        return Some(format!(
+            "it has gc.enabled=false and files outside of its own folder, which may belong to another table: {}",
+            listed(&facts.contents.outside_folders)
+        ));
+    }
+    let folder = remaining_folders(facts).into_iter().find(|folder| removal_in_place(folder).is_none())?;
+    Some(format!("no command can name {:?} safely: it has wildcards or control characters", folder.location))
 }
 
 pub(super) fn notes(facts: &HandoverFacts) -> Vec<String> {
@@ -46,6 +71,14 @@ pub(super) fn notes(facts: &HandoverFacts) -> Vec<String> {
     }
     if facts.is_iceberg_source() {
         notes.push(format!("the source is the table of this name in the catalog of {}", rules.source.connection));
+        if facts.contents.is_gc_disabled {
+            let note = "it has gc.enabled=false, so Spark refuses to purge it. Set the property to true only if no other \
+                table uses its files";
+            notes.push(note.to_owned());
+        } else if !facts.contents.outside_folders.is_empty() {
+            let folders = listed(&facts.contents.outside_folders);
+            notes.push(format!("a purge also deletes its files outside of its own folder, in {folders}"));
+        }
         return notes;
     }
     if rules.source.format.is_opaque() {
@@ -70,19 +103,49 @@ pub(super) fn notes(facts: &HandoverFacts) -> Vec<String> {
 
 /// The shell command that removes a folder and nothing else.
 pub(super) fn removal(folder: &str) -> Option<String> {
-    if folder.contains(|letter: char| letter.is_control() || letter == char::REPLACEMENT_CHARACTER) {
-        return None;
-    }
-    let (program, folder) = match folder.split_once("://") {
-        None => ("rm -r", folder.to_owned()),
-        Some(("file", path)) => ("rm -r", path.to_owned()),
-        Some(("s3" | "s3a" | "s3n", rest)) => {
-            ("aws s3 rm --recursive", format!("s3://{}/", rest.trim_end_matches('/')))
-        }
-        // These programs expand wildcards themselves, whatever the shell's quotes say.
-        Some(_) if folder.contains(['*', '?', '[', '{', '\\']) => return None,
-        Some(("gs", _)) => ("gcloud storage rm --recursive", folder.to_owned()),
-        Some(_) => ("hadoop fs -rm -r", folder.to_owned()),
+    let (tool, path) = StorageTool::for_location(folder)?;
+    Some(match tool {
+        StorageTool::Shell => format!("rm -r {}", quoted_path(&path)),
+        StorageTool::Aws => format!("aws s3 rm --recursive {}", quoted_path(&format!("{path}/"))),
+        StorageTool::Gcloud => format!("gcloud storage rm --recursive {}", quoted_path(&path)),
+        StorageTool::Hadoop => format!("hadoop fs -rm -r {}", quoted_path(&path)),
+    })
+}
+
+fn file_removal(file: &str) -> Option<String> {
+    let (tool, path) = StorageTool::for_location(file)?;
+    let program = match tool {
+        StorageTool::Shell => "rm",
+        StorageTool::Aws => "aws s3 rm",
+        StorageTool::Gcloud => "gcloud storage rm",
+        StorageTool::Hadoop => "hadoop fs -rm",
     };
-    Some(format!("{program} '{}'", folder.replace('\'', r"'\''")))
+    Some(format!("{program} {}", quoted_path(&path)))
+}
+
+/// The program that changes the files of a store.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum StorageTool {
+    Shell,
+    Aws,
+    Gcloud,
+    Hadoop,
+}
+
+impl StorageTool {
+    /// The program for a location, and the location as that program takes it. `None` if it might mean other files too.
+    pub(super) fn for_location(location: &str) -> Option<(Self, String)> {
+        if location.contains(|letter: char| letter.is_control() || letter == char::REPLACEMENT_CHARACTER) {
+            return None;
+        }
+        Some(match location.split_once("://") {
+            None => (Self::Shell, location.to_owned()),
+            Some(("file", path)) => (Self::Shell, path.to_owned()),
+            Some(("s3" | "s3a" | "s3n", rest)) => (Self::Aws, format!("s3://{}", rest.trim_end_matches('/'))),
+            // These programs expand wildcards themselves, whatever the shell's quotes say.
+            Some(_) if location.contains(['*', '?', '[', '{', '\\']) => return None,
+            Some(("gs", _)) => (Self::Gcloud, location.to_owned()),
+            Some(_) => (Self::Hadoop, location.to_owned()),
+        })
+    }
 }

@@ -1,6 +1,9 @@
+mod two_steps;
+mod users;
+
 use super::*;
 use crate::ids::{Run, TableName, TableUuid};
-use crate::inspection::SourceFile;
+use crate::inspection::{DescribedBy, SourceFile};
 use crate::lifecycle::{
     FileGroup, GroupId, GroupSource, LiveTable, LocationUse, SourceContents, SourceListing, StoredFile, TableFootprint,
     TableIndex, TargetFile,
@@ -28,7 +31,26 @@ fn source_file(path: &str) -> SourceFile {
 }
 
 fn folder(location: &str) -> SourceFolder {
-    SourceFolder { location: location.to_owned(), key: LocationKey::of(location), exists: true }
+    SourceFolder::existing(location.to_owned(), LocationKey::of(location))
+}
+
+/// A table that is only a folder.
+fn footprint(name: &TableName, folder: &str) -> TableFootprint {
+    TableFootprint {
+        name: name.clone(),
+        catalog: None,
+        uuid: None,
+        folder: Some(LocationKey::of(folder)),
+        metadata_files: BTreeSet::new(),
+        uses: [(LocationUse::Folder, LocationKey::of(folder))].into(),
+        problem: None,
+    }
+}
+
+fn make_iceberg(facts: &mut HandoverFacts) {
+    facts.index.rules.source.described_by = DescribedBy::Iceberg { snapshot: None, said: Default::default() };
+    facts.entry = SourceEntry::Unregistered;
+    facts.contents.files.clear();
 }
 
 /// An external table in `location` whose one file, at `path`, was migrated.
@@ -57,6 +79,7 @@ fn migrated(location: &str, path: &str) -> HandoverFacts {
         source_name: index.rules.source.dataset.clone(),
         index,
         entry: SourceEntry::KeepsFiles,
+        naming: EntryNaming::Original,
         is_dropped: false,
         contents: SourceContents { has_table: true, folders: vec![folder(location)], ..SourceContents::default() },
         listing: Some(SourceListing { files: vec![file], ..SourceListing::default() }),
@@ -141,6 +164,7 @@ fn a_removal_is_advised_only_with_proof() {
             let case = format!("case {number}, {entry:?}: {advice:?}");
             assert_eq!(advice.drop.is_some(), reason.is_none() && entry != SourceEntry::Unregistered, "{case}");
             assert_eq!(advice.commands.len() == 1, reason.is_none() && entry != SourceEntry::OwnsFiles, "{case}");
+            assert_eq!(advice.statements.is_empty(), reason.is_some(), "{case}");
             assert!(advice.withheld.concat().contains(reason.unwrap_or_default()), "{case}");
         }
     }
@@ -180,7 +204,7 @@ fn tables_overlap_in_every_spelling_of_a_location() {
         ("az://c/t", Folder, "wasbs://c@account.blob.core.windows.net/t", true),
     ] {
         let uses = [(how, LocationKey::of(other))].into();
-        let table = TableFootprint { name: TableName::new("a", "b"), catalog: None, uuid: None, uses, problem: None };
+        let table = TableFootprint { uses, ..footprint(&TableName::new("a", "b"), other) };
         let inventory = Inventory { connections: [("other".into(), Ok(vec![table]))].into(), ..Inventory::default() };
         assert_eq!(inventory.overlaps(&migrated(own, "a")).iter().any(|one| !one.is_source), overlaps, "{other}");
     }
@@ -190,11 +214,9 @@ fn tables_overlap_in_every_spelling_of_a_location() {
 fn a_table_of_the_same_name_is_the_source_only_in_the_same_metastore() {
     let facts = sound();
     let table = |catalog: Option<&str>, uuid| TableFootprint {
-        name: facts.source_name.clone(),
         catalog: catalog.map(str::to_owned),
         uuid,
-        uses: [(LocationUse::Folder, LocationKey::of(FOLDER))].into(),
-        problem: None,
+        ..footprint(&facts.source_name, FOLDER)
     };
     for (other, is_source) in [
         (table(Some("ours"), None), true),

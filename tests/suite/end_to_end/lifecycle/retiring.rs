@@ -5,7 +5,7 @@ use std::io::Write;
 use std::os::unix::fs::symlink;
 
 use serde_json::{Value, json};
-use skein_tests::{Cli, Options, World, policy, until};
+use skein_tests::{Cli, Options, World, contents, policy, until};
 
 use super::{NO_APPROVAL, PLAYS, follow, rows, three_days, write};
 
@@ -29,7 +29,20 @@ fn advice(cli: &Cli, table: &str) -> Value {
 #[track_caller]
 fn assert_withheld(advice: &Value, reason: &str) {
     assert_eq!((&advice["commands"], &advice["drop"]), (&json!([]), &Value::Null), "{advice:#}");
+    assert_eq!(advice["statements"], json!([]), "{advice:#}");
     assert!(advice["withheld"].to_string().contains(reason), "{reason}: {advice:#}");
+}
+
+/// The shell commands that `retire` has printed for the step with this title.
+fn commands_of<'a>(printed: &'a str, title: &str) -> &'a str {
+    let step = printed.split_once(title).expect("it prints the step").1;
+    let commands = step.split_once("in a shell\n").expect("the step has commands").1;
+    commands.split_once("\n\n").map_or(commands, |(own, _)| own)
+}
+
+/// Whether each of the commands succeeds.
+fn succeed(cli: &Cli, commands: &str) -> bool {
+    commands.lines().all(|command| cli.shell(command).status().expect("the shell starts").success())
 }
 
 fn alerted(cli: &Cli, table: &str) -> String {
@@ -91,11 +104,18 @@ fn the_printed_removals_spare_shared_nested_linked_and_adopted_folders() {
 
     let retire = ["retire", "--policy", "music", "--yes"];
     let printed = node.cli.run(&retire).ended_with(0).stdout;
-    let commands = printed.split_once("in a shell\n").expect("it prints commands").1;
+    let [set_aside, bring_back, delete] = ["Step 1", "To undo", "Step 2"].map(|title| commands_of(&printed, title));
     let removed = ["own_manifest", "sound", "twin"];
-    let removed = removed.map(|name| format!("rm -r '{}/music.db/{name}'\n", world.warehouse().display()));
-    assert_eq!(commands, removed.concat(), "{printed}");
-    assert!(node.cli.shell(&format!("set -e\n{commands}")).status().unwrap().success());
+    let removed =
+        removed.map(|name| format!("rm -r '{}/music.db/.{name}.skein-retired'\n", world.warehouse().display()));
+    assert_eq!(delete, removed.concat(), "{printed}");
+    assert!(succeed(&node.cli, set_aside));
+    let later = node.cli.run(&retire).ended_with(0).stdout;
+    assert!(!later.contains("Step 1"), "{later}");
+    assert_eq!([commands_of(&later, "To undo"), commands_of(&later, "Step 2")], [bring_back, delete]);
+    assert!(succeed(&node.cli, bring_back));
+    assert_eq!(commands_of(&node.cli.run(&retire).ended_with(0).stdout, "Step 1"), set_aside);
+    assert!(succeed(&node.cli, set_aside) && succeed(&node.cli, delete));
 
     assert_withheld(&twin["tables"][0], "music.twin_too");
     let again = node.cli.document(&retire);
@@ -195,7 +215,7 @@ fn retire_names_files_that_were_never_migrated_and_all_that_only_the_source_has(
 }
 
 #[test]
-fn retire_names_values_that_a_round_left_in_the_source_and_a_rollback_by_the_owners() {
+fn retire_names_values_that_a_round_left_in_the_source_and_rows_that_the_owners_removed() {
     let world = three_days();
     let mut table = described("warehouse/music.db/plays");
     table["columns"]["title"] = "varchar(6)".into();
@@ -221,6 +241,15 @@ fn retire_names_values_that_a_round_left_in_the_source_and_a_rollback_by_the_own
         "table.manage_snapshots().rollback_to_snapshot(table.current_snapshot().parent_snapshot_id).commit()";
     world.outside(&["eval", PLAYS, rollback]);
     assert!(advice(&node.cli, PLAYS)["onlyInSource"].to_string().contains("rolled back"));
+
+    let delete_file = "(lambda deletes: deletes.commit(table, \
+        deletes.pa.table({'id': [200]}, deletes.pa.schema([deletes.field('id', deletes.pa.int64(), 1)])), \
+        content=deletes.DataFileContent.EQUALITY_DELETES, equality_ids=[1], \
+        partition=table.scan(row_filter=\"dt = '2'\").plan_files()[0].file.partition)) \
+        (__import__('lives.deletes').deletes)";
+    world.outside(&["eval", PLAYS, delete_file]);
+    let named = advice(&node.cli, PLAYS)["onlyInSource"].to_string();
+    assert!(named.contains("delete files") && named.contains("in: dt=2\""), "{named}");
 }
 
 #[test]
@@ -250,4 +279,50 @@ fn a_table_of_another_teams_connection_keeps_a_folder_without_being_named() {
     assert!(!unknown.to_string().contains("secret"));
     describe(json!({}));
     assert!(anna.run(&["retire", PLAYS]).ended_with(0).stdout.contains("rm -r"));
+}
+
+#[test]
+fn a_single_file_and_an_iceberg_table_are_set_aside_and_brought_back() {
+    let world = World::empty();
+    let file = world.warehouse().join("music.db/it's $HOME.csv");
+    fs::create_dir_all(file.parent().unwrap()).unwrap();
+    fs::write(&file, "id,title\n1,a\n2,b\n").unwrap();
+    world.outside(&["create", "old.songs", &world.lake().to_string_lossy()]);
+    let legacy = format!("    kind: hive-files\n    warehouse: {}\n    layout: auto\n", world.warehouse().display());
+    let node = world.start_with(&Options { legacy: Some(legacy), ..Options::default() });
+    let cli = &node.cli;
+    let songs = policy("songs", "old.songs", &format!("{NO_APPROVAL}\ncutover: {{ quiet: 1s, probation: 1s }}"));
+    let songs = songs.replace("connection: lake", "connection: lake, name: 'new.{table}'");
+    cli.apply(&songs.replace("connection: legacy", "connection: lake"));
+    cli.run(&["cutover", "--policy", "songs", "--yes"]).ended_with(3);
+    cli.run(&["cutover", "--policy", "songs", "--yes", "--confirm"]).ended_with(0);
+    hand_over(cli, "");
+
+    let retire = |more: &str| cli.run(&["retire", "--policy", "music", more]).ended_with(0).stdout;
+    let warning = "Retire it before you run these statements";
+    assert!(retire("--dry-run").contains(warning));
+    let printed = retire("--yes");
+    assert!(!printed.contains(warning), "{printed}");
+    let [set_aside, bring_back, delete] = ["Step 1", "To undo", "Step 2"].map(|title| commands_of(&printed, title));
+    let before = contents(&world.warehouse());
+    assert!(succeed(cli, set_aside) && !file.exists());
+    assert_eq!(commands_of(&retire("--yes"), "Step 2"), delete);
+    fs::write(&file, "a new file").unwrap();
+    assert!(!succeed(cli, set_aside) && !succeed(cli, bring_back));
+    assert_eq!(fs::read_to_string(&file).unwrap(), "a new file");
+    fs::remove_file(&file).unwrap();
+    assert!(succeed(cli, bring_back));
+    assert_eq!(contents(&world.warehouse()), before);
+    assert_eq!(retire("--yes"), printed);
+    assert!(succeed(cli, set_aside) && succeed(cli, delete));
+    assert!(contents(&world.warehouse()).is_empty());
+
+    let retire = || cli.document(&["retire", "--policy", "songs", "--yes"])["tables"][0].clone();
+    let entry = retire()["statements"][0].clone();
+    assert_eq!(entry["setAside"], "ALTER TABLE `old`.`songs` RENAME TO `old`.`songs_skein_backup`;");
+    world.outside(&["eval", "old.songs", "table.catalog.rename_table('old.songs', 'old.songs_skein_backup')"]);
+    let later = retire();
+    assert_eq!(later["statements"][0]["setAside"], Value::Null, "{later:#}");
+    assert_eq!(later["statements"][0]["bringBack"], entry["bringBack"], "{later:#}");
+    assert_eq!(later["statements"][0]["deleteLater"], "DROP TABLE `old`.`songs_skein_backup` PURGE;", "{later:#}");
 }

@@ -4,11 +4,12 @@ import { useState } from 'react';
 import { useRead } from '../api/hooks';
 import { useRights } from '../api/rights';
 import { bytes, number, time } from '../parts/format';
-import { Code, Rows } from '../parts/layout';
+import { Rows } from '../parts/layout';
 import { Await, ProblemAlert } from '../parts/problems';
 import styles from '../parts/styles.module.css';
 import { Ask, Confirm } from './Confirm';
 import { Readiness } from './Readiness';
+import { RemovalSteps } from './RemovalSteps';
 
 const DECISIONS: Record<CutoverDecision, [string, string]> = {
   approve: [
@@ -189,8 +190,7 @@ function Space({ id }: { id: string }): JSX.Element {
           <Findings heading="Only in the source" lines={source.onlyInSource} />
           <Findings heading="Consumers that have not moved" lines={source.unmovedConsumers} />
           <Findings heading="Notes" lines={source.notes} />
-          {source.drop && !source.isDropped && <Code>{source.drop}</Code>}
-          {source.commands.length > 0 && <Code>{source.commands.join('\n')}</Code>}
+          <RemovalSteps source={source} />
         </>
       )}
     </Await>

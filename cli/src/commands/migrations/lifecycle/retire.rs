@@ -1,10 +1,9 @@
-//! `retire`: ends the probation of tables, and prints what frees the space of their sources.
+//! `retire`: ends the probation of tables, and prints how to set their sources aside and delete them later.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use anyhow::Result;
-use skein_protocol::api::{HandoverRequest, MigrationDetail, MigrationRow, Retirement};
+use skein_protocol::api::{HandoverRequest, MigrationDetail, MigrationRow, NOT_RETIRED, RemovalStep, Retirement};
 use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::Phase;
 
@@ -72,6 +71,12 @@ pub(crate) fn read_advice(client: &Client, tables: &[MigrationRow]) -> Result<Ve
             source.commands.clear();
             source.withheld.push("the node's release does not prove a removal; upgrade it".to_owned());
         }
+        if source.statements.is_empty()
+            && source.withheld.is_empty()
+            && (source.drop.is_some() || !source.commands.is_empty())
+        {
+            source.set_aside_limits.push("The node's release cannot print this step. Upgrade the node.".to_owned());
+        }
         if source.is_pending {
             note!("the node is still reading the locations of all tables");
         } else {
@@ -106,16 +111,19 @@ fn text(sources: &[Retirement]) -> String {
             lines.iter().for_each(|line| text.push_str(&format!("  {}\n", output::one_line(line))));
         }
     }
-    // A merge has a statement for each of its tables.
-    let drops = sources.iter().filter(|source| !source.is_dropped).flat_map(|source| &source.drop);
-    let statements: Vec<&str> = drops.flat_map(|drop| drop.split_inclusive(";\n")).map(str::trim_end).collect();
-    // Retired tables may share or nest their folders: each is removed once, the inner ones first.
-    let mut commands: Vec<&str> = sources.iter().flat_map(|source| &source.commands).map(String::as_str).collect();
-    commands.sort_by_key(|command| (Reverse(command.matches('/').count()), *command));
-    commands.dedup();
-    for (head, lines) in [("in Hive or Spark", statements), ("in a shell", commands)] {
-        if !lines.is_empty() {
-            text.push_str(&format!("\n{}\n", output::bold(head)));
+    let premature: Vec<String> =
+        sources.iter().filter(|source| source.is_premature()).map(|source| source.dataset.to_string()).collect();
+    if !premature.is_empty() {
+        text.push_str(&format!("\n{}\n", output::bold(&format!("warning: {NOT_RETIRED}"))));
+        premature.iter().for_each(|name| text.push_str(&format!("  {}\n", output::one_line(name))));
+    }
+    for step in RemovalStep::all(sources) {
+        text.push_str(&format!("\n{}\n", output::bold(step.title)));
+        step.advice.iter().for_each(|sentence| text.push_str(&format!("  {}\n", output::one_line(sentence))));
+        for (head, lines) in [("in Hive or Spark", step.sql), ("in a shell", step.shell)] {
+            if !lines.is_empty() {
+                text.push_str(&format!("\n{head}\n"));
+            }
             lines.iter().for_each(|line| text.push_str(&format!("{}\n", line.replace(char::is_control, "\u{fffd}"))));
         }
     }

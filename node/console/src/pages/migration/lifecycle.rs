@@ -8,7 +8,7 @@ use maud::{Markup, html};
 use skein_node::api::Api;
 use skein_node::api::handlers::migrations::tasks;
 use skein_protocol::access::Permission;
-use skein_protocol::api::VerificationReport;
+use skein_protocol::api::{RemovalStep, VerificationReport};
 use skein_protocol::ledger::tasks::Comparison;
 use skein_protocol::shown;
 
@@ -86,15 +86,19 @@ pub(crate) async fn retirement(
     let content = html! {
         p {
             "The source has " (counted(source.files, "file", "files")) " with " strong { (shown::bytes(source.bytes)) } ". Skein deletes none of them."
-            @if source.retired_at.is_none() && source.withheld.is_empty() { " Retire it before you run these statements." }
             @if source.is_dropped { " Its entry is dropped." }
         }
         @for (heading, lines) in source.findings() {
             h2 { (heading) }
             ul { @for line in lines { li { (line) } } }
         }
-        @if let Some(drop) = source.drop.as_ref().filter(|_| !source.is_dropped) { h2 { "In Hive or Spark" } pre.script tabindex="0" { code { (drop) } } }
-        @if !source.commands.is_empty() { h2 { "In a shell" } pre.script tabindex="0" { code { (source.commands.join("\n")) } } }
+        @if let Some(warning) = &source.warning { p { strong { (warning) } } }
+        @for step in RemovalStep::all(std::slice::from_ref(&source)) {
+            h2 { (step.title) }
+            @for sentence in &step.advice { p { (sentence) } }
+            @if !step.sql.is_empty() { h3 { "In Hive or Spark" } pre.script tabindex="0" { code { (step.sql.join("\n")) } } }
+            @if !step.shell.is_empty() { h3 { "In a shell" } pre.script tabindex="0" { code { (step.shell.join("\n")) } } }
+        }
     };
     Ok(subject.page(&visitor, "/retirement", content))
 }

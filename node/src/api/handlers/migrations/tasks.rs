@@ -8,8 +8,8 @@ use axum::routing::{MethodRouter, post};
 use axum::{Extension, Json};
 use skein_protocol::access::Permission;
 use skein_protocol::api::{
-    ActionAnswer, HandoverRequest, LateRequest, Retirement, RetirementQuery, RollbackPreview, RollbackRequest,
-    VerificationReport, VerificationStatus, VerifyRequest,
+    ActionAnswer, HandoverRequest, LateRequest, NOT_RETIRED, Retirement, RetirementQuery, RollbackPreview,
+    RollbackRequest, VerificationReport, VerificationStatus, VerifyRequest,
 };
 use skein_protocol::ids::MigrationId;
 use skein_protocol::ledger::tasks::{Depth, Restore, Task};
@@ -246,5 +246,7 @@ pub async fn retirement(
         Retirement { is_pending: true, ..withheld(why.to_owned()) }
     };
     let retired_at = handover.retired.map(|(at, _)| at);
-    Ok(Retirement { retired_at, is_dropped: handover.is_dropped, since: Some(since), ..advice })
+    let mut advice = Retirement { retired_at, is_dropped: handover.is_dropped, since: Some(since), ..advice };
+    advice.warning = advice.is_premature().then(|| NOT_RETIRED.to_owned());
+    Ok(advice)
 }

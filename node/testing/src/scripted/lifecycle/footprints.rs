@@ -1,6 +1,6 @@
 //! The storage that the tables of the scripted world occupy. Each source has a folder of its own.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use skein_protocol::data_plane::Failure;
@@ -16,10 +16,12 @@ use crate::scripted::inner::{Inner, Name};
 use crate::scripted::plane::list;
 
 pub(in crate::scripted) fn footprints(inner: &Inner, connection: &ConnectionName) -> Vec<TableFootprint> {
-    let footprint = |name: &TableName, uuid, uses| TableFootprint {
+    let footprint = |name: &TableName, uuid, folder, uses| TableFootprint {
         name: name.clone(),
         catalog: Some(connection.to_string()),
         uuid,
+        folder,
+        metadata_files: BTreeSet::new(),
         uses,
         problem: None,
     };
@@ -27,13 +29,14 @@ pub(in crate::scripted) fn footprints(inner: &Inner, connection: &ConnectionName
     if connection.0 == "legacy" {
         for name in inner.sources.keys() {
             let folder = LocationKey::of(&format!("/legacy/{}.db/{}", name.database, name.table));
-            all.push(footprint(&inner.entries.present_name(name), None, [(LocationUse::Folder, folder)].into()));
+            let uses = [(LocationUse::Folder, folder.clone())].into();
+            all.push(footprint(&inner.entries.present_name(name), None, Some(folder), uses));
         }
     }
     for name in inner.catalog.keys().filter(|(catalog, _)| catalog == connection) {
         if let Some(table) = live_table(inner, name) {
             let uses = table.files.iter().map(|file| (LocationUse::Files, file.parent())).collect();
-            all.push(footprint(&name.1, Some(table.uuid), uses));
+            all.push(footprint(&name.1, Some(table.uuid), None, uses));
         }
     }
     all
@@ -53,7 +56,7 @@ pub(in crate::scripted) fn contents(inner: &Inner, request: &ContentsRequest) ->
         is_manifest: false,
     };
     let files = list(inner, &request.dataset).into_iter().map(stored).collect();
-    let folders = vec![SourceFolder { location: request.location.clone(), key, exists: true }];
+    let folders = vec![SourceFolder::existing(request.location.clone(), key)];
     Ok(SourceContents { has_table: true, folders, files, ..SourceContents::default() })
 }
 
@@ -69,6 +72,7 @@ pub(in crate::scripted) fn live_table(inner: &Inner, name: &Name) -> Option<Live
         columns: (1..).take(table.columns.len()).collect(),
         files: table.files.iter().map(|file| LocationKey::of(&file.location)).collect(),
         partitions: Some(partitions),
+        partitions_with_deletes: BTreeSet::new(),
         damaged: missing.map(|file| format!("{} is missing", file.location)).collect(),
         is_rolled_back: false,
     })
