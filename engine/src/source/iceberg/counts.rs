@@ -1,7 +1,8 @@
-//! Checks the counts that a manifest list states against the entries that were read. `check` compares each entry with its
+//! Checks the counts that a snapshot and its manifest list state against the entries that were read. `check` compares each entry with its
 //! file's footer, and a batch compares the footer with the rows that it has read.
 
-use iceberg::spec::{ManifestEntry, ManifestFile};
+use iceberg::spec::{ManifestEntry, ManifestFile, Snapshot};
+use skein_model::omission::{Omission, OmissionKind};
 use skein_model::problem::Code;
 
 use crate::source::findings::Findings;
@@ -25,6 +26,17 @@ pub(super) fn check_manifest(listed: &ManifestFile, entries: &[ManifestEntry], f
             return findings.problem(Code::FileDamaged, what, difference, next);
         }
         findings.note(format!("Manifest {location}: {difference}. All of its entries are read."));
+    }
+}
+
+/// Reports a snapshot whose summary counts more rows than the `found` ones of its data files. Its manifest list may have lost
+/// its end. That is no refusal: writers carry a wrong total from snapshot to snapshot, and no maintenance corrects it.
+pub(super) fn check_snapshot(snapshot: &Snapshot, found: u64, findings: &mut Findings) {
+    let stated = snapshot.summary().additional_properties.get("total-records");
+    if let Some(stated) = stated.and_then(|total| total.parse::<u64>().ok()).filter(|stated| *stated > found) {
+        findings.note(format!("The snapshot's summary says total-records is {stated}, but its manifests list {found} rows."));
+        let detail = "rows that the snapshot's summary counts and no manifest lists; the summary is wrong, or the manifest list is incomplete";
+        findings.omit(Omission::file(OmissionKind::Other, snapshot.manifest_list()).with_detail(detail));
     }
 }
 

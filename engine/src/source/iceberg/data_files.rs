@@ -216,6 +216,10 @@ fn named(
             named.push(Named { labels: parsed(location, || Ok(labels(&manifest.spec, file)))?, promised });
         }
     }
+    if !findings.prevented() {
+        let rows = named.iter().map(|file| file.promised.rows).fold(0, u64::saturating_add);
+        counts::check_snapshot(snapshot, rows, findings);
+    }
     deletes.finish();
     Ok(named)
 }

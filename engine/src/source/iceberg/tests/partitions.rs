@@ -68,3 +68,14 @@ fn a_manifest_that_lacks_files_which_the_list_counts_is_refused() {
     std::fs::write(&manifest, &bytes[..header]).unwrap();
     site.refused(Code::FileDamaged, "its entries have 0 files, and the manifest list says 1");
 }
+
+#[test]
+fn rows_that_only_the_snapshots_summary_counts_are_listed_as_omitted() {
+    let site = Site::new();
+    simple(&site);
+    assert!(site.inspect().omissions.is_empty());
+    site.edit(|metadata| metadata["snapshots"][0]["summary"]["total-records"] = json!("5"));
+    let inspection = site.inspect();
+    assert!(inspection.omissions.sentences()[0].contains("no manifest lists"), "{:?}", inspection.omissions);
+    assert!(inspection.notes.join("\n").contains("total-records is 5, but its manifests list 2 rows"));
+}
