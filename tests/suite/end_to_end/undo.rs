@@ -21,6 +21,14 @@ fn assert_withdrawn(world: &World, name: &str) {
     }
 }
 
+/// The metadata that a reader without a catalog opens: the file with the highest number.
+fn newest_in_folder(world: &World) -> serde_json::Value {
+    let entries = std::fs::read_dir(world.lake().join("music/songs/metadata")).unwrap();
+    let paths = entries.map(|entry| entry.unwrap().path());
+    let newest = paths.filter(|path| path.to_string_lossy().ends_with(".metadata.json")).max().unwrap();
+    serde_json::from_slice(&std::fs::read(newest).unwrap()).unwrap()
+}
+
 #[test]
 fn a_rollback_withdraws_the_table_and_a_retry_publishes_it_again() {
     let world = world();
@@ -33,6 +41,7 @@ fn a_rollback_withdraws_the_table_and_a_retry_publishes_it_again() {
     node.cli.act("rollback", "music.songs");
     node.cli.expect("music.songs", "rolled_back", "");
     assert_withdrawn(&world, "music.songs");
+    assert_eq!(newest_in_folder(&world)["current-snapshot-id"], -1);
     assert_eq!(world.tables()["music.artists"]["rows"], 3000, "the other one stays");
     assert_eq!(contents(&world.warehouse()), before, "the source was never touched");
     let refused = node.cli.run(&["rollback", "music.songs", "--yes"]).ended_with(1);
@@ -45,6 +54,7 @@ fn a_rollback_withdraws_the_table_and_a_retry_publishes_it_again() {
     let second = world.tables()["music.songs"].clone();
     assert_ne!(first["uuid"], second["uuid"], "it is another table");
     assert_eq!(second["snapshots"], 1);
+    assert_eq!(newest_in_folder(&world)["table-uuid"], second["uuid"]);
     assert_eq!(contents(&world.warehouse()), before, "the source was never touched");
     world.assert_collected(&node.cli);
 }

@@ -34,7 +34,9 @@ pub(super) fn check_manifest(listed: &ManifestFile, entries: &[ManifestEntry], f
 pub(super) fn check_snapshot(snapshot: &Snapshot, found: u64, findings: &mut Findings) {
     let stated = snapshot.summary().additional_properties.get("total-records");
     if let Some(stated) = stated.and_then(|total| total.parse::<u64>().ok()).filter(|stated| *stated > found) {
-        findings.note(format!("The snapshot's summary says total-records is {stated}, but its manifests list {found} rows."));
+        findings.note(format!(
+            "The snapshot's summary says total-records is {stated}, but its manifests list {found} rows."
+        ));
         let detail = "rows that the snapshot's summary counts and no manifest lists; the summary is wrong, or the manifest list is incomplete";
         findings.omit(Omission::file(OmissionKind::Other, snapshot.manifest_list()).with_detail(detail));
     }
