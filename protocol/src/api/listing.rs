@@ -23,9 +23,9 @@ pub struct Filter {
     /// Stages: `planned`, `copied`, `in-step`, `consumers-moved`, `handed-over`, `retired`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stage: Option<String>,
-    /// Only the tables that the programme counts as "consumers moved": the recorded scans show it, at that stage or a later one.
+    /// `moved`: only the tables that the programme counts as "consumers moved": the recorded scans show it, at that stage or a later one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub consumers_moved: Option<bool>,
+    pub consumers: Option<String>,
     /// Phases.
     pub phase: Option<String>,
     /// Teams: owners of policies.
@@ -97,7 +97,7 @@ impl Filter {
         let mut all: Vec<_> = facets.collect();
         let given = |text: &Option<String>| text.clone().filter(|text| !text.trim().is_empty());
         all.extend(given(&self.text).map(|text| ("text", text)));
-        all.extend(self.consumers_moved.filter(|wanted| *wanted).map(|wanted| ("consumersMoved", wanted.to_string())));
+        all.extend(given(&self.consumers).map(|consumers| ("consumers", consumers)));
         all.extend(self.superseded.filter(|wanted| *wanted).map(|wanted| ("superseded", wanted.to_string())));
         all.extend(given(&self.sort).map(|sort| ("sort", sort)));
         all

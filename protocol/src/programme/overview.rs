@@ -166,8 +166,8 @@ fn wave_filter(name: &str, policies: &[&PolicyRecord]) -> Filter {
 fn group(name: &str, sum: &Milestones, current: &StageCounts, filter: &Filter) -> ProgrammeGroup {
     let total = |(stage, Volume { tables, bytes }): (TableStage, Volume)| {
         let reached = TableStage::ALL.map(TableStage::as_str)[stage as usize..].join(",");
-        let consumers_moved = (stage == TableStage::ConsumersMoved).then_some(true);
-        let query = Filter { stage: Some(reached), consumers_moved, ..filter.clone() }.query();
+        let consumers = (stage == TableStage::ConsumersMoved).then(|| "moved".to_owned());
+        let query = Filter { stage: Some(reached), consumers, ..filter.clone() }.query();
         StageTotal {
             stage,
             tables,

@@ -90,7 +90,7 @@ pub(crate) fn filter(client: &Client, arguments: &FilterArgs) -> Result<Filter> 
     Ok(Filter {
         state,
         stage,
-        consumers_moved: None,
+        consumers: None,
         phase,
         team,
         policy,

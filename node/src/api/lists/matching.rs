@@ -73,6 +73,7 @@ impl Conditions {
             let why = format!("it has {} words", words.len());
             return Err(paging::wrong("text", why, &format!("look for {MAX_WORDS} at most")));
         }
+        let consumers = filter.consumers.as_deref().map(split_values).unwrap_or_default();
         Ok(Self {
             asked: filter.clone(),
             states: known("state", given(FacetName::State), &ListState::ALL, ListState::as_str)?,
@@ -87,7 +88,7 @@ impl Conditions {
             labels,
             words,
             superseded: filter.superseded.unwrap_or(false),
-            only_consumers_moved: filter.consumers_moved.unwrap_or(false),
+            only_consumers_moved: !known("consumers", consumers, &["moved"], |word| word)?.is_empty(),
             rights: rights.clone(),
         })
     }

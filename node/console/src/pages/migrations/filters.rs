@@ -135,10 +135,10 @@ pub(crate) fn chosen(filter: &Filter, names: &NodeNames) -> Markup {
     if let Some(text) = filter.text.as_deref().filter(|text| !text.trim().is_empty()) {
         all.push((format!("“{text}”"), address(&Filter { text: None, ..filter.clone() }, None)));
     }
-    if filter.consumers_moved == Some(true) {
+    if filter.consumers.as_deref().is_some_and(|consumers| !consumers.is_empty()) {
         all.push((
             "Scans show no consumer".to_owned(),
-            address(&Filter { consumers_moved: None, ..filter.clone() }, None),
+            address(&Filter { consumers: None, ..filter.clone() }, None),
         ));
     }
     if filter.superseded == Some(true) {
