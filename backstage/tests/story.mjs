@@ -198,6 +198,11 @@ step('the owner is told, finds the lineage and the evidence, and takes a table b
   });
   await olga.press('Cut-over', 'tab');
   await olga.press('Cut over');
+  await olga.sees('"consumers scanned" is open');
+  await olga.press('Go back');
+  const scan = { consumers: [], unreadFiles: 0 };
+  await site.call('POST', '/v1/policies/podcasts/consumers', { repository: 'jobs', scan });
+  await olga.press('Cut over');
   await olga.sees('Every row of source and target is compared');
   await olga.page.getByRole('dialog').getByRole('button', { name: 'Cut over' }).click();
   await olga.inspect('cutover', async () => {

@@ -61,11 +61,11 @@ export function Confirm({
 }
 
 /** A button that asks its question. */
-export function Ask(question: Question): JSX.Element {
+export function Ask({ isPrimary, ...question }: Question & { isPrimary?: boolean }): JSX.Element {
   const [isOpen, setOpen] = useState(false);
   return (
     <>
-      <Button variant="secondary" onPress={() => setOpen(true)}>
+      <Button variant={isPrimary ? 'primary' : 'secondary'} onPress={() => setOpen(true)}>
         {question.verb}
       </Button>
       {isOpen && <Confirm {...question} onClose={() => setOpen(false)} />}

@@ -35,12 +35,12 @@ export function CutoverTab({ row }: { row: MigrationRow }): JSX.Element {
         <div className={styles.wrap}>
           {handover ? (
             <>
-              <Ask verb="Retire" path="/retire" body={body} destructive>
+              {!row.follow?.missingRows && <Ask verb="Retire" path="/retire" body={body} destructive>
                 <Text as="p">
                   Its probation lasts until {time(handover.probationUntil)}. Once it is retired, late writes are no
                   longer noticed and the hand-over cannot be reverted.
                 </Text>
-              </Ask>
+              </Ask>}
               <Ask verb="Revert" path="/revert" body={body} destructive>
                 <Text as="p">The source counts again. Skein refuses this if the new table has writes of its own.</Text>
               </Ask>
@@ -49,14 +49,6 @@ export function CutoverTab({ row }: { row: MigrationRow }): JSX.Element {
             <Button variant="secondary" onPress={() => setAsked(true)}>
               Cut over
             </Button>
-          )}
-          {row.problem === 'LATE_WRITE' && (
-            <Ask verb="Copy late writes" path="/late" body={body}>
-              <Text as="p">
-                Partitions of the old table that got new files are copied and proved. Skein refuses this if the writers
-                of the new table have changed one of them.
-              </Text>
-            </Ask>
           )}
           {row.follow?.isFollowed && (
             <Ask verb="Stop following" path="/unfollow" body={body}>
@@ -100,6 +92,7 @@ function Request({ id, onClose }: { id: string; onClose: () => void }): JSX.Elem
       {writers.length > 0 && (
         <>
           <Rows title="Writers that have not moved" heads={['Writer']} rows={writers.map(writer => [writer])} />
+          <Text as="p">Stop each job before you merge its edit, and start it only after the cut-over.</Text>
           <Checkbox isSelected={ignoreWriters} onChange={setIgnoreWriters}>
             Cut over although they write the old table
           </Checkbox>

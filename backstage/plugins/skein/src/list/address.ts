@@ -11,7 +11,7 @@ export const FACETS = {
   strategy: 'Strategy',
   connection: 'Connection',
 };
-const KEYS = ['state', 'text', 'sort', ...Object.keys(FACETS)];
+const KEYS = ['state', 'consumers', 'text', 'sort', ...Object.keys(FACETS)];
 
 export type Filter = Record<string, string>;
 

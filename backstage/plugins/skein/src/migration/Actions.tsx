@@ -1,4 +1,4 @@
-import { Alert, Button } from '@backstage/ui';
+import { Alert, Button, Text } from '@backstage/ui';
 import {
   type PortalAction,
   type ActionAnswer,
@@ -10,6 +10,7 @@ import {
 import { useState } from 'react';
 import { useRead, useWrite } from '../api/hooks';
 import { useRights } from '../api/rights';
+import { Ask } from '../lifecycle/Confirm';
 import { ActionDialog, type ActionRequest, ACTIONS } from '../parts/ActionDialog';
 import { sentence, withNames } from '../parts/format';
 import { Rows } from '../parts/layout';
@@ -29,6 +30,10 @@ export function Actions({ detail: { row, allowed, withoutRounds } }: { detail: M
   const sync = useWrite<ActionAnswer>();
   const maySync =
     row.phase === 'committed' && !withoutRounds && !row.follow?.handover && rights.may('resume', row.team);
+  const missingRows = row.follow?.missingRows;
+  // A node of an earlier release reports late writes only by its pause.
+  const hasLateWrites = Boolean(missingRows) || row.problem === 'LATE_WRITE';
+  const mayCopyLate = hasLateWrites && rights.may('resume', row.team);
   const decisions: PortalAction[] = [];
   if (approval && !approval.refused) decisions.push('approve');
   if (approval?.mayReject) decisions.push('reject');
@@ -37,8 +42,16 @@ export function Actions({ detail: { row, allowed, withoutRounds } }: { detail: M
     <>
       {approval && <Turn approval={approval} mine={actions.includes('approve')} />}
       {approval?.approvedBefore && <Changes key={row.plan} id={row.id} />}
-      {(actions.length > 0 || maySync) && (
+      {(actions.length > 0 || maySync || mayCopyLate) && (
         <div className={styles.wrap}>
+          {mayCopyLate && (
+            <Ask verb="Copy late writes" path="/late" body={{ migrations: [row.id] }} isPrimary>
+              <Text as="p">
+                Partitions of the old table that got new files are copied and proved. Skein refuses this if the writers
+                of the new table have changed one of them.
+              </Text>
+            </Ask>
+          )}
           {maySync && (
             <Button
               variant="secondary"
@@ -54,7 +67,7 @@ export function Actions({ detail: { row, allowed, withoutRounds } }: { detail: M
               variant={action === 'approve' ? 'primary' : 'secondary'}
               onPress={() => setRequest({ action, scope: { migrations: [row.id] }, plan: row.plan })}
             >
-              {ACTIONS[action].verb}
+              {action === 'resume' && missingRows ? 'Resume without the missing rows' : ACTIONS[action].verb}
             </Button>
           ))}
         </div>

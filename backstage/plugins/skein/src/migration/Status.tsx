@@ -23,7 +23,7 @@ export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
     <>
       <Warnings warnings={row.warnings} />
       <div className={styles.wrap} role="status" aria-label="Phase">
-        <PhaseLabel phase={row.phase} stage={row.stage} />
+        <PhaseLabel phase={row.phase} stage={row.stage} lacksRows={Boolean(row.follow?.missingRows)} />
         {waitsFor && <Text color="secondary">Waits for {waitsFor}</Text>}
       </div>
       {!row.compares && <Steps detail={detail} />}

@@ -114,6 +114,15 @@ function Affected({ preview, effect }: { preview: Preview; effect: string }): JS
           </ul>
         </>
       )}
+      {preview.stillMissing?.map(({ dataset, missingRows }, index) => (
+        <Alert
+          key={index}
+          icon
+          status="danger"
+          title={`Resuming copies nothing, so ${dataset} stays without some rows`}
+          description={sentence(missingRows.summary)}
+        />
+      ))}
       {preview.refused.map(({ count, problem, datasets }) => (
         <Alert
           key={problem.why}
@@ -133,7 +142,7 @@ function Outcome({ answer: { done, refused } }: { answer: ActionAnswer }): JSX.E
       <Text as="p" role="alert">
         Accepted for {number(done)}. Skein refused {number(refused.length)}.
       </Text>
-      {refused.slice(0, SHOWN).map(({ migration, problem }) => (
+      {refused.map(({ migration, problem }) => (
         <ProblemAlert key={migration} title={problem.dataset ?? migration} problem={problem} />
       ))}
     </>

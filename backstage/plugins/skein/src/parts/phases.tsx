@@ -55,11 +55,14 @@ export function lookOf(phase: string): Look {
   return Object.keys(PHASES).includes(phase) ? PHASES[phase as Phase] : { ...PHASES.queued, label: phase };
 }
 
-type LabelProps = { phase: string; stage?: TableStage | null; count?: number };
+type LabelProps = { phase: string; stage?: TableStage | null; lacksRows?: boolean; count?: number };
 
-/** A published table shows its stage. */
-export function PhaseLabel({ phase, stage, count }: LabelProps): JSX.Element {
-  const { label, tone, Icon } = { ...lookOf(phase), ...(phase === 'committed' && stage && STAGES[stage]) };
+export const ROWS_MISSING: Look = { label: 'Rows missing', tone: styles.failed, Icon: RiErrorWarningFill };
+
+/** A published table shows its stage, unless it lacks rows. */
+export function PhaseLabel({ phase, stage, lacksRows, count }: LabelProps): JSX.Element {
+  const published = lacksRows ? ROWS_MISSING : stage && STAGES[stage];
+  const { label, tone, Icon } = { ...lookOf(phase), ...(phase === 'committed' && published) };
   return (
     <Text className={`${styles.phase} ${tone}`}>
       <Icon size={16} aria-hidden />
@@ -106,7 +109,7 @@ export function Progress({ row }: { row: MigrationRow }): JSX.Element {
   return (
     <div>
       <div className={styles.bar} aria-hidden>
-        <span className={lookOf(row.phase).tone} style={{ width: `${(100 * row.batchesDone) / row.batches}%` }} />
+        <span className={(row.follow?.missingRows ? ROWS_MISSING : lookOf(row.phase)).tone} style={{ width: `${(100 * row.batchesDone) / row.batches}%` }} />
       </div>
       <Text variant="body-small" color="secondary">
         {number(row.batchesDone)} of {counted(row.batches, 'batch', 'batches')}

@@ -1,5 +1,5 @@
-import { Button, Checkbox, Select, TextAreaField, TextField } from '@backstage/ui';
-import type { ConnectionRow, Rights } from '@skein/backstage-plugin-common';
+import { Button, Checkbox, Select, Text, TextAreaField, TextField } from '@backstage/ui';
+import { type ConnectionRow, RECOMMENDED_GATES, type Rights } from '@skein/backstage-plugin-common';
 import { useState } from 'react';
 import { Section } from '../parts/layout';
 import styles from '../parts/styles.module.css';
@@ -154,6 +154,37 @@ export function PolicyForm({ connections, grants }: { connections: ConnectionRow
           />
         </div>
       </Section>
+      {draft.strategy !== 'compare' && (
+        <Section title="Cut-over">
+          <Text as="p">
+            No cut-over begins until these checks are met: {RECOMMENDED_GATES.join(', ')}. To change the list, edit the
+            policy as YAML.
+          </Text>
+          <div className={styles.fields}>
+            <TextField
+              label="Quiet time"
+              description="How long the old table must stay unchanged after its writers have stopped."
+              placeholder="15m"
+              value={draft.quiet}
+              onChange={quiet => change({ quiet })}
+            />
+            <TextField
+              label="Longest wait for the writers"
+              description="The cut-over is given up after this time. It must exceed the quiet time."
+              placeholder="1h"
+              value={draft.timeout}
+              onChange={timeout => change({ timeout })}
+            />
+            <TextField
+              label="Probation"
+              description="How long the old table is watched before it can be retired."
+              placeholder="14d"
+              value={draft.probation}
+              onChange={probation => change({ probation })}
+            />
+          </div>
+        </Section>
+      )}
       <Section title="Policy">
         <div className={styles.fields}>
           <TextField

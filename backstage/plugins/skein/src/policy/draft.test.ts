@@ -1,5 +1,6 @@
+import { RECOMMENDED_GATES } from '@skein/backstage-plugin-common';
 import { parse } from 'yaml';
-import { emptyDraft, toYaml } from './draft';
+import { type Draft, emptyDraft, toYaml } from './draft';
 
 it('keeps what a person types as text', () => {
   const filter = "a = 'x'\napproval: { required: false } # *";
@@ -18,4 +19,16 @@ it('writes the numbers of a rule as numbers, and leaves empty fields out', () =>
   const values = { column: '7', with: 'keepLast', key: ' ', last: '4' };
   const { spec } = parse(toYaml(emptyDraft({ columns: [{ kind: 'mask', values }] })));
   expect(spec.schema).toEqual({ mask: [{ column: '7', with: 'keepLast', last: 4 }] });
+});
+
+it('requires the recommended gates before a cut-over, unless the policy only compares', () => {
+  const cutoverOf = (given: Partial<Draft>) => parse(toYaml(emptyDraft(given))).spec.cutover;
+  expect(RECOMMENDED_GATES).toContain('writersMoved');
+  expect(cutoverOf({})).toEqual({ require: RECOMMENDED_GATES });
+  expect(cutoverOf({ quiet: ' 5m', probation: '7d' })).toEqual({
+    quiet: '5m',
+    probation: '7d',
+    require: RECOMMENDED_GATES,
+  });
+  expect(cutoverOf({ strategy: 'compare', quiet: '5m' })).toBeUndefined();
 });

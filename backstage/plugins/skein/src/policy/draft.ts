@@ -1,5 +1,5 @@
 // The form's state, and the policy that it means. Skein checks the policy.
-import { RULE_FORMS } from '@skein/backstage-plugin-common';
+import { RECOMMENDED_GATES, RULE_FORMS } from '@skein/backstage-plugin-common';
 import { stringify } from 'yaml';
 
 /** One of `RULE_FORMS`, with what was typed into its fields. */
@@ -20,6 +20,9 @@ export type Draft = {
   filter: string;
   columns: ColumnRule[];
   follow: boolean;
+  quiet: string;
+  timeout: string;
+  probation: string;
   notBySubmitter: boolean;
 };
 
@@ -38,6 +41,9 @@ export function emptyDraft(given: Partial<Draft>): Draft {
     filter: '',
     columns: [],
     follow: false,
+    quiet: '',
+    timeout: '',
+    probation: '',
     notBySubmitter: false,
     ...given,
   };
@@ -58,6 +64,12 @@ export function toYaml(draft: Draft): string {
     );
   }
   const key = draft.upsertKey.split(',').map(column => column.trim());
+  const cutover = {
+    quiet: draft.quiet.trim() || undefined,
+    timeout: draft.timeout.trim() || undefined,
+    probation: draft.probation.trim() || undefined,
+    require: RECOMMENDED_GATES,
+  };
   return stringify({
     apiVersion: 'skein/v1',
     kind: 'MigrationPolicy',
@@ -76,6 +88,7 @@ export function toYaml(draft: Draft): string {
       clean: draft.dropDuplicates ? [{ dropDuplicates: 'exact' }] : undefined,
       schema: draft.columns.length > 0 ? schema : undefined,
       follow: draft.follow ? { every: '1h', settle: '5m' } : undefined,
+      cutover: draft.strategy === 'compare' ? undefined : cutover,
       approval: { required: true, notBySubmitter: draft.notBySubmitter },
     },
   });

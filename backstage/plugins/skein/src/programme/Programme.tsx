@@ -11,7 +11,7 @@ import { Link as RouterLink } from 'react-router-dom';
 import { useRead } from '../api/hooks';
 import { bytes, number, time } from '../parts/format';
 import { Rows, Section } from '../parts/layout';
-import { STAGES } from '../parts/phases';
+import { ROWS_MISSING, STAGES } from '../parts/phases';
 import { Await } from '../parts/problems';
 import styles from '../parts/styles.module.css';
 import { InboxRows } from './Inbox';
@@ -119,13 +119,13 @@ function Grid({ root, programme: { grid, all } }: Props): JSX.Element {
   return (
     <div>
       <div className={styles.cells} aria-hidden>
-        {grid.map(({ id, dataset, stage, needsPerson }) => (
+        {grid.map(({ id, dataset, stage, needsPerson, lacksRows }) => (
           <RouterLink
             key={id}
             to={`${root}/${id}`}
             tabIndex={-1}
-            title={`${dataset}: ${STAGES[stage].label}`}
-            className={`${STAGES[stage].tone} ${needsPerson ? styles.blocked : ''}`}
+            title={`${dataset}: ${(lacksRows ? ROWS_MISSING : STAGES[stage]).label}`}
+            className={`${(lacksRows ? ROWS_MISSING : STAGES[stage]).tone} ${needsPerson ? styles.blocked : ''}`}
           />
         ))}
       </div>

@@ -136,10 +136,7 @@ pub(crate) fn chosen(filter: &Filter, names: &NodeNames) -> Markup {
         all.push((format!("“{text}”"), address(&Filter { text: None, ..filter.clone() }, None)));
     }
     if filter.consumers.as_deref().is_some_and(|consumers| !consumers.is_empty()) {
-        all.push((
-            "Scans show no consumer".to_owned(),
-            address(&Filter { consumers: None, ..filter.clone() }, None),
-        ));
+        all.push(("Scans show no consumer".to_owned(), address(&Filter { consumers: None, ..filter.clone() }, None)));
     }
     if filter.superseded == Some(true) {
         all.push(("Superseded too".to_owned(), address(&Filter { superseded: None, ..filter.clone() }, None)));
