@@ -80,3 +80,9 @@ fn the_plugins_types_are_the_generated_ones() {
         "generated.ts is out of date; run this test with SKEIN_BLESS=1"
     );
 }
+
+#[test]
+fn the_example_template_requires_the_recommended_gates() {
+    let template = include_str!("../../backstage/examples/template.yaml");
+    assert!(template.contains(&format!("require: {}", policy::ReadinessKey::recommended_yaml())));
+}

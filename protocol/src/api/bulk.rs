@@ -181,6 +181,19 @@ pub struct Preview {
     pub datasets: Vec<TableName>,
     /// The migrations that would be left alone.
     pub refused: Vec<Refusals>,
+    /// For `resume`: the affected tables that lack rows, and will still lack them afterwards.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub still_missing: Vec<IncompleteTable>,
+}
+
+/// A table that lacks rows.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct IncompleteTable {
+    /// The source table.
+    pub dataset: TableName,
+    /// The rows that the new table lacks.
+    pub missing_rows: super::MissingRows,
 }
 
 /// Migrations that are left alone for one reason.

@@ -37,7 +37,7 @@ pub use access::{
 pub use actions::{Action, ActionAnswer, ActionRequest, DecisionRequest, PlanDecision, RefusedAction};
 pub use approvals::{ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApproval};
 pub use audit::{AuditFilter, AuditHeadQuery, AuditPage};
-pub use bulk::{BulkAction, Preview, PreviewRequest, Refusals, Seen};
+pub use bulk::{BulkAction, IncompleteTable, Preview, PreviewRequest, Refusals, Seen};
 pub use connections::{ConnectionRow, SourceTable, TableFilter, TableSize};
 pub use events::{
     EVENT_STREAM, Event, EventFilter, EventKind, EventMigration, EventPage, GAP_EVENT, Gap, LAST_EVENT_ID,

@@ -26,6 +26,7 @@ export function roundTrip(site) {
       await paul.page.getByText('Approved 1 plan.').waitFor();
 
       await reaches(olga, 'copied', scripts);
+      await olga.page.getByText('writers moved (required)').waitFor();
       await olga.page.getByRole('listitem').filter({ hasText: 'the listeners wait for it' }).waitFor();
       await olga.page.getByRole('link', { name: 'Evidence' }).click();
       await olga.page.getByRole('heading', { name: 'The whole table' }).waitFor();
@@ -52,6 +53,9 @@ async function submit({ page }, dataset) {
   await page.getByRole('checkbox', { name: `Select ${dataset}` }).check();
   await page.getByRole('button', { name: 'Next: Rules' }).click();
   await page.getByRole('heading', { name: 'New migration' }).waitFor();
+  await page.getByText('required checks, quiet time and probation').click();
+  assert.match(await page.getByLabel('Required before a cut-over').inputValue(), /writersMoved/);
+  await page.getByLabel('Probation').fill('7d');
   await page.getByRole('button', { name: 'Next: Plan and submit' }).click();
   await page.getByText('The table is planned.').waitFor();
   await page.getByRole('button', { name: 'Submit', exact: true }).click();

@@ -8,7 +8,9 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use skein_protocol::access::Permission;
-use skein_protocol::api::{ActionAnswer, ActionRequest, BulkAction, DecisionRequest, PlanDecision, SyncRequest};
+use skein_protocol::api::{
+    ActionAnswer, ActionRequest, BulkAction, DecisionRequest, PlanDecision, PreviewRequest, SyncRequest,
+};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{MigrationId, PolicyName};
 
@@ -25,7 +27,7 @@ use crate::parts::page::{ErrorPage, explained, inside};
 use crate::session::check_form;
 use skein_node::api::Api;
 use skein_node::api::error::ApiError;
-use skein_node::api::handlers::migrations::{actions, tasks::request as request_task};
+use skein_node::api::handlers::migrations::{actions, bulk, tasks::request as request_task};
 
 /// A form about migrations.
 #[derive(Debug, Default)]
@@ -135,9 +137,13 @@ pub(crate) async fn act(
     if verb != BulkAction::Pause {
         let title = format!("{button} {}?", asked.subject(&api, &visitor).await);
         let (at, address) = ("/console/migrations", "/console/act");
-        let ids: Vec<MigrationId> = asked.chosen.iter().map(|(id, _)| *id).collect();
-        let missing = missing_rows::left_by(&api, &visitor, verb, &ids);
-        let does = if !ids.is_empty() && missing.len() == ids.len() { missing_rows::RESUME_DOES } else { does };
+        let mut missing = Vec::new();
+        if verb == BulkAction::Resume {
+            let request = PreviewRequest { action: verb, migrations, filter: None };
+            missing = bulk::preview_of(&api, &acting.caller, request).map_err(oops)?.still_missing;
+        }
+        let does =
+            if !missing.is_empty() && missing.len() == asked.chosen.len() { missing_rows::RESUME_DOES } else { does };
         let question = Question { at, address, title, does, button, ends, back: &asked.back };
         if let Some(page) = question.page_with(&visitor, &fields, missing_rows::notice(&missing)) {
             return Ok(page.into_response());

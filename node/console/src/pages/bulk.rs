@@ -129,13 +129,11 @@ pub(crate) async fn preview(State(api): State<Arc<Api>>, Extension(visitor): Ext
         _ => format!("{} {} migrations?", words.button, shown::number(count)),
     };
     let back = origin(&fields, &query);
-    let ids: Vec<MigrationId> = preview.seen.iter().map(|seen| seen.migration).collect();
-    let missing = missing_rows::left_by(&api, &visitor, action, &ids);
     let content = html! {
         @if count > 0 {
             form.card.question method="post" action="/console/bulk/confirm" {
                 p { (words.does) @if preview.bytes > 0 { " Their sources have " (shown::bytes(preview.bytes)) "." } }
-                (missing_rows::notice(&missing))
+                (missing_rows::notice(&preview.still_missing))
                 (return_key_sends_nothing())
                 (back::field(&back))
                 input type="hidden" name="csrf" value=(visitor.csrf);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use axum::http::StatusCode;
 use serde_json::json;
 use skein_protocol::ledger::Phase;
-use skein_protocol::policy::parse;
+use skein_protocol::policy::{ReadinessKey, parse};
 
 use crate::support::browser::{Browser, HOST, token};
 use crate::support::markup::{Form, Markup};
@@ -60,6 +60,25 @@ fn an_owner_gets_from_tables_to_a_submitted_policy_without_writing_yaml() {
         assert_eq!(site.node.read(|state| state.migrations().len()), 2);
         let page = olga.page("/console/policies/db-to-iceberg").await;
         assert!(page.contains("What happens next") && page.contains("approved by one approver of team "), "{page}");
+    });
+}
+
+#[test]
+fn a_policy_from_the_form_has_the_recommended_gates_unless_it_only_compares() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 1, 1).await;
+        let olga = owner(&site).await;
+        let rules = |form: &Form| parse(form.get("document")).unwrap().spec.cutover;
+        let mut form = form_of(&olga.page("/console/new").await);
+        let (_, mut form) = form.and("chosen", "db.a").and("go", "rules").next(&olga).await;
+        assert_eq!(rules(&form).unwrap().require, ReadinessKey::RECOMMENDED);
+        let (_, mut form) = form.set("spec.strategy", "compare").next(&olga).await;
+        assert_eq!(rules(&form), None);
+        let (_, mut form) = form.set("spec.strategy", "auto").next(&olga).await;
+        let (_, form) = form.set("spec.cutover.quiet", "5m").set("spec.cutover.probation", "7d").next(&olga).await;
+        let rules = rules(&form).unwrap();
+        assert_eq!(rules.require, ReadinessKey::RECOMMENDED);
+        assert_eq!((rules.quiet.millis(), rules.probation.millis()), (300_000, 7 * 86_400_000));
     });
 }
 

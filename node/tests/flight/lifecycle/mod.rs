@@ -1,5 +1,6 @@
 //! The life of a table after its publication.
 
+mod missing_rows;
 mod programme;
 pub(crate) mod rounds;
 mod tasks;

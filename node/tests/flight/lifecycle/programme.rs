@@ -115,6 +115,41 @@ fn consumers_count_as_moved_only_after_a_scan_that_understood_every_file() {
 }
 
 #[test]
+fn a_cutover_is_no_evidence_that_consumers_have_moved() {
+    simulate(async {
+        let site = followed(&["a", "b"]).await;
+        post(&site, "/v1/cutovers", json!({ "migrations": [site.id("a"), site.id("b")] })).await;
+        post(&site, "/v1/cutovers/1/decision", json!({ "decision": "confirm" })).await;
+        let moved = async || {
+            let stages = site.get("/v1/programme").await["all"]["stages"].clone();
+            assert_eq!(each(&stages, "current"), json!([0, 0, 0, 0, 2, 0]));
+            let list = site.get(&format!("/v1/migrations?{}", stages[3]["query"].as_str().unwrap())).await;
+            assert_eq!(list["total"], stages[3]["tables"]);
+            assert_eq!(site.get("/v1/reports").await["programme"]["all"]["consumersMoved"]["tables"], list["total"]);
+            each(&list["items"], "dataset")
+        };
+        assert_eq!(moved().await, json!([]));
+        scan(&site, &["db.b"], 0).await;
+        assert_eq!(moved().await, json!(["db.a"]));
+        scan(&site, &[], 1).await;
+        assert_eq!(moved().await, json!([]));
+    });
+}
+
+#[test]
+fn the_advice_for_an_unmoved_writer_stops_its_job_before_the_merge() {
+    simulate(async {
+        let site = followed(&["a"]).await;
+        scan(&site, &["db.a"], 0).await;
+        let request = json!({ "migrations": [site.id("a")], "dryRun": true });
+        let dry_run = site.post("/v1/cutovers", request.to_string()).await;
+        for advice in [&dry_run["readiness"][3]["cure"], &dry_run["problem"]["next"]] {
+            assert!(advice.as_str().unwrap().starts_with("stop each job before you merge"), "{advice}");
+        }
+    });
+}
+
+#[test]
 fn a_required_item_keeps_a_cutover_from_beginning_and_the_other_tables_can_go_ahead() {
     simulate(async {
         let site = followed(&["a", "b", "c", "d"]).await;

@@ -102,3 +102,24 @@ fn a_wave_is_shown_first_and_rolled_back_by_its_label() {
     node.cli.run(&["rollback", "--label", "wave=3", "--yes"]).ended_with(0);
     node.cli.expect("music.songs", "rolled_back", "");
 }
+
+#[test]
+fn a_rollback_of_a_policy_includes_paused_tables_and_commands_name_the_tables_that_they_skip() {
+    let world = three_days();
+    world.write(&[("music.db/songs/a", "SELECT 1 AS id")]);
+    let node = world.start();
+    node.cli.apply(&policy("music", "music.*", &format!("{NO_APPROVAL}\nfollow: {{ every: 1h }}")));
+    node.cli.act("pause", PLAYS);
+    let paused = node.cli.run(&["pause", "--policy", "music", "--yes", "-o", "json"]).ended_with(0).json();
+    assert!(paused["done"] == 1 && paused["skipped"][0]["dataset"] == PLAYS, "{paused:#}");
+    node.cli.act("resume", "music.songs");
+
+    node.cli.run(&["rollback", "--policy", "music", "--yes"]).ended_with(0);
+    node.cli.expect(PLAYS, "rolled_back", "");
+    node.cli.expect("music.songs", "rolled_back", "");
+    for verb in ["sync", "verify", "cutover", "retire", "resume", "cancel", "approve", "rollback"] {
+        let answer = node.cli.run(&[verb, "--policy", "music", "-o", "json"]).ended_with(1);
+        assert!(answer.stderr.contains("2 skipped: music.plays, music.songs"), "{verb}: {}", answer.stderr);
+        assert!(answer.json()["skipped"][1]["why"].to_string().contains("rolled_back"), "{verb}: {}", answer.stdout);
+    }
+}

@@ -10,7 +10,8 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::{Extension, Json};
 use skein_protocol::api::{
-    ActionAnswer, ActionRequest, BulkAction, DecisionRequest, Preview, PreviewRequest, Refusals, Seen,
+    ActionAnswer, ActionRequest, BulkAction, DecisionRequest, IncompleteTable, MissingRows, Preview, PreviewRequest,
+    Refusals, Seen,
 };
 use skein_protocol::ids::{MigrationId, TableName};
 use skein_protocol::ledger::entry::Request;
@@ -80,6 +81,7 @@ impl Examination<'_> {
             bytes: 0,
             datasets: Vec::new(),
             refused: Vec::new(),
+            still_missing: Vec::new(),
         };
         let mut refused = BTreeMap::new();
         for id in ids {
@@ -94,6 +96,11 @@ impl Examination<'_> {
             if let Err(problem) = self.check(record, migration) {
                 refuse(&mut refused, problem, Some(&migration.dataset));
                 continue;
+            }
+            if self.action == BulkAction::Resume
+                && let Some(missing_rows) = MissingRows::of(migration)
+            {
+                preview.still_missing.push(IncompleteTable { dataset: migration.dataset.clone(), missing_rows });
             }
             preview.seen.push(Seen::of(migration, self.action));
             *preview.phases.entry(migration.phase).or_default() += 1;
