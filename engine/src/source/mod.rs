@@ -23,6 +23,7 @@ mod poll;
 mod probe;
 mod read;
 mod schema;
+mod unlisted;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -35,6 +36,7 @@ use skein_model::inspection::{
     AvroFormat, DescribedBy, Inspection, ReadOptions, SourceFile, SourceFormat, TargetState,
 };
 use skein_model::lifecycle::{PartitionScope, original_name};
+use skein_model::omission::Omission;
 use skein_model::plan::Plan;
 use skein_model::plan::source_changes;
 use skein_model::problem::{Code, Problem};
@@ -54,6 +56,7 @@ pub(crate) use formats::parquet::audit::{Audited, AuditedFile};
 pub use iceberg::IcebergSource;
 use inspection::{avro_table, seen_files};
 use listing::{Coverage, Subfolders, described_partitions};
+use location::beside::BesideTables;
 pub(crate) use location::fingerprint::Identity;
 use location::layout::FolderLayout;
 pub(crate) use location::places::Places;
@@ -91,6 +94,8 @@ pub struct HiveSource {
     progress: ReadProgress,
     /// Detected once: it takes listings, and every table needs it.
     layout: OnceLock<FolderLayout>,
+    /// Found once after each selection, because that takes a listing of each database.
+    beside: Mutex<Option<BesideTables>>,
 }
 
 /// Who knows of the tables.
@@ -108,7 +113,7 @@ impl HiveSource {
     #[must_use]
     pub fn new(connection: ConnectionName, config: HiveFiles, files: Files) -> Self {
         let origin = Origin::Files { config, cached: Mutex::new(None) };
-        Self { connection, origin, places: files.into(), progress: ReadProgress::default(), layout: OnceLock::new() }
+        Self { connection, origin, places: files.into(), progress: ReadProgress::default(), layout: OnceLock::new(), beside: Mutex::default() }
     }
 
     /// From now on, inspections tell which files they read.
@@ -135,7 +140,7 @@ impl HiveSource {
 
     fn of_tables(connection: ConnectionName, tables: MetastoreTables, files: Files) -> Self {
         let origin = Origin::Metastore(tables);
-        Self { connection, origin, places: files.into(), progress: ReadProgress::default(), layout: OnceLock::new() }
+        Self { connection, origin, places: files.into(), progress: ReadProgress::default(), layout: OnceLock::new(), beside: Mutex::default() }
     }
 
     /// All tables: described ones, and those that have a folder; or those of the metastore. Sorted.
@@ -151,6 +156,7 @@ impl HiveSource {
             Some(description) => description.tables.keys().cloned().collect(),
             None => BTreeSet::new(),
         };
+        *self.beside.lock().unwrap_or_else(PoisonError::into_inner) = None;
         let warehouse = Path::new(&config.warehouse);
         let failed = |error| location::failure(unreadable(warehouse, &error));
         let layout = self.layout(config).map_err(failed)?;
@@ -210,10 +216,9 @@ impl HiveSource {
         if let Some(note) = location.and_then(|location| look.roots.note_on_move(location)) {
             findings.note(note);
         }
-        if let Some(FolderLayout::Database { hidden, .. }) = self.layout.get()
-            && let Some(note) = location::names::hidden_note(hidden)
-        {
-            findings.note(note);
+        match self.beside_tables(dataset) {
+            Ok(omissions) => omissions.into_iter().for_each(|omission| findings.omit(omission)),
+            Err(problem) => findings.add(problem),
         }
         let omissions = findings.omissions().clone();
         let (problems, notes) = findings.finish();
@@ -432,6 +437,24 @@ impl HiveSource {
         Ok(self.layout.get_or_init(|| found))
     }
 
+    /// The files around a table that belong to no table. In a folder that Hive has laid out, no such file is taken for data.
+    fn beside_tables(&self, dataset: &TableName) -> Result<Vec<Omission>, Problem> {
+        let Some(config) = self.free_layout() else { return Ok(Vec::new()) };
+        let root = Path::new(&config.warehouse);
+        let failed = |error: std::io::Error| unreadable(root, &error);
+        let layout = self.layout(config).map_err(failed)?;
+        if matches!(layout, FolderLayout::Table(_)) {
+            return Ok(Vec::new());
+        }
+        let mut known = self.beside.lock().unwrap_or_else(PoisonError::into_inner);
+        if known.is_none() {
+            let tables = layout.table_paths(&self.places, root, &config.table_paths).map_err(failed)?;
+            let description = config.description.as_deref().map(Path::new);
+            *known = Some(BesideTables::find(&self.places, root, tables, description).map_err(failed)?);
+        }
+        Ok(known.as_ref().map(|beside| beside.of(dataset)).unwrap_or_default())
+    }
+
     /// The roots for one call: they remember what a store has answered.
     fn roots(&self) -> Roots {
         let places = self.places.for_one_inspection();
@@ -534,6 +557,8 @@ fn description_file(
 mod aged_tests;
 #[cfg(test)]
 mod legacy_tests;
+#[cfg(test)]
+mod omission_tests;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]

@@ -7,9 +7,10 @@ use arrow::array::{ArrayRef, Int32Array, NullArray, RecordBatch};
 use parquet::arrow::ArrowWriter;
 use skein_model::ids::TableName;
 use skein_model::inspection::{
-    Inspection, InspectionPurpose, KnownColumns, ReadOptions, SourceColumn, TargetState, column_notes,
+    Inspection, InspectionPurpose, KnownColumns, ReadOptions, SourceColumn, TargetState,
 };
 use skein_model::lifecycle::PartitionScope;
+use skein_model::omission::OmissionKind;
 
 use super::tests::Warehouse;
 
@@ -34,7 +35,8 @@ fn values_that_differ_from_their_partition_folder_are_counted() {
     for (table, count) in [("parquet", Some(2)), ("orc", Some(3)), ("csv", Some(2)), ("equal", None)] {
         let found = warehouse.inspect(table);
         assert_eq!(found.problems, []);
-        assert_eq!(found.notes.iter().find_map(|note| column_notes::overridden_count(note)), count, "{table}");
+        let overridden = found.omissions.entries().iter().find(|one| one.kind == OmissionKind::OverriddenValues);
+        assert_eq!(overridden.map(|omission| omission.count), count, "{table}");
     }
 }
 
@@ -59,7 +61,7 @@ fn a_doubtful_first_row_is_named_with_the_way_on() {
 fn hidden_data_files_are_noted_and_markers_are_not() {
     let said =
         said_of(&["a.csv", "_b.csv", ".c.csv.gz", "._a.csv", ".a.csv.crc", "_SUCCESS"].map(|name| (name, "n\n1\n")));
-    assert!(said.contains("as in Hive and Spark: 2 ("), "{said}");
+    assert!(said.contains(r#"are not migrated: ".c.csv.gz", "_b.csv"."#), "{said}");
 }
 
 #[test]

@@ -66,6 +66,19 @@ impl OmissionKind {
     }
 }
 
+/// Whether a file is one that Hadoop, Hive, Spark, Databricks or a Parquet writer leaves beside data files, and that holds no rows.
+#[must_use]
+pub fn is_known_marker(name: &str) -> bool {
+    const NAMES: [&str; 6] =
+        ["_SUCCESS", "_metadata", "_common_metadata", "_metadata_acid", "_orc_acid_version", ".DS_Store"];
+    const PREFIXES: [&str; 3] = ["_committed_", "_committed_vacuum", "_started_"];
+    const SUFFIXES: [&str; 2] = [".crc", ".avsc"];
+    let is_transaction = |id: &str| id.parse::<u64>().is_ok();
+    NAMES.contains(&name)
+        || PREFIXES.iter().any(|prefix| name.strip_prefix(prefix).is_some_and(is_transaction))
+        || name.starts_with(['.', '_']) && SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
+}
+
 /// One thing that the source has and the target lacks.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -168,6 +181,7 @@ impl Omission {
         let paths: Vec<String> = self.examples.iter().map(|path| format!("{path:?}")).collect();
         match self.count.saturating_sub(paths.len() as u64) {
             0 => paths.join(", "),
+            more if paths.is_empty() => shown::number(more),
             more => format!("{} and {} more", paths.join(", "), shown::number(more)),
         }
     }
@@ -191,9 +205,9 @@ impl Omission {
                 format!("Files that belong to no table are not migrated{aside}: {files}.")
             }
             OmissionKind::UnknownMarkers => format!(
-                "Skein does not know these marker files, so check that they do not say which data files count{aside}: {files}."
+                "Unknown marker files are not migrated{aside}: {files}. Check that they hold no rows, and do not say which data files count."
             ),
-            // Nodes of format 8 find the column by the words up to the colon.
+            // In a fleet of format 8, the column is found again by these words.
             OmissionKind::MissingColumn => {
                 format!("Files have a column {column:?} that the table lacks: {detail}.{found_in}")
             }
@@ -273,6 +287,23 @@ impl Omissions {
         self.0.retain(keeps);
     }
 
+    /// Removes the named files that `is_gone` accepts from the entries about files. Files that are only counted stay.
+    pub fn forget_files(&mut self, is_gone: impl Fn(&str) -> bool) {
+        for omission in self.0.iter_mut().filter(|omission| omission.kind.is_of_files()) {
+            let named = omission.examples.len();
+            omission.examples.retain(|path| !is_gone(path));
+            omission.count = omission.count.saturating_sub((named - omission.examples.len()) as u64);
+        }
+        self.0.retain(|omission| !omission.kind.is_of_files() || omission.count > 0);
+    }
+
+    /// The `notes` that do not repeat an entry, for a view that shows both.
+    #[must_use]
+    pub fn other_notes(&self, notes: &[String]) -> Vec<String> {
+        let sentences = self.sentences();
+        notes.iter().filter(|note| !sentences.contains(note)).cloned().collect()
+    }
+
     fn insert(&mut self, omission: Omission, combine: fn(u64, u64) -> u64) {
         let found = self.0.binary_search_by(|known| known.subject().cmp(&omission.subject()));
         match found {
@@ -326,6 +357,15 @@ mod tests {
         assert_eq!(list, hidden(1..=2));
         list.unite(&hidden(3..=3));
         assert_eq!(list, hidden(1..=3));
+    }
+
+    #[test]
+    fn an_entry_ends_with_its_last_file() {
+        let mut list = hidden(1..=2);
+        list.forget_files(|path| path == "_2");
+        assert_eq!(list, hidden(1..=1));
+        list.forget_files(|_| true);
+        assert!(list.is_empty());
     }
 
     #[test]

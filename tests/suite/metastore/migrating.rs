@@ -61,8 +61,7 @@ fn what_the_metastore_knows_migrates_as_spark_counts_it_and_the_rest_is_refused_
     let plays = notes(&node, "hub.plays");
     told(&plays, "1 partitions have no folder and hold no rows (\"gone/1\")");
     told(&plays, "1 partitions lie outside of the table's folder (\"else/7\")");
-    told(&plays, "1 folders in the table's folder belong to no partition of the metastore");
-    told(&plays, "1 files in the table's folder belong to no partition of the metastore");
+    told(&plays, "Files or folders that are not migrated (they belong to no partition of the metastore");
     told(&notes(&node, "hub.notes"), "1 partitions have only the first of the table's columns");
     told(&notes(&node, "hub.many"), "1188 partitions have no folder");
     let view = node.cli.show("hub.loud");

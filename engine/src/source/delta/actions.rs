@@ -37,6 +37,25 @@ pub(super) struct AddAction {
     pub(super) size: u64,
     pub(super) partition_values: Option<StringMap>,
     pub(super) deletion_vector: Option<Box<VectorDescriptor>>,
+    /// JSON in a string.
+    stats: Option<Value>,
+    /// The same as a struct, in checkpoints.
+    #[serde(rename = "stats_parsed")]
+    stats_parsed: Option<Value>,
+}
+
+impl AddAction {
+    /// The rows of the file, deleted ones included. Statistics are optional, so malformed ones count as absent.
+    pub(super) fn stated_rows(&self) -> Option<u64> {
+        #[derive(Deserialize)]
+        #[serde(rename_all = "camelCase")]
+        struct Statistics {
+            num_records: u64,
+        }
+        let of_string = || serde_json::from_str::<Statistics>(self.stats.as_ref()?.as_str()?).ok();
+        let of_struct = self.stats_parsed.as_ref().and_then(|parsed| parsed["numRecords"].as_u64());
+        of_struct.or_else(|| of_string().map(|statistics| statistics.num_records))
+    }
 }
 
 #[derive(Debug, Deserialize)]
@@ -69,17 +88,21 @@ pub(super) struct ProtocolAction {
 pub(super) enum LogDetail {
     Definition,
     Files,
+    /// Also the number of rows of each file.
+    Counts,
     /// Also the files that were removed.
     History,
 }
 
 impl LogDetail {
-    /// Whether a checkpoint's column is needed. Statistics, which are most of its bytes, never are.
+    /// Whether a checkpoint's column is needed. Statistics, which are most of its bytes, are needed only for their counts.
     fn needs(self, column: &[String]) -> bool {
         let [action, field, ..] = column else { return false };
         match (action.as_str(), field.as_str()) {
             ("metaData" | "protocol", _) => true,
             ("add" | "sidecar", "path" | "size" | "partitionValues" | "deletionVector") => self != Self::Definition,
+            ("add", "stats") => self == Self::Counts,
+            ("add", "stats_parsed") => self == Self::Counts && column.get(2).is_some_and(|name| name == "numRecords"),
             ("remove", "path") => self == Self::History,
             _ => false,
         }

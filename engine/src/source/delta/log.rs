@@ -32,6 +32,8 @@ pub(super) type LoggedValues = Rc<[(String, Option<String>)]>;
 pub(super) struct LiveFile {
     pub(super) path: String,
     pub(super) bytes: u64,
+    /// As the log states them, if they were asked for.
+    pub(super) rows: Option<u64>,
     pub(super) values: LoggedValues,
     pub(super) vector: Option<Box<VectorDescriptor>>,
 }
@@ -175,11 +177,12 @@ impl<'a> DeltaLog<'a> {
         }
         if let Some(add) = action.add {
             let path = self.relative(&self.place_of(&add.path, self.table)?);
+            let rows = if detail == LogDetail::Counts { add.stated_rows() } else { None };
             let values: LoggedValues = add.partition_values.into_iter().flatten().collect();
             let values = replay.partitions.get(&values).cloned().unwrap_or(values);
             replay.partitions.insert(Rc::clone(&values));
             let key = (path.clone(), add.deletion_vector.as_ref().map(|vector| vector.id()));
-            replay.files.insert(key, LiveFile { path, bytes: add.size, values, vector: add.deletion_vector });
+            replay.files.insert(key, LiveFile { path, bytes: add.size, rows, values, vector: add.deletion_vector });
         }
         if replay.files.len() > MAX_FILES {
             return Err(format!("it has more than {MAX_FILES} data files"));

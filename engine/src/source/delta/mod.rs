@@ -33,13 +33,15 @@ use super::listing::{Found, Listing, MAX_FILES};
 use super::location::{self, Roots, unreadable};
 use super::read::deleted::subtract_deleted;
 use super::read::transactional::TableFiles;
-use super::{HiveSource, changed};
+use super::{HiveSource, changed, unlisted};
 use crate::progress::ReadProgress;
 use actions::LogDetail;
 use definition::DeltaDefinition;
+use footprint::LoggedFiles;
 use log::{DeltaLog, LiveFile, allowed, damaged};
 
 pub(super) const LOG_FOLDER: &str = "_delta_log";
+const OWN_FOLDERS: [&str; 3] = [LOG_FOLDER, "_change_data", "_symlink_format_manifest"];
 
 pub(super) struct DeltaTable<'a> {
     source: &'a HiveSource,
@@ -56,6 +58,7 @@ struct DeltaFiles {
     listing: Listing,
     deleted: HashMap<String, Box<DeletedRows>>,
     partition_values: BTreeMap<String, Vec<Option<String>>>,
+    stated_rows: HashMap<String, u64>,
 }
 
 impl<'a> DeltaTable<'a> {
@@ -87,7 +90,7 @@ impl<'a> DeltaTable<'a> {
     pub(super) fn inspect(&self, seen: &mut Seen, findings: &mut Findings) -> Result<(), Problem> {
         seen.location = self.location.display().to_string();
         let log = DeltaLog::list(self.roots, &self.location)?;
-        let (definition, mut files) = self.read(&log, LogDetail::Files)?;
+        let (definition, mut files) = self.read(&log, LogDetail::Counts)?;
         let version = log.segment.version;
         findings.note(format!(
             "The rows are those of version {version} of the Delta table. Earlier versions are not migrated."
@@ -103,6 +106,8 @@ impl<'a> DeltaTable<'a> {
 
         let places = self.roots.places();
         let tails = Tails::read(places, SelfDescribing::Parquet, &files.listing, findings);
+        files.compare_rows(&tails, findings);
+        self.omit_unlogged(&files.listing, findings)?;
         seen.absent_columns = absent_columns(&definition, &files.listing, &tails)?;
         for (name, lacking) in &seen.absent_columns {
             let all = files.listing.files.len();
@@ -118,6 +123,23 @@ impl<'a> DeltaTable<'a> {
         let table =
             TableFiles { places, dataset: self.dataset, location: &seen.location, progress: findings.progress() };
         subtract_deleted(&table, &mut seen.files).map_err(|failure| failure.problem)
+    }
+
+    /// Enters the files that no version in the log names in the list of omissions.
+    fn omit_unlogged(&self, current: &Listing, findings: &mut Findings) -> Result<(), Problem> {
+        let is_current = |path: &str| {
+            current.files.binary_search_by(|file| file.relative.as_str().cmp(path)).is_ok()
+                || path.rsplit('/').next().is_some_and(vector::is_vector_file)
+        };
+        let others = unlisted::below(self.roots, &self.location, &OWN_FOLDERS, is_current, findings);
+        if others.is_empty() {
+            return Ok(());
+        }
+        let logged = LoggedFiles::read(self.roots, &self.location)?;
+        for path in others.iter().filter(|path| !logged.as_ref().is_some_and(|logged| logged.knows(path))) {
+            unlisted::omit(path, "the Delta log does not name them", findings);
+        }
+        Ok(())
     }
 
     /// Lists all files, unless the table still has the `known` version.
@@ -199,6 +221,9 @@ impl DeltaFiles {
             if let Some(deleted) = log.deleted_rows(&file)? {
                 files.deleted.insert(relative.clone(), deleted);
             }
+            if let Some(rows) = file.rows {
+                files.stated_rows.insert(relative.clone(), rows);
+            }
             files.listing.files.push(Found { relative, path, identity, partition, own: None });
         }
         files.listing.files.sort_unstable_by(|one, other| one.relative.cmp(&other.relative));
@@ -206,6 +231,22 @@ impl DeltaFiles {
             return Err(damaged(&log.folder(), format!("{:?} is in the table twice", pair[0].relative)));
         }
         Ok(files)
+    }
+
+    /// Compares the rows that the log states with those in the footers, which each batch compares with the rows that it reads.
+    fn compare_rows(&self, tails: &Tails, findings: &mut Findings) {
+        for (found, tail) in self.listing.files.iter().zip(tails.by_file(&self.listing)) {
+            if let (Some(stated), Some(tail)) = (self.stated_rows.get(&found.relative), tail)
+                && *stated != tail.rows
+            {
+                findings.problem(
+                    Code::FileDamaged,
+                    format!("{:?} is not the file that the Delta log lists", found.relative),
+                    format!("it has {} rows, the log says {stated} (numRecords)", tail.rows),
+                    "Check the table with its engine; restore the file from its origin",
+                );
+            }
+        }
     }
 
     fn with_vectors(&mut self, mut files: Vec<SourceFile>) -> Vec<SourceFile> {

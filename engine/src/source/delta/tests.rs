@@ -196,3 +196,27 @@ fn only_the_log_and_removed_files_may_go_without_being_migrated() {
     }
     assert_eq!(used_files(&roots, &table.folder).unwrap(), [table.folder.join("restored")]);
 }
+
+#[test]
+fn a_file_with_other_rows_than_the_log_states_is_refused() {
+    let table = TestTable::new("integer");
+    let with_count = |rows: u64| {
+        let mut action = table.add("a", "");
+        action["add"]["stats"] = json!({ "numRecords": rows }).to_string().into();
+        action
+    };
+    table.commit(1, &[with_count(2)]);
+    assert_eq!(table.rows().len(), 2);
+    table.commit(1, &[with_count(3)]);
+    table.assert_refused(Code::FileDamaged, "\"a\" is not the file that the Delta log lists it has 2 rows, the log says 3");
+}
+
+#[test]
+fn a_file_that_no_version_names_is_listed_as_omitted() {
+    let table = TestTable::new("integer");
+    table.commit(1, &[table.add("old", "")]);
+    table.commit(2, &[json!({ "remove": { "path": "old" } }), table.add("new", "")]);
+    assert!(table.inspect().omissions.is_empty());
+    table.add("stray", "");
+    assert_eq!(table.inspect().omissions.entries()[0].examples, ["stray"]);
+}

@@ -30,7 +30,7 @@ use skein_model::plan::source_changes;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 
-use super::changed;
+use super::{changed, unlisted};
 use super::findings::{Findings, whole};
 use super::inspection::columns;
 use super::location::places::Places;
@@ -199,6 +199,9 @@ impl IcebergSource {
                         Err(problem) => findings.add(problem),
                     }
                 }
+                if !matches!(scope, PartitionScope::Files(_)) {
+                    omit_unlisted(&table, &files, &roots, &mut findings);
+                }
                 inspection.format = Some(SourceFormat::Iceberg(format));
             }
             table.notes(&mut findings);
@@ -298,4 +301,16 @@ fn deletes_note(listed: &DataFiles, files: &[SourceFile]) -> String {
         shown::number(stored - live),
         shown::number(stored)
     )
+}
+
+/// Enters the files that the current snapshot does not name in the list of omissions.
+fn omit_unlisted(table: &Table, files: &DataFiles, roots: &Roots, findings: &mut Findings) {
+    let deletes = files.deletes.file_names();
+    let is_current = |path: &str| {
+        files.listing.files.binary_search_by(|file| file.relative.as_str().cmp(path)).is_ok()
+            || path.rsplit('/').next().is_some_and(|name| deletes.contains(name))
+    };
+    for path in unlisted::below(roots, &table.location, &["metadata"], is_current, findings) {
+        unlisted::omit(&path, "they are not in the current snapshot, and belong to other snapshots or to none", findings);
+    }
 }

@@ -8,10 +8,11 @@ use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field};
 use serde_json::Value;
+use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::types::{DataType, StructField};
 
-use super::columns::other_decimals;
+use super::columns::{NOT_SHOWN, other_decimals};
 use super::seen_files::Tails;
 use crate::source::description::TableDescription;
 use crate::source::findings::Findings;
@@ -153,9 +154,7 @@ fn made(
     }
     for name in &resolved.extra {
         if name.contains('.') {
-            findings.note(format!(
-                "Files have a field {name:?} that the table lacks: Hive does not show it, and it is NOT migrated ({path:?})."
-            ));
+            findings.omit(Omission::missing_column(name, NOT_SHOWN).in_file(path));
         } else {
             fields.push(Field::new(format!("{NOT_FOUND}{name}"), ArrowType::Null, true));
         }

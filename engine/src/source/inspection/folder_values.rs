@@ -4,7 +4,8 @@ use std::path::Path;
 
 use arrow::array::Scalar;
 use arrow::compute::kernels::cmp::distinct;
-use skein_model::inspection::{SourceColumn, SourceFile, SourceFormat, column_notes};
+use skein_model::inspection::{SourceColumn, SourceFile, SourceFormat};
+use skein_model::omission::{Omission, OmissionKind};
 use skein_model::types::DataType;
 
 use super::{Inspector, Seen};
@@ -61,7 +62,8 @@ impl Inspector<'_> {
                 }
             }
             if let Some(first) = first {
-                findings.first_note(column_notes::overridden(key, total, first));
+                let omission = Omission::of_column(OmissionKind::OverriddenValues, key).in_file(first);
+                findings.omit(Omission { count: total, ..omission });
             }
         }
     }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use skein_model::ids::TableName;
 use skein_model::inspection::SourceFile;
+use skein_model::omission::{Omission, OmissionKind};
 use skein_model::problem::Problem;
 use skein_model::shown;
 use skein_model::transactional::{AcidSnapshot, AcidState, Deletions, RowId};
@@ -113,11 +114,8 @@ fn note(state: &AcidState, listed: &AcidFiles, hidden: u64, findings: &mut Findi
             shown::number(hidden)
         ));
     }
-    if let Some(first) = listed.uncommitted.first() {
-        findings.note(format!(
-            "{} folders are of writes or compactions that the metastore does not list as committed, so Hive does not show their \
-             rows and they are not migrated ({first:?}).",
-            listed.uncommitted.len()
-        ));
+    for folder in &listed.uncommitted {
+        let why = "writes or compactions that the metastore does not list as committed, so Hive does not show their rows";
+        findings.omit(Omission::file(OmissionKind::UncommittedFiles, &format!("{folder}/")).with_detail(why));
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Partitions, Walk};
 use crate::source::location::fingerprint::Identity;
-use crate::source::location::names::{hidden_note, is_document, is_hidden_data, is_value};
+use crate::source::location::names::{is_document, is_value};
 use crate::source::schema::partitions::{self, KeyValue};
 
 impl Walk<'_> {
@@ -14,12 +14,6 @@ impl Walk<'_> {
 
     pub(super) fn is_document(&self, name: &str) -> bool {
         self.subfolders.folder_columns.is_some() && is_document(name)
-    }
-
-    /// Hive's own tables have such files while they are written, which is worth no note.
-    pub(super) fn is_hidden_data(&self, name: &str) -> bool {
-        let is_free = self.subfolders.folder_columns.is_some() || matches!(self.partitions, Partitions::FromFolders);
-        is_free && is_hidden_data(name)
     }
 
     /// The partition column and value of a folder that is `depth` partition folders below the table's.
@@ -42,13 +36,6 @@ impl Walk<'_> {
     }
 
     pub(super) fn note_free_layout(&mut self) {
-        if let Some(note) = hidden_note(&self.hidden) {
-            self.findings.note(note);
-        }
-        if let Some(first) = self.documents.first() {
-            let count = self.documents.len();
-            self.findings.note(format!("Files that are documents or code are left out: {count} ({first:?})."));
-        }
         if self.subfolders.folder_columns.is_some() && self.listing.keys.first() == Some(&unnamed_key(0)) {
             self.findings.note(format!(
                 "The folders' names are kept as partition columns ({}). --folder-columns (a connection's `folderColumns`) names them.",

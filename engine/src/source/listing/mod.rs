@@ -3,8 +3,9 @@
 //! In: a located folder, what is known of the partitions. Out: [`Listing`]. Not here: what is in the files.
 //!
 //! Names that begin with `_` or `.` are not data, whatever they are (`_SUCCESS`, `.part-0.crc`, `_temporary`). Some of them tell that
-//! another format knows which files count (`marks`).
+//! another format knows which files count (`marks`, `databricks`). Those that may hold rows are listed as omissions (`unread`).
 
+mod databricks;
 pub(crate) mod described_partitions;
 mod free_layout;
 mod lists;
@@ -13,6 +14,7 @@ mod placed;
 mod streaming;
 pub(crate) mod transactional;
 mod unions;
+mod unread;
 mod writers;
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -37,6 +39,7 @@ use lists::Lists;
 pub(super) use lists::manifest_text;
 pub(super) use streaming::SINK_LOG;
 use transactional::AcidFiles;
+pub(super) use unread::kind_of_hidden_file;
 
 /// Most files of one table: a plan lists each of them, and more than this is a sign of a wrong location.
 pub(super) const MAX_FILES: usize = 1_000_000;
@@ -173,10 +176,7 @@ pub(super) fn list(
         findings,
         listing: Listing { keys, ..Listing::default() },
         met: HashSet::new(),
-        unknown: Vec::new(),
         empty: Vec::new(),
-        documents: Vec::new(),
-        hidden: Vec::new(),
         own: None,
         reads_lists: matches!(partitions, Partitions::Described { lists: true, .. }),
         lists: Lists::default(),
@@ -216,14 +216,8 @@ struct Walk<'a> {
     listing: Listing,
     /// Described partitions whose folder was met.
     met: HashSet<Vec<Option<String>>>,
-    /// Folders of partitions that the description does not have.
-    unknown: Vec<String>,
     /// Files without a byte.
     empty: Vec<String>,
-    /// Files that are left out by their names.
-    documents: Vec<String>,
-    /// Hidden files that are named as data.
-    hidden: Vec<String>,
     /// The format of the partition that is walked, where that is not the table's.
     own: Option<Arc<OwnFormat>>,
     /// Whether the files in the folders are lists of data files.
@@ -264,7 +258,7 @@ impl Walk<'_> {
     }
 
     fn entries(&mut self, folder: &Path, names: Vec<OsString>, relative: &str, values: &mut Vec<Option<String>>) {
-        for name in names {
+        for name in self.committed(folder, names, relative) {
             let path = folder.join(&name);
             let Some(name) = name.to_str() else {
                 self.findings.problem(
@@ -283,14 +277,12 @@ impl Walk<'_> {
             let key = name.contains('=') && self.tree.is_folder(&path);
             let below = if relative.is_empty() { name.to_owned() } else { format!("{relative}/{name}") };
             if name.starts_with('.') || (name.starts_with('_') && !key) {
-                if self.is_hidden_data(name) {
-                    self.hidden.push(below);
-                }
+                self.omit_hidden(&path, name, &below);
                 continue;
             }
             match self.tree.look(&path, self.roots) {
                 Ok(Kind::Folder) => self.subfolder(&path, name, &below, values),
-                Ok(Kind::File(_)) if self.is_document(name) => self.documents.push(below),
+                Ok(Kind::File(_)) if self.is_document(name) => self.omit_unread(&below, "documents or code"),
                 Ok(Kind::File(identity)) if self.reads_lists => self.list(&path, &below, &identity, values),
                 Ok(Kind::File(identity)) => self.file(path, below, identity, values),
                 Ok(Kind::Other) => self.layout(&below, "it is neither a file nor a folder"),
@@ -312,7 +304,7 @@ impl Walk<'_> {
         if !self.scope.skips(&partition) {
             return false;
         }
-        if self.belongs(&partition, name) {
+        if self.belongs(&partition, &path.strip_prefix(self.root).unwrap_or(path).to_string_lossy()) {
             self.listing.skipped.push(partition);
         }
         true
@@ -402,7 +394,8 @@ impl Walk<'_> {
             self.met.insert(values.to_vec());
             return true;
         }
-        self.unknown.push(relative.to_owned());
+        let why = "partition folders that are not in the table description, so Hive does not show their rows";
+        self.omit_unread(&format!("{relative}/"), why);
         false
     }
 
@@ -420,7 +413,7 @@ impl Walk<'_> {
             if let Some(signs) = &mut self.signs {
                 signs.finished.insert(values.to_vec());
             }
-            return self.empty.push(relative);
+            return self.empty_file(relative);
         }
         if self.listing.files.len() == MAX_FILES {
             return self.findings.problem(
@@ -472,12 +465,6 @@ impl Walk<'_> {
         if let Some(first) = self.empty.first() {
             self.findings
                 .note(format!("{} files without a byte hold no rows and are left out ({first:?}).", self.empty.len()));
-        }
-        if let Some(first) = self.unknown.first() {
-            self.findings.note(format!(
-                "{} partition folders are not in the table description, so Hive does not show their rows and they are not migrated ({first:?}).",
-                self.unknown.len()
-            ));
         }
         if let Partitions::Described { known: Some(known), .. } = self.partitions {
             let missing = known.iter().filter(|partition| !self.met.contains(*partition)).count();

@@ -1,6 +1,6 @@
 //! The files of partitions whose places are known: a metastore says where each one lies.
 //!
-//! In: partitions with their locations. Out: the walk over each of them; what lies beside them, as notes.
+//! In: partitions with their locations. Out: the walk over each of them; what lies beside them, as omissions.
 //!
 //! The metastore decides: a folder that is no partition's holds no rows of the table.
 
@@ -12,7 +12,7 @@ use skein_model::problem::{Code, Problem};
 
 use super::{MAX_FILES, Partitions, Walk};
 use crate::source::description::metastore::{self, PlacedPartition};
-use crate::source::location::tree::Tree;
+use crate::source::location::tree::{FOLDER_MARK, Tree};
 use crate::source::location::{Located, places, unreadable};
 use crate::source::schema::partitions;
 
@@ -69,7 +69,9 @@ pub(super) fn walk(walk: &mut Walk<'_>, table: &Located, placed: &[PlacedPartiti
         ));
     }
     let mut beside = Beside::default();
-    if table.exists && *walk.scope == skein_model::lifecycle::PartitionScope::All && walk.signs.is_none() {
+    // If a partition is stored in the table's own folder, the walk has seen all of that folder.
+    let is_walked = seen.folders.contains(&table.path);
+    if table.exists && !is_walked && *walk.scope == skein_model::lifecycle::PartitionScope::All && walk.signs.is_none() {
         beside.look(&walk.tree, &table.path, &seen.folders);
     }
     beside.tell(walk, &table.path);
@@ -162,6 +164,7 @@ fn walk_partition(walk: &mut Walk<'_>, partition: &PlacedPartition, located: Loc
 struct Beside {
     folders: Vec<PathBuf>,
     files: Vec<PathBuf>,
+    hidden: Vec<PathBuf>,
 }
 
 impl Beside {
@@ -174,6 +177,7 @@ impl Beside {
                 name.starts_with('.') || (name.starts_with('_') && !(is_folder && name.contains('=')))
             });
             if hidden {
+                self.hidden.push(path);
                 continue;
             }
             if !is_folder {
@@ -193,17 +197,17 @@ impl Beside {
         }
     }
 
-    fn tell(mut self, walk: &mut Walk<'_>, root: &Path) {
-        for (found, what) in [(&mut self.folders, "folders"), (&mut self.files, "files")] {
-            found.sort_unstable();
-            if let Some(first) = found.first() {
-                let shown = first.strip_prefix(root).unwrap_or(first).display().to_string();
-                walk.findings.note(format!(
-                    "{} {what} in the table's folder belong to no partition of the metastore, so Hive does not show their rows \
-                     and they are not migrated ({shown:?}).",
-                    found.len()
-                ));
-            }
+    fn tell(self, walk: &mut Walk<'_>, root: &Path) {
+        let relative = |path: &Path| path.strip_prefix(root).unwrap_or(path).display().to_string();
+        let why = "they belong to no partition of the metastore, so Hive does not show their rows";
+        for folder in &self.folders {
+            walk.omit_unread(&format!("{}/", relative(folder)), why);
+        }
+        for file in self.files.iter().filter(|file| !file.to_string_lossy().ends_with(FOLDER_MARK)) {
+            walk.omit_unread(&relative(file), why);
+        }
+        for path in &self.hidden {
+            walk.omit_hidden(path, &path.file_name().unwrap_or_default().to_string_lossy(), &relative(path));
         }
     }
 }

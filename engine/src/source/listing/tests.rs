@@ -52,7 +52,8 @@ fn side_files_are_no_data_whatever_they_are() {
     let (listing, problems, notes) = walk(&folder, &described(&[], None));
     assert_eq!(names(&listing), ["a", "b"]);
     assert!(problems.is_empty(), "{problems:?}");
-    assert_eq!(notes.len(), 1, "{notes:?}");
+    assert_eq!(notes.len(), 2, "{notes:?}");
+    assert!(notes[0].ends_with(r#"".hive-staging/", "_temporary/"."#) && notes[1].contains("zero_empty"), "{notes:?}");
 }
 
 #[test]
@@ -94,7 +95,7 @@ fn partitions_that_the_description_lacks_are_no_data() {
     assert_eq!(names(&listing), ["dt=1/f"]);
     assert!(problems.is_empty());
     assert_eq!(notes.len(), 2, "{notes:?}");
-    assert!(notes[0].contains("dt=2"));
+    assert!(notes[1].contains("dt=2"));
 }
 
 #[test]

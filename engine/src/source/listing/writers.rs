@@ -18,6 +18,11 @@ const FINISHED: &str = "_SUCCESS";
 /// Entries of one staging folder that are read. Its first ones tell enough.
 const MAX_ENTRIES: usize = 10_000;
 
+/// Whether a folder is named as those in which committers stage their files.
+pub(super) fn is_staging(name: &str) -> bool {
+    STAGING_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+}
+
 /// The signs that a walk has met.
 #[derive(Debug, Default)]
 pub(super) struct Signs {
@@ -48,7 +53,7 @@ impl Walk<'_> {
         if name == FINISHED {
             signs.finished.insert(values.to_vec());
         }
-        if !name.ends_with(COPYING) && !STAGING_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) {
+        if !name.ends_with(COPYING) && !is_staging(name) {
             return;
         }
         // A job may end at any moment of this search, so what cannot be read any more is no error.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use skein_model::connection::FolderKind;
 use skein_model::ids::TableName;
 
-use super::names::{data_stem, is_document, is_hidden_data, is_value, plain};
+use super::names::{data_stem, is_document, is_value, plain};
 use super::places::{Entry, Places};
 use super::tables::{self, DATABASE_ENDING, DEFAULT_DATABASE};
 use super::unrelated;
@@ -22,8 +22,8 @@ pub(crate) enum FolderLayout {
     Hive,
     /// Databases, whose folders may have any names.
     Warehouse,
-    /// The tables of one database: its folders, and some of its files. The `hidden` ones are left out.
-    Database { name: String, files: FileTables, hidden: Vec<String> },
+    /// The tables of one database: its folders, and some of its files.
+    Database { name: String, files: FileTables },
     /// The files and partitions of this table, or its only file.
     Table(TableName),
 }
@@ -57,8 +57,8 @@ impl FolderLayout {
             Some(FolderKind::Database | FolderKind::Auto) | None => {}
         }
         let contents = FolderContents::of(places, root)?;
-        let FolderContents { folders, files, hidden, is_managed } = &contents;
-        let database = |files| Self::Database { name: database_name(root), files, hidden: hidden.clone() };
+        let FolderContents { folders, files, is_managed } = &contents;
+        let database = |files| Self::Database { name: database_name(root), files };
         let has_databases = folders.iter().any(|folder| is_database(folder));
         // A file that may be data makes the folder a table, so that it is copied or refused. JSON may be a description.
         let has_data = files.iter().any(|file| !name_of(file).ends_with(".json"));
@@ -90,6 +90,15 @@ impl FolderLayout {
             Self::Hive => tables::found(places, root),
             _ => Ok(self.paths(places, root, kept, None)?.into_keys().collect()),
         }
+    }
+
+    /// The path of every table.
+    pub(crate) fn table_paths(&self, places: &Places, root: &Path, kept: &TablePaths) -> io::Result<BTreeMap<TableName, PathBuf>> {
+        let mut paths = self.paths(places, root, kept, None)?;
+        if *self == Self::Hive {
+            paths.retain(|_, path| places.is_folder(path));
+        }
+        Ok(paths)
     }
 
     /// The folder of `table`, or its only file.
@@ -131,7 +140,7 @@ impl FolderLayout {
         let mut found = BTreeMap::new();
         match self {
             Self::Table(name) => _ = found.insert(name.clone(), root.to_owned()),
-            Self::Database { name, files, .. } => {
+            Self::Database { name, files } => {
                 add_database(&mut found, name, FolderContents::of(places, root)?, *files)
             }
             Self::Hive | Self::Warehouse => {
@@ -217,20 +226,16 @@ fn add(found: &mut BTreeMap<TableName, PathBuf>, database: &str, name: &str, pat
 struct FolderContents {
     folders: Vec<PathBuf>,
     files: Vec<PathBuf>,
-    /// The names of hidden files that are named as data.
-    hidden: Vec<String>,
     /// Whether it has the log of a table format.
     is_managed: bool,
 }
 
 impl FolderContents {
     fn of(places: &Places, folder: &Path) -> io::Result<Self> {
-        let mut contents = Self { folders: Vec::new(), files: Vec::new(), hidden: Vec::new(), is_managed: false };
+        let mut contents = Self { folders: Vec::new(), files: Vec::new(), is_managed: false };
         for Entry { name, path, folder, .. } in places.entries(folder)? {
             let name = name.to_string_lossy();
-            if is_hidden_data(&name) {
-                contents.hidden.push(name.into_owned());
-            } else if name.starts_with(['.', '_']) {
+            if name.starts_with(['.', '_']) {
                 contents.is_managed |= name == "_delta_log" || name == ".hoodie";
             } else if folder {
                 contents.folders.push(path);

@@ -2,6 +2,7 @@
 //!
 //! In: locations as descriptions write them. Out: [`Located`]. Not here: what lies there (`listing`).
 
+pub(crate) mod beside;
 pub(crate) mod fingerprint;
 pub(crate) mod layout;
 pub(crate) mod names;

@@ -15,7 +15,7 @@ fn without_ending<'a>(name: &'a str, endings: &[&str]) -> Option<&'a str> {
 }
 
 /// A data file's name without the endings of its format and compression. None if it has no format's ending.
-pub(super) fn data_stem(name: &str) -> Option<&str> {
+pub(crate) fn data_stem(name: &str) -> Option<&str> {
     let stem = without_ending(without_ending(name, &COMPRESSIONS).unwrap_or(name), &FORMATS)?;
     Some(without_ending(stem, &COMPRESSIONS).unwrap_or(stem))
 }
@@ -29,15 +29,6 @@ pub(crate) fn is_document(name: &str) -> bool {
 /// Whether a file is hidden, and named as data. `._NAME` holds the attributes that macOS keeps for `NAME`.
 pub(crate) fn is_hidden_data(name: &str) -> bool {
     name.starts_with(['.', '_']) && !name.starts_with("._") && data_stem(name).is_some()
-}
-
-/// The note on such files, if there are any.
-pub(crate) fn hidden_note(files: &[String]) -> Option<String> {
-    let first = files.first()?;
-    Some(format!(
-        "Files whose names begin with _ or . are left out, as in Hive and Spark: {} ({first:?}). Rename those that are data.",
-        files.len()
-    ))
 }
 
 /// Whether a folder is named by a number or a date, as partitions are and tables are not.

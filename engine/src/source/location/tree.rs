@@ -18,7 +18,7 @@ use crate::files::ListedFolder;
 use crate::files::Stat;
 
 /// What Hadoop's older connectors append to a folder's name to mark it.
-const FOLDER_MARK: &str = "_$folder$";
+pub(crate) const FOLDER_MARK: &str = "_$folder$";
 
 /// The places below a folder.
 #[derive(Debug)]

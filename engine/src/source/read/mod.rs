@@ -57,6 +57,7 @@ pub struct InputReader {
     texts: TextForm,
     batch_rows: usize,
     columns: usize,
+    rows_read: u64,
     done: bool,
 }
 
@@ -282,6 +283,7 @@ pub(crate) fn read_input_as(
         texts,
         batch_rows,
         columns: columns.len(),
+        rows_read: 0,
         done: false,
     })
 }
@@ -329,8 +331,13 @@ impl InputReader {
             if super::location::places::object(&self.path).is_none() || self.file.version.is_empty() {
                 verify(&self.places, &self.path, &self.file, &self.dataset)?;
             }
+            if let Some(stated) = self.decoder.rows().filter(|stated| *stated != self.rows_read) {
+                let why = format!("its metadata states {stated} rows, and {} were read", self.rows_read);
+                return Err(self.failure(DecodeFailure::Damaged(why)));
+            }
             return Ok(None);
         };
+        self.rows_read += batch.num_rows() as u64;
         self.with_partitions(&batch).map(Some)
     }
 

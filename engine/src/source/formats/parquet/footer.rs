@@ -118,6 +118,10 @@ pub(super) fn load(file: &Opened) -> Result<Arc<ParquetMetaData>, ParquetError> 
     let about = metadata.file_metadata();
     // Some writers leave the file's total at zero. Hive goes by the row groups, and the decoder would read nothing.
     let is_counted = about.num_rows() == rows(&metadata);
+    if !is_counted && about.num_rows() != 0 {
+        let why = format!("its footer states {} rows, and its row groups have {}", about.num_rows(), rows(&metadata));
+        return Err(ParquetError::General(why));
+    }
     Ok(Arc::new(if is_counted { metadata } else { with_schema(&metadata, about.schema_descr_ptr()) }))
 }
 

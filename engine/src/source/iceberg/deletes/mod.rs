@@ -3,7 +3,7 @@
 mod keys;
 mod matching;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use iceberg::spec::{
     DataContentType, DataFileFormat, Literal, ManifestEntry, ManifestFile, ManifestStatus, PrimitiveLiteral,
@@ -105,6 +105,13 @@ pub(super) struct DeleteIndex {
 impl DeleteIndex {
     pub(super) fn is_empty(&self) -> bool {
         self.files.is_empty() && self.vectors.is_empty()
+    }
+
+    /// The names of the delete files and of the files that hold the vectors, without their folders.
+    pub(super) fn file_names(&self) -> HashSet<&str> {
+        let files = self.files.values().flat_map(HashMap::values).flatten().map(|file| &file.location);
+        let vectors = self.vectors.values().map(|vector| &vector.facts.location);
+        files.chain(vectors).filter_map(|location| location.rsplit('/').next()).collect()
     }
 
     /// Adds a live entry of a manifest of deletes.

@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use arrow::datatypes::DataType as ArrowType;
 use skein_model::inspection::SourceColumn;
+use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::types::DataType;
 
@@ -300,6 +301,9 @@ fn join<'a>(
     }
 }
 
+/// The reason for a column that only the files of a described table have. Nodes of format 8 search notes for its first words.
+pub(crate) const NOT_SHOWN: &str = "Hive does not show it, and it is NOT migrated";
+
 /// Where something was seen.
 #[derive(Debug, Default)]
 struct Seen {
@@ -385,10 +389,8 @@ impl Differences {
             }
         }
         for (name, seen) in self.extra {
-            findings.note(format!(
-                "{} of {all} files have a column {name:?} that the description lacks: Hive does not show it, and it is NOT migrated ({:?}).",
-                seen.files, seen.first
-            ));
+            let omission = Omission::missing_column(&name, NOT_SHOWN).in_file(&seen.first);
+            findings.omit(Omission { count: seen.files as u64, ..omission });
         }
     }
 }

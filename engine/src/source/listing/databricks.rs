@@ -1,0 +1,101 @@
+//! Applies the markers of Databricks' commit protocol to one folder.
+//!
+//! A write with the id N first creates `_started_N`, then its data files, whose names contain `-tid-N-`, and last `_committed_N`,
+//! which lists the files that it adds and removes. `VACUUM` deletes the files that do not count and then the markers, so a file
+//! of a write without markers counts.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+use skein_model::omission::{Omission, OmissionKind};
+use skein_model::problem::Problem;
+
+use super::Walk;
+use crate::source::location::tree::Kind;
+use crate::source::location::unreadable;
+
+const STARTED: &str = "_started_";
+const COMMITTED: &str = "_committed_";
+/// Longest marker that is read, in bytes: the names of half a million files.
+const MAX_MARKER_BYTES: u64 = 64 << 20;
+
+/// The contents of a `_committed_` marker.
+#[derive(Debug, Serialize, Deserialize)]
+struct CommitMarker {
+    added: BTreeSet<String>,
+    #[serde(default)]
+    removed: BTreeSet<String>,
+}
+
+/// The id of the write that made a data file.
+fn write_of(name: &str) -> Option<&str> {
+    let (id, _) = name.split_once("-tid-")?.1.split_once('-')?;
+    id.parse::<u64>().is_ok().then_some(id)
+}
+
+impl Walk<'_> {
+    /// The `names` of a folder without the data files that Databricks does not show. Those are entered in the list of omissions.
+    pub(super) fn committed(&mut self, folder: &Path, mut names: Vec<OsString>, relative: &str) -> Vec<OsString> {
+        let below = |name: &str| if relative.is_empty() { name.to_owned() } else { format!("{relative}/{name}") };
+        let texts: BTreeSet<&str> = names.iter().filter_map(|name| name.to_str()).collect();
+        if !texts.iter().any(|name| name.starts_with(STARTED) || name.starts_with(COMMITTED)) {
+            return names;
+        }
+        let mut by_write: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+        for name in texts.iter().copied().filter(|name| !name.starts_with(['.', '_'])) {
+            if let Some(id) = write_of(name) {
+                by_write.entry(id).or_default().insert(name.to_owned());
+            }
+        }
+        let mut hidden: BTreeSet<String> = BTreeSet::new();
+        for name in texts.iter().copied() {
+            if let Some(id) = name.strip_prefix(STARTED) {
+                if !texts.contains(format!("{COMMITTED}{id}").as_str()) {
+                    hidden.extend(by_write.get(id).into_iter().flatten().cloned());
+                }
+                continue;
+            }
+            let Some(id) = name.strip_prefix(COMMITTED) else { continue };
+            if id.trim_start_matches("vacuum").parse::<u64>().is_err() {
+                continue;
+            }
+            let written = by_write.get(id).cloned().unwrap_or_default();
+            match self.commit_marker(&folder.join(name), &written) {
+                Ok(Some(marker)) => {
+                    hidden.extend(written.difference(&marker.added).cloned());
+                    hidden.extend(marker.removed);
+                }
+                Ok(None) => {
+                    let why = "named like a commit of Databricks, but with other contents, so the files of that write are migrated";
+                    self.findings.omit(Omission::file(OmissionKind::UnknownMarkers, &below(name)).with_detail(why));
+                }
+                Err(problem) => self.findings.add(problem),
+            }
+        }
+        for name in texts.iter().copied().filter(|name| hidden.contains(*name)) {
+            let why = "Databricks does not show them, by its _started_ and _committed_ markers; Hive and DuckDB do";
+            self.findings.omit(Omission::file(OmissionKind::UncommittedFiles, &below(name)).with_detail(why));
+        }
+        names.retain(|name| name.to_str().is_none_or(|name| !hidden.contains(name)));
+        names
+    }
+
+    /// Reads the marker of the write whose files in this folder are `written`. None if the marker has another form.
+    fn commit_marker(&self, path: &Path, written: &BTreeSet<String>) -> Result<Option<CommitMarker>, Problem> {
+        let Kind::File(identity) = self.tree.look(path, self.roots)? else { return Ok(None) };
+        // Each poll comes here for each partition. In a store, the marker of a plain append is known by its length, which
+        // saves a request.
+        let append = CommitMarker { added: written.clone(), removed: BTreeSet::new() };
+        let has_its_length = serde_json::to_vec(&append).is_ok_and(|json| json.len() as u64 == identity.bytes);
+        if has_its_length && self.tree.covers(path) {
+            return Ok(Some(append));
+        }
+        if identity.bytes > MAX_MARKER_BYTES {
+            return Ok(None);
+        }
+        let bytes = self.roots.places().read(path).map_err(|error| unreadable(path, &error))?;
+        Ok(serde_json::from_slice(&bytes).ok())
+    }
+}

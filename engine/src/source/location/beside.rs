@@ -1,0 +1,62 @@
+//! Finds the files and folders of a database or warehouse that belong to none of its tables.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use skein_model::ids::TableName;
+use skein_model::omission::{Omission, OmissionKind, Omissions};
+
+use super::places::Places;
+use super::tree::FOLDER_MARK;
+use crate::source::listing::kind_of_hidden_file;
+
+const ADVICE: &str = "to migrate a data file, move it into a folder of its own, or read its folder with --layout database";
+
+/// The entries beside the tables of one connection.
+#[derive(Debug)]
+pub(crate) struct BesideTables {
+    root: PathBuf,
+    tables: BTreeMap<TableName, PathBuf>,
+    /// By the folder that they are in: the root, or that of a database.
+    by_folder: BTreeMap<PathBuf, Omissions>,
+}
+
+impl BesideTables {
+    /// Lists `root` and the folders that have `tables` in them. The connection's `description` is no data.
+    pub(crate) fn find(
+        places: &Places,
+        root: &Path,
+        tables: BTreeMap<TableName, PathBuf>,
+        description: Option<&Path>,
+    ) -> io::Result<Self> {
+        let of_tables: BTreeSet<&Path> = tables.values().map(PathBuf::as_path).collect();
+        let mut folders: BTreeSet<&Path> = of_tables.iter().copied().filter_map(Path::parent).collect();
+        folders.insert(root);
+        let mut by_folder: BTreeMap<PathBuf, Omissions> = BTreeMap::new();
+        for folder in folders.iter().copied() {
+            for entry in places.entries(folder)? {
+                let path = entry.path.as_path();
+                let name = entry.name.to_string_lossy();
+                let is_known = of_tables.contains(path) || folders.contains(path) || description == Some(path);
+                let is_empty = || places.entries(path).is_ok_and(|inside| inside.is_empty());
+                let is_marker = name.ends_with(FOLDER_MARK) || name.starts_with(['.', '_']) && kind_of_hidden_file(&name).is_none();
+                if is_known || is_marker || entry.folder && is_empty() {
+                    continue;
+                }
+                let relative = path.strip_prefix(root).unwrap_or(path).display();
+                let shown = if entry.folder { format!("{relative}/") } else { relative.to_string() };
+                let omission = Omission::file(OmissionKind::FilesBesideTables, &shown).with_detail(ADVICE);
+                by_folder.entry(folder.to_owned()).or_default().add(omission);
+            }
+        }
+        Ok(Self { root: root.to_owned(), tables, by_folder })
+    }
+
+    /// The entries in the root and in the folder of the table's database. Other databases may belong to other teams.
+    pub(crate) fn of(&self, table: &TableName) -> Vec<Omission> {
+        let database = self.tables.get(table).and_then(|path| path.parent());
+        let folders: BTreeSet<&Path> = database.into_iter().chain([self.root.as_path()]).collect();
+        folders.into_iter().filter_map(|folder| self.by_folder.get(folder)).flat_map(Omissions::entries).cloned().collect()
+    }
+}
