@@ -68,6 +68,7 @@ pub(crate) const PAGES: &[(&str, &str)] = &[
     ("metrics", include_str!("../../../docs/monitoring/metrics.md")),
     ("programme", include_str!("../../../docs/monitoring/programme.md")),
     ("models", include_str!("../../../docs/agent/models.md")),
+    ("omissions", include_str!("../../../docs/proof/omissions.md")),
     ("openlineage", include_str!("../../../docs/data-catalogs/openlineage.md")),
     ("pipelines", include_str!("../../../docs/operations/pipelines.md")),
     ("playbook", include_str!("../../../docs/finish/playbook.md")),

@@ -212,7 +212,11 @@ fn reasons(planned: &[PlannedDataset]) -> String {
     for (engine, names) in &engines {
         text.push_str(&format!("{engine} ({})\n", output::some_of(names)));
     }
-    output::fitted(&text) + &output::by_cause("refused", problems)
+    let plans = planned.iter().filter_map(|one| match &one.planned {
+        Planned::Ready(plan) => Some((&plan.source.dataset, &plan.omissions)),
+        Planned::Refused(_) => None,
+    });
+    output::fitted(&text) + &output::omissions(plans) + &output::by_cause("refused", problems)
 }
 
 fn strategy(plan: &Plan) -> String {
@@ -286,7 +290,10 @@ pub(crate) fn whole(one: &PlannedDataset) -> String {
     line("strategy", &format!("{}: {}", strategy(plan), plan.strategy.reason));
     line("source", &plan.source.location.to_string());
     line("target", &plan.target.location.to_string());
-    for note in &plan.notes {
+    for sentence in plan.omissions.sentences() {
+        line("omitted", &output::one_line(&sentence));
+    }
+    for note in &plan.omissions.other_notes(&plan.notes) {
         line("note", note);
     }
     line("undo", &plan.undo);

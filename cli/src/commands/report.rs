@@ -39,8 +39,11 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
     let head = format!("{} -> {}\n{}\n\n", output::bold(&row.dataset.to_string()), row.present_name(), report.verdict);
     let mut text = super::warnings::of_row(row) + &fitted(&head);
     text.push_str(&field("strategy", 10, &report.strategy));
+    for sentence in report.omissions.sentences() {
+        text.push_str(&field("omitted", 10, &output::one_line(&sentence)));
+    }
     // The first notes repeat the warnings.
-    for note in report.notes.iter().skip(row.warnings.len()) {
+    for note in report.omissions.other_notes(&report.notes).iter().skip(row.warnings.len()) {
         text.push_str(&field("note", 10, note));
     }
     if let Some(difference) = &report.difference {

@@ -135,6 +135,14 @@ fn render(assessment: &Assessment) -> String {
         text += &(output::fitted(&head) + &output::explained(&cause.example, cause.count > 1));
     }
     text += &rest(assessment.causes.len());
+    let omissions = assessment.omissions();
+    if !omissions.is_empty() {
+        text += "\n";
+    }
+    for (sentence, tables) in omissions.iter().take(LISTED) {
+        text += &output::hanging("omitted: ", &output::one_line(&format!("{}: {sentence}", names(tables))));
+    }
+    text += &rest(omissions.len());
     text += &listed(&["STILL WRITTEN", "HOW OFTEN", "LAST WRITE"], &assessment.active(), |table| {
         vec![table.name.to_string(), table.frequency(), table.last_write_millis.map(output::time).unwrap_or_default()]
     });

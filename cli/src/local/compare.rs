@@ -186,7 +186,7 @@ fn show(mut reports: Vec<Report>) -> Result<()> {
     if reports.len() > 1 {
         reports.iter_mut().for_each(|report| report.notes.retain(|note| !note.starts_with(METADATA_NOTE)));
     }
-    output::print(&understood::notes(reports.iter().map(|report| (&report.migration.row.dataset, &report.notes))))?;
+    output::print(&understood::omissions_and_notes(&reports.iter().collect::<Vec<_>>()))?;
     output::print(&details)?;
     let stopped = reports.iter().filter(|report| report.comparison.is_none());
     let problems: Vec<_> = stopped
@@ -208,7 +208,11 @@ fn show(mut reports: Vec<Report>) -> Result<()> {
     output::say(&format!(
         "\n{equal} equal{changed}, {different} different, {} not compared. Nothing was written to either side.\n",
         problems.len()
-    ))
+    ))?;
+    if reports.iter().any(|report| !report.omissions.is_empty()) {
+        output::say("The comparison does not cover the parts of the source that are listed as omitted.\n")?;
+    }
+    Ok(())
 }
 
 fn advised(problem: Problem) -> Problem {

@@ -146,7 +146,10 @@ pub(super) fn dry_run(client: &Client, source: &str, document: &str, format: For
         output::print(&understood::sources(&plans().take(LISTED).map(|plan| plan.source.clone()).collect::<Vec<_>>()))?;
         output::print(&match planned.as_slice() {
             [one] => plan::whole(one),
-            all => plan::table(all) + &understood::notes(plans().map(|plan| (&plan.source.dataset, &plan.notes))),
+            all => {
+                let notes = plans().map(|plan| (&plan.source.dataset, plan.omissions.other_notes(&plan.notes)));
+                plan::table(all) + &understood::notes(notes)
+            }
         })?;
         output::say(&plan::summary(&totals))?;
     }
@@ -299,11 +302,17 @@ fn conclude(
         output::say(&format!("\n{verdict}\n"))?;
         if !copied.is_empty() {
             output::print(&understood::changed_values(&copied))?;
-            output::print(&understood::notes(
-                copied.iter().map(|report| (&report.migration.row.dataset, &report.notes)),
-            ))?;
+            output::print(&understood::omissions_and_notes(&copied))?;
         }
-        output::print(&understood::notes(rechecks.values().map(|recheck| (&recheck.target, &recheck.notes))))?;
+        let earlier = reports.iter().filter_map(|report| Some((rechecks.get(&report.migration.row.id)?, report)));
+        output::print(&output::omissions(earlier.map(|(recheck, report)| (&recheck.target, &report.omissions))))?;
+        let of_rounds = rechecks.iter().map(|(id, recheck)| {
+            let report = reports.iter().find(|report| report.migration.row.id == *id);
+            let notes =
+                report.map_or_else(|| recheck.notes.clone(), |report| report.omissions.other_notes(&recheck.notes));
+            (&recheck.target, notes)
+        });
+        output::print(&understood::notes(of_rounds))?;
         for report in reports.iter().filter(|report| !report.anomalies.causes.is_empty()).take(LISTED) {
             let findings = crate::commands::migrations::anomalies::render(&report.anomalies, SHOWN_ANOMALIES);
             output::print(&format!(

@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 
 use skein_protocol::api::Report;
 use skein_protocol::ids::TableName;
-use skein_protocol::inspection::{SourceColumn, SourceFormat, column_notes};
+use skein_protocol::inspection::{SourceColumn, SourceFormat};
+use skein_protocol::omission::OmissionKind;
 use skein_protocol::plan::PlanSource;
 
 use crate::output::{self, counted, one_line, some_of};
 
-/// Lines of changed columns. `-o json` has all.
-const LISTED_LINES: usize = 40;
 const LABEL_WIDTH: usize = 14;
 
 /// The first line of the command.
@@ -53,8 +52,8 @@ fn is_partition_of(source: &PlanSource, column: &SourceColumn) -> bool {
 }
 
 /// Each note once, with its tables.
-pub(super) fn notes<'a>(tables: impl Iterator<Item = (&'a TableName, &'a Vec<String>)>) -> String {
-    let mut by_note: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+pub(super) fn notes<'a>(tables: impl Iterator<Item = (&'a TableName, Vec<String>)>) -> String {
+    let mut by_note: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (table, notes) in tables {
         for note in notes {
             by_note.entry(note).or_default().push(table.to_string());
@@ -66,23 +65,23 @@ pub(super) fn notes<'a>(tables: impl Iterator<Item = (&'a TableName, &'a Vec<Str
     lines.iter().map(|line| output::hanging("note: ", &one_line(line))).collect()
 }
 
-/// The count of values that are not as their files have them, and their columns.
-pub(super) fn changed_values(reports: &[&Report]) -> String {
-    let columns = reports.iter().flat_map(|report| &report.table).flat_map(|table| &table.columns);
-    let mut count: u64 =
-        columns.map(|column| column.reading.nulled + column.reading.shortened + column.reading.replaced).sum();
-    let mut lines = Vec::new();
-    for report in reports {
-        count += report.notes.iter().filter_map(|note| column_notes::overridden_count(note)).sum::<u64>();
-        let table = &report.migration.row.target;
-        lines.extend(report.rows.misfits.iter().map(|(column, change)| format!("{table}, {column}: {change}")));
-    }
-    format!("Values changed in reading: {}.\n{}", output::number(count), listed("changed: ", &lines))
+/// What the tables lack of their sources, and then their other notes.
+pub(super) fn omissions_and_notes(reports: &[&Report]) -> String {
+    let omissions = reports.iter().map(|report| (&report.migration.row.dataset, &report.omissions));
+    let others =
+        reports.iter().map(|report| (&report.migration.row.dataset, report.omissions.other_notes(&report.notes)));
+    output::omissions(omissions) + &notes(others)
 }
 
-fn listed(label: &str, lines: &[String]) -> String {
-    let text: String = lines.iter().take(LISTED_LINES).map(|line| output::hanging(label, &one_line(line))).collect();
-    text + &rest(lines.len(), LISTED_LINES)
+/// The count of values that are not as their files have them.
+pub(super) fn changed_values(reports: &[&Report]) -> String {
+    let columns = reports.iter().flat_map(|report| &report.table).flat_map(|table| &table.columns);
+    let misfits: u64 =
+        columns.map(|column| column.reading.nulled + column.reading.shortened + column.reading.replaced).sum();
+    let entries = reports.iter().flat_map(|report| report.omissions.entries());
+    let overridden: u64 =
+        entries.filter(|omission| omission.kind == OmissionKind::OverriddenValues).map(|omission| omission.count).sum();
+    format!("Values changed in reading: {}.\n", output::number(misfits + overridden))
 }
 
 /// The last line of a list that is cut.

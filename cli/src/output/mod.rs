@@ -2,6 +2,7 @@
 
 mod markdown;
 mod next;
+mod omissions;
 mod reasons;
 mod table;
 mod wrap;
@@ -16,6 +17,7 @@ use skein_protocol::ledger::Phase;
 use crate::args::Format;
 pub(crate) use markdown::page;
 pub(crate) use next::{end_of_page, next, next_within, none, quoted, repeat_options, suggest_first};
+pub(crate) use omissions::omissions;
 pub(crate) use reasons::{all_by_cause, by_cause, explained, some_of};
 pub(crate) use skein_protocol::shown::{bytes, number, seconds, shortened, time};
 pub(crate) use table::{Cell, Table};

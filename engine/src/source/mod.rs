@@ -113,7 +113,14 @@ impl HiveSource {
     #[must_use]
     pub fn new(connection: ConnectionName, config: HiveFiles, files: Files) -> Self {
         let origin = Origin::Files { config, cached: Mutex::new(None) };
-        Self { connection, origin, places: files.into(), progress: ReadProgress::default(), layout: OnceLock::new(), beside: Mutex::default() }
+        Self {
+            connection,
+            origin,
+            places: files.into(),
+            progress: ReadProgress::default(),
+            layout: OnceLock::new(),
+            beside: Mutex::default(),
+        }
     }
 
     /// From now on, inspections tell which files they read.
@@ -140,7 +147,14 @@ impl HiveSource {
 
     fn of_tables(connection: ConnectionName, tables: MetastoreTables, files: Files) -> Self {
         let origin = Origin::Metastore(tables);
-        Self { connection, origin, places: files.into(), progress: ReadProgress::default(), layout: OnceLock::new(), beside: Mutex::default() }
+        Self {
+            connection,
+            origin,
+            places: files.into(),
+            progress: ReadProgress::default(),
+            layout: OnceLock::new(),
+            beside: Mutex::default(),
+        }
     }
 
     /// All tables: described ones, and those that have a folder; or those of the metastore. Sorted.

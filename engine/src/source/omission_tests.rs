@@ -83,7 +83,16 @@ fn a_file_of_databricks_is_read_or_listed_whatever_its_marker_has_become() {
 #[test]
 fn files_beside_tables_are_listed_with_the_tables_of_their_database() {
     let warehouse = Warehouse::new(None);
-    for path in ["t/a.csv", "buyers.csv", "stock.txt", "report.xlsx", "_SUCCESS", "../top.zip", "../x.db/t/a.csv", "../x.db/y.gz"] {
+    for path in [
+        "t/a.csv",
+        "buyers.csv",
+        "stock.txt",
+        "report.xlsx",
+        "_SUCCESS",
+        "../top.zip",
+        "../x.db/t/a.csv",
+        "../x.db/y.gz",
+    ] {
         warehouse.text(path, "n\n1\n");
     }
     let root = warehouse.path("t").parent().unwrap().parent().unwrap().display().to_string();

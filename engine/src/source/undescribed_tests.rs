@@ -6,9 +6,7 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, Int32Array, NullArray, RecordBatch};
 use parquet::arrow::ArrowWriter;
 use skein_model::ids::TableName;
-use skein_model::inspection::{
-    Inspection, InspectionPurpose, KnownColumns, ReadOptions, SourceColumn, TargetState,
-};
+use skein_model::inspection::{Inspection, InspectionPurpose, KnownColumns, ReadOptions, SourceColumn, TargetState};
 use skein_model::lifecycle::PartitionScope;
 use skein_model::omission::OmissionKind;
 

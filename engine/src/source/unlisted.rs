@@ -27,7 +27,8 @@ pub(super) fn below(
     let is_own = |path: &Path| own_folders.iter().any(|folder| path.starts_with(table.join(folder)));
     let mut take = |path: &Path| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let is_marker = name.ends_with(FOLDER_MARK) || name.starts_with(['.', '_']) && kind_of_hidden_file(&name).is_none();
+        let is_marker =
+            name.ends_with(FOLDER_MARK) || name.starts_with(['.', '_']) && kind_of_hidden_file(&name).is_none();
         let below = relative(path);
         if !is_marker && !is_own(path) && !is_listed(&below) {
             unlisted.push(below);
@@ -35,7 +36,10 @@ pub(super) fn below(
     };
     let mut not_listed = |why: &str| {
         let folder = format!("{}/", table.display());
-        findings.omit(Omission::file(OmissionKind::UnreadFiles, &folder).with_detail(&format!("any file there that the table does not name; {why}")));
+        findings.omit(
+            Omission::file(OmissionKind::UnreadFiles, &folder)
+                .with_detail(&format!("any file there that the table does not name; {why}")),
+        );
     };
     let places = roots.places();
     if object(table).is_some() {
@@ -55,7 +59,9 @@ pub(super) fn below(
             match places.entries(&folder) {
                 Ok(entries) => {
                     // A link to a folder is not followed. The files behind it are not below the table.
-                    for entry in entries.into_iter().filter(|entry| !(entry.folder && entry.link) && !is_own(&entry.path)) {
+                    for entry in
+                        entries.into_iter().filter(|entry| !(entry.folder && entry.link) && !is_own(&entry.path))
+                    {
                         if entry.folder { open.push(entry.path) } else { take(&entry.path) }
                     }
                 }

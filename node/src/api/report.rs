@@ -9,6 +9,7 @@ use skein_protocol::evidence::{BatchEvidence, Difference, TableEvidence};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{BatchId, BatchNo, StageNo};
 use skein_protocol::ledger::{BatchState, Migration, Phase};
+use skein_protocol::lifecycle::omissions;
 use skein_protocol::lifecycle::verify::Verification;
 use skein_protocol::packing;
 use skein_protocol::plan::{Batch, Plan};
@@ -52,6 +53,7 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
         migration: detail,
         strategy: plan.as_ref().map_or_else(String::new, strategy),
         notes: plan.as_ref().map(|plan| plan.notes.clone()).unwrap_or_default(),
+        omissions: plan.as_ref().map(|plan| plan.omissions.clone()).unwrap_or_default(),
         verdict: report::verdict(migration, table.as_ref()),
         // What differs comes first.
         batches: batch.into_iter().chain(batches(core, migration, plan.as_ref()).await?).collect(),
@@ -68,7 +70,10 @@ pub async fn report(core: &Core, migration: &Migration) -> Result<Report, Docume
         if let Some(table) = drift::of_migration(core, whole.id).await {
             report::later::hide_values(&mut report, &first, &table.masked_late);
         }
-        let rules = drift::rules_in_force(core, whole, first).await?;
+        let index = drift::index_after_rounds(core, whole).await?;
+        let list = omissions::of_table(&first, report.table.as_ref(), index.as_ref());
+        report::later::set_omissions(&mut report, list);
+        let rules = drift::rules_of(core, first, index).await?;
         if rules.is_revised {
             report.strategy = strategy(&rules.plan);
             report::later::note_new_rules(&mut report, &rules.plan);

@@ -7,6 +7,7 @@ use skein_protocol::api::{MigrationRow, PublishedTable, RulesEffect};
 use skein_protocol::hash::Hash256;
 use skein_protocol::ids::{MigrationId, PolicyName};
 use skein_protocol::ledger::{Migration, State};
+use skein_protocol::lifecycle::TableIndex;
 use skein_protocol::lifecycle::drift::RulesInForce;
 use skein_protocol::plan::Plan;
 use skein_protocol::planner;
@@ -25,13 +26,31 @@ pub(crate) async fn rules_in_force(
     migration: &Migration,
     first: Plan,
 ) -> Result<RulesInForce, DocumentError> {
+    let index = index_after_rounds(core, migration).await?;
+    rules_of(core, first, index).await
+}
+
+/// The same for a caller that has the result of [`index_after_rounds`].
+pub(crate) async fn rules_of(
+    core: &Core,
+    first: Plan,
+    index: Option<TableIndex>,
+) -> Result<RulesInForce, DocumentError> {
+    match index {
+        Some(index) => core.compute(move || RulesInForce::of(first, Some(index))).await,
+        None => Ok(RulesInForce::of(first, None)),
+    }
+}
+
+/// A table's index, if the table has had rounds.
+pub(crate) async fn index_after_rounds(
+    core: &Core,
+    migration: &Migration,
+) -> Result<Option<TableIndex>, DocumentError> {
     let had_rounds = migration.following.as_ref().is_some_and(|following| following.rounds > 0);
     match Published::of(migration) {
-        Some(published) if had_rounds => {
-            let index = published.index(core).await?;
-            core.compute(move || RulesInForce::of(first, Some(index))).await
-        }
-        _ => Ok(RulesInForce::of(first, None)),
+        Some(published) if had_rounds => published.index(core).await.map(Some),
+        _ => Ok(None),
     }
 }
 

@@ -176,6 +176,18 @@ impl Assessment {
         fragmented
     }
 
+    /// The sentence of each omission, with the tables that have it.
+    #[must_use]
+    pub fn omissions(&self) -> Vec<(String, Vec<TableName>)> {
+        let mut by_sentence: BTreeMap<String, Vec<TableName>> = BTreeMap::new();
+        for table in &self.tables {
+            for sentence in table.omissions.sentences() {
+                by_sentence.entry(sentence).or_default().push(table.name.clone());
+            }
+        }
+        by_sentence.into_iter().collect()
+    }
+
     /// The views.
     #[must_use]
     pub fn views(&self) -> Vec<&AssessedTable> {

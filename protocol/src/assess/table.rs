@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{Generation, MigrationId, TableName};
 use crate::inspection::{Inspection, LET_SPARK_READ};
+use crate::omission::Omissions;
 use crate::plan::{Plan, Planned};
 use crate::planner;
 use crate::policy::{self, Policy};
@@ -66,6 +67,9 @@ pub struct AssessedTable {
     pub status: TableStatus,
     /// The first problem that holds it up.
     pub problem: Option<Problem>,
+    /// What a copy would lack of it, as far as that is known without reading its rows.
+    #[serde(default, skip_serializing_if = "Omissions::is_empty")]
+    pub omissions: Omissions,
     /// The format of its files.
     pub format: Option<String>,
     /// Its folder; empty if it has none, or could not be read.
@@ -140,6 +144,7 @@ impl AssessedTable {
             owner: None,
             status: TableStatus::Refused,
             problem: None,
+            omissions: Omissions::default(),
             format: None,
             location: String::new(),
             bytes: 0,
@@ -183,6 +188,7 @@ impl AssessedTable {
             adoptable_bytes: planned.as_ref().map_or(0, |plan| crate::planner::adoption::saving(plan, inspection)),
             times: planned.as_deref().ok().map(StoredTimes::of),
             problem: planned.err(),
+            omissions: inspection.omissions.clone(),
             format: inspection.format.as_ref().map(|format| format.name().to_owned()),
             location: inspection.location.clone(),
             other_folders: outside.filter_map(|file| Some(file.path.rsplit_once('/')?.0.to_owned())).collect(),

@@ -17,6 +17,7 @@ pub mod guest;
 mod index;
 pub mod late;
 pub mod missing_rows;
+pub mod omissions;
 pub mod others;
 mod outcome;
 pub mod outputs;

@@ -297,6 +297,7 @@ impl RoundOutcome {
             is_rollback: round.restored.is_some(),
             compacted_files: round.compaction.as_ref().map(|_| self.target.removed.len() as u64),
             profiles: self.changed_profiles,
+            omissions: plan.omissions.clone(),
             extra_columns: extra_columns(plan),
             notes: plan.notes.iter().filter(|note| *note != super::rules::APPROVAL_NOTE).cloned().collect(),
             aggregates: self.aggregates,

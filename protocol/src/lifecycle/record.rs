@@ -8,6 +8,7 @@ use super::{Aggregates, GroupChange, Partition, PartitionChanges, StagedRound, T
 use crate::anomaly::{PartitionProfile, history};
 use crate::evidence::TableEvidence;
 use crate::ledger::following::TableState;
+use crate::omission::Omissions;
 use crate::plan::Plan;
 
 /// The index is written again when so many records are not in it, or one of them adds more groups.
@@ -60,6 +61,9 @@ pub struct RoundRecord {
     /// The profiles of the partitions that it changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub profiles: Vec<PartitionProfile>,
+    /// The omissions of its plan.
+    #[serde(default, skip_serializing_if = "Omissions::is_empty")]
+    pub omissions: Omissions,
     /// The [extra columns](super::HiddenValues::extra_columns) of the files that it read.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub extra_columns: BTreeSet<String>,
@@ -84,6 +88,7 @@ impl RoundRecord {
             index.last_changed = changed.iter().chain(added.last()).cloned().collect();
         }
         index.aggregates.extend(self.aggregates.clone());
+        super::omissions::add_round(index, self);
         index.hidden_values.add(&self.extra_columns, &self.evidence);
         if !self.profiles.is_empty() {
             history::update(&mut index.profiles, &index.rules.source.columns, &self.profiles);

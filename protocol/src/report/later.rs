@@ -1,6 +1,7 @@
 //! Amends the report of a first copy by what the policy and rounds have changed since.
 
 use crate::api::Report;
+use crate::omission::Omissions;
 use crate::plan::Plan;
 use crate::planner::name_in_rules;
 use crate::planner::trial::BROKEN_SAMPLE;
@@ -28,6 +29,17 @@ pub fn hide_values(report: &mut Report, first: &Plan, masked: &[String]) {
         batch.witness = None;
     }
     report.notes.retain(|note| !note.contains(BROKEN_SAMPLE));
+}
+
+/// Replaces the omissions of the first plan by the table's whole `list`, and drops the notes on entries that have changed.
+pub fn set_omissions(report: &mut Report, mut list: Omissions) {
+    if let Some(comparison) = &report.comparison {
+        list.unite(&comparison.omissions);
+    }
+    let planned = report.omissions.sentences();
+    let current = list.sentences();
+    report.notes.retain(|note| !planned.contains(note) || current.contains(note));
+    report.omissions = list;
 }
 
 /// Says that the table has other rules now than its first copy.

@@ -208,7 +208,10 @@ fn a_file_with_other_rows_than_the_log_states_is_refused() {
     table.commit(1, &[with_count(2)]);
     assert_eq!(table.rows().len(), 2);
     table.commit(1, &[with_count(3)]);
-    table.assert_refused(Code::FileDamaged, "\"a\" is not the file that the Delta log lists it has 2 rows, the log says 3");
+    table.assert_refused(
+        Code::FileDamaged,
+        "\"a\" is not the file that the Delta log lists it has 2 rows, the log says 3",
+    );
 }
 
 #[test]

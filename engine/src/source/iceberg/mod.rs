@@ -30,12 +30,12 @@ use skein_model::plan::source_changes;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 
-use super::{changed, unlisted};
 use super::findings::{Findings, whole};
 use super::inspection::columns;
 use super::location::places::Places;
 use super::location::{self, Roots};
 use super::read::transactional::TableFiles;
+use super::{changed, unlisted};
 use crate::files::{Files, table_bucket};
 use crate::iceberg::catalog::{Catalog, Listed};
 use crate::progress::ReadProgress;
@@ -311,6 +311,10 @@ fn omit_unlisted(table: &Table, files: &DataFiles, roots: &Roots, findings: &mut
             || path.rsplit('/').next().is_some_and(|name| deletes.contains(name))
     };
     for path in unlisted::below(roots, &table.location, &["metadata"], is_current, findings) {
-        unlisted::omit(&path, "they are not in the current snapshot, and belong to other snapshots or to none", findings);
+        unlisted::omit(
+            &path,
+            "they are not in the current snapshot, and belong to other snapshots or to none",
+            findings,
+        );
     }
 }

@@ -115,7 +115,8 @@ fn note(state: &AcidState, listed: &AcidFiles, hidden: u64, findings: &mut Findi
         ));
     }
     for folder in &listed.uncommitted {
-        let why = "writes or compactions that the metastore does not list as committed, so Hive does not show their rows";
+        let why =
+            "writes or compactions that the metastore does not list as committed, so Hive does not show their rows";
         findings.omit(Omission::file(OmissionKind::UncommittedFiles, &format!("{folder}/")).with_detail(why));
     }
 }

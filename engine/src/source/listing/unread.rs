@@ -26,7 +26,8 @@ impl Walk<'_> {
         } else if name != SINK_LOG && holds_files(&self.tree, path, 0) {
             let folder = format!("{relative}/");
             self.findings.omit(if is_staging(name) {
-                Omission::file(OmissionKind::UncommittedFiles, &folder).with_detail("staging folders of jobs that are running or have failed")
+                Omission::file(OmissionKind::UncommittedFiles, &folder)
+                    .with_detail("staging folders of jobs that are running or have failed")
             } else {
                 Omission::file(OmissionKind::HiddenFiles, &folder)
             });
@@ -48,7 +49,8 @@ impl Walk<'_> {
         if is_output || name.ends_with(FOLDER_MARK) {
             self.empty.push(relative);
         } else {
-            self.findings.omit(Omission::file(OmissionKind::UnknownMarkers, &relative).with_detail("files without a byte"));
+            self.findings
+                .omit(Omission::file(OmissionKind::UnknownMarkers, &relative).with_detail("files without a byte"));
         }
     }
 }
@@ -68,7 +70,8 @@ pub(crate) fn kind_of_hidden_file(name: &str) -> Option<OmissionKind> {
 /// Whether there is a file below `folder`. A folder that cannot be listed may have one.
 fn holds_files(tree: &Tree, folder: &Path, depth: usize) -> bool {
     let Ok(names) = tree.names(folder) else { return true };
-    names.iter().map(|name| folder.join(name)).any(|path| {
-        depth == MAX_DEPTH || !tree.is_folder(&path) || holds_files(tree, &path, depth + 1)
-    })
+    names
+        .iter()
+        .map(|name| folder.join(name))
+        .any(|path| depth == MAX_DEPTH || !tree.is_folder(&path) || holds_files(tree, &path, depth + 1))
 }

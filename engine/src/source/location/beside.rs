@@ -11,7 +11,8 @@ use super::places::Places;
 use super::tree::FOLDER_MARK;
 use crate::source::listing::kind_of_hidden_file;
 
-const ADVICE: &str = "to migrate a data file, move it into a folder of its own, or read its folder with --layout database";
+const ADVICE: &str =
+    "to migrate a data file, move it into a folder of its own, or read its folder with --layout database";
 
 /// The entries beside the tables of one connection.
 #[derive(Debug)]
@@ -40,7 +41,8 @@ impl BesideTables {
                 let name = entry.name.to_string_lossy();
                 let is_known = of_tables.contains(path) || folders.contains(path) || description == Some(path);
                 let is_empty = || places.entries(path).is_ok_and(|inside| inside.is_empty());
-                let is_marker = name.ends_with(FOLDER_MARK) || name.starts_with(['.', '_']) && kind_of_hidden_file(&name).is_none();
+                let is_marker =
+                    name.ends_with(FOLDER_MARK) || name.starts_with(['.', '_']) && kind_of_hidden_file(&name).is_none();
                 if is_known || is_marker || entry.folder && is_empty() {
                     continue;
                 }
@@ -57,6 +59,11 @@ impl BesideTables {
     pub(crate) fn of(&self, table: &TableName) -> Vec<Omission> {
         let database = self.tables.get(table).and_then(|path| path.parent());
         let folders: BTreeSet<&Path> = database.into_iter().chain([self.root.as_path()]).collect();
-        folders.into_iter().filter_map(|folder| self.by_folder.get(folder)).flat_map(Omissions::entries).cloned().collect()
+        folders
+            .into_iter()
+            .filter_map(|folder| self.by_folder.get(folder))
+            .flat_map(Omissions::entries)
+            .cloned()
+            .collect()
     }
 }

@@ -93,7 +93,12 @@ impl FolderLayout {
     }
 
     /// The path of every table.
-    pub(crate) fn table_paths(&self, places: &Places, root: &Path, kept: &TablePaths) -> io::Result<BTreeMap<TableName, PathBuf>> {
+    pub(crate) fn table_paths(
+        &self,
+        places: &Places,
+        root: &Path,
+        kept: &TablePaths,
+    ) -> io::Result<BTreeMap<TableName, PathBuf>> {
         let mut paths = self.paths(places, root, kept, None)?;
         if *self == Self::Hive {
             paths.retain(|_, path| places.is_folder(path));
@@ -140,9 +145,7 @@ impl FolderLayout {
         let mut found = BTreeMap::new();
         match self {
             Self::Table(name) => _ = found.insert(name.clone(), root.to_owned()),
-            Self::Database { name, files } => {
-                add_database(&mut found, name, FolderContents::of(places, root)?, *files)
-            }
+            Self::Database { name, files } => add_database(&mut found, name, FolderContents::of(places, root)?, *files),
             Self::Hive | Self::Warehouse => {
                 let mut folders = FolderContents::of(places, root)?.folders;
                 folders.sort_by_key(|folder| !is_database(folder));

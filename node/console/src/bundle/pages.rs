@@ -75,7 +75,7 @@ fn one(report: &Report) -> Markup {
         @if let Some(problem) = &detail.problem { (explained(problem)) }
         @if let Some(comparison) = &report.comparison { (migration::findings(comparison)) }
         @if let Some(difference) = &report.difference { h2 { "First difference" } p.problem { (difference) } }
-        @if !report.notes.is_empty() { h2 { "Notes of the plan" } ul { @for note in &report.notes { li { (note) } } } }
+        (crate::parts::omissions::with_notes(&report.omissions, "Notes of the plan", &report.notes))
         @if let Some(table) = &report.table { (evidence(table)) }
         @if report.table.is_some() { h2 { "Anomalies" } (migration::anomalies::findings(&report.anomalies, false)) }
         (migration::grants(report))

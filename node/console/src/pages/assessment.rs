@@ -27,6 +27,9 @@ const AT: &str = "/console/assessments";
 const LISTED: usize = 50;
 const BARS: usize = 8;
 
+/// Tables that are named beside an omission.
+const NAMED_TABLES: usize = 5;
+
 pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>) -> Page {
     let mut sources = connections::rows(&api.core.config);
     sources.retain(|row| row.source);
@@ -169,6 +172,9 @@ fn whole(assessment: &Assessment, own: Option<&str>) -> Markup {
             html! { code { (cause.example.code) } br; small { (cause.status.label()) } }, html! { (number(cause.count)) },
             html! { (names(&cause.tables, cause.count)) br; small { (cause.example.what) ": " (cause.example.why) } }, html! { (cause.example.next) },
         ]))
+        (listed("Would stay only in the source", &["Tables", "Omission"], &assessment.omissions(), |(sentence, tables)| vec![
+            names(&tables[..tables.len().min(NAMED_TABLES)], tables.len() as u64), html! { (sentence) },
+        ]))
         (groups("By database", "Database", &assessment.databases))
         (groups("By owner", "Owner", &assessment.owners))
         (listed("Still written", &["Table", "How often", "Last write", "#Size"], &assessment.active(), |table| vec![
@@ -213,6 +219,6 @@ fn listed<T>(title: &str, heads: &[&str], rows: &[T], cells: impl Fn(&T) -> Vec<
                 @if at == 0 { th scope="row" { (cell) } } @else { td.number[head.starts_with('#')] data-label=(head.trim_start_matches('#')) { (cell) } }
             } } } }
         } }
-        @if rows.len() > LISTED { p.hint { (number((rows.len() - LISTED) as u64)) " more are in the CSV file." } }
+        @if rows.len() > LISTED { p.hint { (number((rows.len() - LISTED) as u64)) " more are in the CSV or JSON file." } }
     } }
 }

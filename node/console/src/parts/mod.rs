@@ -8,5 +8,6 @@ pub(crate) mod highlight;
 mod navigation;
 pub(crate) mod nodes;
 pub(crate) mod notice;
+pub(crate) mod omissions;
 pub(crate) mod page;
 pub(crate) mod steps;

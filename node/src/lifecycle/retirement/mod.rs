@@ -11,8 +11,8 @@ use skein_protocol::ids::{ConnectionName, TableName};
 use skein_protocol::ledger::Migration;
 use skein_protocol::lifecycle::retire::{self, EntryNaming, HandoverFacts, Inventory, RetirementRecord};
 use skein_protocol::lifecycle::{
-    ContentsRequest, EntryChange, EntryRequest, FileReading, FileReadings, HiddenValues, ListRequest, PartitionScope,
-    SourceContents, SourceEntry, backup_name,
+    ContentsRequest, EntryChange, EntryRequest, FileReading, FileReadings, ListRequest, PartitionScope, SourceContents,
+    SourceEntry, backup_name, omissions,
 };
 use skein_protocol::plan::Plan;
 
@@ -202,16 +202,18 @@ pub(crate) async fn advise(
     inventory: &Inventory,
     rights: &Rights,
 ) -> Result<RetirementRecord, FollowError> {
-    let mut hidden = HiddenValues::default();
+    let mut first_copy = None;
     if let Some(first) = table.first_publication() {
         let plan: Plan = core.document("the plan", first.intent.plan).await?;
         let evidence: TableEvidence = core.document("the table's evidence", first.intent.evidence).await?;
-        hidden = HiddenValues::of(&plan, &evidence);
+        first_copy = Some((plan, evidence));
     }
     let connection = tables.first().and_then(|facts| core.config.connections.get(&facts.index.rules.source.connection));
     let mut records = Vec::new();
     for mut facts in tables {
-        facts.index.hidden_values.merge(hidden.clone());
+        if let Some((plan, evidence)) = &first_copy {
+            facts.index.omissions = omissions::of_table(plan, Some(evidence), Some(&facts.index));
+        }
         let surroundings = surroundings::of(core, table, &facts, inventory, rights).await;
         records.push(core.compute(move || retire::advise(&facts, &surroundings)).await?);
     }

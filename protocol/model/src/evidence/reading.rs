@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::omission::Omission;
 use crate::shown;
 
 /// Most characters of an example: evidence is no copy of the data.
@@ -114,6 +115,18 @@ impl ColumnReading {
         let all = [(self.nulled, nulled), (self.shortened, shortened), (self.replaced, replaced)];
         let found: Vec<String> = all.into_iter().filter(|(count, _)| *count > 0).map(|(_, words)| words).collect();
         (!found.is_empty()).then(|| found.join("; "))
+    }
+
+    /// The same counts as entries of the list of what the target lacks, which has no values.
+    #[must_use]
+    pub fn omissions(&self, column: &str) -> Vec<Omission> {
+        let changes = [
+            (self.nulled, "read as null"),
+            (self.shortened, "shortened to fit the column's type"),
+            (self.replaced, "read with U+FFFD in place of invalid bytes"),
+        ];
+        let found = changes.into_iter().filter(|(count, _)| *count > 0);
+        found.map(|(count, how)| Omission::changed_values(column, how, count)).collect()
     }
 
     /// The path and counts of the first field, at any depth, that has values in the files of which none fits.

@@ -37,6 +37,8 @@ pub struct ReadOptions {
 pub mod column_notes {
     const UNREAD: &str = " is dropped, and is not read";
     const OVERRIDDEN: &str = " has values in the files that differ from their partition folder: ";
+    /// Follows the name that [`column()`] returns for a note of [`overridden`].
+    pub const WHERE_OVERRIDDEN: &str = " where it differs from its folder";
 
     /// The note on a dropped column that cannot be read.
     #[must_use]
@@ -53,17 +55,11 @@ pub mod column_notes {
         )
     }
 
-    /// The count in a note that [`overridden`] has made.
-    #[must_use]
-    pub fn overridden_count(note: &str) -> Option<u64> {
-        note.split_once(OVERRIDDEN)?.1.split(' ').next()?.parse().ok()
-    }
-
     /// The column of one of these notes, in quotes.
     #[must_use]
     pub fn column(note: &str) -> Option<String> {
         let subject = |words| note.split_once(words)?.0.strip_prefix("Column ");
-        let overridden = || subject(OVERRIDDEN).map(|name| format!("{name} where it differs from its folder"));
+        let overridden = || subject(OVERRIDDEN).map(|name| format!("{name}{WHERE_OVERRIDDEN}"));
         subject(UNREAD).map(str::to_owned).or_else(overridden)
     }
 }

@@ -54,6 +54,9 @@ pub struct VerifiedBatch {
     /// In a comparison, the results of the policy's checks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checks: Vec<RuleCheck>,
+    /// In a comparison, the source's values that reading has changed.
+    #[serde(default, skip_serializing_if = "crate::omission::Omissions::is_empty")]
+    pub omissions: crate::omission::Omissions,
 }
 
 impl VerifiedBatch {

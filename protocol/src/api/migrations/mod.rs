@@ -183,6 +183,9 @@ pub struct Report {
     pub strategy: String,
     /// Every loss, widening and assumption.
     pub notes: Vec<String>,
+    /// What the target lacks of the source. In a comparison, what was not compared as it is stored.
+    #[serde(default)]
+    pub omissions: crate::omission::Omissions,
     /// The verdict in one sentence.
     pub verdict: String,
     /// Evidence of the whole table, once validated.

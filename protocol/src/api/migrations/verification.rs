@@ -84,6 +84,9 @@ pub struct VerificationReport {
     /// In a comparison, the rows and checksum of each side, with a label.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sums: Vec<(String, RowSum)>,
+    /// In a comparison, the source's values that reading has changed. The migration's report has the whole list.
+    #[serde(default, skip_serializing_if = "crate::omission::Omissions::is_empty")]
+    pub omissions: crate::omission::Omissions,
 }
 
 /// One way in which a table does not equal its source.

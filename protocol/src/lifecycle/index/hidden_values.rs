@@ -1,4 +1,5 @@
-//! Tracks values that source files have and the legacy system does not show. No target has them, so they end with the source.
+//! The part of a table's omissions that format 8 stores: names of columns, without counts or reasons. It is still written,
+//! because nodes of format 8 read it, and is shown only through [`crate::lifecycle::omissions`].
 
 use std::collections::BTreeSet;
 
@@ -6,9 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::evidence::TableEvidence;
 use crate::inspection::column_notes;
+use crate::omission::{Omission, OmissionKind, Omissions};
 use crate::plan::Plan;
 
-/// The columns with such values, in any file that was copied.
+/// The columns with values that the target lacks, in any file that was copied.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct HiddenValues {
@@ -19,12 +21,8 @@ pub struct HiddenValues {
 }
 
 impl HiddenValues {
-    /// Those of the files that a plan has read.
-    #[must_use]
-    pub fn of(plan: &Plan, evidence: &TableEvidence) -> Self {
-        let mut hidden = Self::default();
-        hidden.add(&extra_columns(plan), evidence);
-        hidden
+    pub(in crate::lifecycle) fn of_plan(plan: &Plan) -> Self {
+        Self { extra_columns: extra_columns(plan), misfit_columns: BTreeSet::new() }
     }
 
     pub(in crate::lifecycle) fn add(&mut self, extra_columns: &BTreeSet<String>, evidence: &TableEvidence) {
@@ -33,8 +31,7 @@ impl HiddenValues {
         self.misfit_columns.extend(misfits.map(|column| column.column.clone()));
     }
 
-    /// Adds those of other files.
-    pub fn merge(&mut self, other: Self) {
+    pub(in crate::lifecycle) fn merge(&mut self, other: Self) {
         self.extra_columns.extend(other.extra_columns);
         self.misfit_columns.extend(other.misfit_columns);
     }
@@ -42,12 +39,40 @@ impl HiddenValues {
     pub(in crate::lifecycle) fn is_empty(&self) -> bool {
         self.extra_columns.is_empty() && self.misfit_columns.is_empty()
     }
+
+    /// Adds the columns of which `list` does not know yet.
+    pub(in crate::lifecycle) fn add_to(&self, list: &mut Omissions) {
+        for stored in &self.extra_columns {
+            let overridden = stored.strip_suffix(column_notes::WHERE_OVERRIDDEN);
+            let quoted = overridden.unwrap_or(stored);
+            let is_same = |omission: &Omission| {
+                let is_of_kind = match omission.kind {
+                    OmissionKind::MissingColumn | OmissionKind::UnreadColumn => overridden.is_none(),
+                    OmissionKind::OverriddenValues => overridden.is_some(),
+                    _ => false,
+                };
+                is_of_kind && omission.column.as_ref().is_some_and(|column| format!("{column:?}") == quoted)
+            };
+            if list.entries().iter().any(is_same) {
+                continue;
+            }
+            let column = quoted.trim_matches('"');
+            list.add(match overridden {
+                Some(_) => Omission::of_column(OmissionKind::OverriddenValues, column),
+                None => Omission::missing_column(column, "it is not migrated"),
+            });
+        }
+        for column in &self.misfit_columns {
+            list.add(Omission::changed_values(column, "read as null, shortened, or stored with invalid bytes", 0));
+        }
+    }
 }
 
-/// Stored plans have these columns only in the inspection's notes.
+/// Plans of format 8 have these columns only in the inspection's notes.
 pub(in crate::lifecycle) fn extra_columns(plan: &Plan) -> BTreeSet<String> {
     let name = |note: &String| {
-        let (subject, _) = note.split_once(" lacks: Hive does not show it")?;
+        let (subject, _) =
+            note.split_once(" lacks: Hive does not show it").or_else(|| note.split_once(" that the table lacks: "))?;
         Some(subject.get(subject.find('"')?..=subject.rfind('"')?)?.to_owned())
     };
     plan.notes.iter().filter_map(|note| name(note).or_else(|| column_notes::column(note))).collect()

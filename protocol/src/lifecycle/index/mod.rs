@@ -16,6 +16,7 @@ use crate::data_plane::BatchResult;
 use crate::defects::{self, Defect};
 use crate::evidence::RowCounts;
 use crate::ids::Run;
+use crate::omission::Omissions;
 use crate::plan::Plan;
 
 /// The index of a published table.
@@ -35,6 +36,9 @@ pub struct TableIndex {
     /// Columns whose values a change of the rules has replaced. Earlier snapshots have them as they were.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub replaced_columns: BTreeSet<String>,
+    /// What the plans of its first copy and its rounds have left in the source. [`super::omissions::of_table`] completes it.
+    #[serde(default, skip_serializing_if = "Omissions::is_empty")]
+    pub omissions: Omissions,
     /// The values that rounds have left in the source. The first copy's are found in its plan and evidence.
     #[serde(default, skip_serializing_if = "HiddenValues::is_empty")]
     pub hidden_values: HiddenValues,
@@ -65,6 +69,7 @@ impl TableIndex {
             held: BTreeSet::new(),
             profiles: Vec::new(),
             replaced_columns: BTreeSet::new(),
+            omissions: plan.omissions.clone(),
             hidden_values: HiddenValues::default(),
             aggregates: BTreeMap::new(),
             last_changed: BTreeSet::new(),

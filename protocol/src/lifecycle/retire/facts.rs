@@ -9,17 +9,13 @@ use crate::lifecycle::{
     FileId, LiveTable, LocationKey, Output, SourceContents, SourceEntry, SourceFolder, SourceListing, StoredFile,
     TableIndex, TargetFile,
 };
+use crate::omission::is_known_marker;
 use crate::problem::{Code, Problem};
 use crate::transactional::Folder;
 
 /// The subject of a [`HandoverFacts::target_problem`].
 pub const NOT_INTACT: &str = "the table that was handed over is not intact";
 
-/// The files that Hadoop, Hive, Spark and Parquet's writers leave beside data files. Any other hidden file may hold rows.
-const MARKERS: [&str; 6] =
-    ["_SUCCESS", "_metadata", "_common_metadata", "_metadata_acid", "_orc_acid_version", ".DS_Store"];
-const MARKER_PREFIXES: [&str; 3] = ["_committed_", "_committed_vacuum", "_started_"];
-const MARKER_SUFFIXES: [&str; 2] = [".crc", ".avsc"];
 const STREAMING_LOG: &str = "_spark_metadata/";
 
 /// Whether the entry of a source can be set aside by giving it its [backup name](crate::lifecycle::backup_name).
@@ -245,11 +241,7 @@ impl HandoverFacts {
     }
 }
 
+/// Any other hidden file may hold rows.
 fn is_marker(file: &StoredFile) -> bool {
-    let name = file.key.name();
-    let is_transaction = |id: &str| id.parse::<u64>().is_ok();
-    MARKERS.contains(&name)
-        || MARKER_PREFIXES.iter().any(|prefix| name.strip_prefix(prefix).is_some_and(is_transaction))
-        || name.starts_with(['.', '_']) && MARKER_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
-        || file.path.starts_with(STREAMING_LOG)
+    is_known_marker(file.key.name()) || file.path.starts_with(STREAMING_LOG)
 }

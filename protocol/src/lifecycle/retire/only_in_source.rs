@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{HandoverFacts, listed};
 use crate::lifecycle::verify::target_name;
-use crate::lifecycle::{HiddenValues, LiveTable, Output, TableIndex};
+use crate::lifecycle::{LiveTable, Output, StoredFile};
+use crate::omission::OmissionKind;
 use crate::plan::{Conversion, Origin, Plan, Rule};
 
 pub(super) fn of(facts: &HandoverFacts) -> Vec<String> {
     let mut lost = by_rules(&facts.index.rules);
-    lost.extend(never_shown(&facts.index));
+    lost.extend(omitted(facts));
     let rejected: u64 = facts.index.files(Output::Rejects).map(|file| file.rows).sum();
     if let Some(table) = facts.index.rules.table(Output::Rejects).filter(|_| rejected > 0) {
         lost.push(format!("{} rejected rows, unless {} stays", crate::shown::number(rejected), table.name));
@@ -42,19 +43,23 @@ pub(super) fn of(facts: &HandoverFacts) -> Vec<String> {
     lost
 }
 
-fn never_shown(index: &TableIndex) -> Vec<String> {
-    let HiddenValues { extra_columns, misfit_columns } = &index.hidden_values;
-    // The description may have gained a column since.
-    let described: BTreeSet<String> =
-        index.rules.source.columns.iter().map(|column| format!("{:?}", column.name)).collect();
-    let extra: Vec<String> = extra_columns.difference(&described).cloned().collect();
-    let misfits: Vec<String> = misfit_columns.iter().cloned().collect();
-    let extra = named("columns that its files have and its description lacks", &extra);
-    let misfits = named(
-        "the original values of columns in which some were read as null, shortened or had invalid bytes",
-        &misfits,
-    );
-    extra.into_iter().chain(misfits).collect()
+/// The entries of the table's list that a removal ends. The caller has completed the list in the index.
+fn omitted(facts: &HandoverFacts) -> Vec<String> {
+    let mut list = facts.index.omissions.clone();
+    // The files of a table format's earlier versions are named with its history.
+    let is_table_format = facts.index.rules.source.described_by.is_table_format();
+    let source = &facts.index.rules.source.dataset;
+    list.retain(|omission| omission.table.as_ref().is_none_or(|table| table == source));
+    list.retain(|omission| {
+        omission.kind != OmissionKind::FilesBesideTables && !(is_table_format && omission.kind.is_of_files())
+    });
+    let stored = &facts.contents.files;
+    list.forget_files(|path| {
+        let is_outside = path.starts_with('/') || path.contains("://");
+        let is_stored = |file: &StoredFile| file.path == path || path.ends_with('/') && file.path.starts_with(path);
+        !is_outside && !stored.iter().any(is_stored)
+    });
+    list.sentences()
 }
 
 fn by_rules(plan: &Plan) -> Vec<String> {

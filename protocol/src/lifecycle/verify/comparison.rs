@@ -25,6 +25,7 @@ impl Findings {
         };
         let mut findings = Self::new(index, TargetVersion { snapshot, ..TargetVersion::default() });
         planned.differences.iter().for_each(|difference| findings.add(Comparison::Differs, difference));
+        findings.omissions.extend(batches.iter().flat_map(|batch| batch.omissions.entries()).cloned());
 
         let mut sides = by_partition(batches);
         let total = |side: usize| sides.values().map(|both| both[side].all).sum::<RowSum>();

@@ -24,6 +24,7 @@ use crate::defects::{self, Defect};
 use crate::evidence::{RowSum, RuleCheck};
 use crate::ids::TableName;
 use crate::ledger::tasks::{Comparison, Depth};
+use crate::omission::Omissions;
 use crate::partitioning::PartitionField;
 use crate::plan::Rule;
 use crate::plan::comparison::CHANGED_IN_READING;
@@ -77,6 +78,7 @@ pub struct Findings {
     rows: Option<u64>,
     sums: Vec<(String, RowSum)>,
     checks: Vec<RuleCheck>,
+    omissions: Omissions,
     witness: Option<Testimony>,
 }
 
@@ -93,6 +95,7 @@ impl Findings {
             rows: None,
             sums: Vec::new(),
             checks: Vec::new(),
+            omissions: Omissions::default(),
             witness: None,
         }
     }
@@ -423,6 +426,7 @@ impl Findings {
             findings,
             more,
             checks: self.checks,
+            omissions: self.omissions,
             witness: self.witness,
             sums: self.sums,
         };

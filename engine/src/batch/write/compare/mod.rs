@@ -42,7 +42,8 @@ fn read_source(work: &Work<'_>, planned: &PlannedComparison) -> Result<(BatchEvi
     let mut sums = SideSums::new(work, planned, &conformer.schema)?;
     let (evidence, readings) =
         kept_rows(work, |kept| sums.add(kept.file, &conformer.apply(kept.target).map_err(failed)?))?;
-    Ok((evidence, VerifiedBatch { checks: changed_values("source", &readings), ..sums.finish(true) }))
+    let omissions = readings.iter().flat_map(|(column, reading)| reading.omissions(column)).collect();
+    Ok((evidence, VerifiedBatch { checks: changed_values("source", &readings), omissions, ..sums.finish(true) }))
 }
 
 /// Names the columns that can be equal although their stored values are not.

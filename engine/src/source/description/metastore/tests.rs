@@ -186,7 +186,10 @@ fn the_metastore_decides_which_folders_are_partitions_and_of_which_values() {
     let told = |what: &str| assert!(notes.iter().any(|note| note.starts_with(what)), "{what} in {notes:#?}");
     told("1 partitions have no folder");
     told("1 partitions lie outside of the table's folder");
-    assert!(notes[2].contains("no partition of the metastore") && notes[2].ends_with(r#""loose", "n=2/"."#), "{notes:#?}");
+    assert!(
+        notes[2].contains("no partition of the metastore") && notes[2].ends_with(r#""loose", "n=2/"."#),
+        "{notes:#?}"
+    );
     assert!(notes[3].ends_with(r#""_tmp/"."#), "{notes:#?}");
     assert_eq!(notes.len(), 4);
 }

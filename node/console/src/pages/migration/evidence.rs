@@ -48,7 +48,7 @@ fn evidence(report: &Report) -> Markup {
         @if let Some(difference) = &report.difference { (first(difference, &report.migration)) }
         @if let Some(comparison) = &report.comparison { (super::findings(comparison)) }
         // What was assumed says how far all below can be trusted.
-        @if !report.notes.is_empty() { h2 { "Notes" } ul { @for note in &report.notes { li { (note) } } } }
+        (crate::parts::omissions::with_notes(&report.omissions, "Notes", &report.notes))
         @if let Some(table) = &report.table {
             h2 { "The whole table" }
             (compared("Evidence of the table", of_table(table)))

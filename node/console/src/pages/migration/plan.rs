@@ -71,7 +71,7 @@ pub(crate) fn whole(plan: &Plan) -> Markup {
             ("Work", html! { (counted(batches, "batch", "batches")) " in " (counted(plan.stages.len(), "stage", "stages")) }),
             ("Why so", html! { (plan.strategy.reason) }),
         ]))
-        @if !plan.notes.is_empty() { h2 { "Notes" } ul { @for note in &plan.notes { li { (note) } } } }
+        (crate::parts::omissions::with_notes(&plan.omissions, "Notes", &plan.notes))
         (schema::mapping(plan))
         h2 { "Script" }
         pre.script tabindex="0" { code { (highlight::sql(&plan.script)) } }
