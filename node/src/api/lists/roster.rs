@@ -109,7 +109,8 @@ impl Rows {
         for (row, migration) in rows.iter_mut().zip(state.migrations().values()) {
             row.update(migration, families, nodes, strategies);
             row.stage = scans[row.family as usize].stage(migration);
-            row.have_consumers_moved = scans[row.family as usize].have_consumers_moved(migration);
+            row.have_consumers_moved = row.stage >= Some(TableStage::ConsumersMoved)
+                && scans[row.family as usize].have_consumers_moved(migration);
         }
         self.index = index;
     }

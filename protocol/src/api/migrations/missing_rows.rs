@@ -68,7 +68,7 @@ fn described(files: &LateFiles) -> String {
     let mut parts = Vec::new();
     if files.partition_count > 0 {
         let names = named(&files.partitions, files.partition_count);
-        parts.push(format!("new files in {}{names}", partitions(files.partition_count)));
+        parts.push(format!("new or changed files in {}{names}", partitions(files.partition_count)));
     }
     if files.stray_count > 0 {
         let noun = if files.stray_count == 1 { "file" } else { "files" };
