@@ -76,8 +76,8 @@ pub(super) fn omissions_and_notes(reports: &[&Report]) -> String {
 /// The count of values that are not as their files have them.
 pub(super) fn changed_values(reports: &[&Report]) -> String {
     let columns = reports.iter().flat_map(|report| &report.table).flat_map(|table| &table.columns);
-    let misfits: u64 =
-        columns.map(|column| column.reading.nulled + column.reading.shortened + column.reading.replaced).sum();
+    let readings = columns.map(|column| &column.reading);
+    let misfits: u64 = readings.map(|read| read.nulled + read.shortened + read.replaced + read.rebased).sum();
     let entries = reports.iter().flat_map(|report| report.omissions.entries());
     let overridden: u64 =
         entries.filter(|omission| omission.kind == OmissionKind::OverriddenValues).map(|omission| omission.count).sum();

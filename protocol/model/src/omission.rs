@@ -147,6 +147,12 @@ impl Omission {
         Self { count, ..Self::of_column(OmissionKind::ChangedValues, column).with_detail(how) }
     }
 
+    /// Something that has no kind of its own. `what` completes "Not migrated:".
+    #[must_use]
+    pub fn other(what: &str) -> Self {
+        Self::new(OmissionKind::Other).with_detail(what)
+    }
+
     /// Adds a detail: a clause without a full stop, and without any value of a row.
     #[must_use]
     pub fn with_detail(self, detail: &str) -> Self {

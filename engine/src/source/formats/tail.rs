@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use arrow::datatypes::TimeUnit;
+use skein_model::omission::Omission;
 
 use crate::source::schema::avro_schema;
 use crate::source::schema::calendar::WriterCalendar;
@@ -34,13 +35,17 @@ pub(crate) struct Tail {
     pub(crate) unadoptable: Option<&'static str>,
     /// The columns with integers that Arrow's writer meant as durations, and their units.
     pub(crate) durations: Vec<(String, TimeUnit)>,
+    /// The columns with times of day that are negative, or 24:00:00 or later.
+    pub(crate) long_times: Vec<String>,
+    /// The other columns and types that the file declares and that reading does not keep.
+    pub(crate) omissions: Vec<Omission>,
 }
 
 impl Tail {
     /// A file of these parts.
     pub(crate) fn of_groups(row_groups: Vec<u64>, schema: Arc<FileSchema>, calendar: WriterCalendar) -> Self {
         let rows = row_groups.iter().fold(0_u64, |sum, rows| sum.saturating_add(*rows));
-        Self { rows, row_groups, schema, calendar, avro: None, events: false, unadoptable: None, durations: Vec::new() }
+        Self { rows, row_groups, schema, calendar, avro: None, events: false, unadoptable: None, durations: Vec::new(), long_times: Vec::new(), omissions: Vec::new() }
     }
 
     /// The same, if the file holds `events` exactly where they are expected. Hive writes empty buckets as plain files.

@@ -509,6 +509,7 @@ impl Inspector<'_> {
             }
         };
         let mut tails = Tails::read(self.roots.places(), format, &listing, findings);
+        columns::parquet_types::read_long_times_as_durations(&mut tails.known);
         let by_position = format == SelfDescribing::Parquet && tails.rename(&self.reading.names, &listing.keys);
         let typing = match format {
             SelfDescribing::Parquet if self.reading.file_types => Typing::FileTypes,

@@ -6,9 +6,11 @@
 //! Java's old date classes, and with them Hive and early Spark, count days before 1582-10-15 in the Julian calendar.
 //! What such a writer calls 1500-03-01 is stored as the number of another day; what counts is its label.
 
-use parquet::file::metadata::KeyValue;
+use parquet::file::metadata::{FileMetaData, KeyValue};
 use skein_model::time::civil::days_of;
 use skein_model::time::zone::{Classes, Zone};
+
+use super::other_writers;
 
 /// Day number of 1582-10-15, the first day of the Gregorian calendar.
 pub(crate) const REFORM_DAY: i32 = -141_427;
@@ -76,7 +78,22 @@ pub(crate) enum WriterZone {
 }
 
 impl WriterCalendar {
-    /// What a footer tells of its writer.
+    /// What a Parquet footer tells of its writer.
+    pub(crate) fn of_footer(about: &FileMetaData) -> Self {
+        Self::of(about.created_by(), about.key_value_metadata()).unless_of_other_writer(|| other_writers::wrote_parquet(about))
+    }
+
+    /// What an Avro header with these keys and this schema tells of its writer.
+    pub(crate) fn of_avro_header(keys: &[(String, String)], schema: &[u8]) -> Self {
+        Self::of_avro(keys).unless_of_other_writer(|| other_writers::wrote_avro(keys, schema))
+    }
+
+    /// Withdraws the assumption that a file which names no calendar is Hive's, if the rest of the file shows another writer.
+    fn unless_of_other_writer(self, is_of_other: impl FnOnce() -> bool) -> Self {
+        if self.julian_dates && !self.is_named && is_of_other() { Self::all(false, false, self.zone) } else { self }
+    }
+
+    /// What a footer's keys and the name of its library tell.
     ///
     /// Spark says its version, and whether it kept the old calendar. Hive says `writer.date.proleptic`, where it says
     /// anything; Hive without that word used the old calendar. Other writers never had it.
@@ -104,7 +121,7 @@ impl WriterCalendar {
         if let Some(proleptic) = key("writer.date.proleptic") {
             return all(!proleptic.eq_ignore_ascii_case("true"), true);
         }
-        // Trino, Impala and the Arrow family name themselves; a bare parquet-mr is Hive's own (or Pig, MapReduce).
+        // Trino, Impala and the Arrow family name themselves; a bare parquet-mr may be Hive's.
         let created_by = created_by.unwrap_or_default().to_ascii_lowercase();
         let hive = created_by.is_empty()
             || (created_by.starts_with("parquet-mr")
@@ -113,8 +130,8 @@ impl WriterCalendar {
         all(hive, false)
     }
 
-    /// What an Avro file's header tells of its writer, by the same reasoning.
-    pub(crate) fn of_avro(keys: &[(String, String)]) -> Self {
+    /// What the keys of an Avro header tell, by the same reasoning.
+    fn of_avro(keys: &[(String, String)]) -> Self {
         let key = |name: &str| keys.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str());
         let julian = match (key("org.apache.spark.version"), key("writer.proleptic")) {
             (Some(version), _) => {
@@ -173,7 +190,8 @@ pub(crate) fn instant_of(clock: i64, zone: &Zone) -> i64 {
     clock.saturating_sub(fitting.unwrap_or(offsets[0]) * 1_000_000)
 }
 
-fn numbers(version: &str) -> (u32, u32) {
+/// The major and minor number of a version.
+pub(super) fn numbers(version: &str) -> (u32, u32) {
     let mut parts = version.split(|c: char| !c.is_ascii_digit()).map(|part| part.parse().unwrap_or(0));
     (parts.next().unwrap_or(0), parts.next().unwrap_or(0))
 }

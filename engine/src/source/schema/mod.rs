@@ -13,6 +13,7 @@ pub(crate) mod file_schema;
 pub(crate) mod java_numbers;
 mod map_keys;
 pub(crate) mod odd_days;
+mod other_writers;
 pub(crate) mod partitions;
 pub(crate) mod reading;
 pub(crate) mod scalars;

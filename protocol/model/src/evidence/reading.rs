@@ -30,6 +30,9 @@ pub struct ColumnReading {
     /// Strings with bytes that are no characters: the legacy system shows U+FFFD in their place, and so does the target.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub replaced: u64,
+    /// Dates and timestamps that were converted from the Julian calendar, so that the target stores another number for them.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub rebased: u64,
     /// The same counts for each field of the column's structs, where values may not fit.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub fields: BTreeMap<String, ColumnReading>,
@@ -87,6 +90,7 @@ impl ColumnReading {
         self.nulled += other.nulled;
         self.shortened += other.shortened;
         self.replaced += other.replaced;
+        self.rebased += other.rebased;
         for (name, field) in &other.fields {
             self.fields.entry(name.clone()).or_default().merge(field);
         }
@@ -112,7 +116,8 @@ impl ColumnReading {
         let nulled = format!("read as null: {} of {}{example}", number(self.nulled), number(self.values()));
         let shortened = format!("shortened: {}", number(self.shortened));
         let replaced = format!("with invalid bytes shown as U+FFFD: {}", number(self.replaced));
-        let all = [(self.nulled, nulled), (self.shortened, shortened), (self.replaced, replaced)];
+        let rebased = format!("converted from the Julian calendar: {}", number(self.rebased));
+        let all = [(self.nulled, nulled), (self.shortened, shortened), (self.replaced, replaced), (self.rebased, rebased)];
         let found: Vec<String> = all.into_iter().filter(|(count, _)| *count > 0).map(|(_, words)| words).collect();
         (!found.is_empty()).then(|| found.join("; "))
     }
@@ -124,6 +129,7 @@ impl ColumnReading {
             (self.nulled, "read as null"),
             (self.shortened, "shortened to fit the column's type"),
             (self.replaced, "read with U+FFFD in place of invalid bytes"),
+            (self.rebased, "converted from the Julian calendar"),
         ];
         let found = changes.into_iter().filter(|(count, _)| *count > 0);
         found.map(|(count, how)| Omission::changed_values(column, how, count)).collect()

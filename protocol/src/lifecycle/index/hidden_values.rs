@@ -63,7 +63,7 @@ impl HiddenValues {
             });
         }
         for column in &self.misfit_columns {
-            list.add(Omission::changed_values(column, "read as null, shortened, or stored with invalid bytes", 0));
+            list.add(Omission::changed_values(column, "read as null, shortened, stored with invalid bytes, or converted from the Julian calendar", 0));
         }
     }
 }

@@ -53,6 +53,7 @@ fn changed_values(side: &str, readings: &Readings) -> Vec<RuleCheck> {
         let changes = [
             (reading.replaced, "bytes that are not UTF-8 are compared as U+FFFD"),
             (reading.shortened, "values with more digits or characters than its type holds are compared without them"),
+            (reading.rebased, "days before 1582-10-15 are compared after a conversion from the Julian calendar"),
             (reading.nulled, "values that do not fit its type are compared as null"),
         ];
         checks.extend(changes.iter().filter(|(count, _)| *count > 0).map(|(_, change)| RuleCheck {

@@ -67,7 +67,7 @@ impl Header {
         }
         let mut sync = [0; SYNC_BYTES];
         stream.fill(&mut sync)?;
-        let calendar = WriterCalendar::of_avro(&keys);
+        let calendar = WriterCalendar::of_avro_header(&keys, &schema);
         Ok(Self { schema, codec: Codec::of(&codec)?, sync, calendar, properties: keys, end: stream.read })
     }
 }

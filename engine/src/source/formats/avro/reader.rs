@@ -78,10 +78,12 @@ pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, Dec
             row_groups: Vec::new(),
             schema,
             calendar: header.calendar,
+            omissions: own.omitted_types(),
             avro: Some(own),
             events: false,
             unadoptable: Default::default(),
             durations: Vec::new(),
+            long_times: Vec::new(),
         })
     };
     look().map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io))

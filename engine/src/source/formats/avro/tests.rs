@@ -305,3 +305,18 @@ fn old_days_are_shown_as_the_named_version_of_hive_shows_them_or_refused() {
         assert_eq!([V2, V3, V4].map(|version| read(version, logical, days)), shown.map(|day| day.map(str::to_owned)));
     }
 }
+
+#[test]
+fn logical_types_that_are_read_as_plain_values_are_listed_at_any_depth() {
+    let logical = |kind: &str, name: &str| json!({"type": kind, "logicalType": name});
+    let shop = record("shop", &json!([{"name": "opens", "type": ["null", logical("int", "time-millis")]}]));
+    let fields = json!([
+        {"name": "day", "type": logical("int", "date")},
+        {"name": "at", "type": logical("long", "local-timestamp-micros")},
+        {"name": "shops", "type": {"type": "map", "values": shop}},
+        {"name": "vector", "type": {"type": "array", "items": "float", "logicalType": "embedding"}},
+    ]);
+    let found = Type::parse(record("r", &fields).to_string().as_bytes()).unwrap().omitted_types();
+    let found: Vec<_> = found.iter().map(|one| (one.column.as_deref().unwrap(), one.type_name.as_deref().unwrap())).collect();
+    assert_eq!(found, [("shops.opens", "time-millis"), ("vector", "embedding")]);
+}

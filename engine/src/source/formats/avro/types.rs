@@ -7,6 +7,7 @@
 use std::sync::Arc;
 
 use serde_json::Value;
+use skein_model::omission::Omission;
 use skein_model::types::{DataType, StructField, union_member};
 
 use crate::source::schema::avro_schema::{Field, Kind, Logical, Record, Type};
@@ -57,6 +58,47 @@ impl Type {
                 }
             },
         })
+    }
+
+    /// The logical types in a record's fields, at any depth, that are read as their plain values.
+    pub(crate) fn omitted_types(&self) -> Vec<Omission> {
+        let mut found = Vec::new();
+        self.fields().iter().for_each(|field| field.of.add_omitted_types(&field.name, &mut found));
+        found
+    }
+
+    fn add_omitted_types(&self, path: &str, found: &mut Vec<Omission>) {
+        if let Some(logical) = self.logical.as_ref().filter(|logical| !self.keeps(&logical.name)) {
+            let known = |detail: &str| Omission::logical_type(path, &logical.name).with_detail(detail);
+            found.push(match logical.name.as_str() {
+                "time-millis" => known("counted in milliseconds since midnight"),
+                "time-micros" => known("counted in microseconds since midnight"),
+                "duration" => known("stored as months, days and milliseconds in 12 bytes"),
+                "uuid" => known("stored as 16 bytes"),
+                name => Omission::unknown_logical_type(path, name),
+            });
+        }
+        match &self.kind {
+            Kind::Array(inner) | Kind::Map(inner) => inner.add_omitted_types(path, found),
+            Kind::Union(branches) => branches.iter().for_each(|branch| branch.add_omitted_types(path, found)),
+            Kind::Record(record) => {
+                for field in &record.fields {
+                    field.of.add_omitted_types(&format!("{path}.{}", field.name), found);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Whether the values keep the meaning of this logical type. A UUID in a string is still the UUID's usual text.
+    fn keeps(&self, logical: &str) -> bool {
+        match self.kind {
+            Kind::Int => logical == "date",
+            Kind::Long => self.unit().is_some(),
+            Kind::Bytes | Kind::Fixed { .. } => self.decimal().is_some(),
+            Kind::String => ["char", "varchar", "uuid"].iter().any(|name| logical.eq_ignore_ascii_case(name)),
+            _ => false,
+        }
     }
 
     /// The type that values have which are not null, if that is one. A union of one type alone is a union for Hive.

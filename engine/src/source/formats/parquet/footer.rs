@@ -5,20 +5,19 @@
 use std::io;
 use std::sync::Arc;
 
-use arrow::datatypes::{DataType as ArrowType, TimeUnit};
-use parquet::arrow::{ARROW_SCHEMA_META_KEY, parquet_to_arrow_schema};
 use parquet::errors::ParquetError;
 use parquet::file::metadata::{
     FileMetaData, ParquetMetaData, ParquetMetaDataOptions, ParquetMetaDataReader, ParquetStatisticsPolicy,
 };
 use parquet::schema::types::SchemaDescPtr;
 
-use super::portable;
+use super::declared::Declared;
+use super::{long_times, portable};
 use crate::files::Opened;
 use crate::source::formats::tail::{MAX_SHARED_SCHEMAS, Tail};
 use crate::source::schema::calendar::{REFORM_DAY, WriterCalendar};
 use crate::source::schema::decoding::{DecodeFailure, guarded};
-use crate::source::schema::file_schema::{FileSchema, leaves};
+use crate::source::schema::file_schema::FileSchema;
 
 impl From<ParquetError> for DecodeFailure {
     fn from(error: ParquetError) -> Self {
@@ -59,31 +58,14 @@ pub(crate) fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFail
         .map_err(|_| DecodeFailure::Damaged("a row group has a negative number of rows".to_owned()))?;
     let about = metadata.file_metadata();
     let schema = shapes.shared(about.schema_descr_ptr())?;
-    let calendar = WriterCalendar::of(about.created_by(), about.key_value_metadata());
+    let calendar = WriterCalendar::of_footer(about);
     let unadoptable = match portable::obstacle(&metadata, &schema.fields) {
         None => guarded(|| julian_days(&file, &metadata, &calendar))?,
         obstacle => obstacle,
     };
-    Ok(Tail { unadoptable, durations: durations(about), ..Tail::of_groups(row_groups, schema, calendar) })
-}
-
-/// Parquet has no durations: only the schema that Arrow's writers leave in the footer tells them from integers.
-fn durations(about: &FileMetaData) -> Vec<(String, TimeUnit)> {
-    let entries = about.key_value_metadata();
-    let mut found = Vec::new();
-    // Rows are read without that schema, so a damaged one does not refuse the file.
-    if entries.into_iter().flatten().any(|entry| entry.key == ARROW_SCHEMA_META_KEY)
-        && let Ok(hinted) = guarded(|| parquet_to_arrow_schema(about.schema_descr(), entries))
-    {
-        for field in hinted.fields() {
-            for leaf in leaves(field) {
-                if let ArrowType::Duration(unit) = leaf.data_type() {
-                    found.push((field.name().clone(), *unit));
-                }
-            }
-        }
-    }
-    found
+    let Declared { omissions, durations } = Declared::of(about);
+    let long_times = guarded(|| long_times::columns(&file, &metadata))?;
+    Ok(Tail { unadoptable, durations, long_times, omissions, ..Tail::of_groups(row_groups, schema, calendar) })
 }
 
 fn julian_days(

@@ -6,9 +6,11 @@
 pub(crate) mod audit;
 pub(crate) mod by_id;
 mod chunks;
+mod declared;
 mod footer;
 mod int96;
 mod live_rows;
+mod long_times;
 mod portable;
 mod reader;
 mod schema;

@@ -92,7 +92,7 @@ impl ParquetReader {
         let metadata = guarded(|| load(watched.file()))?;
         let about = metadata.file_metadata();
         let file_schema = guarded(|| FileSchema::of(about.schema_descr()))?;
-        let calendar = WriterCalendar::of(about.created_by(), about.key_value_metadata());
+        let calendar = WriterCalendar::of_footer(about);
         let names: Vec<&str> = columns.iter().map(|column| column.name.as_str()).collect();
         let reading = Reading::of_parquet(format);
         let (adapted, positions) = Adapted::find(columns, &file_schema.as_found(&names, reading), &calendar, reading)?;
@@ -134,7 +134,7 @@ impl ParquetReader {
         let metadata = guarded(|| load(watched.file()))?;
         let about = metadata.file_metadata();
         let file_schema = guarded(|| FileSchema::of(about.schema_descr()))?;
-        let calendar = WriterCalendar::of(about.created_by(), about.key_value_metadata());
+        let calendar = WriterCalendar::of_footer(about);
         let (adapted, positions) = by_id::of_delta(columns, format, &file_schema, &calendar)?;
         let adapted = adapted.with_defaults(columns, &format.values_of(path))?;
         Self::of(watched, metadata, &file_schema, (adapted, positions), row_groups, batch_rows, texts)
@@ -246,7 +246,7 @@ impl ParquetReader {
         let Selection { metadata, groups, positions, .. } = &self.selection;
         let about = metadata.file_metadata();
         // Spark has no nanoseconds, so a copy need not decode its columns twice.
-        if self.audit.is_none() && WriterCalendar::of(about.created_by(), about.key_value_metadata()).is_spark {
+        if self.audit.is_none() && WriterCalendar::of_footer(about).is_spark {
             return Ok(());
         }
         for index in std::mem::take(&mut self.int96) {

@@ -93,7 +93,12 @@ pub(super) fn push(
         Values::Double(builder) => {
             builder.append_option(fitting(value, tally, Numbers::array)?.map(f64::from_be_bytes))
         }
-        Values::Date(builder) => builder.append_option(fitting(value, tally, |bytes| date(bytes, format))?),
+        Values::Date(builder) => {
+            let stored = fitting(value, tally, |bytes| bytes.vint())?;
+            let shown = stored.map(|day| date(day, format));
+            tally.rebased += u64::from(shown != stored);
+            builder.append_option(shown);
+        }
         Values::Timestamp(builder) => {
             let stored = fitting(value, tally, StoredTimestamp::read)?;
             builder.append_option(stored.map(|stored| stored.micros(format, tally)).transpose()?);
@@ -246,7 +251,7 @@ fn key_of<'a>(keys: &TextColumn, bytes: &'a [u8], format: &BinaryFormat) -> Resu
             return Ok(whole(bytes, StoredDecimal::read)?.fitted(*precision, *scale, uncounted).map(Key::Number));
         }
         Values::Timestamp(_) => Key::Number(whole(bytes, StoredTimestamp::read)?.micros(format, uncounted)?.into()),
-        Values::Date(_) => Key::Number(whole(bytes, |bytes| date(bytes, format))?.into()),
+        Values::Date(_) => Key::Number(date(whole(bytes, |bytes| bytes.vint())?, format).into()),
         Values::Float(_) => Key::Floating(f64::from(f32::from_be_bytes(whole(bytes, Numbers::array)?)).to_bits()),
         Values::Double(_) => Key::Floating(u64::from_be_bytes(whole(bytes, Numbers::array)?)),
         Values::Text(_, length) => Key::Text(length.of_key(Cow::Borrowed(bytes))),

@@ -17,8 +17,8 @@ const NANO_DIGITS: u32 = 9;
 const MAX_SCALE: u8 = 38;
 
 /// Days since 1970, in the proleptic Gregorian calendar.
-pub(super) fn date(bytes: &mut &[u8], format: &BinaryFormat) -> Result<i32> {
-    bytes.vint().map(|day| if format.julian { day_from_julian(day) } else { day })
+pub(super) fn date(stored: i32, format: &BinaryFormat) -> i32 {
+    if format.julian { day_from_julian(stored) } else { stored }
 }
 
 /// A timestamp before calendar and zone are applied.
@@ -60,7 +60,9 @@ impl StoredTimestamp {
             || damaged(format!("a timestamp is {} seconds from 1970, past 64 bits of microseconds", self.seconds));
         let shown = shown.ok_or_else(far)?;
         tally.shortened += u64::from(self.nanos % 1_000 != 0);
-        Ok(if format.julian { micros_from_julian(shown) } else { shown })
+        let converted = if format.julian { micros_from_julian(shown) } else { shown };
+        tally.rebased += u64::from(converted != shown);
+        Ok(converted)
     }
 }
 

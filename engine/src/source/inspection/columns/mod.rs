@@ -163,7 +163,23 @@ pub(crate) fn check(
     }
     differences.note(format, tails.len(), findings);
     writers::note(format, &groups, columns, reading, findings);
+    omit_declared(&[], tails, findings);
+    parquet_types::omit_durations(&[], tails, findings);
     unreadable
+}
+
+/// Lists the columns and types that files with rows declare and the target lacks, except those within `unread` columns.
+fn omit_declared(unread: &[String], tails: &[Tail], findings: &mut Findings) {
+    let declared = tails.iter().filter(|tail| tail.rows > 0).flat_map(|tail| &tail.omissions);
+    for omission in declared.filter(|omission| !unread.iter().any(|name| is_within(omission, name))) {
+        findings.omit(omission.clone());
+    }
+}
+
+/// Whether an entry is about the top-level column `name`, or about a field in it.
+fn is_within(omission: &Omission, name: &str) -> bool {
+    let path = omission.column.as_deref().unwrap_or_default().to_lowercase();
+    path.strip_prefix(&name.to_lowercase()).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
 /// Returns why Hive fails at the column's values, if it reads only its nulls.
@@ -259,7 +275,7 @@ pub(crate) fn from_tails(
                 _ => type_in_file(field.data_type()),
             };
             match data_type {
-                Ok(data_type) => join(&mut columns, field.name(), data_type, first, findings),
+                Ok(data_type) => join(&mut columns, field.name(), data_type, first, tails, findings),
                 Err(name) => findings.problem(
                     Code::TypeUnsupported,
                     format!("Column {:?} of {first:?} has the type {name}", field.name()),
@@ -278,6 +294,8 @@ pub(crate) fn from_tails(
     }
     differences.note(format, tails.len(), findings);
     parquet_types::check_durations(unread, tails, paths, findings);
+    parquet_types::omit_durations(unread, tails, findings);
+    omit_declared(unread, tails, findings);
     writers::note(format, &groups, &columns, reading, findings);
     columns
 }
@@ -287,17 +305,30 @@ fn join<'a>(
     name: &str,
     data_type: DataType,
     file: &'a str,
+    tails: &[Tail],
     findings: &mut Findings,
 ) {
     match columns.iter().find(|(known, _, _)| crate::types::is_same_name(known, name)) {
         None => columns.push((name.to_owned(), data_type, file)),
         Some((_, known, _)) if *known == data_type => {}
-        Some((_, known, other)) => findings.problem(
-            Code::SchemaConflict,
-            format!("Column {name:?} is {known} in {other:?} and {data_type} in {file:?}"),
-            "the table has no description that says which type is right",
-            "Describe the table with the type that holds both, or rewrite the files",
-        ),
+        Some((_, known, other)) => {
+            let what = format!("Column {name:?} is {known} in {other:?} and {data_type} in {file:?}");
+            let mut declared = tails.iter().flat_map(|tail| &tail.omissions).filter(|omission| is_within(omission, name));
+            match declared.find_map(|omission| omission.type_name.as_deref()) {
+                Some(logical) => findings.problem(
+                    Code::SchemaConflict,
+                    what,
+                    format!("it has the logical type {logical}, of which Skein migrates only the stored form, and the files store it differently"),
+                    "Rewrite the files with a plain type for the column, such as a JSON string",
+                ),
+                None => findings.problem(
+                    Code::SchemaConflict,
+                    what,
+                    "the table has no description that says which type is right",
+                    "Describe the table with the type that holds both, or rewrite the files",
+                ),
+            }
+        }
     }
 }
 

@@ -12,7 +12,7 @@ use skein_model::types::{DataType, StructField};
 use super::{Alike, alike};
 use crate::source::findings::Findings;
 use crate::source::formats::tail::Tail;
-use crate::source::schema::file_schema::{INT96_MARK, UUID_MARK, leaves, map_leaves, type_in_file};
+use crate::source::schema::file_schema::{FileSchema, INT96_MARK, UUID_MARK, leaves, map_leaves, type_in_file};
 use crate::source::schema::partitions::is_valid;
 use crate::source::schema::reading::Typing;
 use crate::types::{arrow_type, is_same_name};
@@ -42,7 +42,9 @@ pub(super) fn of_column(
                     .to_owned()
             }
             _ if is_uuid(leaf) && typing != Typing::FileTypes => {
-                format!("has UUIDs, which are read as binary. {FILE_TYPES} keeps them as uuid")
+                let detail = format!("read as binary; {FILE_TYPES} keeps the type");
+                findings.omit(Omission::logical_type(name, "UUID").with_detail(&detail));
+                continue;
             }
             _ => continue,
         };
@@ -240,22 +242,55 @@ fn duration_units(name: &str, tails: &[Tail]) -> BTreeMap<String, usize> {
     found
 }
 
-/// Iceberg has no durations, so the plan says what their numbers count. All files must agree on that.
-pub(super) fn check_durations(unread: &[String], tails: &[Tail], paths: &[&str], findings: &mut Findings) {
+/// Turns the times of a column into durations in all files, if any file has a value in it that is no time of day.
+pub(crate) fn read_long_times_as_durations(tails: &mut [Tail]) {
+    let names: BTreeSet<String> = tails.iter().flat_map(|tail| &tail.long_times).map(|name| name.to_lowercase()).collect();
+    if names.is_empty() {
+        return;
+    }
+    for tail in tails {
+        let mut fields = tail.schema.fields.to_vec();
+        for field in fields.iter_mut().filter(|field| names.contains(&field.name().to_lowercase())) {
+            let column = field.name().clone();
+            *field = map_leaves(field, &mut |leaf| match leaf.data_type().clone() {
+                ArrowType::Time32(unit) | ArrowType::Time64(unit) => {
+                    tail.durations.push((column.clone(), unit));
+                    leaf.with_data_type(ArrowType::Int64)
+                }
+                _ => leaf,
+            });
+        }
+        tail.schema = Arc::new(FileSchema { fields: fields.into(), ..FileSchema::clone(&tail.schema) });
+    }
+}
+
+fn duration_columns<'a>(unread: &[String], tails: &'a [Tail]) -> BTreeSet<&'a String> {
     let mut names: BTreeSet<&String> = tails.iter().flat_map(|tail| &tail.durations).map(|(name, _)| name).collect();
     names.retain(|name| !unread.iter().any(|other| is_same_name(name, other)));
-    for name in names {
+    names
+}
+
+/// Iceberg has no durations, so the plan says what their numbers count.
+pub(super) fn omit_durations(unread: &[String], tails: &[Tail], findings: &mut Findings) {
+    for name in duration_columns(unread, tails) {
+        for unit in duration_units(name, tails).keys() {
+            findings.omit(Omission::logical_type(name, "duration").with_detail(&format!("counted in {unit}")));
+        }
+    }
+}
+
+/// All files must agree on the unit of a column's durations.
+pub(super) fn check_durations(unread: &[String], tails: &[Tail], paths: &[&str], findings: &mut Findings) {
+    for name in duration_columns(unread, tails) {
         let units = duration_units(name, tails);
         let units: Vec<String> = units.iter().map(|(unit, file)| format!("{unit} ({:?})", paths[*file])).collect();
-        match units.as_slice() {
-            [] => {}
-            [unit] => findings.note(format!("Column {name:?} has durations, which Iceberg lacks: they are bigint, and count {unit}.")),
-            _ => findings.problem(
+        if units.len() > 1 {
+            findings.problem(
                 Code::SchemaConflict,
                 format!("Column {name:?} has durations in {}", units.join(" and in ")),
                 "Iceberg has no durations, and a bigint would mix the units",
                 "Rewrite the files with one unit, copy each by itself, or drop the column with schema.drop in the policy",
-            ),
+            );
         }
     }
 }

@@ -220,3 +220,36 @@ fn intervals_and_durations_of_several_units_are_refused_unless_they_are_dropped(
     assert_eq!(read(&[]).1, [Code::TypeUnsupported, Code::SchemaConflict]);
     assert_eq!(read(&["id", "took", "GAP"].map(str::to_owned)), (described("id int"), Vec::new()));
 }
+
+#[test]
+fn times_become_durations_in_all_files_if_one_has_a_value_outside_of_a_day() {
+    let file = footer(
+        "optional int64 opens (TIME(MICROS,true));
+        optional group laps (LIST) { repeated group list { optional int32 element (TIME(MILLIS,true)); } }",
+    );
+    let mut tails = [file.clone(), Tail { long_times: vec!["laps".to_owned()], ..file }];
+    parquet_types::read_long_times_as_durations(&mut tails);
+    let mut findings = Findings::new(&TableName::new("d", "t"));
+    let columns = from_tails(SelfDescribing::Parquet, &[], &tails, &["a", "b"], Reading::default(), &mut findings);
+    let types: Vec<String> = columns.iter().map(|(_, data_type)| data_type.to_string()).collect();
+    assert_eq!(types, ["time", "array<bigint>"]);
+    let listed = Omission::logical_type("laps", "duration").with_detail("counted in milliseconds");
+    assert_eq!(findings.omissions().entries(), [listed]);
+}
+
+#[test]
+fn a_declared_type_is_listed_once_and_named_where_files_store_it_differently() {
+    let variant = Omission::logical_type("payload", "VARIANT");
+    let file = |shredded: &str| Tail {
+        omissions: vec![variant.clone()],
+        ..footer(&format!("optional group payload {{ required binary metadata; optional {shredded} typed_value; }}"))
+    };
+    let read = |tails: &[Tail]| {
+        let mut findings = Findings::new(&TableName::new("d", "t"));
+        from_tails(SelfDescribing::Parquet, &[], tails, &["a", "b"], Reading::default(), &mut findings);
+        assert_eq!(findings.omissions().entries(), std::slice::from_ref(&variant));
+        findings.finish().0
+    };
+    assert_eq!(read(&[file("int32"), file("int32")]), []);
+    assert!(read(&[file("int32"), file("double")])[0].why.contains("VARIANT"));
+}

@@ -102,7 +102,8 @@ fn calendars(all: &[Column<'_>], reading: Reading<'_>, findings: &mut Findings) 
     };
     if let Some(names) = are(true, true) {
         findings.note(format!(
-            "By their footers the files' writers counted days before 1582-10-15 in the Julian calendar; such days keep their labels ({names})."
+            "The files are taken for those of Hive or Spark, which counted days before 1582-10-15 in the Julian calendar. Such days are \
+             converted so that they keep the date that those writers show, and are counted as changed in reading ({names})."
         ));
     }
     if let Some(names) = are(true, false) {

@@ -29,6 +29,7 @@ use super::conversion::{Conversion, Converter, PartitionSerde, Rules};
 use super::file_schema::type_in_file;
 use super::map_keys::unique;
 use super::reading::Reading;
+use super::scalars::DAY_MICROS;
 use super::stray_bytes::strings;
 use crate::types::{UTC, arrow_type};
 
@@ -61,6 +62,8 @@ pub(crate) enum Adapter {
     JulianInstant(TimeUnit, Option<(Zone, Classes)>),
     /// Times of day in nanoseconds.
     NanoTime,
+    /// Times in microseconds, which are refused unless they are within a day.
+    TimeOfDay,
     /// Fields by name or position; `None` where the file has no such field.
     Struct(Fields, Vec<Option<(usize, Adapter)>>),
     /// Elements.
@@ -206,7 +209,11 @@ impl Adapter {
             (ArrowType::Timestamp(unit, _), DataType::TimestampTz) if *unit != TimeUnit::Second => {
                 instant(*unit, context)?
             }
-            (ArrowType::Time64(TimeUnit::Nanosecond), DataType::Time) => Self::NanoTime,
+            (ArrowType::Time64(TimeUnit::Nanosecond), DataType::Time) => Self::NanoTime.then(Self::TimeOfDay),
+            (ArrowType::Time64(_), DataType::Time) => Self::TimeOfDay,
+            (ArrowType::Time32(_), DataType::Time) => Self::Cast(target).then(Self::TimeOfDay),
+            (ArrowType::Time64(_), DataType::BigInt) => Self::Cast(target),
+            (ArrowType::Time32(_), DataType::BigInt) => Self::Cast(ArrowType::Int32).then(Self::Cast(target)),
             (ArrowType::List(element), DataType::Array(inner)) => {
                 Self::List(target, Box::new(Self::plan(element.data_type(), inner, &context.within(0, ""))?))
                     .unless_same(from)
@@ -332,15 +339,23 @@ impl Adapter {
                 if min(dates).is_none_or(|least| least >= REFORM_DAY) {
                     return Ok(Arc::clone(array));
                 }
-                Arc::new(dates.unary::<_, arrow::datatypes::Date32Type>(day_from_julian))
+                Arc::new(rebase(dates, day_from_julian, lost))
             }
             Self::Timestamp { unit, julian, clock } => Arc::new(micros(array, *unit, *julian, clock.as_ref(), lost)?),
             Self::Instant(unit) => Arc::new(micros(array, *unit, false, None, lost)?.with_timezone(UTC)),
             Self::NanoTime => Arc::new(cut_nanos::<Time64NanosecondType, Time64MicrosecondType>(array, lost)),
+            Self::TimeOfDay => {
+                let times = array.as_primitive::<Time64MicrosecondType>();
+                if times.iter().flatten().any(|time| !(0..DAY_MICROS).contains(&time)) {
+                    let why = "a value is negative, or 24:00:00 or later, so it is no time of day; \
+                               if the values are durations, rewrite the column as integers, or describe it as bigint";
+                    return Err(ArrowError::CastError(why.to_owned()));
+                }
+                Arc::clone(array)
+            }
             Self::JulianInstant(unit, clock) => {
                 let stored = micros(array, *unit, false, None, lost)?;
-                let rebased: TimestampMicrosecondArray = stored.unary(|value| rebased(value, clock.as_ref()));
-                Arc::new(rebased.with_timezone(UTC))
+                Arc::new(rebase(&stored, |value| rebased(value, clock.as_ref()), lost).with_timezone(UTC))
             }
             Self::Struct(fields, children) => {
                 let from = array.as_struct();
@@ -463,7 +478,7 @@ fn widens(from: &ArrowType, to: &DataType) -> bool {
         | (A::FixedSizeBinary(_) | A::Utf8, DataType::Binary) => true,
         (A::Int8 | A::Int16 | A::UInt8 | A::UInt16, DataType::Int | DataType::BigInt | DataType::Double) => true,
         (A::Int32 | A::UInt32, DataType::BigInt) => true,
-        (A::Float16, DataType::Float | DataType::Double) | (A::Time32(_), DataType::Time) => true,
+        (A::Float16, DataType::Float | DataType::Double) => true,
         (A::UInt64, DataType::Decimal { precision, scale }) => precision - scale >= 20,
         (A::Decimal128(digits, places), DataType::Decimal { precision, scale }) => {
             let more_places = i16::from(*scale) - i16::from(*places);
@@ -538,9 +553,20 @@ fn micros(
         values = values.unary(|value| wall_clock(value, zone, *classes));
     }
     if julian && min(&values).is_some_and(|least| least < REFORM_MICROS) {
-        values = values.unary(micros_from_julian);
+        values = rebase(&values, micros_from_julian, lost);
     }
     Ok(values)
+}
+
+/// Converts days or times of the Julian calendar, and counts the values that move.
+fn rebase<T: ArrowPrimitiveType>(
+    stored: &PrimitiveArray<T>,
+    convert: impl Fn(T::Native) -> T::Native,
+    lost: &mut ColumnReading,
+) -> PrimitiveArray<T> {
+    let converted: PrimitiveArray<T> = stored.unary(convert);
+    lost.rebased += stored.iter().zip(converted.iter()).filter(|(stored, converted)| stored != converted).count() as u64;
+    converted
 }
 
 /// Cuts nanoseconds to microseconds, towards the past, and counts the values that change.

@@ -235,3 +235,35 @@ fn old_days_of_orc_are_julian_in_hive_2_gregorian_in_hive_3_and_as_named_in_hive
         assert_eq!(read, later, "{version}");
     }
 }
+
+#[test]
+fn days_that_the_conversion_of_the_calendar_moves_are_counted() {
+    let julian = WriterCalendar::all(true, true, WriterZone::Kept);
+    let days = [Some(-171_595), None, Some(0)];
+    let micros = TimestampMicrosecondArray::from_iter(days.map(|day| day.map(|day| i64::from(day) * DAY_MICROS)));
+    let (dates, times): (ArrayRef, ArrayRef) = (Arc::new(Date32Array::from_iter(days)), Arc::new(micros));
+    for (array, to) in [(&dates, DataType::Date), (&times, DataType::Timestamp), (&times, DataType::TimestampTz)] {
+        let mut lost = ColumnReading::default();
+        Adapter::plan(array.data_type(), &to, &context(&julian, false)).unwrap().apply(array, &mut lost).unwrap();
+        assert_eq!(lost.rebased, 1, "{to}");
+    }
+}
+
+#[test]
+fn times_outside_of_a_day_are_refused_as_time_and_kept_as_bigint() {
+    use arrow::array::{Time32MillisecondArray, Time64MicrosecondArray, Time64NanosecondArray};
+    for (millis, is_time) in [(0, true), (86_399_999, true), (86_400_000, false), (-1, false)] {
+        let (micros, nanos) = (i64::from(millis) * 1_000, i64::from(millis) * 1_000_000);
+        let units: [(ArrayRef, i64); 3] = [
+            (Arc::new(Time32MillisecondArray::from(vec![millis])), i64::from(millis)),
+            (Arc::new(Time64MicrosecondArray::from(vec![micros])), micros),
+            (Arc::new(Time64NanosecondArray::from(vec![nanos])), nanos),
+        ];
+        for (array, stored) in units {
+            let adapter = Adapter::plan(array.data_type(), &DataType::Time, &context(&PROLEPTIC, false)).unwrap();
+            assert_eq!(adapter.apply(&array, &mut ColumnReading::default()).is_ok(), is_time, "{array:?}");
+            let kept = convert(array, "bigint", &PROLEPTIC, false).unwrap();
+            assert_eq!(kept.as_primitive::<arrow::datatypes::Int64Type>().value(0), stored);
+        }
+    }
+}
