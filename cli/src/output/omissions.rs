@@ -16,7 +16,7 @@ pub(crate) fn omissions<'a>(tables: impl Iterator<Item = (&'a TableName, &'a Omi
         }
     }
     let mut lines: Vec<String> =
-        by_sentence.iter().map(|(sentence, names)| format!("{}: {sentence}", some_of(names))).collect();
+        by_sentence.iter().map(|(sentence, names)| format!("omitted from {}: {sentence}", some_of(names))).collect();
     lines.sort();
-    lines.iter().map(|line| hanging("omitted: ", &one_line(line))).collect()
+    lines.iter().map(|line| hanging("note: ", &one_line(line))).collect()
 }

@@ -45,7 +45,18 @@ impl Tail {
     /// A file of these parts.
     pub(crate) fn of_groups(row_groups: Vec<u64>, schema: Arc<FileSchema>, calendar: WriterCalendar) -> Self {
         let rows = row_groups.iter().fold(0_u64, |sum, rows| sum.saturating_add(*rows));
-        Self { rows, row_groups, schema, calendar, avro: None, events: false, unadoptable: None, durations: Vec::new(), long_times: Vec::new(), omissions: Vec::new() }
+        Self {
+            rows,
+            row_groups,
+            schema,
+            calendar,
+            avro: None,
+            events: false,
+            unadoptable: None,
+            durations: Vec::new(),
+            long_times: Vec::new(),
+            omissions: Vec::new(),
+        }
     }
 
     /// The same, if the file holds `events` exactly where they are expected. Hive writes empty buckets as plain files.

@@ -191,7 +191,12 @@ impl Names {
                 let named = self.named(other, space)?;
                 // Kafka Connect and Debezium name their own types of times and numbers in this property.
                 let of_connect = members.get("connect.name").and_then(Value::as_str);
-                let of_connect = of_connect.map(|name| Logical { name: name.to_owned(), precision: None, scale: None, max_length: None });
+                let of_connect = of_connect.map(|name| Logical {
+                    name: name.to_owned(),
+                    precision: None,
+                    scale: None,
+                    max_length: None,
+                });
                 return Ok(match logical(members).or(of_connect) {
                     None => named,
                     logical => Arc::new(Type::clone(&named).meaning(logical)),

@@ -80,7 +80,8 @@ pub(crate) enum WriterZone {
 impl WriterCalendar {
     /// What a Parquet footer tells of its writer.
     pub(crate) fn of_footer(about: &FileMetaData) -> Self {
-        Self::of(about.created_by(), about.key_value_metadata()).unless_of_other_writer(|| other_writers::wrote_parquet(about))
+        Self::of(about.created_by(), about.key_value_metadata())
+            .unless_of_other_writer(|| other_writers::wrote_parquet(about))
     }
 
     /// What an Avro header with these keys and this schema tells of its writer.

@@ -117,7 +117,8 @@ impl ColumnReading {
         let shortened = format!("shortened: {}", number(self.shortened));
         let replaced = format!("with invalid bytes shown as U+FFFD: {}", number(self.replaced));
         let rebased = format!("converted from the Julian calendar: {}", number(self.rebased));
-        let all = [(self.nulled, nulled), (self.shortened, shortened), (self.replaced, replaced), (self.rebased, rebased)];
+        let all =
+            [(self.nulled, nulled), (self.shortened, shortened), (self.replaced, replaced), (self.rebased, rebased)];
         let found: Vec<String> = all.into_iter().filter(|(count, _)| *count > 0).map(|(_, words)| words).collect();
         (!found.is_empty()).then(|| found.join("; "))
     }

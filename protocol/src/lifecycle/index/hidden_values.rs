@@ -63,7 +63,11 @@ impl HiddenValues {
             });
         }
         for column in &self.misfit_columns {
-            list.add(Omission::changed_values(column, "read as null, shortened, stored with invalid bytes, or converted from the Julian calendar", 0));
+            list.add(Omission::changed_values(
+                column,
+                "read as null, shortened, stored with invalid bytes, or converted from the Julian calendar",
+                0,
+            ));
         }
     }
 }

@@ -112,7 +112,9 @@ fn plain_files_are_copied_with_their_reading_and_again_when_asked_or_gone() {
     let copy = |arguments: &str| shell(world.root(), &format!("skein copy legacy/warehouse/{arguments}"));
     let said = copy("shop new --include events").ended_with(0).stdout;
     assert!(said.starts_with("legacy/warehouse/shop is read as 1 table: shop.events"), "{said}");
-    for part in ["dir0 string, dir1 string", "omitted: shop.events:", "README.md", "Values changed in reading: 0."] {
+    for part in
+        ["dir0 string, dir1 string", "note: omitted from shop.events:", "README.md", "Values changed in reading: 0."]
+    {
         assert!(said.contains(part), "{part}: {said}");
     }
     let said = copy("shop/events/2024/01/a.parquet single").ended_with(0).stdout;

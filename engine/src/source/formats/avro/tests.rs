@@ -317,6 +317,7 @@ fn logical_types_that_are_read_as_plain_values_are_listed_at_any_depth() {
         {"name": "vector", "type": {"type": "array", "items": "float", "logicalType": "embedding"}},
     ]);
     let found = Type::parse(record("r", &fields).to_string().as_bytes()).unwrap().omitted_types();
-    let found: Vec<_> = found.iter().map(|one| (one.column.as_deref().unwrap(), one.type_name.as_deref().unwrap())).collect();
+    let found: Vec<_> =
+        found.iter().map(|one| (one.column.as_deref().unwrap(), one.type_name.as_deref().unwrap())).collect();
     assert_eq!(found, [("shops.opens", "time-millis"), ("vector", "embedding")]);
 }

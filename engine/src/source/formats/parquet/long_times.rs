@@ -21,7 +21,9 @@ pub(super) fn columns(file: &Opened, metadata: &ParquetMetaData) -> Result<Vec<S
     for chunk in footer.row_groups().iter().flat_map(|group| group.columns()) {
         let Some(day) = day_length(chunk.column_descr()) else { continue };
         let bounds = match chunk.statistics() {
-            Some(Statistics::Int32(values)) => [values.min_opt(), values.max_opt()].map(|bound| bound.copied().map(i64::from)),
+            Some(Statistics::Int32(values)) => {
+                [values.min_opt(), values.max_opt()].map(|bound| bound.copied().map(i64::from))
+            }
             Some(Statistics::Int64(values)) => [values.min_opt().copied(), values.max_opt().copied()],
             _ => continue,
         };

@@ -313,7 +313,8 @@ fn join<'a>(
         Some((_, known, _)) if *known == data_type => {}
         Some((_, known, other)) => {
             let what = format!("Column {name:?} is {known} in {other:?} and {data_type} in {file:?}");
-            let mut declared = tails.iter().flat_map(|tail| &tail.omissions).filter(|omission| is_within(omission, name));
+            let mut declared =
+                tails.iter().flat_map(|tail| &tail.omissions).filter(|omission| is_within(omission, name));
             match declared.find_map(|omission| omission.type_name.as_deref()) {
                 Some(logical) => findings.problem(
                     Code::SchemaConflict,

@@ -244,7 +244,8 @@ fn duration_units(name: &str, tails: &[Tail]) -> BTreeMap<String, usize> {
 
 /// Turns the times of a column into durations in all files, if any file has a value in it that is no time of day.
 pub(crate) fn read_long_times_as_durations(tails: &mut [Tail]) {
-    let names: BTreeSet<String> = tails.iter().flat_map(|tail| &tail.long_times).map(|name| name.to_lowercase()).collect();
+    let names: BTreeSet<String> =
+        tails.iter().flat_map(|tail| &tail.long_times).map(|name| name.to_lowercase()).collect();
     if names.is_empty() {
         return;
     }

@@ -565,7 +565,8 @@ fn rebase<T: ArrowPrimitiveType>(
     lost: &mut ColumnReading,
 ) -> PrimitiveArray<T> {
     let converted: PrimitiveArray<T> = stored.unary(convert);
-    lost.rebased += stored.iter().zip(converted.iter()).filter(|(stored, converted)| stored != converted).count() as u64;
+    lost.rebased +=
+        stored.iter().zip(converted.iter()).filter(|(stored, converted)| stored != converted).count() as u64;
     converted
 }
 

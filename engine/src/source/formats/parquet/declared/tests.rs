@@ -25,14 +25,17 @@ fn of_key(key: &str, value: &Value) -> Vec<Omission> {
 
 /// Each entry as its column and type.
 fn named(omissions: &[Omission]) -> Vec<String> {
-    let name = |one: &Omission| format!("{} {}", one.column.clone().unwrap(), one.type_name.clone().unwrap_or_default());
+    let name =
+        |one: &Omission| format!("{} {}", one.column.clone().unwrap(), one.type_name.clone().unwrap_or_default());
     omissions.iter().map(name).collect()
 }
 
 #[test]
 fn annotations_that_iceberg_lacks_are_listed_at_any_depth() {
     let bytes = |name: &str, logical| {
-        Arc::new(Type::primitive_type_builder(name, PhysicalType::BYTE_ARRAY).with_logical_type(logical).build().unwrap())
+        Arc::new(
+            Type::primitive_type_builder(name, PhysicalType::BYTE_ARRAY).with_logical_type(logical).build().unwrap(),
+        )
     };
     let group = |name: &str, repetition, logical, fields| {
         let builder = Type::group_type_builder(name).with_repetition(repetition).with_logical_type(logical);
@@ -72,7 +75,8 @@ fn types_in_the_metadata_of_geoparquet_spark_and_avro_are_listed() {
     assert_eq!(named(&of_key("org.apache.spark.sql.parquet.row.metadata", &spark)), ["gaps interval day to second"]);
 
     let field = |name: &str, key: &str, logical: &str| json!({"name": name, "type": {"type": "long", key: logical}});
-    let fields = [field("opens", "logicalType", "time-micros"), field("at", "connect.name", "io.debezium.time.Timestamp")];
+    let fields =
+        [field("opens", "logicalType", "time-micros"), field("at", "connect.name", "io.debezium.time.Timestamp")];
     let avro = json!({"type": "record", "name": "r", "fields": fields});
     assert_eq!(named(&of_key("parquet.avro.schema", &avro)), ["at io.debezium.time.Timestamp"]);
 }
