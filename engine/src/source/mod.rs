@@ -251,6 +251,7 @@ impl HiveSource {
             files: seen.files,
             other_formats: seen.other_formats,
             partitioning,
+            partitioned_columns: Default::default(),
             documentation: seen.documentation,
             absent_columns: seen.absent_columns,
             adoption: skein_model::inspection::Adoptability {

@@ -28,6 +28,7 @@ pub mod restore;
 pub mod retire;
 mod round;
 mod rules;
+pub mod source_columns;
 mod sources;
 pub mod staging;
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::compaction::Compacted;
 use super::groups::{self, FIRST_OF_OTHERS, merged_sources};
 use super::index::hidden_values::extra_columns;
+use super::source_columns::{self, ColumnChange};
 use super::{
     Aggregates, CheckPart, FileDelta, FileGroup, GroupChange, GroupKind, LocationKey, Output, Partition, PlannedRound,
     RoundRecord, StagedRound, TableIndex, TargetFile, TargetHead, rules,
@@ -118,13 +119,15 @@ impl RoundOutcome {
         if !changes_table {
             rules.target.properties.clone_from(&approved.target.properties);
         }
-        // Only an inspection of every partition knows the table's format.
-        if approved.follow == rules.follow && approved.source.columns == rules.source.columns {
+        // Only an inspection of every partition knows the table's format, unless the table's own metadata has it.
+        let is_declared = rules.source.described_by.is_table_format();
+        if !is_declared && approved.follow == rules.follow && approved.source.columns == rules.source.columns {
             rules.source.format = approved.source.format.clone();
         }
         let changes_rejects_schema = rules::rejects_columns(&rules) != rules::rejects_columns(approved);
         let has_same_rows = is_same_schema
             && !changes_rejects_schema
+            && source_columns::changes(approved, &rules).all(|(_, change)| change == ColumnChange::Unchanged)
             && (&rules.rules, &rules.checks.rows) == (&approved.rules, &approved.checks.rows)
             && rules.target.columns == approved.target.columns;
         let has_new_rules = rules != **approved;

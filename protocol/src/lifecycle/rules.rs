@@ -3,14 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::coupling::Coupling;
+use super::source_columns::{self, ColumnChange};
 use super::{FieldIds, Partition, PartitionFiles, PlanFollow, PlannedRound, SourceListing, TargetHead, nested_fields};
 use crate::hash::Hash256;
-use crate::ids::Generation;
+use crate::ids::{Generation, TableName};
 use crate::inspection::{DescribedBy, IcebergFormat, Inspection, OtherFormat, SourceColumn, SourceFile, SourceFormat};
 use crate::ledger::entry::RulesApproval;
 use crate::plan::change::{PlannedChange, TableDefinition};
 use crate::plan::merge::united_path;
 use crate::plan::{Origin, Plan, PlanSource, PlanTarget, TargetColumn};
+use crate::policy::rules::projection::same_name;
 use crate::policy::{Policy, Revision};
 
 /// The note for approvers, which says nothing of a round that has ended.
@@ -26,9 +28,11 @@ fn bare(source: &PlanSource) -> PlanSource {
         _ => {}
     }
     let format = match &source.format {
-        SourceFormat::Iceberg(format) => {
-            SourceFormat::Iceberg(IcebergFormat { fields: format.fields.clone(), ..IcebergFormat::default() })
-        }
+        SourceFormat::Iceberg(format) => SourceFormat::Iceberg(IcebergFormat {
+            fields: format.fields.clone(),
+            reused_fields: format.reused_fields.clone(),
+            ..IcebergFormat::default()
+        }),
         SourceFormat::Delta(format) => SourceFormat::Delta(format.without_files()),
         other => other.clone(),
     };
@@ -80,6 +84,11 @@ pub(super) fn approval(plan: &Plan, are_new: bool, question: Option<String>) -> 
     let identity = rules.follow.take().map(|follow| follow.identity);
     (rules.generation, rules.source.location) = (Generation::default(), String::new());
     rules.merged.iter_mut().for_each(|table| table.location.clear());
+    for table in rules.merged.iter_mut().chain([&mut rules.source]) {
+        if let SourceFormat::Iceberg(format) = &mut table.format {
+            format.reused_fields.clear();
+        }
+    }
     rules.target.properties.clear();
     rules.target.columns.iter_mut().for_each(|column| column.doc = None);
     // An approved drop or rewrite is approved for its round alone.
@@ -187,8 +196,16 @@ pub(super) enum Outdated {
     #[default]
     Nothing,
     /// Those of source files that have values of these new columns.
-    FilesWith(Vec<String>),
+    FilesWith(Vec<NewColumn>),
     Everything,
+}
+
+/// A column that the source has gained.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct NewColumn {
+    pub(super) name: String,
+    /// The table of a merge that has gained it, if other tables had it before.
+    pub(super) table: Option<TableName>,
 }
 
 /// The difference between the approved rules and those of a new plan.
@@ -222,9 +239,20 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
     let (was, now) = (approved.follow.as_ref(), new.follow.as_ref());
     let is_new = |column: &&SourceColumn| !before.columns.contains(column);
     let added: Vec<String> = after.columns.iter().filter(is_new).map(|column| column.name.clone()).collect();
-    let (stored, keys): (Vec<_>, Vec<_>) = before.columns.iter().partition(|column| !column.partition);
-    let is_appended = after.columns.iter().take(stored.len()).eq(stored)
-        && after.columns.iter().filter(|column| column.partition).eq(keys);
+    let mut new_columns: Vec<NewColumn> =
+        added.iter().map(|name| NewColumn { name: name.clone(), table: None }).collect();
+    let mut replaced: Vec<String> = Vec::new();
+    for (table, change) in source_columns::changes(approved, new) {
+        match change {
+            ColumnChange::Unchanged => {}
+            ColumnChange::Replaced => replaced.push(table.to_string()),
+            ColumnChange::Added(names) => {
+                let is_gained = |column: &&SourceColumn| names.iter().any(|name| same_name(name, &column.name));
+                let known = before.columns.iter().filter(is_gained);
+                new_columns.extend(known.map(|column| NewColumn { name: column.name.clone(), table: Some(table.clone()) }));
+            }
+        }
+    }
     // A plan of an earlier release may describe the same files in other words.
     let has_other_format = approved.sources().iter().zip(new.sources()).any(|(before, after)| {
         let is_told = before.reading.encoding != after.reading.encoding
@@ -232,18 +260,19 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
         let has_same_columns = (was.is_some() || is_told) && before.columns == after.columns;
         before.format.name() != after.format.name()
             || before.format.keeps_instants() != after.format.keeps_instants()
-            || has_replaced_column(&before.format, &after.format)
-            || has_same_columns && before.format != after.format
+            || has_same_columns && !is_same_format(&before.format, &after.format)
     });
     // The identity of a merge has a line for each table, and further tables join at its end.
     let is_same_table = |(was, now): (&PlanFollow, &PlanFollow)| {
         was.identity == now.identity || !new.merged.is_empty() && now.identity.starts_with(&was.identity)
     };
     let is_recreated = !was.zip(now).is_none_or(is_same_table);
-    let is_rebuilt = is_recreated && before.columns == after.columns && !has_other_format;
+    let is_rebuilt = is_recreated && before.columns == after.columns && replaced.is_empty() && !has_other_format;
     let rewrite = if is_recreated {
         Some("the source table was dropped and created again".to_owned())
-    } else if !is_appended {
+    } else if !new.merged.is_empty() && !replaced.is_empty() {
+        Some(format!("columns of {} were changed, moved or removed", replaced.join(", ")))
+    } else if !replaced.is_empty() || !source_columns::is_appended(&before.columns, &after.columns) {
         Some("columns of the source were changed, moved or removed".to_owned())
     } else {
         (is_complete && has_other_format).then(|| "the source's files are read in another way now".to_owned())
@@ -271,8 +300,8 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
     let addition = (!added.is_empty()).then(|| format!("the source has new columns: {}", added.join(", ")));
     let outdated = match () {
         () if rewrite.is_some() || has_other_rows => Outdated::Everything,
-        () if added.is_empty() => Outdated::Nothing,
-        () => Outdated::FilesWith(added),
+        () if new_columns.is_empty() => Outdated::Nothing,
+        () => Outdated::FilesWith(new_columns),
     };
     let outdates_rejects = approved.rejects.is_some() && rejects_columns(approved) != rejects_columns(new);
     Ok(RulesChange { outdated, outdates_rejects, of_source: rewrite.or(addition), is_rebuilt, by_policy })
@@ -292,14 +321,11 @@ pub(super) fn keep_column_order(published: &[SourceColumn], inspection: &mut Ins
     }
 }
 
-/// Whether a column's place is taken by another stored column, as after dropping it and adding one of the same name.
-fn has_replaced_column(before: &SourceFormat, after: &SourceFormat) -> bool {
+/// Whether two bare formats read files alike. The history of partition specs does not matter for that.
+fn is_same_format(before: &SourceFormat, after: &SourceFormat) -> bool {
     match (before, after) {
-        (SourceFormat::Delta(before), SourceFormat::Delta(after)) => !after.fields.starts_with(&before.fields),
-        (SourceFormat::Iceberg(before), SourceFormat::Iceberg(after)) => {
-            before.fields.iter().zip(&after.fields).any(|(before, after)| before.id != after.id)
-        }
-        _ => false,
+        (SourceFormat::Iceberg(before), SourceFormat::Iceberg(after)) => before.fields == after.fields,
+        _ => before == after,
     }
 }
 

@@ -72,10 +72,9 @@ impl SourceTables {
     #[must_use]
     pub fn of_index(index: &TableIndex, merged: &[TableName], may_label: bool) -> Self {
         let tables = Self::of_plan(&index.rules);
-        let mut sources = index.groups.iter().flat_map(|group| &group.sources);
         Self {
             joining: merged.iter().filter(|table| !tables.datasets().any(|known| known == *table)).cloned().collect(),
-            keeps_labels: !tables.is_merge && sources.next().map_or(may_label, |source| !source.partition.is_empty()),
+            keeps_labels: !tables.is_merge && index.keeps_labels(may_label),
             may_be_missing: !index.has_sources(),
             ..tables
         }

@@ -1,3 +1,5 @@
+mod source_changes;
+
 use std::collections::BTreeSet;
 
 use super::{Partition, PartitionScope, SourceListing, TableWatch, Writer, next_slot};

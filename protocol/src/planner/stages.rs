@@ -4,6 +4,7 @@
 //! that exact duplicates (which share a partition) meet in one batch.
 
 use crate::inspection::{SourceColumn, SourceFile};
+use crate::lifecycle::overlap_key;
 use crate::plan::{Batch, BatchInput, PlannedRule, Rule, Stage, StageKind};
 
 /// Least bytes of source in a batch, as far as there are that many: smaller ones cost more in files and entries than
@@ -30,9 +31,7 @@ pub(super) fn stages(
 ) -> (Vec<Stage>, Option<String>) {
     let exact = rules.iter().any(|rule| rule.rule == Rule::DropExactDuplicates);
     let keyed = rules.iter().any(|rule| matches!(rule.rule, Rule::KeepOne { .. } | Rule::Upsert { .. }));
-    // Equal rows of an Iceberg table can be in files of different partitionings.
-    let is_partitioned = columns.iter().any(|column| column.partition);
-    let partitions = if is_partitioned { partitions(files) } else { vec![(0..).zip(files).collect()] };
+    let partitions = partitions(files, columns);
     let fits =
         partitions.iter().all(|files| files.iter().map(|(_, file)| rows(file)).sum::<u64>() <= MOST_REMEMBERED_ROWS);
     let write = |batches| Stage { kind: StageKind::Write, batches };
@@ -80,12 +79,12 @@ pub(super) fn batch_bytes(files: &[SourceFile]) -> u64 {
     (bytes / BATCHES_PER_SOURCE).clamp(LEAST_BATCH_BYTES, MOST_BATCH_BYTES)
 }
 
-/// Files by partition, in the order of the first file of each.
-fn partitions(files: &[SourceFile]) -> Vec<Vec<(u32, &SourceFile)>> {
+/// The sets of files that can hold equal rows, in the order of the first file of each.
+fn partitions<'a>(files: &'a [SourceFile], columns: &[SourceColumn]) -> Vec<Vec<(u32, &'a SourceFile)>> {
     let mut groups: Vec<Vec<(u32, &SourceFile)>> = Vec::new();
     let mut places: std::collections::BTreeMap<&[Option<String>], usize> = std::collections::BTreeMap::new();
     for (position, file) in files.iter().enumerate() {
-        let place = *places.entry(file.partition.as_slice()).or_insert_with(|| {
+        let place = *places.entry(overlap_key(columns, &file.partition)).or_insert_with(|| {
             groups.push(Vec::new());
             groups.len() - 1
         });

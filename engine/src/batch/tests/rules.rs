@@ -46,6 +46,20 @@ fn an_expression_that_fails_says_on_which_row() {
 }
 
 #[test]
+fn exact_duplicates_are_dropped_across_the_labels_of_different_partition_specs() {
+    let warehouse = Warehouse::new();
+    warehouse.add("a", &numbered(&[1, 2], &[Some("a"), Some("b")]));
+    warehouse.add("b", &numbered(&[1, 3], &[Some("a"), Some("c")]));
+    // A computed column switches off the read-back's own search for duplicates.
+    for schema in ["", "\n  schema: { compute: [{ name: text, sql: \"trim(text)\" }] }"] {
+        let mut plan = warehouse.plan(&format!("  clean: [{{ dropDuplicates: exact }}]{schema}"));
+        plan.source.files[0].partition = vec![Some("dt=1".to_owned())];
+        plan.source.files[1].partition = vec![Some("dt=1".to_owned()), Some("kind=x".to_owned())];
+        assert_eq!(rows_of(&warehouse.run(plan).files).unwrap().num_rows(), 3, "{schema}");
+    }
+}
+
+#[test]
 fn exact_duplicates_are_dropped_within_their_partition_and_across_its_files() {
     let warehouse = Warehouse::new();
     let one = numbered(&[1, 2, 1, 3], &[Some("a"), None, Some("a"), Some("")]);

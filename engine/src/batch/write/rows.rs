@@ -11,7 +11,7 @@ use arrow::compute::{filter_record_batch, not};
 use arrow::error::ArrowError;
 use skein_model::data_plane::Failure;
 use skein_model::evidence::{Removed, RowCounts, RowSum, RuleCheck, SourceEvidence, SparkSum};
-use skein_model::lifecycle::Partition;
+use skein_model::lifecycle::{Partition, overlap_key};
 use skein_model::plan::Rule;
 use skein_model::plan::rejects::REJECTS;
 use skein_model::types::DataType;
@@ -172,7 +172,8 @@ impl<'a> RowPass<'a> {
     /// Prepares the search for duplicates for `rows` rows at `place`: a partition may begin, or be too large for its memory.
     fn begin(&mut self, place: Place, rows: usize, texts: TextForm) -> Result<(), Failure> {
         let (work, files) = (self.work, &self.work.plan().source.files);
-        let partition = |file: u32| files.get(file as usize).map(|file| &file.partition);
+        let columns = &work.plan().source.columns;
+        let partition = |file: u32| files.get(file as usize).map(|file| overlap_key(columns, &file.partition));
         let Removal::Here(duplicates) = &mut self.removal else { return Ok(()) };
         let inputs = work.batch()?.inputs.iter().filter(|input| partition(input.file) == partition(place.file));
         if self.partition.replace(place.file).is_none_or(|before| partition(before) != partition(place.file)) {

@@ -19,7 +19,7 @@ use skein_model::ids::TableName;
 use skein_model::inspection::{
     DeletedRows, DeltaFormat, DescribedBy, HIVE_NULL_PARTITION, SourceColumn, SourceFile, SourceFormat,
 };
-use skein_model::lifecycle::SourceListing;
+use skein_model::lifecycle::{PartitionScope, SourceListing};
 use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
 
@@ -87,10 +87,11 @@ impl<'a> DeltaTable<'a> {
     }
 
     /// Reads the log, the files' footers and the deletion vectors.
-    pub(super) fn inspect(&self, seen: &mut Seen, findings: &mut Findings) -> Result<(), Problem> {
+    pub(super) fn inspect(&self, scope: &PartitionScope, seen: &mut Seen, findings: &mut Findings) -> Result<(), Problem> {
         seen.location = self.location.display().to_string();
         let log = DeltaLog::list(self.roots, &self.location)?;
-        let (definition, mut files) = self.read(&log, LogDetail::Counts)?;
+        let detail = if *scope == PartitionScope::NoFiles { LogDetail::Definition } else { LogDetail::Counts };
+        let (definition, mut files) = self.read(&log, detail)?;
         let version = log.segment.version;
         findings.note(format!(
             "The rows are those of version {version} of the Delta table. Earlier versions are not migrated."
@@ -107,7 +108,9 @@ impl<'a> DeltaTable<'a> {
         let places = self.roots.places();
         let tails = Tails::read(places, SelfDescribing::Parquet, &files.listing, findings);
         files.compare_rows(&tails, findings);
-        self.omit_unlogged(&files.listing, findings)?;
+        if *scope != PartitionScope::NoFiles {
+            self.omit_unlogged(&files.listing, findings)?;
+        }
         seen.absent_columns = absent_columns(&definition, &files.listing, &tails)?;
         for (name, lacking) in &seen.absent_columns {
             let all = files.listing.files.len();

@@ -79,6 +79,9 @@ impl DataFiles {
 
     fn found(table: &Table, roots: &Roots, scope: &PartitionScope, findings: &mut Findings, all: bool) -> Option<Self> {
         let mut deletes = DeleteIndex::default();
+        if *scope == PartitionScope::NoFiles {
+            return Some(Self { listing: Listing::default(), promised: Vec::new(), deletes });
+        }
         let mut named = match named(table, roots, &mut deletes, findings) {
             Ok(named) => named,
             Err(problem) => {

@@ -10,6 +10,7 @@ mod counts;
 mod data_files;
 mod deletes;
 mod raw;
+mod specs;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -167,6 +168,7 @@ impl IcebergSource {
             files: Vec::new(),
             other_formats: Vec::new(),
             partitioning: Vec::new(),
+partitioned_columns: Default::default(),
             documentation: Default::default(),
             view: None,
             adoption: Default::default(),
@@ -182,6 +184,9 @@ impl IcebergSource {
             let files = if findings.prevented() { None } else { DataFiles::of(&table, &roots, scope, &mut findings) };
             if let Some(files) = files {
                 let mut format = IcebergFormat { metadata, fields: table.fields.clone(), ..IcebergFormat::default() };
+                format.reused_fields = specs::reused_fields(&table.metadata);
+                let spec_ids = files.promised.iter().filter_map(|promised| promised.facts.spec_id()).collect();
+                inspection.partitioned_columns = specs::partitioned_columns(&table.metadata, &spec_ids);
                 (inspection.files, inspection.absent_columns) =
                     check::files(&table, &files, &roots, &mut format, &mut findings);
                 if !findings.prevented() && !files.deletes.is_empty() {
@@ -199,7 +204,7 @@ impl IcebergSource {
                         Err(problem) => findings.add(problem),
                     }
                 }
-                if !matches!(scope, PartitionScope::Files(_)) {
+                if !matches!(scope, PartitionScope::Files(_) | PartitionScope::NoFiles) {
                     omit_unlisted(&table, &files, &roots, &mut findings);
                 }
                 inspection.format = Some(SourceFormat::Iceberg(format));

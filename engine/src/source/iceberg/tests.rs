@@ -268,6 +268,29 @@ fn a_column_that_a_file_lacks_has_its_partitions_value() {
 }
 
 #[test]
+fn a_removed_partition_field_is_reported_while_files_of_its_spec_remain() {
+    let site = Site::new();
+    let mut target = fixture::target(&[("n", "bigint"), ("k", "string")]);
+    target.partitioning = vec![fixture::field("k", "identity", "k")];
+    site.table(target, vec![(vec![(1, "n", longs([1])), (2, "k", texts(&["x"]))], vec![json!("x")])]);
+    assert!(matches!(site.inspect().format, Some(SourceFormat::Iceberg(format)) if format.reused_fields.is_empty()));
+    // Format 1 removes a field in this way.
+    site.edit(|metadata| {
+        let mut spec = metadata["partition-specs"][0].clone();
+        spec["spec-id"] = json!(1);
+        spec["fields"][0]["transform"] = json!("void");
+        metadata["partition-specs"].as_array_mut().unwrap().push(spec);
+        metadata["default-spec-id"] = json!(1);
+    });
+    let inspection = site.inspect();
+    assert!(inspection.partitioning.is_empty());
+    assert_eq!(Vec::from_iter(inspection.partitioned_columns), ["k"]);
+    assert!(matches!(inspection.format, Some(SourceFormat::Iceberg(format)) if format.reused_fields.contains("k")));
+    let declared = site.source.inspect(&name(), inspection.target, &PartitionScope::NoFiles).unwrap();
+    assert_eq!((declared.columns, declared.files.len()), (inspection.columns, 0));
+}
+
+#[test]
 fn a_file_is_bound_to_its_snapshot_and_another_one_is_a_changed_source() {
     let site = Site::new();
     simple(&site);

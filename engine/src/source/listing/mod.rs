@@ -150,6 +150,9 @@ pub(super) fn list(
             columns.iter().map(|(name, _)| name.clone()).collect()
         }
     };
+    if *coverage.scope == PartitionScope::NoFiles {
+        return Listing { keys, ..Listing::default() };
+    }
     let is_few = matches!(partitions, Partitions::Placed { placed, .. } if placed.len() <= LISTED_SINGLY);
     let tree = if is_few && *coverage.scope != PartitionScope::All {
         roots.places().shallow_tree(&table.path)

@@ -15,7 +15,7 @@ mod reading;
 mod records;
 mod text;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -239,6 +239,9 @@ pub struct IcebergFormat {
     /// Values that files' partitions have for columns that the files themselves lack: by the file's path, then by the column's name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub partition_values: BTreeMap<String, BTreeMap<String, Option<String>>>,
+    /// Names that several partition specs give to different fields. Labels with such a name do not separate rows.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub reused_fields: BTreeSet<String>,
 }
 
 /// A column of an Iceberg table or a part of one: how it is found in files.
@@ -440,6 +443,9 @@ pub struct Inspection {
     /// Partition fields that the source has over its columns, where its partitions are no columns of their own.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub partitioning: Vec<PartitionField>,
+    /// Further columns and nested fields by which some files are partitioned: under an earlier spec, or in one table of a merge.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub partitioned_columns: BTreeSet<String>,
     /// Its owner, comments and properties.
     #[serde(default, skip_serializing_if = "Documentation::is_empty")]
     pub documentation: Documentation,
@@ -545,6 +551,7 @@ impl Inspection {
             files: Vec::new(),
             other_formats: Vec::new(),
             partitioning: Vec::new(),
+partitioned_columns: Default::default(),
             documentation: Documentation::default(),
             absent_columns: BTreeMap::new(),
             adoption: Adoptability::default(),

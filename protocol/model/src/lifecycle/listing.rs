@@ -45,6 +45,8 @@ pub enum PartitionScope {
     Except(BTreeSet<Partition>),
     /// The data files of an Iceberg table that have these names, whatever their folders.
     Files(BTreeSet<String>),
+    /// None. An inspection then finds only the columns that the table declares.
+    NoFiles,
 }
 
 impl PartitionScope {
@@ -55,6 +57,7 @@ impl PartitionScope {
             Self::All | Self::Files(_) => false,
             Self::Only(set) => set.first().is_some_and(|one| one.len() == values.len()) && !set.contains(values),
             Self::Except(set) => set.contains(values),
+            Self::NoFiles => true,
         }
     }
 }

@@ -6,6 +6,7 @@ mod footprint;
 mod handover;
 mod index;
 mod listing;
+mod overlap;
 mod reading;
 mod sketch;
 mod target;
@@ -28,6 +29,7 @@ pub use index::{FileDelta, FileGroup, GroupChange, GroupId, GroupKind, GroupSour
 pub use listing::{
     FileId, Fingerprint, ListRequest, Partition, PartitionFiles, PartitionScope, SourceListing, Writer, partition_name,
 };
+pub use overlap::{overlap_key, split_label};
 pub use reading::{FileMatch, FileReading, FileReadings, FindRowsRequest, FoundRows, ReadFilesRequest};
 pub use sketch::RowSketch;
 pub use target::{

@@ -2,6 +2,7 @@
 
 mod checks;
 pub(super) mod hidden_values;
+mod labels;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,6 +49,9 @@ pub struct TableIndex {
     /// The names of the partitions that the last copying round changed, and of the last one that it added.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub last_changed: BTreeSet<String>,
+    /// Whether a partition with [labels](Partition) was ever copied. Earlier releases did not record that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub had_labels: bool,
 }
 
 /// What the index knows of a source partition.
@@ -73,6 +77,7 @@ impl TableIndex {
             hidden_values: HiddenValues::default(),
             aggregates: BTreeMap::new(),
             last_changed: BTreeSet::new(),
+            had_labels: false,
         }
     }
 
@@ -88,6 +93,8 @@ impl TableIndex {
 
     /// Applies a change.
     pub fn change(&mut self, change: &GroupChange) {
+        // The change may remove the last group that shows them.
+        self.had_labels = self.has_labels();
         if !change.removed.is_empty() {
             let removed: BTreeSet<&GroupId> = change.removed.iter().collect();
             self.groups.retain(|group| !removed.contains(&group.id));

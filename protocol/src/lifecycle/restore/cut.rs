@@ -66,7 +66,8 @@ fn keys_of(index: &TableIndex, group: &FileGroup) -> Option<Vec<Key>> {
     };
     let names = fields(&group.sources.first()?.partition)?;
     let is_uniform = group.sources.iter().all(|source| fields(&source.partition).as_ref() == Some(&names));
-    is_uniform.then(|| names.into_iter().map(|name| Key { name, is_label: true }).collect())
+    let is_certain = is_uniform && !names.iter().any(|name| index.rules.source.is_reused_field(name));
+    is_certain.then(|| names.into_iter().map(|name| Key { name, is_label: true }).collect())
 }
 
 /// The source partition of each file of a group. `None` unless that is certain: the target must be partitioned by the source's

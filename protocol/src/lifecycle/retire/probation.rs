@@ -29,7 +29,7 @@ pub fn alert(facts: &HandoverFacts, new_strays: &[&StoredFile]) -> Option<(u64, 
     }
     let mut found = Vec::new();
     if !changed.is_empty() {
-        let names: Vec<String> = changed.keys().map(|partition| facts.index.name(partition)).collect();
+        let names: Vec<String> = changed.keys().map(|partition| facts.index.shown_name(partition)).collect();
         found.push(format!("{} changed: {}", partitions(names.len() as u64), listed(&names)));
     }
     let mut next = "move the job that writes it. Then write the rows that the new table lacks and resume, or let `skein sync --late` copy them"

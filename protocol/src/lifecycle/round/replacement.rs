@@ -6,7 +6,7 @@ use super::RoundPlanner;
 use super::choice::Choice;
 use crate::inspection::{Inspection, SourceFile};
 use crate::lifecycle::coupling::Coupling;
-use crate::lifecycle::rules::{Outdated, RulesChange};
+use crate::lifecycle::rules::{NewColumn, Outdated, RulesChange};
 use crate::lifecycle::{FileGroup, FileId, GroupId, GroupKind, Partition, PartitionFiles};
 
 impl RoundPlanner {
@@ -88,11 +88,13 @@ impl RoundPlanner {
 }
 
 /// The files that have no value of any of `columns`.
-fn files_without(inspection: &Inspection, columns: &[String]) -> BTreeSet<FileId> {
-    let lacks = |position: u32| {
-        let absent =
-            |column| inspection.absent_columns.get(column).is_some_and(|files| files.binary_search(&position).is_ok());
-        columns.iter().all(absent)
+fn files_without(inspection: &Inspection, columns: &[NewColumn]) -> BTreeSet<FileId> {
+    let lacks = |position: u32, file: &SourceFile| {
+        columns.iter().all(|column| {
+            let is_of_other_table = column.table.as_ref().is_some_and(|table| !file.path.starts_with(&format!("{table}/")));
+            let absent = inspection.absent_columns.get(&column.name);
+            is_of_other_table || absent.is_some_and(|files| files.binary_search(&position).is_ok())
+        })
     };
-    (0..).zip(&inspection.files).filter(|(position, _)| lacks(*position)).map(|(_, file)| file.id()).collect()
+    (0..).zip(&inspection.files).filter(|(position, file)| lacks(*position, file)).map(|(_, file)| file.id()).collect()
 }

@@ -212,7 +212,7 @@ impl Findings {
                 true => "its source files have changed since they were copied",
                 false => "it is not copied yet",
             };
-            self.add_of(Comparison::Behind, self.index.name(partition), what.to_owned(), None);
+            self.add_of(Comparison::Behind, self.index.shown_name(partition), what.to_owned(), None);
         }
     }
 

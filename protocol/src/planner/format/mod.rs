@@ -10,6 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
 use crate::hash::canonical_json;
+use crate::inspection::SourceFormat;
 use crate::omission::Omissions;
 use crate::plan::{Plan, Planned, Refusal};
 use crate::problem::{Code, Problem};
@@ -30,6 +31,14 @@ pub fn admit(planned: Planned, fleet: Format) -> Planned {
     // The list changes nothing that a node does, and the notes repeat it. So it is left out instead of refusing the plan.
     if fleet < Format::WHOLE_SOURCE {
         plan.omissions = Omissions::default();
+        // No batch needs the reused names of partition fields either.
+        let Plan { source, merged, comparison, .. } = &mut *plan;
+        let compared = comparison.iter_mut().map(|comparison| &mut comparison.table);
+        for table in merged.iter_mut().chain([source]).chain(compared) {
+            if let SourceFormat::Iceberg(format) = &mut table.format {
+                format.reused_fields.clear();
+            }
+        }
     }
     declare(&mut plan);
     Planned::Ready(plan)

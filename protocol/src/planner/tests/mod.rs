@@ -17,7 +17,7 @@ pub(crate) fn policy(spec: &str) -> Policy {
     policy::parse(&with_target).unwrap_or_else(|errors| panic!("{errors:?}\n{with_target}"))
 }
 
-pub(super) fn inspection() -> Inspection {
+pub(crate) fn inspection() -> Inspection {
     let column = |name: &str, data_type: &str, partition| SourceColumn {
         name: name.to_owned(),
         data_type: data_type.parse().unwrap(),
@@ -50,6 +50,7 @@ pub(super) fn inspection() -> Inspection {
         files: vec![file("2024-01-01"), file("2024-01-02")],
         other_formats: Vec::new(),
         partitioning: Vec::new(),
+partitioned_columns: Default::default(),
         documentation: Default::default(),
         problems: Vec::new(),
         notes: Vec::new(),

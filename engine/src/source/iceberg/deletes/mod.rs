@@ -52,6 +52,11 @@ impl EntryFacts {
         Ok(Self { location, partition: DeleteScope::Partition { spec: listed.partition_spec_id, values }, sequence })
     }
 
+    /// The partition spec that the file was written under.
+    pub(super) fn spec_id(&self) -> Option<i32> {
+        if let DeleteScope::Partition { spec, .. } = &self.partition { Some(*spec) } else { None }
+    }
+
     fn scopes(&self) -> [DeleteScope; 3] {
         [DeleteScope::Table, self.partition.clone(), DeleteScope::File(self.location.clone())]
     }

@@ -13,7 +13,7 @@ use skein_protocol::lifecycle::compaction::Occasion;
 use skein_protocol::lifecycle::verify::{self, Findings, Verification};
 use skein_protocol::lifecycle::{
     CheckRequest, EntryChange, FileReadings, Output, PartitionScope, RoundPlanner, SourceListing, SourceTables, Survey,
-    TableIndex, TargetHead, TargetVersion,
+    TableIndex, TargetHead, TargetVersion, source_columns,
 };
 use skein_protocol::plan::change::ChangeMode;
 use skein_protocol::plan::{Plan, Planned, StageKind};
@@ -21,9 +21,10 @@ use skein_protocol::problem::Code;
 
 use crate::actors::work::witness::Heard;
 use crate::actors::work::{WorkError, Worker, defect};
+use crate::lifecycle::inputs::{Known, Reach, Subject};
 use crate::lifecycle::others::{Judgement, RejectsTable};
 use crate::lifecycle::published::{Published, read_files};
-use crate::lifecycle::{discovery, drift, list_all};
+use crate::lifecycle::{FollowError, discovery, drift, list_all};
 
 impl Worker {
     /// Ends a verification by metadata, or plans one by rows.
@@ -72,6 +73,7 @@ impl Worker {
             }
             Ok(listing) => {
                 self.compare_listing(migration, &planner, &listing, &mut findings).await;
+                self.compare_columns(migration, &planner, &mut findings).await?;
                 self.compare_tables(migration, &sources, &mut findings).await?;
                 if planner.is_upsert() && accepted.has_other_rows {
                     findings.add(Comparison::Behind, "others have added or removed rows since the last upsert");
@@ -144,6 +146,34 @@ impl Worker {
             let is_known = table.effect != RulesEffect::Unknown;
             findings.add(if is_known { Comparison::Behind } else { Comparison::Unknown }, old_rules);
         }
+    }
+
+    /// Notes the source tables whose columns have changed. A first copy without `follow` has no hash of the source's definition
+    /// that a listing could be compared with.
+    async fn compare_columns(
+        &self,
+        migration: &Migration,
+        planner: &RoundPlanner,
+        findings: &mut Findings,
+    ) -> Result<(), WorkError> {
+        let rules = &planner.index.rules;
+        if rules.follow.is_some() {
+            return Ok(());
+        }
+        let merged = rules.merged.iter().map(|table| table.dataset.clone()).collect();
+        let subject = Subject { merged, ..Subject::of(migration) };
+        let reach = Reach::Scope(PartitionScope::NoFiles);
+        let known = Known::Published(rules.sources(), InspectionPurpose::Verification);
+        match subject.inspect_sources(&self.core, &planner.policy, reach, known).await {
+            Ok(inspection) => {
+                for table in source_columns::changed_tables(rules, &inspection) {
+                    findings.add(Comparison::Behind, format!("the columns of {table} have changed since it was copied"));
+                }
+            }
+            Err(FollowError::Failed(failure)) => findings.add(Comparison::Unknown, unreadable_source(migration, failure)?),
+            Err(error) => return Err(error.into()),
+        }
+        Ok(())
     }
 
     /// Compares every live file with the index.

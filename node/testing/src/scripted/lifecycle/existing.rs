@@ -1,6 +1,6 @@
 //! Tables of the scripted world that exist before their migration, and the calls that only such a table needs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 use skein_protocol::data_plane::Failure;
@@ -79,7 +79,7 @@ pub(in crate::scripted) fn inspect(table: &Metadata, scope: &PartitionScope, bla
     };
     let columns: Vec<_> = table.columns.iter().map(column).collect();
     let fields = (1..).take(columns.len()).map(|id| IcebergField { id, ..IcebergField::default() }).collect();
-    let format = IcebergFormat { metadata: String::new(), fields, partition_values: BTreeMap::new() };
+    let format = IcebergFormat { fields, ..IcebergFormat::default() };
     Inspection { format: Some(SourceFormat::Iceberg(format)), columns, files: files.collect(), ..blank }
 }
 

@@ -1,0 +1,187 @@
+//! Sources whose partition specs or columns change after their first copy.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use crate::hash::Hash256;
+use crate::ids::{Generation, Run, TableName};
+use crate::inspection::{DescribedBy, IcebergField, IcebergFormat, Inspection, SourceColumn, SourceFile, SourceFormat};
+use crate::lifecycle::fixture::{files, head, migration};
+use crate::lifecycle::rules::{self, NewColumn, Outdated};
+use crate::lifecycle::{
+    FileGroup, GroupChange, GroupId, GroupKind, GroupSource, Partition, RoundPlanner, RoundPlanning, SourceListing,
+    SourceTables, TableIndex, source_columns,
+};
+use crate::plan::{Plan, Planned};
+use crate::planner::tests::{inspection, policy};
+use crate::planner::{self, merge};
+
+/// Labels as `skein rollback` takes them.
+fn labels(name: &str) -> Partition {
+    name.split_terminator('/').map(|label| Some(label.to_owned())).collect()
+}
+
+fn source_file(path: &str, partition: &str) -> SourceFile {
+    SourceFile { path: path.to_owned(), partition: labels(partition), ..inspection().files.remove(0) }
+}
+
+/// An Iceberg table. Each column has a name, a type, its own id, and the ids of its fields.
+fn iceberg(table: &str, columns: &[(&str, &str, i32, &[i32])]) -> Inspection {
+    let field = |id: &i32| IcebergField { id: *id, ..IcebergField::default() };
+    let mut found = Inspection { dataset: TableName::new("music", table), columns: Vec::new(), ..inspection() };
+    let mut format = IcebergFormat::default();
+    for (name, data_type, id, parts) in columns {
+        let data_type = data_type.parse().unwrap();
+        found.columns.push(SourceColumn { name: (*name).to_owned(), data_type, partition: false });
+        format.fields.push(IcebergField { parts: parts.iter().map(field).collect(), ..field(id) });
+    }
+    found.format = Some(SourceFormat::Iceberg(format));
+    found.described_by = DescribedBy::Iceberg { snapshot: None, said: Hash256::default() };
+    found.files = vec![source_file("a", "")];
+    found
+}
+
+/// An Iceberg table of strings, by their names and ids.
+fn flat(table: &str, columns: &[(&str, i32)]) -> Inspection {
+    iceberg(table, &columns.iter().map(|(name, id)| (*name, "string", *id, &[][..])).collect::<Vec<_>>())
+}
+
+fn rules_of(spec: &str, source: &Inspection) -> Plan {
+    match planner::plan(&policy(spec), migration(), Generation(1), &source.dataset, source) {
+        Planned::Ready(plan) => rules::of(&plan),
+        Planned::Refused(refusal) => panic!("{:?}", refusal.problems),
+    }
+}
+
+fn united(first: &Inspection, second: &Inspection) -> Inspection {
+    merge::unite(&policy(""), first.clone(), vec![second.clone()])
+}
+
+fn outdated(before: &Inspection, after: &Inspection) -> Outdated {
+    let (before_rules, after_rules) = (rules_of("", before), rules_of("", after));
+    let outdated = rules::compare(&before_rules, &after_rules, true).unwrap().outdated;
+    let has_changed = !source_columns::changed_tables(&before_rules, after).is_empty();
+    assert_eq!(has_changed, outdated != Outdated::Nothing, "a quick verification must agree with a round");
+    outdated
+}
+
+/// An index with one group for each of these source files.
+fn index_of(spec: &str, copied: &[SourceFile]) -> TableIndex {
+    let mut index = TableIndex::before(&rules_of(spec, &flat("t", &[("dt", 1), ("email", 2)])), Run(1));
+    for (number, file) in (0..).zip(copied) {
+        let source = GroupSource { partition: file.partition.clone(), files: vec![file.id()], context: 0, counts: None };
+        let group = FileGroup::new(GroupId(Run(1), number), GroupKind::Copied, files(&file.path));
+        index.groups.push(FileGroup { sources: vec![source], ..group });
+    }
+    index
+}
+
+fn listing_of(files: Vec<SourceFile>) -> SourceListing {
+    SourceListing { files, is_atomic: true, has_labels: true, ..SourceListing::default() }
+}
+
+#[test]
+fn labels_separate_rows_only_by_a_field_that_both_have_with_one_meaning() {
+    let mut source = rules_of("", &flat("t", &[("dt", 1)])).source;
+    for (one, other, can_share) in [
+        ("dt=1", "dt=1", true),
+        ("dt=1", "dt=2", false),
+        ("dt=1", "dt=null", false),
+        ("dt=2", "dt=2/region=eu", true),
+        ("dt=1", "region=eu/dt=2", false),
+        ("dt=1", "region=eu", true),
+        ("", "dt=1", true),
+    ] {
+        assert_eq!(source.can_share_rows(&labels(one), &labels(other)), can_share, "{one} {other}");
+        assert_eq!(source.can_share_rows(&labels(other), &labels(one)), can_share, "{other} {one}");
+    }
+    let SourceFormat::Iceberg(format) = &mut source.format else { unreachable!() };
+    format.reused_fields.insert("dt".to_owned());
+    assert!(source.can_share_rows(&labels("dt=1"), &labels("dt=null")));
+    let hive = rules_of("", &inspection()).source;
+    assert!(!hive.can_share_rows(&labels("a=1"), &labels("b=1")));
+}
+
+#[test]
+fn an_index_keeps_its_labels_whichever_of_its_groups_have_none() {
+    let copied = [source_file("a", ""), source_file("b", "dt=2")];
+    let mut index = index_of("", &copied);
+    let listed = |index: &TableIndex| SourceTables::of_index(index, &[], true).unite(vec![listing_of(copied.to_vec())]);
+    assert_eq!(index.behind(&listed(&index)), 0);
+    index.change(&GroupChange { removed: vec![index.groups[1].id], added: Vec::new() });
+    assert_eq!(Vec::from_iter(index.changed(&listed(&index)).into_keys()), [labels("dt=2")]);
+    // An index that was made without labels has the files of all partitions under the empty name.
+    assert!(!SourceTables::of_index(&index_of("", &copied[..1]), &[], true).keeps_labels());
+}
+
+#[test]
+fn a_round_does_not_copy_rows_that_have_moved_out_of_a_held_partition() {
+    let held = source_file("a", "dt=2");
+    let mut index = index_of("", std::slice::from_ref(&held));
+    index.held.insert(held.partition.clone());
+    let planner = RoundPlanner {
+        policy: Arc::new(policy("")),
+        generation: Generation(1),
+        number: 2,
+        index,
+        regrouped: GroupChange::default(),
+        base: head(),
+        existing: None,
+        last_rejects_field: 0,
+        is_always_recorded: false,
+        settled: None,
+        behind: 0,
+        broken: BTreeSet::new(),
+        now: 0,
+    };
+    let rewritten = listing_of(vec![source_file("b", "dt=2/email=x")]);
+    assert!(matches!(planner.plan(&rewritten, None, false), RoundPlanning::Paused(_)));
+    let appended = listing_of(vec![held, source_file("b", "dt=2/email=x")]);
+    let elsewhere = listing_of(vec![source_file("b", "dt=3/email=x")]);
+    assert!([appended, elsewhere].iter().all(|listing| planner.inspection_scope(listing, false).is_some()));
+}
+
+#[test]
+fn a_masked_table_shows_only_the_form_of_a_new_partition_field() {
+    let index = index_of("  schema: { mask: [{ column: email, with: redact }] }\n", &[source_file("a", "dt=1")]);
+    assert_eq!(index.shown_name(&labels("dt=2/email=Bo")), "dt=2/email=Aa");
+}
+
+#[test]
+fn any_change_of_one_merged_table_but_a_new_column_outdates_the_rows() {
+    let first = flat("t1", &[("a", 1), ("b", 2), ("c", 3)]);
+    let before = united(&first, &flat("t2", &[("a", 1), ("b", 2)]));
+    let gained = NewColumn { name: "c".to_owned(), table: Some(TableName::new("music", "t2")) };
+    for (second, expected) in [
+        (vec![("a", 1), ("b", 2)], Outdated::Nothing),
+        (vec![("a", 1)], Outdated::Everything),
+        (vec![("b", 1), ("a", 2)], Outdated::Everything),
+        (vec![("a", 1), ("b", 3)], Outdated::Everything),
+        (vec![("a", 1), ("b", 2), ("c", 3)], Outdated::FilesWith(vec![gained])),
+    ] {
+        assert_eq!(outdated(&before, &united(&first, &flat("t2", &second))), expected, "{second:?}");
+    }
+}
+
+#[test]
+fn a_described_table_of_a_merge_outdates_its_rows_and_an_inferred_one_does_not() {
+    for (described_by, expected) in
+        [(DescribedBy::Description, Outdated::Everything), (DescribedBy::Footers, Outdated::Nothing)]
+    {
+        let first = Inspection { described_by, ..inspection() };
+        let mut second = Inspection { dataset: TableName::new("music", "t2"), ..first.clone() };
+        let before = united(&first, &second);
+        second.columns.remove(1);
+        assert_eq!(outdated(&before, &united(&first, &second)), expected);
+    }
+}
+
+#[test]
+fn a_nested_field_that_is_added_again_outdates_the_rows_also_beside_a_new_column() {
+    let who = "struct<name:string,email:string>";
+    let before = iceberg("t", &[("who", who, 1, &[2, 3])]);
+    let after = iceberg("t", &[("who", who, 1, &[2, 4]), ("more", "int", 5, &[])]);
+    assert_eq!(outdated(&before, &after), Outdated::Everything);
+    let extended = iceberg("t", &[("who", who, 1, &[2, 3]), ("more", "int", 5, &[])]);
+    assert!(matches!(outdated(&before, &extended), Outdated::FilesWith(_)));
+}
